@@ -74,6 +74,9 @@ export interface AdoptOptions {
   renew?: boolean | undefined;
 }
 
+/** Up to 1024 bytes. A string is encoded as UTF-8. */
+export type Value = string | Uint8Array;
+
 export interface AcquireOptions extends AdoptOptions {
   /** How long to wait for the lock, including the time to connect; at most a day. Default: 0, a single attempt. */
   wait?: number | undefined;
@@ -83,6 +86,8 @@ export interface AcquireOptions extends AdoptOptions {
   shared?: boolean | undefined;
   /** Aborts the wait. The call rejects with the signal's reason, and a grant that races with the abort is released. */
   signal?: AbortSignal | undefined;
+  /** Shown to observers of the key while this grant is its oldest. Needs feature level 3 unless it is empty. */
+  value?: Value | undefined;
 }
 
 export interface Holder {
@@ -151,6 +156,92 @@ export interface Lock {
 
 export type Work<T> = (lock: Lock) => T | PromiseLike<T>;
 
+/** The locks on several keys. Its members are those of a {@link Lock}, and the loss of one key is the loss of the set. */
+export interface LockSet extends Pick<Lock, 'signal' | 'held' | 'remaining' | 'check' | 'renew' | 'release'> {
+  /** The fencing token of each key, in the order in which the keys were acquired. */
+  readonly tokens: ReadonlyMap<string, bigint>;
+  /** Returns a snapshot, with the tokens as strings. */
+  toJSON(): { tokens: Record<string, string>; held: boolean; remaining: number };
+  /** Releases all keys. Rejects only if the set was lost, with a {@link LostError}. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export interface ElectionOptions {
+  /** How long a leader that has crashed stays elected, from 1000 ms to the servers' `max_lease`. Default: 30,000. */
+  lease?: number | undefined;
+}
+
+export interface SignalOptions {
+  /** Ends the call, which then rejects with the signal's reason. */
+  signal?: AbortSignal | undefined;
+}
+
+/** One term as the leader. It is renewed automatically, and reports its loss like a {@link Lock}. */
+export interface Leadership extends Pick<Lock, 'key' | 'token' | 'signal' | 'held' | 'remaining' | 'check' | 'toJSON'> {
+  /** Ends the term, like {@link Lock.release}. Safe to destructure. */
+  readonly resign: () => Promise<boolean>;
+  /** Resigns. Rejects only if the term was lost, with a {@link LostError}. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export type Lead<T> = (leadership: Leadership) => T | PromiseLike<T>;
+
+/** The oldest holder of a key. Another client chose its name and value, so escape them before you display them. */
+export interface Leader extends Pick<Holder, 'identity' | 'remoteAddress' | 'name'> {
+  value: Uint8Array;
+  /** The value, decoded as UTF-8. Invalid bytes become U+FFFD. */
+  text: string;
+}
+
+export interface ElectionState {
+  /** Null if the key is free. */
+  leader: Leader | null;
+  /** The number of holders, which exceeds 1 only for a semaphore or a read lock. */
+  holders: number;
+  /** Identifies the history that `revision` refers to. It changes when a cluster is restored or a single server restarts. */
+  instance: bigint;
+  /** Increases with each state of one instance. */
+  revision: bigint;
+  /** Whether the instance has changed since the observer's previous state, so that the revisions are unrelated. */
+  reset: boolean;
+  /** Returns the fields, with `instance` and `revision` as strings and the leader's `value` in base64. */
+  toJSON(): Record<string, unknown>;
+}
+
+/** It starts with the first `next()`. Only a pending `next()` keeps the process alive. */
+export interface Observer extends AsyncIterableIterator<ElectionState> {
+  next(): Promise<IteratorResult<ElectionState, undefined>>;
+  /** Ends the observer and any pending `next()`. Leaving a `for await` loop calls it. */
+  return(): Promise<IteratorResult<ElectionState, undefined>>;
+  [Symbol.asyncIterator](): Observer;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Leader election on one key, whose exclusive holder is the leader. Values and observers need feature level 3. */
+export interface Election {
+  readonly key: string;
+  /**
+   * Resolves once this client is elected. It retries through outages, and rejects only if it is aborted or with a
+   * {@link DeniedError}, {@link TlsError}, {@link InvalidError} or {@link ClosedError}.
+   */
+  campaign(value: Value, options?: SignalOptions): Promise<Leadership>;
+  /**
+   * Campaigns, and calls `lead` for each term. The leadership's signal is aborted when the term is lost or the caller's
+   * signal is aborted. After a loss, `run` waits for `lead` to settle, ignores its outcome, and campaigns again. Otherwise
+   * it resigns and returns the result of `lead`, or rejects with its error or with the signal's reason.
+   */
+  run<T>(value: Value, options: SignalOptions | undefined, lead: Lead<T>): Promise<T>;
+  run<T>(value: Value, lead: Lead<T>): Promise<T>;
+  /** Returns the current state. The read is linearizable. */
+  leader(options?: SignalOptions): Promise<ElectionState>;
+  /**
+   * Yields the current state, and then the latest state after each change of the key's holders. It may skip states, never
+   * goes backward, and continues through outages. It fails like `campaign`, or with a {@link BusyError} if the server has
+   * too many watches.
+   */
+  observe(options?: SignalOptions): Observer;
+}
+
 /** A lock client. One is enough for a process. It connects on first use, and does not keep an idle process alive. */
 export class Client {
   /** Throws an {@link InvalidError} if an option is invalid or a TLS file cannot be loaded. */
@@ -166,6 +257,13 @@ export class Client {
   /** Like `acquire`, but resolves to null instead of rejecting with a {@link HeldError}. Other errors still reject. */
   tryAcquire(key: string, options?: AcquireOptions): Promise<Lock | null>;
   /**
+   * Acquires 1 to 64 keys, in an order that cannot deadlock with other callers of this method. `wait` covers them all. On
+   * failure it releases the keys that it has acquired, and the error's `key` names the one that failed.
+   */
+  lockAll(keys: Iterable<string> & object, options?: AcquireOptions): Promise<LockSet>;
+  /** Returns the election on `key`, without contacting a server. Throws an {@link InvalidError} for a bad argument. */
+  election(key: string, options?: ElectionOptions): Election;
+  /**
    * Takes over a lock that was acquired elsewhere, by renewing it. Rejects with a {@link LostError} if the token does
    * not hold the key.
    */
@@ -177,8 +275,8 @@ export class Client {
   /** Resolves when a ready server has responded. */
   ping(): Promise<void>;
   /**
-   * Aborts pending acquires, and waits up to 2 s for pending releases. Release locks first: those still held are
-   * reported as lost, and the servers keep them until their leases expire.
+   * Aborts pending acquires and observers, and waits up to 2 s for pending releases. Release locks first: those still
+   * held are reported as lost, and the servers keep them until their leases expire.
    */
   close(): Promise<void>;
   /** Returns the configuration, without credentials. */

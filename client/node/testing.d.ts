@@ -1,5 +1,5 @@
 // A test double for applications that use Loquet. All durations are in milliseconds.
-import type { Client, ClientOptions } from './index';
+import type { Client, ClientOptions, Value } from './index';
 
 export interface FakeServerOptions {
   /** The longest lease that is allowed, like `max_lease` of `loquetd`. Default: an hour. */
@@ -13,6 +13,7 @@ export interface HoldOptions {
   lease?: number | undefined;
   limit?: number | undefined;
   shared?: boolean | undefined;
+  value?: Value | undefined;
 }
 
 export interface FakeHolder {
@@ -20,10 +21,13 @@ export interface FakeHolder {
   token: bigint;
   name: string;
   limit: number;
+  /** Absent if the holder has no value. */
+  value?: Uint8Array;
 }
 
 /**
- * An in-memory lock service with FIFO queues, limits, increasing tokens and leases. It opens no socket.
+ * An in-memory lock service with FIFO queues, limits, increasing tokens, leases, values and watches. It opens no
+ * socket.
  *
  * It needs no timer to respond. If a test advances fake timers, waits time out and leases expire accordingly, except that
  * a lock that is renewed automatically stays held while the server is available.
@@ -40,7 +44,7 @@ export class FakeServer {
   forceRelease(key: string): number;
   /**
    * Starts or ends an outage. During an outage, calls fail at once with an `UnavailableError`, except for waiting
-   * acquires, which keep trying until their deadlines. Leases keep running.
+   * acquires, which keep trying until their deadlines, and campaigns and observers, which continue. Leases keep running.
    */
   setAvailable(available: boolean): void;
   /** Makes the next acquire fail with a `BusyError` or an `UnknownError`, without being granted. Calls accumulate. */

@@ -46,11 +46,15 @@ class Acquisition {
     const { wait } = this.#params;
     const { simulation } = this.#pool;
     if (!simulation || wait === 0) return this.#acquire();
-    const cancel = simulation.afterFakeTime(() => {
-      this.#deadline = now();
-      this.#request?.expire();
-    }, wait);
+    const cancel = simulation.afterFakeTime(() => this.expire(), wait);
     return this.#acquire().finally(cancel);
+  }
+
+  /** Ends the wait, because a test has advanced its fake timers past the deadline. */
+  expire() {
+    if (this.#params.wait === 0) return;
+    this.#deadline = now();
+    this.#request?.expire();
   }
 
   async #acquire() {
@@ -137,7 +141,7 @@ class Acquisition {
   }
 
   async #requestGrant() {
-    const { key, wait, limit } = this.#params;
+    const { key, wait, limit, value } = this.#params;
     // If the caller wants a long lease, acquire with a short one and extend it after the grant (the "start with a short
     // lease" rule).
     const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease;
@@ -146,7 +150,7 @@ class Acquisition {
       const owner = ++lastOwner;
       const request = new Request(
         // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
-        (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit }),
+        (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit, value }),
         this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
       this.#request = request;
       this.#pool.submit(request);

@@ -2,8 +2,8 @@
 'use strict';
 
 const { buffer: { Buffer }, util: { inspect, types } } = require('./builtins').builtins();
-const { InvalidError } = require('./errors');
-const { DAY_MS, ENDPOINTS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX } = require('./limits');
+const { InvalidError, LoquetError } = require('./errors');
+const { DAY_MS, ENDPOINTS_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX } = require('./limits');
 
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
@@ -14,6 +14,21 @@ const { DAY_MS, ENDPOINTS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX } = require('./
 function invalid(name, rule, value) {
   const shown = inspect(value, { depth: 0, maxStringLength: 60, breakLength: Infinity });
   return new InvalidError(`${name} must be ${rule}, not ${shown}`);
+}
+
+/**
+ * Returns the result of `check`, which validates the arguments of a call. Adds `key` to the error if they are invalid.
+ * @template T
+ * @param {unknown} key
+ * @param {() => T} check
+ */
+function checked(key, check) {
+  try {
+    return check();
+  } catch (error) {
+    if (error instanceof LoquetError && typeof key === 'string') error.key = key;
+    throw error;
+  }
 }
 
 /**
@@ -36,6 +51,44 @@ function checkKey(key) {
   }
   if (/[\n\p{Surrogate}]/u.test(key)) throw invalid('key', 'well-formed Unicode without a line feed', key);
   return key;
+}
+
+/**
+ * Returns the distinct keys in the order of their UTF-8 bytes, which all clients share. The default order of sort()
+ * differs from it for characters above U+FFFF.
+ * @param {Iterable<string>} given
+ */
+function checkKeys(given) {
+  const isIterable = typeof given === 'object' && typeof given?.[Symbol.iterator] === 'function';
+  if (!isIterable) throw invalid('keys', 'an array or another iterable of strings', given);
+  /** @type {Set<string>} */
+  const keys = new Set();
+  for (const key of given) {
+    if (keys.add(checked(key, () => checkKey(key))).size > KEYS_MAX) throw new InvalidError(`more than ${KEYS_MAX} keys`);
+  }
+  if (keys.size === 0) throw new InvalidError(`no keys given; expected 1 to ${KEYS_MAX}`);
+  return [...keys].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+}
+
+/**
+ * Returns a copy of the value's bytes, or undefined if there are none.
+ * @param {unknown} value
+ */
+function checkValue(value) {
+  if (value === undefined) return undefined;
+  if (typeof value === 'string' ? /\p{Surrogate}/u.test(value) : !types.isUint8Array(value)) {
+    throw invalid('value', 'a string of well-formed Unicode or a Uint8Array', value);
+  }
+  const given = /** @type {string | Uint8Array} */ (value);
+  const size = Buffer.byteLength(given);
+  if (size > VALUE_MAX) throw new InvalidError(`value is ${size} bytes long; the maximum is ${VALUE_MAX}`);
+  return size > 0 ? Buffer.from(given) : undefined;
+}
+
+/** @param {AbortSignal | undefined} signal */
+function checkSignal(signal) {
+  if (signal && typeof signal.throwIfAborted !== 'function') throw invalid('signal', 'an AbortSignal', signal);
+  return signal || undefined;
 }
 
 /**
@@ -65,11 +118,10 @@ const checkLease = (lease) => checkTime('lease', lease, LEASE_MIN_MS);
 
 /** @param {string} key @param {import('../index').AcquireOptions} options */
 function checkParams(key, options) {
-  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal']);
-  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal } = options;
+  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value']);
+  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value } = options;
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
-  if (signal && typeof signal.throwIfAborted !== 'function') throw invalid('signal', 'an AbortSignal', signal);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
   return {
     key: checkKey(key),
@@ -77,12 +129,13 @@ function checkParams(key, options) {
     lease: checkLease(lease),
     limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? 1, 1, LIMIT_MAX),
     renew,
-    signal: signal || undefined,
+    signal: checkSignal(signal),
+    value: checkValue(value),
   };
 }
 
 /**
- * Validates the last two arguments of `using`, and returns the work function.
+ * Validates the last two arguments of `using` or `run`, and returns the work function.
  * @template {Function} T
  * @param {unknown} options
  * @param {T | undefined} work
@@ -134,5 +187,6 @@ function parseEndpoints(given) {
 }
 
 module.exports = {
-  invalid, checkOptions, checkKey, checkToken, checkCount, checkLease, checkParams, checkWork, checkName, parseEndpoints,
+  invalid, checked, checkOptions, checkKey, checkKeys, checkValue, checkSignal, checkToken, checkCount, checkLease,
+  checkParams, checkWork, checkName, parseEndpoints,
 };

@@ -6,12 +6,14 @@ const { Acquisition } = require('./acquire');
 const args = require('./arguments');
 const { sendIdempotent, errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
 const { Credentials } = require('./credentials');
-const { LoquetError, LostError } = require('./errors');
+const { Election } = require('./election');
+const { LostError } = require('./errors');
 const { Events } = require('./events');
 const { CLOSED } = require('./failures');
 const { heldError, queryHolder, stateOf } = require('./holder');
 const { INDEX_MAX } = require('./limits');
 const { Lock, asyncDispose } = require('./lock');
+const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
 const { Pool } = require('./pool');
 const { now } = require('./time');
@@ -21,20 +23,7 @@ const { now } = require('./time');
 /** The key of an internal option, with which a FakeServer replaces the network. */
 const SIMULATION = Symbol('simulation');
 
-/**
- * Returns the result of `check`, which validates the arguments of a call. Adds `key` to the error if they are invalid.
- * @template T
- * @param {unknown} key
- * @param {() => T} check
- */
-function checked(key, check) {
-  try {
-    return check();
-  } catch (error) {
-    if (error instanceof LoquetError && typeof key === 'string') error.key = key;
-    throw error;
-  }
-}
+const { checked } = args;
 
 function defaultName() {
   return `${os.hostname().split('.')[0]}/${process.pid} ${path.basename(process.argv[1] ?? 'node')}`;
@@ -73,12 +62,33 @@ class Client {
     return this.#acquire(key, options, false);
   }
 
-  /** @param {string} key @param {api.AcquireOptions} options @param {boolean} heldIsError */
-  async #acquire(key, options, heldIsError) {
+  /** @param {Iterable<string>} given @param {api.AcquireOptions} options */
+  async lockAll(given, options = {}) {
+    const keys = args.checkKeys(given);
+    const params = args.checkParams(keys[0], options);
+    return this.#pool.track(acquireAll(this.#pool, keys, params,
+      (key, each, onStart) => /** @type {Promise<Lock>} */ (this.#acquire(key, each, true, onStart))));
+  }
+
+  /** @param {string} key @param {api.ElectionOptions} options */
+  election(key, options = {}) {
+    checked(key, () => args.checkOptions(options, ['lease']));
+    const { lease } = checked(key, () => args.checkParams(key, options));
+    return new Election(this.#pool, key, (campaign) => this.#acquire(key, { ...campaign, lease }, false));
+  }
+
+  /**
+   * @param {string} key
+   * @param {api.AcquireOptions} options
+   * @param {boolean} heldIsError
+   * @param {(acquisition: Acquisition) => void} [onStart]
+   */
+  async #acquire(key, options, heldIsError, onStart) {
     const pool = this.#pool;
     const startedAt = now();
     const params = checked(key, () => args.checkParams(key, options));
     const acquisition = new Acquisition(pool, params);
+    onStart?.(acquisition);
     warnIfNested(pool, params);
     try {
       const lock = await pool.track(acquisition.run());

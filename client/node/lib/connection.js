@@ -6,6 +6,8 @@
 // ping). Requests wait for the pong, because a frozen server still accepts data, and a TLS server may yet reject the
 // client certificate.
 //
+// A watch stays on the connection only while that is usable. Otherwise the watch fails, and is resumed on another.
+//
 // All timeouts in this file count running time (the "a stall is not silence" rule).
 //
 // A server at feature level 3 may report that it is not ready. To learn why, the client renews token 0, which holds no
@@ -63,6 +65,7 @@ class Connection {
    * @type {Map<bigint | undefined, {frame: wire.Frame, request: Request}[]>}
    */
   #unanswered = new Map();
+  /** @type {Map<bigint | undefined, Request>} the live watches, by ID */ #watches = new Map();
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#watchOpening()));
@@ -122,6 +125,11 @@ class Connection {
     return this.state === 'open' && this.ready;
   }
 
+  /** Whether anything is expected from the server. */
+  get #isBusy() {
+    return this.awaited.size > 0 || this.#watches.size > 0;
+  }
+
   get isVerifying() {
     return this.established && this.attemptStart !== undefined;
   }
@@ -162,17 +170,26 @@ class Connection {
       request.settle({ failure: failures.tooOld(this.label) });
       return;
     }
-    if ('AS'.includes(frame.op) && this.#pool.hasConflict()) {
+    if (this.#level < 3 && 'VO'.includes(frame.op)) {
+      this.#pool.onLevel(this.#level);
+      request.settle({ failure: failures.belowLevel3(this.label) });
+      return;
+    }
+    if ('ASV'.includes(frame.op) && this.#pool.hasConflict()) {
       request.settle({ failure: failures.INSTANCE_CONFLICT });
       return;
     }
-    if (this.awaited.size === 0) this.#quietSince = request.sentAtRunning;
+    if (!this.#isBusy) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
+    this.#unwritten.push(wire.encode(frame));
+    if (request.onEvent) {
+      this.#watches.set(frame.id, request);
+      return;
+    }
     this.awaited.add(request);
     const same = this.#unanswered.get(frame.id);
     if (same) same.push({ frame, request });
     else this.#unanswered.set(frame.id, [{ frame, request }]);
-    this.#unwritten.push(wire.encode(frame));
   }
 
   flush() {
@@ -214,10 +231,24 @@ class Connection {
     this.#closeIfDone();
   }
 
+  /** @param {Request} request a watch, which may have ended already */
+  unwatch({ frame }) {
+    if (frame && this.#watches.delete(frame.id)) this.write({ op: 'U', text: frame.text, id: frame.id });
+  }
+
+  /** @param {Failure} failure */
+  #endWatches(failure) {
+    for (const request of this.#watches.values()) {
+      this.unwatch(request);
+      request.settle({ failure });
+    }
+  }
+
   /** Stops accepting requests, and closes the connection once no caller is waiting on it. */
   retire() {
     if (this.state !== 'closed') this.state = 'retired';
     this.#closeIfDone();
+    this.#endWatches(failures.timedOut(this.label));
   }
 
   /**
@@ -241,6 +272,7 @@ class Connection {
     for (const { request } of [...this.#unanswered.values()].flat()) request.settle({ failure, uncertain });
     this.#unanswered.clear();
     this.awaited.clear();
+    this.#endWatches(failure);
   }
 
   #closeIfDone() {
@@ -256,7 +288,7 @@ class Connection {
   #watch() {
     const time = now();
     const quiet = runningTime(time) - this.#quietSince;
-    if (this.awaited.size === 0 && !this.isVerifying) {
+    if (!this.#isBusy && !this.isVerifying) {
       if (this.usable && !this.group.waits) return;
       if (quiet >= limits.IDLE_MS) this.retire();
       else this.#alarm.set(time + limits.PING_AFTER_MS);
@@ -309,6 +341,7 @@ class Connection {
         this.#pool.dispatchSoon();
       }
       if (changed && this.state === 'open') this.#reportState();
+      else if (this.usable) this.#pool.onLevel(this.#level);
     } else if (frame.op === 'D') {
       this.instance = frame.id;
       this.#pool.onInstance();
@@ -316,6 +349,8 @@ class Connection {
       if (frame.id === wire.PROBE) this.#handlePong();
     } else if (this.#reasonQuery && wire.isResponseTo(frame, this.#reasonQuery)) {
       this.#handleReason(frame, this.#reasonQuery);
+    } else if (frame.op === 'O' || (frame.op === 'F' && frame.failed === 'O'.charCodeAt(0))) {
+      this.#handleWatch(frame);
     } else if (frame.op !== 'P' || frame.id !== PING) {
       this.#match(frame);
     } else if (this.isVerifying) {
@@ -358,8 +393,42 @@ class Connection {
   }
 
   #reportState(whyNotReady = failures.noLeader(this.label)) {
-    if (this.ready) this.#pool.onReady(this);
-    else this.#pool.onFailure(this, whyNotReady);
+    if (this.ready) {
+      this.#pool.onReady(this);
+      this.#pool.onLevel(this.#level);
+    } else {
+      this.#endWatches(whyNotReady);
+      this.#pool.onFailure(this, whyNotReady);
+    }
+  }
+
+  /** @param {wire.Response} response an event, or the FAILED frame that ends a watch */
+  #handleWatch(response) {
+    const request = this.#watches.get(response.id);
+    if (!request?.frame) {
+      // Frames may still arrive for a watch that has ended. A single read, however, is an ordinary request.
+      if (this.#unanswered.get(response.id)?.some(({ frame }) => frame.op === 'O')) this.#match(response);
+    } else if (response.text !== request.frame.text) {
+      this.fail(failures.unreachable(`${this.label} sent a response that matches no request`));
+    } else if (response.op === 'O') {
+      this.hasResponded = true;
+      this.#pool.onResponse(this);
+      request.onEvent?.(response);
+    } else if (response.op === 'F') {
+      const failure = failures.ofReason(response.reason, request.frame, this.label, this.#identity);
+      this.#watches.delete(response.id);
+      request.settle({ failure });
+      if (request.purpose === 'hint') return;
+      if (failure.leaderless) this.#suspend(failure);
+      else if (failure.retry === 'elsewhere' && this.#pool.servers.count > 1) this.#pool.failOver(this);
+    }
+  }
+
+  /** @param {Failure} failure Stops using the connection until its server reports that it is ready. */
+  #suspend(failure) {
+    if (!this.usable) return;
+    this.ready = false;
+    this.#reportState(failure);
   }
 
   /** @param {wire.Response} response */
@@ -373,7 +442,7 @@ class Connection {
     const [{ frame, request }] = same.splice(index, 1);
     if (same.length === 0) this.#unanswered.delete(response.id);
     this.awaited.delete(request);
-    if (response.op !== 'F' || ('AS'.includes(frame.op) && failures.LIMITS.has(response.reason))) {
+    if (response.op !== 'F' || ('ASV'.includes(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
       this.#pool.onResponse(this);
       request.settle({ response });
@@ -383,10 +452,7 @@ class Connection {
     request.settle({ failure });
     // Fail over if the server has no leader. Do not fail over because of a non-waiting acquire (kind 'once'): even a
     // brief election makes such an acquire fail.
-    if (failure.leaderless && request.kind !== 'once' && this.usable) {
-      this.ready = false;
-      this.#pool.onFailure(this, failure);
-    }
+    if (failure.leaderless && request.kind !== 'once') this.#suspend(failure);
   }
 }
 

@@ -1,7 +1,7 @@
 // Describes why a request got no response or was not executed, and whether it may be retried. Performs no I/O.
 'use strict';
 
-const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = require('./errors');
+const { BusyError, ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = require('./errors');
 
 /**
  * @typedef {object} Failure
@@ -77,6 +77,13 @@ const tooOld = (server) => ({
   text: `${server} is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0`,
 });
 
+/** @type {(server: string) => Failure} */
+const belowLevel3 = (server) => ({
+  ...final(InvalidError, `values and watches require feature level 3, which ${server} lacks: `
+    + 'upgrade all servers, then raise the level'),
+  unsent: true,
+});
+
 /**
  * @param {number} reason the reason in a FAILED frame
  * @param {import('./wire').Frame} request
@@ -84,14 +91,17 @@ const tooOld = (server) => ({
  * @param {string} identity the name in the client's certificate
  */
 function ofReason(reason, { op, text }, server, identity) {
+  const isRead = op === 'W' || op === 'O';
   switch (reason) {
-    case 1: return final(DeniedError, `${identity} lacks the right '${op === 'W' ? 'see' : 'lock'}' on '${text}'`);
-    case 2: return final(InvalidError, `${server} does not allow a lease this long (see max_lease)`);
+    case 1: return final(DeniedError, `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
+    case 2: return final(InvalidError,
+      `${server} does not allow ${op === 'O' ? 'this kind of watch' : 'a lease this long (see max_lease)'}`);
     case 3: return final(InvalidError,
       `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
     case 4: return noLeader(server);
     case 5: return stopping(server);
-    case 6: return op === 'W' ? refused(quarantine(server).text) : quarantine(server);
+    case 6: return isRead ? refused(quarantine(server).text) : quarantine(server);
+    case 13: return final(BusyError, `${server} has reached its limit on watches`);
     default: return refused(`${server} refused the request (reason ${reason})`);
   }
 }
@@ -136,6 +146,6 @@ function ofSocket(error, server) {
 const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, LIMITS, unreachable, insecure, timedOut, noLeader, tooOld, ofReason, ofError, ofSocket,
-  blocked,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel3, ofReason, ofError,
+  ofSocket, blocked,
 };

@@ -10,16 +10,19 @@ const { now } = require('./time');
 
 const UNKNOWN_AGE = 2n ** 64n - 1n;
 
+/** @param {string} text a client name, as a server reports it */
+function splitName(text) {
+  const [names, remoteAddress] = text.split('  ');
+  const [identity, ...claim] = names.split(' ');
+  return { identity, name: claim.join(' '), ...(remoteAddress && { remoteAddress }) };
+}
+
 /** @param {import('./wire').Response | undefined} response @returns {KeyState} */
 function stateOf(response) {
   if (response?.op !== 'W') return { holder: null, holders: 0, waiters: 0 };
   const { holders, limit, waiters, held, left } = response;
-  const [names, remoteAddress] = response.name.split('  ');
-  const [identity, ...claim] = names.split(' ');
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
-  const holder = {
-    identity, name: claim.join(' '), heldFor, remaining: left, limit, ...(remoteAddress && { remoteAddress }),
-  };
+  const holder = { ...splitName(response.name), heldFor, remaining: left, limit };
   return { holder: response.id < holders ? holder : null, holders, waiters };
 }
 
@@ -67,4 +70,4 @@ async function queryHolder(key, connection) {
   return stateOf(request.outcome?.response);
 }
 
-module.exports = { stateOf, heldError, queryHolder };
+module.exports = { splitName, stateOf, heldError, queryHolder };

@@ -165,7 +165,7 @@ function unansweredRenewalError(key, what) {
 
 /**
  * @param {string} key
- * @param {'acquired' | 'released' | 'renewed' | 'looked up'} done
+ * @param {'acquired' | 'released' | 'renewed' | 'looked up' | 'observed'} done
  * @param {{failure: Failure, uncertain?: boolean}} failure
  */
 function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain }) {

@@ -4,9 +4,12 @@
 module.exports = {
   // Protocol limits.
   TEXT_MAX: 1024,
+  VALUE_MAX: 1024,
   LIMIT_MAX: 65_535,
   INDEX_MAX: 999,
   LEASE_MIN_MS: 1000,
+  /** The longest wait or lease of the frames that every server supports. */
+  BASIC_MAX_MS: 255_000,
   DAY_MS: 86_400_000,
 
   /** Timeout of every request that does not wait in a queue: a single attempt, release, renewal or query. */
@@ -45,6 +48,8 @@ module.exports = {
   PING_TIMEOUT_MS: 5000,
   /** If servers report different cluster instance IDs, each server has this long to respond to a ping. */
   INSTANCE_CHECK_MS: 2000,
+  /** How often an observer checks whether such a conflict has ended. */
+  CONFLICT_POLL_MS: 250,
   /**
    * A connection that is idle for this long is closed. The shared connection, which carries all requests except waiting
    * acquires, stays open.
@@ -91,6 +96,10 @@ module.exports = {
   /** Maximum renewal interval, which bounds how long a forced release goes unnoticed. */
   RENEW_MAX_MS: 60_000,
   RENEW_RETRY_MAX_MS: 10_000,
+  /** An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule). */
+  WATCH_AFTER_MS: 1000,
+  /** Maximum keys in one call. They are acquired one at a time, and each is renewed separately. */
+  KEYS_MAX: 64,
   /** Timers stop while the machine is suspended, so a lock rechecks the clock at this interval. */
   WAKE_MS: 1000,
 };

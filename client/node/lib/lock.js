@@ -2,6 +2,9 @@
 //
 // A lock ends exactly once, by being released, detached or lost. It is lost when a server reports so or when its lease
 // expires. `held` reads the clock instead of relying on a timer, which a blocked event loop would delay.
+//
+// Once an automatically renewed lock has been held for a second, it watches its key and renews on every event. The
+// renewal reveals a forced release (the "notice a loss early" rule in docs/protocol.md).
 'use strict';
 
 const { inspect } = require('./builtins').builtins().util;
@@ -9,8 +12,10 @@ const { checkLease, checkOptions } = require('./arguments');
 const { errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
 const { InvalidError, LostError } = require('./errors');
 const { blocked } = require('./failures');
-const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS } = require('./limits');
+const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS, WATCH_AFTER_MS } = require('./limits');
 const { Alarm, lastStall, now, onAbort, stalledTime } = require('./time');
+const { keepWatching } = require('./watch');
+const { WATCH_CHANGES, WATCH_FORCED } = require('./wire');
 
 /** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
@@ -33,6 +38,7 @@ class Lock {
   #pool;
   #lease;
   #renews;
+  #isExclusive;
   #endsAt = 0;
   #renewAt = 0;
   /** After a stall, the next renewal may be sent as early as this. */
@@ -57,19 +63,23 @@ class Lock {
   /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
   /** @type {Renewal | undefined} */ #renewal;
   /** @type {ReturnType<typeof release> | undefined} */ #release;
+  /** @type {AbortController | undefined} ends the watch on the key, once that has started */ #watch;
+  /** Whether the watch has reported an event since the last renewal started. */
+  #isInDoubt = false;
   #alarm = new Alarm((readAt) => this.#tick(readAt));
 
   /**
    * @param {import('./pool').Pool} pool
-   * @param {{key: string, lease: number, renew: boolean}} params
+   * @param {{key: string, lease: number, limit: number, renew: boolean}} params
    * @param {{token: bigint, sentAt: number, mayShorten: boolean}} grant
    */
-  constructor(pool, { key, lease, renew: renews }, { token, sentAt, mayShorten }) {
+  constructor(pool, { key, lease, limit, renew: renews }, { token, sentAt, mayShorten }) {
     this.key = key;
     this.token = token;
     this.#pool = pool;
     this.#lease = lease;
     this.#renews = renews;
+    this.#isExclusive = limit === 1;
     if (mayShorten) this.#unansweredLease = lease;
     pool.locks.add(this);
     this.#countFrom(sentAt);
@@ -166,9 +176,7 @@ class Lock {
    * @returns {Promise<Awaited<T>>}
    */
   static async guard(lock, work, signal) {
-    const forget = signal && onAbort(signal, () => (lock.#work ??= new AbortController()).abort(signal.reason));
-    lock.#alarm.keepsProcess = true;
-    lock.#schedule();
+    const forget = Lock.attend(lock, signal);
     try {
       signal?.throwIfAborted();
       lock.check();
@@ -182,6 +190,31 @@ class Lock {
       forget?.();
       await lock[asyncDispose](); // A LostError takes precedence over whatever `work` returned or threw.
     }
+  }
+
+  /**
+   * Keeps the process alive while the lock is held, and forwards `signal` to `lock.signal`. Returns a function that ends
+   * the forwarding.
+   * @param {Lock} lock
+   * @param {AbortSignal | undefined} signal
+   */
+  static attend(lock, signal) {
+    lock.#alarm.keepsProcess = true;
+    lock.#schedule();
+    return signal && onAbort(signal, () => (lock.#work ??= new AbortController()).abort(signal.reason));
+  }
+
+  /** @param {Lock} lock */
+  static isLost(lock) {
+    return !lock.held && lock.#loss !== undefined;
+  }
+
+  /** @param {Lock} lock Ends automatic renewal. The lock stays held until its lease expires. */
+  static stopRenewing(lock) {
+    if (!lock.#renews || lock.#ended) return;
+    lock.#renews = false;
+    lock.#watch?.abort();
+    lock.#pool.simulation?.onLockEnd(lock.key, lock.token);
   }
 
   /** @param {Lock} lock */
@@ -241,6 +274,7 @@ class Lock {
     this.#ended = true;
     this.#alarm.clear();
     this.#renewal?.stop.abort();
+    this.#watch?.abort();
     this.#pool.locks.delete(this);
     this.#pool.simulation?.onLockEnd(this.key, this.token);
   }
@@ -279,15 +313,36 @@ class Lock {
   }
 
   get #nextRenewal() {
-    return this.#renews && !this.#renewal ? this.#renewAt : Infinity;
+    if (!this.#renews || this.#renewal) return Infinity;
+    return this.#isInDoubt ? 0 : this.#renewAt;
+  }
+
+  get #watchAt() {
+    return this.#renews && !this.#watch ? this.#grantedAt + WATCH_AFTER_MS : Infinity;
+  }
+
+  #startWatching() {
+    this.#watch = new AbortController();
+    keepWatching(this.#pool, {
+      key: this.key,
+      mode: this.#isExclusive ? WATCH_CHANGES : WATCH_FORCED,
+      signal: this.#watch.signal,
+      isHint: true,
+      onEvent: () => {
+        if (this.#isInDoubt) return;
+        this.#isInDoubt = true;
+        this.#schedule();
+      },
+    });
   }
 
   #schedule() {
-    if (!this.#ended) this.#alarm.set(Math.min(this.#endsAt, this.#nextRenewal, now() + WAKE_MS));
+    if (!this.#ended) this.#alarm.set(Math.min(this.#endsAt, this.#nextRenewal, this.#watchAt, now() + WAKE_MS));
   }
 
   /** @param {number} readAt */
   #tick(readAt) {
+    if (now() >= this.#watchAt) this.#startWatching();
     // The lease may have ended during a stall after `readAt`. Read the socket again before giving up on a renewal.
     if (this.#renewal && readAt < this.#endsAt) this.#schedule();
     else if (this.held && !this.#renewIfDue()) this.#schedule();
@@ -296,7 +351,8 @@ class Lock {
   /** Starts a renewal if it is due, or would be overdue after another stall like the last one. Returns whether it did. */
   #renewIfDue() {
     const time = now();
-    if (time < Math.max(this.#earliestRenewal, this.#nextRenewal - lastStall()) || !this.held) return false;
+    const earliest = this.#isInDoubt ? 0 : this.#earliestRenewal;
+    if (time < Math.max(earliest, this.#nextRenewal - lastStall()) || !this.held) return false;
     this.#renewFor(this.#lease);
     return true;
   }
@@ -304,6 +360,7 @@ class Lock {
   /** @param {number} lease */
   #renewFor(lease, { shorten = false } = {}) {
     const before = this.#endsAt;
+    this.#isInDoubt = false;
     // A shorter lease may take effect before the response arrives.
     this.#endsAt = Math.min(before, endOfLease(now(), lease));
     const capped = this.#capped && lease === this.#lease;

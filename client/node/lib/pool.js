@@ -39,6 +39,12 @@ const { Alarm, now, onAbort } = require('./time');
 class Pool {
   /** When an established connection last received input. */
   receivedAt = -Infinity;
+  /** The feature level that a ready server reported last. */
+  level = 0;
+  /** @type {Set<() => void>} called when a server at feature level 3 becomes ready, or a ready one reaches that level */
+  readyListeners = new Set();
+  /** Whether only watches were waiting for a connection when the last dial failed. */
+  #dialedForWatches = false;
   #immediate = new ConnectionGroup(false);
   #waits = new ConnectionGroup(true);
   #groups = [this.#immediate, this.#waits];
@@ -98,6 +104,11 @@ class Pool {
     if (this.#closed) {
       request.settle({ failure: failures.CLOSED });
       return;
+    }
+    if (this.#dialedForWatches && !request.onEvent) {
+      // The backoff that a watch has built up during an outage must not delay a call.
+      this.#dialedForWatches = false;
+      this.servers.pausedUntil = 0;
     }
     request.since = this.servers.failureCount;
     (request.kind === 'wait' ? this.#waits : this.#immediate).add(request);
@@ -181,6 +192,12 @@ class Pool {
 
   // ---- Events from connections.
 
+  /** @param {number} level the feature level of a ready server */
+  onLevel(level) {
+    this.level = level;
+    if (level >= 3) this.readyListeners.forEach((listener) => listener());
+  }
+
   onInstance() {
     this.#mayConflict = true;
   }
@@ -244,6 +261,10 @@ class Pool {
       if (!group.waits) this.#reuseIdleConnection();
       this.dispatchSoon();
       return;
+    }
+    if (!connection.established) {
+      const queued = [...this.#immediate.queue];
+      this.#dialedForWatches = this.#waits.queue.size === 0 && queued.length > 0 && queued.every(({ onEvent }) => onEvent);
     }
     if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.

@@ -20,6 +20,8 @@ class Request {
   /** @type {Outcome | undefined} */ outcome;
   /** @type {(() => void) | undefined} */ onSettled;
   /** @type {Frame | undefined} the frame that was sent */ frame;
+  /** @type {((event: import('./wire').WatchEvent) => void) | undefined} set for a watch; only a failure settles it */
+  onEvent;
   sentAt = 0;
   /** `sentAt` on the scale of runningTime(). */
   sentAtRunning = 0;
@@ -31,7 +33,7 @@ class Request {
    * @param {number} deadline
    * @param {'wait' | 'once' | 'persistent'} kind A 'once' request fails after every server has been tried. The other
    *   kinds keep trying until the deadline. A 'wait' request is sent on a connection reserved for waiting acquires.
-   * @param {'acquire' | 'renewal' | 'other'} purpose
+   * @param {'acquire' | 'renewal' | 'watch' | 'hint' | 'other'} purpose A 'hint' is a watch that no caller asked for.
    */
   constructor(render, deadline, kind, purpose = 'other') {
     this.render = render;
@@ -60,7 +62,7 @@ class Request {
    * @param {AbortSignal[]} signals
    * @returns {Promise<number>} if `time` was reached, a time after which the sockets were read; otherwise 0
    */
-  until(time, signals = []) {
+  until(time, signals = [], { keepsProcess = true } = {}) {
     if (this.outcome || signals.some((signal) => signal.aborted)) return Promise.resolve(0);
     return new Promise((resolve) => {
       const wake = (readAt = 0) => {
@@ -70,7 +72,7 @@ class Request {
       };
       const stops = signals.map((signal) => onAbort(signal, wake));
       const alarm = new Alarm(wake);
-      alarm.keepsProcess = true;
+      alarm.keepsProcess = keepsProcess;
       alarm.set(time);
       this.onSettled = wake;
     });

@@ -5,6 +5,7 @@
 'use strict';
 
 const { os, perfHooks: { performance } } = require('./builtins').builtins();
+const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DAY_MS } = require('./limits');
 const { after, immediately } = require('./real-timers');
 
 /** Bound now, so that a later mock of performance.now has no effect. */
@@ -163,6 +164,48 @@ function onAbort(signal, listener) {
   };
 }
 
+/**
+ * Resolves after `ms`, or as soon as one of the signals is aborted or the functions in `wakers` are called.
+ * @param {number} ms
+ * @param {AbortSignal[]} signals
+ * @param {{keepsProcess?: boolean, wakers?: Set<() => void>}} options
+ * @returns {Promise<void>}
+ */
+async function pause(ms, signals, { keepsProcess = false, wakers } = {}) {
+  if (signals.some(({ aborted }) => aborted)) return;
+  await new Promise((resolve) => {
+    const wake = () => {
+      for (const stop of stops) stop();
+      wakers?.delete(wake);
+      resolve(undefined);
+    };
+    const stops = [after(wake, Math.ceil(ms), keepsProcess), ...signals.map((signal) => onAbort(signal, wake))];
+    wakers?.add(wake);
+  });
+}
+
+/** Keeps the process alive until the returned function is called. */
+function keepAlive() {
+  let cancel = () => {};
+  const renew = () => (cancel = after(renew, DAY_MS, true));
+  renew();
+  return () => cancel();
+}
+
+/** The pauses between the attempts of an endless operation. They start over after an attempt that lasted a while. */
+class Backoff {
+  #limit = BACKOFF_MIN_MS;
+  #attemptAt = now();
+
+  next() {
+    if (now() - this.#attemptAt > BACKOFF_MAX_MS) this.#limit = BACKOFF_MIN_MS;
+    const ms = this.#limit * (1 + Math.random()) / 2;
+    this.#limit = Math.min(2 * this.#limit, BACKOFF_MAX_MS);
+    this.#attemptAt = now() + ms;
+    return ms;
+  }
+}
+
 module.exports = {
-  now, runningTime, stalledTime, lastStall, beatListeners, checkForStall, Alarm, sleep, onAbort,
+  now, runningTime, stalledTime, lastStall, beatListeners, checkForStall, Alarm, sleep, onAbort, pause, keepAlive, Backoff,
 };

@@ -2,22 +2,30 @@
 'use strict';
 
 const { Buffer } = require('./builtins').builtins().buffer;
-const { TEXT_MAX } = require('./limits');
+const { BASIC_MAX_MS, TEXT_MAX, VALUE_MAX } = require('./limits');
 
 const LF = 0x0a;
 const PROBE = 0x6c6f717565743f32n; // "loquet?2"
 const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
 
+// The modes of a watch.
+const WATCH_CHANGES = 0;
+const WATCH_FORCED = 1;
+const WATCH_ONCE = 2;
+
 /**
- * `id` matches a response to its request. It is an owner ID, token, nonce or holder index. `text` is the key, in frames
- * that have one.
- * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number}} Frame
+ * `id` matches a response to its request. It is an owner ID, token, nonce, holder index or watch ID. `text` is the key,
+ * in frames that have one.
+ * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number, mode?: number,
+ *   value?: Uint8Array, name?: string}} Frame
+ * @typedef {{op: 'O', id: bigint, text: string, instance: bigint, revision: bigint, holders: number, name: string,
+ *   value: Buffer}} WatchEvent
  * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
  *   held: bigint, left: number, name: string}} WhoResponse
  * @typedef {{op: 'A', id: bigint, text: string, token: bigint}
  *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P', id: bigint, text: string}
  *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
- *   | WhoResponse} Response
+ *   | WhoResponse | WatchEvent} Response
  * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}
  *   | {op: 'D', text: string, id: bigint}} Notification
  */
@@ -33,6 +41,7 @@ function layoutsOf(table) {
 const REQUESTS = layoutsOf({
   A: { wait: 1, lease: 1, id: 8 },
   S: { wait: 4, lease: 4, limit: 2, id: 8 },
+  V: { wait: 4, lease: 4, limit: 2, id: 8, valueSize: 2 },
   K: { lease: 1, id: 8 },
   L: { lease: 4, id: 8 },
   X: { lease: 4, id: 8 },
@@ -40,6 +49,8 @@ const REQUESTS = layoutsOf({
   C: { id: 8 },
   P: { id: 8 },
   W: { id: 2 },
+  O: { mode: 1, id: 8 },
+  U: { id: 8 },
   I: {},
 });
 
@@ -57,18 +68,26 @@ const RESPONSES = layoutsOf({
   I: { level: 1, ready: 1 },
   F: { failed: 1, reason: 1, id: 8 },
   W: { id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, nameSize: 1 },
+  O: { id: 8, instance: 8, revision: 8, holders: 2, nameSize: 1, valueSize: 2 },
 });
 
 /** @param {Frame} frame @param {typeof REQUESTS} layouts */
 function encode(frame, layouts = REQUESTS) {
   const layout = layouts.get(frame.op);
   if (!layout) throw new TypeError(`unknown opcode ${frame.op}`);
-  const bytes = Buffer.allocUnsafe(layout.headerSize + Buffer.byteLength(frame.text) + 1);
+  const nameSize = frame.name ? Buffer.byteLength(frame.name) : 0;
+  const valueSize = frame.value?.length ?? 0;
+  const bytes = Buffer.allocUnsafe(layout.headerSize + nameSize + valueSize + Buffer.byteLength(frame.text) + 1);
   let at = bytes.writeUInt8(frame.op.charCodeAt(0));
   for (const { name, size } of layout.fields) {
-    const value = Reflect.get(frame, name);
+    let value = Reflect.get(frame, name);
+    if (name === 'nameSize') value = nameSize;
+    if (name === 'valueSize') value = valueSize;
     at = size === 8 ? bytes.writeBigUInt64BE(value, at) : bytes.writeUIntBE(Number(value), at, size);
   }
+  if (frame.name) at += bytes.write(frame.name, at);
+  if (frame.value) bytes.set(frame.value, at);
+  at += valueSize;
   bytes[at + bytes.write(frame.text, at)] = LF;
   return bytes;
 }
@@ -93,10 +112,15 @@ function decode(bytes, start) {
     frame[name] = size === 8 ? bytes.readBigUInt64BE(at) : bytes.readUIntBE(at, size);
     at += size;
   }
-  if (op === 'W') {
+  if (op === 'W' || op === 'O') {
     frame.id = BigInt(frame.id);
     frame.name = bytes.toString('utf8', at, at + frame.nameSize);
     at += frame.nameSize;
+  }
+  if (op === 'O') {
+    if (frame.valueSize > VALUE_MAX) return { malformed: 'a value that is too long' };
+    frame.value = Buffer.from(bytes.subarray(at, at + frame.valueSize));
+    at += frame.valueSize;
   }
 
   const end = bytes.indexOf(LF, at);
@@ -113,7 +137,7 @@ function decode(bytes, start) {
 }
 
 /** @type {Record<string, string>} for each request opcode, the possible response opcodes besides FAILED */
-const RESPONSE_OPS = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W' };
+const RESPONSE_OPS = { A: 'ATB', S: 'ATB', V: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W', O: 'O' };
 
 /** @param {Response} response @param {Frame} request a request with the same ID */
 function isResponseTo(response, request) {
@@ -126,11 +150,16 @@ function isResponseTo(response, request) {
 // The basic acquire (A) and renew (K) frames are used whenever the values fit, because every server supports them.
 
 /** @param {number} ms */
-const fitsByte = (ms) => ms > 0 && ms <= 255_000 && ms % 1000 === 0;
+const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
 
-/** @param {string} text @param {bigint} id @param {{wait: number, lease: number, limit: number}} params in ms */
-function acquireFrame(text, id, { wait, lease, limit }) {
-  return limit === 1 && fitsByte(lease) && wait <= 255_000
+/**
+ * @param {string} text
+ * @param {bigint} id
+ * @param {{wait: number, lease: number, limit: number, value?: Uint8Array}} params times in ms
+ */
+function acquireFrame(text, id, { wait, lease, limit, value }) {
+  if (value) return { op: 'V', text, id, wait: Math.ceil(wait), lease, limit, value };
+  return limit === 1 && fitsByte(lease) && wait <= BASIC_MAX_MS
     ? { op: 'A', text, id, wait: Math.ceil(wait / 1000), lease: lease / 1000 }
     : { op: 'S', text, id, wait: Math.ceil(wait), lease, limit };
 }
@@ -140,4 +169,12 @@ function renewFrame(text, id, lease) {
   return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
 }
 
-module.exports = { PROBE, PROBE_3, REQUESTS, RESPONSES, encode, decode, isResponseTo, acquireFrame, renewFrame };
+let lastWatchId = 0n;
+
+/** @param {string} text @param {number} mode Each frame has a fresh ID, so that late events match no other watch. */
+const watchFrame = (text, mode) => ({ op: 'O', text, id: ++lastWatchId, mode });
+
+module.exports = {
+  PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE, encode, decode, isResponseTo, acquireFrame,
+  renewFrame, watchFrame,
+};

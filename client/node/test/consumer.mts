@@ -12,3 +12,14 @@ export async function use(client: Client, error: unknown): Promise<bigint> {
   if (error instanceof HeldError) console.log(error.holder?.remaining.toFixed());
   return client.using('k', { wait: 1, signal: AbortSignal.timeout(1) }, async ({ token }) => token);
 }
+
+export async function elect(client: Client): Promise<bigint | undefined> {
+  const election = client.election('k', { lease: 1000 });
+  await using leadership = await election.campaign(new Uint8Array(1));
+  await using observer = election.observe({ signal: leadership.signal });
+  for await (const { leader } of observer) console.log(leader?.text.length);
+  // @ts-expect-error a string is not a list of keys
+  await client.lockAll('ab');
+  await using set = await client.lockAll(['a', 'b'], { value: 'v' });
+  return election.run('v', () => set.tokens.get('a'));
+}

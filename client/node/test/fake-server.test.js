@@ -116,6 +116,19 @@ test('fake time ends waits and leases, but not a lock that is being renewed', as
   await assert.rejects(unavailable, { code: 'LOQUET_UNAVAILABLE' });
 });
 
+test('one wait in fake time covers several keys', async (t) => {
+  const advance = fakeTimers(t);
+  const { server, client } = setUp(t);
+  const [first] = ['a', 'b'].map((key) => server.hold(key));
+  const waiting = client.lockAll(['a', 'b'], { wait: HOUR });
+  await turn();
+  advance(HOUR / 2);
+  first.release();
+  await turn();
+  advance(HOUR / 2);
+  await assert.rejects(waiting, { code: 'LOQUET_HELD', key: 'b' });
+});
+
 test('a waiter keeps a grant that it got during a jump in fake time', async (t) => {
   const advance = fakeTimers(t);
   const { server, client } = setUp(t);
@@ -158,12 +171,27 @@ class Run {
 
   constructor(clients) {
     this.clients = clients;
+    this.observed = {};
+    for (const key of ['a', 'b']) this.observe(key).catch((error) => (this.observed[key] = error));
   }
 
-  async acquire({ client, key, limit, wait }) {
+  async observe(key) {
+    for await (const state of this.clients[1].election(key).observe()) this.observed[key] = state;
+  }
+
+  /** Reads the leader, and waits until the observer agrees. */
+  async leader(key) {
+    const describe = (state) => [state?.holders, state?.leader?.name, state?.leader?.text].join();
+    const read = describe(await this.clients[2].election(key).leader());
+    await until(() => describe(this.observed[key]) === read);
+    return read;
+  }
+
+  async acquire({ client, key, limit, wait, value }) {
     const call = { key, stop: new AbortController() };
     this.calls.push(call);
-    call.done = this.clients[client].acquire(key, { limit, wait, lease: 200_000, renew: false, signal: call.stop.signal })
+    const options = { limit, wait, value, lease: 200_000, renew: false, signal: call.stop.signal };
+    call.done = this.clients[client].acquire(key, options)
       .then((lock) => (call.lock = lock), (error) => (call.error = error.code));
     if (wait === 0) await call.done;
   }
@@ -198,7 +226,7 @@ class Run {
 
   async apply(operation) {
     const result = await Promise.resolve(this[operation.name](operation)).catch((error) => error.code);
-    const states = [await this.settled('a'), await this.settled('b')];
+    const states = [await this.settled('a'), await this.settled('b'), await this.leader('a'), await this.leader('b')];
     const tokens = this.calls.map(({ lock }) => lock?.token);
     const rank = (token) => tokens.filter((other) => other < token).length;
     return { result, states, calls: this.calls.map(({ lock, error }) => (lock ? [rank(lock.token), lock.held] : error)) };
@@ -220,6 +248,7 @@ for (const seed of process.env.LQ_SEED ? [Number(process.env.LQ_SEED)] : [1, 2, 
         client: pick(0, 1, 2),
         key: pick('a', 'b'),
         limit: pick(1, 2, 3, 65_535),
+        value: pick('', `step\n${step}`),
         wait: pick(0, HOUR, HOUR),
         lease: pick(150_000, 250_000, 2 * HOUR),
         // Mostly choose a call that holds a lock, so that the queues keep moving.

@@ -63,6 +63,7 @@ for (const [name, output] of Object.entries({
   'loss.mjs': /^lock 'import' may no longer be held: no renewal was confirmed in time: this process was blocked for \d/,
   'events.mjs': /^acquired nightly \d+ ms\nreleased nightly \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
+  'transfer.mjs': /^accounts\/alice \d+\naccounts\/bob \d+\n$/,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
 
@@ -80,15 +81,19 @@ test('worker.mjs: three workers do each job once', async (t) => {
   assert.deepEqual(outputs.join('').match(/\d+/g).sort(), jobs.sort());
 });
 
-test('leader.mjs: the second leads when the first is stopped', async (t) => {
+test('leader.mjs: the second leads when the first is stopped, and follower.mjs sees both', async (t) => {
   const { client, endpoints } = await serve(t);
   const tokenOf = async (child) => BigInt((await child.waitForOutput(/leading with token (\d+)\n/))[1]);
+  const follower = run(t, 'follower.mjs', endpoints);
+  await follower.waitForOutput(/^no leader\n$/);
   const first = run(t, 'leader.mjs', endpoints);
   const token = await tokenOf(first);
+  await follower.waitForOutput(/^no leader\nthe leader is at ".+:8080"\n$/);
   const second = run(t, 'leader.mjs', endpoints);
   await until(async () => (await client.who('leader')).waiters === 1);
   first.kill('SIGTERM');
   assert.ok(await tokenOf(second) > token);
+  await follower.waitForOutput(/^no leader\n(the leader is at .+\n){2}$/);
   second.kill('SIGINT');
   await Promise.all([first.succeeds(), second.succeeds()]);
   assert.equal((await client.who('leader')).holder, null);

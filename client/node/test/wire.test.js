@@ -7,18 +7,21 @@ const { decode, encode } = require('../lib/wire');
 const { ROOT } = require('./helpers');
 
 const NAMES = {
-  owner: 'id', nonce: 'id', number: 'id', index: 'id', instance: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease',
+  owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease',
 };
-const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/ };
+const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/, 13: /value that is too long/ };
 
 function ours(golden) {
   const frame = { text: '' };
   for (const [field, value] of Object.entries(golden)) {
-    const name = field === 'token' && golden.op !== 'A' ? 'id' : NAMES[field] ?? field;
+    const isId = (field === 'token' && golden.op !== 'A') || (field === 'instance' && golden.op === 'D');
+    const name = isId ? 'id' : NAMES[field] ?? field;
     if (field === 'index') frame.id = BigInt(value);
     else if (field === 'failed') frame.failed = value.charCodeAt(0);
-    else frame[name] = ['id', 'token', 'held'].includes(name) ? BigInt(`0x${value}`) : value;
+    else if (field === 'value') frame.value = Buffer.from(value, 'hex');
+    else frame[name] = ['id', 'token', 'held', 'instance', 'revision'].includes(name) ? BigInt(`0x${value}`) : value;
     if (field === 'name') frame.nameSize = Buffer.byteLength(value);
+    if (field === 'value') frame.valueSize = frame.value.length;
   }
   return frame;
 }
@@ -31,7 +34,7 @@ function expect({ name, hex, frame, error }, bytes, at) {
   return found?.end;
 }
 
-for (const suffix of ['', '_probe', '_shared', '_level_3']) {
+for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch']) {
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);

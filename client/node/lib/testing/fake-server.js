@@ -1,6 +1,7 @@
 // The public FakeServer class. Its methods are documented in testing.d.ts.
 'use strict';
 
+const { buffer: { Buffer }, crypto: { randomBytes } } = require('../builtins').builtins();
 const args = require('../arguments');
 const { Client, SIMULATION } = require('../client');
 const { HeldError } = require('../errors');
@@ -19,7 +20,7 @@ const { settledAfterFakeTime } = require('./timers');
 const MAX_LEASE_MS = 3_600_000;
 
 class FakeServer {
-  #table = new Table((grant) => this.#onLeaseEnd(grant));
+  #table = new Table((grant) => this.#onLeaseEnd(grant), (key) => this.#sessions.forEach((each) => each.notify(key)));
   /** @type {import('./session').State} */ #state;
   /** @type {Set<Session>} */ #sessions = new Set();
   /** @type {Set<Pool>} */ #pools = new Set();
@@ -29,7 +30,8 @@ class FakeServer {
   constructor(options = {}) {
     args.checkOptions(options, ['maxLease']);
     const maxLease = args.checkLease(options.maxLease ?? MAX_LEASE_MS);
-    this.#state = { table: this.#table, available: true, nextFailures: [], maxLease };
+    const instance = randomBytes(8).readBigUInt64BE() | 1n;
+    this.#state = { table: this.#table, available: true, nextFailures: [], maxLease, instance };
   }
 
   /** @param {import('../../index').ClientOptions} options */
@@ -54,10 +56,12 @@ class FakeServer {
 
   /** @param {string} key @param {api.HoldOptions} options */
   hold(key, options = {}) {
-    args.checkOptions(options, ['name', 'lease', 'limit', 'shared']);
+    args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value']);
     const { name = 'another client', ...rest } = options;
-    const { limit, lease } = args.checkParams(key, rest);
-    const grant = this.#table.tryAcquire({ key, name: args.checkName(name), limit, lease: rest.lease ? lease : Infinity });
+    const { limit, lease, value } = args.checkParams(key, rest);
+    const grant = this.#table.tryAcquire({
+      key, name: args.checkName(name), limit, value, lease: rest.lease ? lease : Infinity,
+    });
     if (!grant) throw new HeldError(`cannot hold '${key}': it is already held`, { key });
     return { token: grant.token, release: () => this.#table.remove(grant) };
   }
@@ -95,7 +99,10 @@ class FakeServer {
   /** @param {string} [key] */
   holders(key) {
     const grants = key === undefined ? this.#table.allHolders() : this.#table.holders(args.checkKey(key));
-    return grants.map((grant) => ({ key: grant.key, token: grant.token, name: grant.name, limit: grant.limit }));
+    return grants.map((grant) => ({
+      key: grant.key, token: grant.token, name: grant.name, limit: grant.limit,
+      ...(grant.value && { value: Buffer.from(grant.value) }),
+    }));
   }
 
   /** @param {string} key */

@@ -10,8 +10,10 @@ const wire = require('../wire');
 
 /**
  * @import {Table, Waiter} from './table'
- * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number}} Request times in ms
- * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown')[], maxLease: number}} State
+ * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
+ *   value?: Uint8Array}} Request times in ms
+ * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown')[], maxLease: number,
+ *   instance: bigint}} State
  */
 
 const LEVEL = 3;
@@ -30,19 +32,24 @@ function* decodeRequests(bytes) {
     const request = { op: String.fromCharCode(bytes[at++]), limit: 1 };
     for (const { name, size } of wire.REQUESTS.get(request.op)?.fields ?? []) {
       const value = size === 8 ? bytes.readBigUInt64BE(at) : bytes.readUIntBE(at, size);
-      request[name] = size === 1 ? Number(value) * 1000 : value; // One-byte fields are seconds.
+      request[name] = size === 1 && name !== 'mode' ? Number(value) * 1000 : value; // One-byte times are seconds.
       at += size;
     }
+    if (request.valueSize) request.value = Buffer.from(bytes.subarray(at, at += request.valueSize));
     const end = bytes.indexOf('\n', at);
     yield { ...request, id: BigInt(request.id ?? 0), text: bytes.toString('utf8', at, end) };
     at = end + 1;
   }
 }
 
+/** @param {{name: string} | undefined} holder Returns the name that a server reports for it. */
+const nameOf = (holder) => (holder ? Buffer.from(`${IDENTITY} ${holder.name}`.trim()).subarray(0, 200).toString() : '');
+
 class Session extends EventEmitter {
   connecting = false;
   #name = '';
   /** @type {Map<bigint, {request: Request, waiter: Waiter}>} by owner */ #waiting = new Map();
+  /** @type {Map<bigint, Request>} by ID */ #watches = new Map();
   #state;
   #connection;
 
@@ -77,10 +84,38 @@ class Session extends EventEmitter {
 
   // ---- The server's side.
 
-  /** Reports whether the server is available. If it is not, withdraws all waits. */
+  /** Reports whether the server is available. If it is not, withdraws all waits and ends all watches. */
   announce() {
     this.#send({ op: 'I', text: 'fake', level: LEVEL, ready: Number(this.#state.available) });
-    if (!this.#state.available) this.#cancelAll();
+    if (this.#state.available) return;
+    this.#cancelAll();
+    for (const watch of this.#watches.values()) this.#fail(watch, NO_LEADER);
+    this.#watches.clear();
+  }
+
+  /**
+   * Reports a change of a key's holders. A watch for forced releases gets no event, because the FakeServer tells the
+   * holders directly.
+   * @param {string} key
+   */
+  notify(key) {
+    for (const watch of this.#watches.values()) {
+      if (watch.text === key && watch.mode === wire.WATCH_CHANGES) this.#sendEvent(watch);
+    }
+  }
+
+  /** @param {Request} watch */
+  #sendEvent(watch) {
+    const { table, instance } = this.#state;
+    const holders = table.holders(watch.text);
+    this.#respond(watch, 'O',
+      { instance, revision: table.revision, holders: holders.length, name: nameOf(holders[0]), value: holders[0]?.value });
+  }
+
+  /** @param {Request} request */
+  #watch(request) {
+    if (request.mode !== wire.WATCH_ONCE) this.#watches.set(request.id, request);
+    this.#sendEvent(request);
   }
 
   /** @param {{op: string, text: string} & Record<string, unknown>} frame */
@@ -106,9 +141,11 @@ class Session extends EventEmitter {
     if (op === 'P') this.#respond(request, 'P');
     else if (op === 'I') this.#name = text;
     else if (op === 'C') this.#cancel(id);
+    else if (op === 'U') this.#watches.delete(id);
     else if (!this.#state.available) this.#fail(request, NO_LEADER);
     else if (lease > this.#state.maxLease) this.#fail(request, OUT_OF_RANGE);
-    else if (op === 'A' || op === 'S') this.#acquire(request);
+    else if ('ASV'.includes(op)) this.#acquire(request);
+    else if (op === 'O') this.#watch(request);
     else if (op === 'W') this.#who(request);
     else this.#releaseOrRenew(request);
   }
@@ -116,13 +153,13 @@ class Session extends EventEmitter {
   /** @param {Request} request A wait needs no timer, because the client cancels it at its deadline. */
   #acquire(request) {
     const { table, nextFailures } = this.#state;
-    const { id, text: key, wait, lease, limit } = request;
+    const { id, text: key, wait, lease, limit, value } = request;
     const failure = nextFailures.shift();
     const onGrant = (/** @type {bigint} */ token) => {
       this.#waiting.delete(id);
       this.#respond(request, 'A', { token });
     };
-    const waiter = { key, name: this.#name, limit, lease, onGrant };
+    const waiter = { key, name: this.#name, limit, lease, value, onGrant };
     const grant = !failure && table.tryAcquire(waiter);
     if (grant) {
       onGrant(grant.token);
@@ -183,7 +220,6 @@ class Session extends EventEmitter {
     const { table, maxLease } = this.#state;
     const holders = table.holders(key);
     const holder = holders.at(Number(id));
-    const name = holder ? Buffer.from(`${IDENTITY} ${holder.name}`.trim()).subarray(0, 200).toString() : '';
     this.#send({
       op: 'W',
       id,
@@ -192,8 +228,8 @@ class Session extends EventEmitter {
       waiters: table.waiterCount(key),
       held: BigInt(holder ? Math.floor(now() - holder.grantedAt) : 0),
       left: holder ? Math.max(0, Math.floor(Math.min(holder.endsAt - now(), maxLease))) : 0,
-      nameSize: Buffer.byteLength(name),
-      text: name + key,
+      name: nameOf(holder),
+      text: key,
     });
   }
 }

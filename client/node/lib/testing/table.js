@@ -6,7 +6,8 @@ const { now } = require('../time');
 const { afterAnyTime } = require('./timers');
 
 /**
- * @typedef {{key: string, name: string, limit: number, lease: number}} Claim what an acquire asks for
+ * @typedef {{key: string, name: string, limit: number, lease: number, value?: Uint8Array}} Claim
+ *   what an acquire asks for
  * @typedef {Claim & {token: bigint, grantedAt: number, endsAt: number, stopTimer?: () => void,
  *   isOverdue?: boolean}} Grant `isOverdue` means that the lease's timer has fired, but the grant was spared
  * @typedef {Claim & {onGrant: (token: bigint) => void}} Waiter
@@ -17,9 +18,16 @@ class Table {
   /** Like real tokens, these are too large for a Number, so that a test notices a conversion. */
   #lastToken = 2n ** 53n;
   #onLeaseEnd;
+  #onChange;
+  /** Increases with each change of any key's holders. */
+  revision = 1n;
 
-  /** @param {(grant: Grant) => void} onLeaseEnd decides whether to remove the grant */
-  constructor(onLeaseEnd) {
+  /**
+   * @param {(grant: Grant) => void} onLeaseEnd decides whether to remove the grant
+   * @param {(key: string) => void} onChange called after the holders of a key have changed
+   */
+  constructor(onLeaseEnd, onChange) {
+    this.#onChange = onChange;
     this.#onLeaseEnd = onLeaseEnd;
   }
 
@@ -44,7 +52,10 @@ class Table {
 
   /** @param {Claim} claim Returns the grant, or undefined if the claim would have to wait. */
   tryAcquire(claim) {
-    return this.waiterCount(claim.key) === 0 && this.#admits(claim) ? this.#grant(claim) : undefined;
+    if (this.waiterCount(claim.key) > 0 || !this.#admits(claim)) return undefined;
+    const grant = this.#grant(claim);
+    this.#changed(claim.key);
+    return grant;
   }
 
   /** @param {Waiter} waiter a claim that tryAcquire has just refused */
@@ -54,16 +65,26 @@ class Table {
 
   /** @param {Waiter} waiter */
   withdraw(waiter) {
+    const before = this.#lastToken;
     this.#keys.get(waiter.key)?.waiters.delete(waiter);
     this.#grantWaiters(waiter.key);
+    if (this.#lastToken > before) this.#changed(waiter.key);
   }
 
   /** @param {Grant} grant Does nothing if the grant has ended. */
   remove(grant) {
     const state = this.#keys.get(grant.key);
     grant.stopTimer?.();
-    if (state) state.holders = state.holders.filter((holder) => holder !== grant);
+    if (!state?.holders.includes(grant)) return;
+    state.holders = state.holders.filter((holder) => holder !== grant);
     this.#grantWaiters(grant.key);
+    this.#changed(grant.key);
+  }
+
+  /** @param {string} key */
+  #changed(key) {
+    this.revision++;
+    this.#onChange(key);
   }
 
   /** @param {Grant} grant @param {number} lease Infinity for a lease that never ends */
@@ -82,10 +103,10 @@ class Table {
   }
 
   /** @param {Claim} claim */
-  #grant({ key, name, limit, lease }) {
+  #grant({ key, name, limit, lease, value }) {
     const state = this.#keys.get(key) ?? { holders: /** @type {Grant[]} */ ([]), waiters: new Set() };
     /** @type {Grant} */
-    const grant = { key, name, limit, lease, token: ++this.#lastToken, grantedAt: now(), endsAt: 0 };
+    const grant = { key, name, limit, lease, value, token: ++this.#lastToken, grantedAt: now(), endsAt: 0 };
     this.#keys.set(key, state);
     state.holders.push(grant);
     this.renew(grant, lease);

@@ -1,6 +1,7 @@
 // The conformance driver for the Node.js client (docs/writing-a-client.md).
 'use strict';
 
+const { once } = require('node:events');
 const readline = require('node:readline');
 const { Client, LoquetError } = require('../../../../client/node');
 
@@ -22,18 +23,27 @@ function decode(value) {
   }
 }
 
-function remember(lock, { lock: name, keep }) {
+function remember(lock, { lock: name, keep, keys }) {
   if (!lock) return ['none'];
-  const { signal, token } = lock;
+  const { signal, token, tokens } = lock;
   const reportLoss = () => keep === '1' && writeLine('*', 'lost', { lock: name, text: signal.reason.message });
   locks.set(name, lock);
   if (signal.aborted) setImmediate(reportLoss);
   else signal.addEventListener('abort', reportLoss);
-  return ['ok', { token }];
+  return ['ok', tokens ? { tokens: keys.split('\n').map((key) => tokens.get(key)).join() } : { token }];
 }
 
 const leaseOf = ({ lease, keep }) => ({ lease: Number(lease), renew: keep === '1' });
-const optionsOf = (fields) => ({ ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit) });
+const valueOf = ({ value = '' }) => Buffer.from(value, 'hex');
+const optionsOf = (fields) => ({
+  ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit), value: valueOf(fields),
+});
+const electionOf = ({ client, key, lease }) => clients.get(client).election(key, { lease: lease && Number(lease) });
+const nameOf = ({ identity, name }) => `${identity} ${name}`.trim();
+
+function fieldsOf({ leader, holders, instance, revision }) {
+  return { holders, instance, revision, ...(leader && { name: nameOf(leader), value: leader.value.toString('hex') }) };
+}
 
 /** Each command returns a result word and fields, or undefined for a plain "ok". */
 const commands = {
@@ -51,8 +61,29 @@ const commands = {
   async adopt(fields) {
     return remember(await clients.get(fields.client).adopt(fields.key, fields.token, leaseOf(fields)), fields);
   },
+  async acquire_all(fields, signal) {
+    const keys = fields.keys === '' ? [] : fields.keys.split('\n');
+    return remember(await clients.get(fields.client).lockAll(keys, { ...optionsOf(fields), signal }), fields);
+  },
+  async campaign(fields, signal) {
+    return remember(await electionOf(fields).campaign(valueOf(fields), { signal }), { ...fields, keep: '1' });
+  },
+  lead: (fields, signal, call) => electionOf(fields).run(valueOf(fields), { signal }, async (term) => {
+    writeLine('*', 'elected', { call, token: term.token });
+    if (!term.signal.aborted) await once(term.signal, 'abort');
+    writeLine('*', 'deposed', { call });
+  }),
+  leader: async (fields) => ['ok', fieldsOf(await electionOf(fields).leader())],
+  async observe(fields, signal, call) {
+    for await (const state of electionOf(fields).observe({ signal })) {
+      writeLine('*', 'event', { call, ...fieldsOf(state), reset: Number(state.reset) });
+    }
+  },
   cancel: ({ call }) => calls.get(call)?.abort(),
-  release: async ({ lock }) => (await locks.get(lock).release() ? ['ok'] : ['lost', { text: 'it was no longer held' }]),
+  async release({ lock: name }) {
+    const lock = locks.get(name);
+    return await (lock.resign?.() ?? lock.release()) ? ['ok'] : ['lost', { text: 'it was no longer held' }];
+  },
   renew: ({ lock, lease }) => locks.get(lock).renew({ lease: Number(lease) }),
   check({ lock }) {
     const { remaining, check } = locks.get(lock);
@@ -68,7 +99,7 @@ const commands = {
   },
   async who({ client, key }) {
     const { holder, ...counts } = await clients.get(client).who(key);
-    return ['ok', holder ? { ...counts, ...holder, name: `${holder.identity} ${holder.name}`.trim() } : counts];
+    return ['ok', holder ? { ...counts, ...holder, name: nameOf(holder) } : counts];
   },
   async pairs({ client, key, callers, time }) {
     const end = performance.now() + Number(time);
@@ -92,7 +123,7 @@ async function run(line) {
   const call = new AbortController();
   calls.set(number, call);
   try {
-    writeLine(number, ...await commands[command](fields, call.signal) ?? ['ok']);
+    writeLine(number, ...await commands[command](fields, call.signal, number) ?? ['ok']);
   } catch (error) {
     writeLine(number, wordOf(error, call.signal), { text: error.message });
   }

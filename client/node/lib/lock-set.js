@@ -1,0 +1,142 @@
+// Several locks that are acquired, lost and released together (the "acquire several keys in order" rule in
+// docs/protocol.md). The members of LockSet are documented in index.d.ts.
+'use strict';
+
+const { inspect } = require('./builtins').builtins().util;
+const { LostError } = require('./errors');
+const { CLOSED } = require('./failures');
+const { errorOf } = require('./idempotent');
+const { RESPONSE_MIN_MS } = require('./limits');
+const { Lock, asyncDispose } = require('./lock');
+const { now, onAbort, pause } = require('./time');
+
+/**
+ * @import {AcquireOptions} from '../index'
+ * @import {Acquisition} from './acquire'
+ */
+
+/** @param {Lock} lock @param {() => void} listener */
+function onLoss({ signal }, listener) {
+  if (signal.aborted) listener();
+  return onAbort(signal, listener);
+}
+
+/** @template T @param {PromiseSettledResult<T>} result */
+function unwrap(result) {
+  if (result.status === 'rejected') throw result.reason;
+  return result.value;
+}
+
+class LockSet {
+  #locks;
+  #loss = new AbortController();
+
+  /** @param {Lock[]} locks */
+  constructor(locks) {
+    this.#locks = locks;
+    /** @type {ReadonlyMap<string, bigint>} */
+    this.tokens = new Map(locks.map(({ key, token }) => [key, token]));
+    this.check = () => {
+      if (this.held) return;
+      this.#loss.signal.throwIfAborted();
+      for (const lock of locks) lock.check();
+    };
+    for (const lock of locks) {
+      onLoss(lock, () => {
+        // The other keys stay held, because the application's work may still be running.
+        locks.forEach(Lock.stopRenewing);
+        this.#loss.abort(lock.signal.reason);
+      });
+    }
+  }
+
+  get held() {
+    return this.#locks.every(({ held }) => held);
+  }
+
+  get remaining() {
+    return Math.min(...this.#locks.map(({ remaining }) => remaining));
+  }
+
+  get signal() {
+    this.#locks.some(Lock.isLost); // Reads the clock, which may reveal a loss.
+    return this.#loss.signal;
+  }
+
+  /** @param {{lease?: number}} options */
+  async renew(options = {}) {
+    this.check();
+    const results = await Promise.allSettled(this.#locks.map((lock) => lock.renew(options)));
+    this.check();
+    results.forEach(unwrap);
+  }
+
+  async release() {
+    const results = await Promise.allSettled(this.#locks.map((lock) => lock.release()));
+    return !this.#loss.signal.aborted && results.map(unwrap).every(Boolean);
+  }
+
+  async [asyncDispose]() {
+    await Promise.allSettled(this.#locks.map((lock) => lock[asyncDispose]()));
+    this.#loss.signal.throwIfAborted();
+  }
+
+  toJSON() {
+    const tokens = Object.fromEntries(this.#locks.map(({ key, token }) => [key, String(token)]));
+    return { tokens, held: this.held, remaining: this.remaining };
+  }
+
+  /** @param {number} _ @param {import('node:util').InspectOptions} options */
+  [inspect.custom](_, options) {
+    return `LockSet ${inspect({ ...this.toJSON(), tokens: this.tokens }, options)}`;
+  }
+}
+
+/** @param {Lock[]} locks Releases them all. If that takes long, it continues in the background. */
+async function releaseAll(locks) {
+  const done = new AbortController();
+  Promise.allSettled(locks.map((lock) => lock.release())).then(() => done.abort());
+  await pause(RESPONSE_MIN_MS, [done.signal], { keepsProcess: true });
+}
+
+/**
+ * @param {import('./pool').Pool} pool
+ * @param {string[]} keys sorted, without duplicates
+ * @param {import('./arguments').AcquireParams} params
+ * @param {(key: string, options: AcquireOptions, onStart: (started: Acquisition) => void) => Promise<Lock>} acquire
+ */
+async function acquireAll(pool, keys, { wait, lease, limit, value, renew, signal }, acquire) {
+  /** @type {Lock[]} */ const locks = [];
+  /** @type {Acquisition | undefined} */ let current;
+  let deadline = now() + wait;
+  const stop = new AbortController();
+  const cleanUps = [
+    signal && onAbort(signal, () => stop.abort(signal.reason)),
+    pool.simulation?.afterFakeTime(() => {
+      current?.expire();
+      deadline = 0;
+    }, wait),
+  ];
+  try {
+    signal?.throwIfAborted();
+    for (const key of keys) {
+      const left = Math.max(0, Math.min(wait, deadline - now()));
+      const options = { wait: left, lease, limit, value, signal: stop.signal };
+      const lock = await acquire(key, options, (started) => (current = started));
+      locks.push(lock);
+      cleanUps.push(onLoss(lock, () => stop.abort(lock.signal.reason)));
+    }
+    stop.signal.throwIfAborted();
+    for (const lock of locks) lock.check();
+    if (!renew) locks.forEach(Lock.stopRenewing);
+    return new LockSet(locks);
+  } catch (error) {
+    const wasClosed = error instanceof LostError && pool.closing.aborted;
+    await releaseAll(locks);
+    throw wasClosed ? errorOf(keys[locks.length] ?? keys[0], 'acquired', { failure: CLOSED }) : error;
+  } finally {
+    for (const cleanUp of cleanUps) cleanUp?.();
+  }
+}
+
+module.exports = { acquireAll };

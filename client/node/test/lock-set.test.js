@@ -1,0 +1,83 @@
+// Tests Client.lockAll.
+'use strict';
+
+const assert = require('node:assert/strict');
+const test = require('node:test');
+const { setImmediate: turn } = require('node:timers/promises');
+const { FakeServer } = require('../testing');
+const { open, serve, until } = require('./helpers');
+
+const wait = 60_000;
+
+function setUp(t) {
+  const server = new FakeServer();
+  t.after(() => server.close());
+  return { server, client: server.client(), heldKeys: () => server.holders().map(({ key }) => key) };
+}
+
+test('keys are acquired once each, in the order of their UTF-8 bytes', async (t) => {
+  const { server, client, heldKeys } = setUp(t);
+  const set = await client.lockAll(['\u{1f512}', '\uff5e', 'a', 'Z', 'a'], { value: 'v' });
+  assert.deepEqual(heldKeys(), ['Z', 'a', '\uff5e', '\u{1f512}']);
+  assert.deepEqual([...set.tokens], server.holders().map(({ key, token }) => [key, token]));
+  assert.ok(server.holders().every(({ value }) => String(value) === 'v'));
+  assert.equal(JSON.parse(JSON.stringify(set)).tokens.a, String(set.tokens.get('a')));
+  await set.renew({ lease: 5000 });
+  assert.ok(set.held && set.remaining <= 5000);
+  assert.deepEqual([await set.release(), set.held, set.signal.aborted, heldKeys()], [true, false, false, []]);
+  assert.throws(set.check, { code: 'LOQUET_LOST' });
+});
+
+test('invalid keys are refused before any is acquired', async (t) => {
+  const { client, heldKeys } = setUp(t);
+  const many = Array.from({ length: 65 }, (_, number) => `k${number}`);
+  for (const keys of [[], 'ab', null, many, ['a', 1]]) await assert.rejects(client.lockAll(keys), { code: 'LOQUET_INVALID' });
+  await assert.rejects(client.lockAll(['a', 'b\n']), { code: 'LOQUET_INVALID', key: 'b\n' });
+  assert.deepEqual(heldKeys(), []);
+  assert.equal((await client.lockAll(new Set(many.slice(1)))).tokens.size, 64);
+});
+
+test('any failure releases the keys that were acquired', async (t) => {
+  const { server, client, heldKeys } = setUp(t);
+  const stop = new AbortController();
+  server.hold('c');
+  await assert.rejects(client.lockAll(['a', 'b', 'c', 'd']), { code: 'LOQUET_HELD', key: 'c' });
+  assert.deepEqual(heldKeys(), ['c']);
+  for (const [interrupt, error, signal] of [
+    [() => stop.abort(), { name: 'AbortError' }, stop.signal],
+    [() => server.expire('a'), { code: 'LOQUET_LOST', key: 'a' }],
+    [() => client.close(), { code: 'LOQUET_CLOSED', key: 'c' }],
+  ]) {
+    const failing = assert.rejects(client.lockAll(['a', 'b', 'c'], { wait, signal }), error);
+    await until(() => server.waiters('c') === 1);
+    await Promise.all([failing, interrupt()]);
+    assert.deepEqual([heldKeys(), server.waiters('c')], [['c'], 0]);
+  }
+});
+
+test('the loss of one key is the loss of the set, and the others stay held until the release', async (t) => {
+  const { server, client, heldKeys } = setUp(t);
+  const set = await client.lockAll(['a', 'b', 'c']);
+  server.expire('b');
+  server.expire('a');
+  await turn();
+  assert.deepEqual([set.held, set.remaining, set.signal.reason.key, heldKeys()], [false, 0, 'b', ['c']]);
+  assert.throws(set.check, { code: 'LOQUET_LOST', key: 'b' });
+  await assert.rejects(set[Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')](), { code: 'LOQUET_LOST', key: 'b' });
+  assert.deepEqual([await set.release(), heldKeys()], [false, []]);
+});
+
+test('callers that name keys in opposite orders do not deadlock', async (t) => {
+  const { endpoints } = await serve(t);
+  let inside = 0;
+  await Promise.all([['a', 'b', 'c'], ['c', 'b', 'a'], ['c', 'a']].map(async (keys) => {
+    const client = open(t, endpoints);
+    for (let round = 0; round < 30; round++) {
+      const set = await client.lockAll(keys, { wait });
+      assert.equal(++inside, 1);
+      await turn();
+      inside--;
+      assert.ok(await set.release());
+    }
+  }));
+});
