@@ -154,7 +154,7 @@ func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case r.err == nil:
 		return a.endless && r.response.op == opTimeout
-	case a.endless && a.wait > maxBasic && errors.Is(r.err, errors.ErrUnsupported):
+	case a.endless && a.wait > maxBasic && a.value == "" && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true
 	}

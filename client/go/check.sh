@@ -67,7 +67,8 @@ run_tests() {
 
 fuzz() {
     local copy status=0
-    copy=$(mktemp -d) && cp -r ./*.go internal go.mod "$copy" || return # Fuzz a copy, because findings are written to the source directory.
+    # Fuzz a copy, because findings are written to the source directory.
+    copy=$(mktemp -d) && cp -r ./*.go internal loquettest go.mod "$copy" || return
     GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzResponses -fuzztime 30s || status=$?
     rm -rf "$copy"
     return "$status"

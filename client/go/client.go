@@ -11,6 +11,8 @@
 // another client. However, a process can be paused between any two instructions. Where that matters, have the protected
 // resource reject any token smaller than the largest it has seen.
 //
+// [Client.Election] elects a leader and lets other clients follow it. [Client.LockAll] acquires several keys.
+//
 // [Client] and [Lock] are safe for concurrent use by multiple goroutines. To test code that uses them without a server,
 // see package [loquet/loquettest].
 package loquet
@@ -113,7 +115,8 @@ func newClient(config Config, endpoints []endpoint, credentials *credentials) *C
 	return c
 }
 
-// Close stops all calls, connections and goroutines of the client within about two seconds. It always returns nil.
+// Close stops all calls, observers, connections and goroutines of the client within about two seconds. It always returns
+// nil.
 //
 // Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
 // because the work that they protect may need time to stop. They are freed when their leases expire.
@@ -124,6 +127,11 @@ func (c *Client) Close() error {
 	}
 	for _, l := range c.locks.close() {
 		l.end(l.lost("the client was closed").because(ErrClosed))
+		if l.provisional.Load() {
+			c.pool.mu.Lock()
+			c.pool.releaseInBackground(l.key, l.token, callTimeout)
+			c.pool.unlock()
+		}
 	}
 	c.pool.close()
 	close(c.closed)

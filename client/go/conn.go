@@ -35,24 +35,25 @@ type conn struct {
 	// held.
 	ready, draining, closed bool
 
-	suspected   bool               // an acquire could not wait any longer for the pong; see routing.go
-	announced   bool               // EventConnected was reported, and EventDisconnected was not
-	writing     bool               // a goroutine is in flush
-	batch       []byte             // write buffer, owned by the goroutine in flush
-	level       byte               // the cluster's feature level
-	instance    uint64             // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
-	received    time.Time          // when the last frame arrived
-	answered    bool               // at least one request has received a response other than FAILED
-	queue       sendQueue          // requests not yet sent
-	control     []byte             // unsent control frames: pings, cancels and the client's name
-	open        map[tag][]*request // sent requests awaiting a response, oldest first
-	callers     int                // number of unsent or unanswered requests that a caller is still waiting for
-	silentSince time.Time          // when a frame last arrived, or when the connection last went from idle to busy
-	pinged      time.Time          // when the unanswered ping was sent; zero if there is none
-	pingedRun   time.Duration      // the same moment in running time
-	roundTrip   time.Duration      // the shortest time that a ping has taken
-	idle        time.Duration      // how long the connection has had no caller
-	watchdog    *time.Timer        // timer that runs the watch method; nil while no run is scheduled
+	suspected   bool                // an acquire could not wait any longer for the pong; see routing.go
+	announced   bool                // EventConnected was reported, and EventDisconnected was not
+	writing     bool                // a goroutine is in flush
+	batch       []byte              // write buffer, owned by the goroutine in flush
+	level       byte                // the cluster's feature level
+	instance    uint64              // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
+	received    time.Time           // when the last frame arrived
+	answered    bool                // at least one request has received a response other than FAILED
+	queue       sendQueue           // requests not yet sent
+	control     []byte              // unsent control frames: pings, cancels and the client's name
+	open        map[tag][]*request  // sent requests awaiting a response, oldest first
+	watches     map[uint64]*request // live watches, by ID
+	callers     int                 // number of unsent or unanswered requests that a caller is still waiting for
+	silentSince time.Time           // when a frame last arrived, or when the connection last went from idle to busy
+	pinged      time.Time           // when the unanswered ping was sent; zero if there is none
+	pingedRun   time.Duration       // the same moment in running time
+	roundTrip   time.Duration       // the shortest time that a ping has taken
+	idle        time.Duration       // how long the connection has had no caller
+	watchdog    *time.Timer         // timer that runs the watch method; nil while no run is scheduled
 }
 
 // A tag holds the fields that match a response to its request.
@@ -62,6 +63,12 @@ type tag struct {
 }
 
 func (c *conn) enqueue(r *request) {
+	if c.level < 3 && r.needsLevel3() {
+		c.pool.setLevel(c.level)
+		r.retry = r.watch != nil && r.watch.isHint
+		r.finish(c.belowLevel3())
+		return
+	}
 	if !c.hasInfo && !r.isBasic() {
 		r.finish(c.tooOld())
 		return
@@ -116,6 +123,8 @@ func (c *conn) write() {
 	}
 }
 
+func (c *conn) expectsInput() bool { return len(c.open) > 0 || len(c.watches) > 0 }
+
 // isQuiet reports whether no request is pending. If so, the socket buffer has room, and a write cannot block.
 func (c *conn) isQuiet() bool { return c.callers == 0 && len(c.open) == 0 && !c.writing }
 
@@ -143,7 +152,7 @@ func (c *conn) render(batch []byte) []byte {
 	batch, c.control = append(batch, c.control...), nil
 	now, sentAt := time.Now(), c.pool.leaseClock()
 	sentRun := c.pool.running.read(now)
-	if len(c.open) == 0 {
+	if !c.expectsInput() {
 		c.silentSince = now
 	}
 	for c.queue.first != nil && len(batch) < maxBatch {
@@ -161,12 +170,21 @@ func (c *conn) render(batch []byte) []byte {
 		if r.extend > 0 && c.level >= 3 {
 			r.op, r.lease = opExtendOnly, r.extend
 		}
+		if r.op == opWatch { // A fresh ID keeps late events from matching another watch.
+			c.pool.lastWatchID++
+			r.number = c.pool.lastWatchID
+		}
 		q := r.requestFrame
 		// Shorten the wait to the time left until the deadline (the "recompute the wait" rule in docs/protocol.md).
 		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt, r.sentRun = true, sentAt, sentRun
-		c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
+		if r.watch != nil {
+			c.callers--
+			c.watches[r.number] = r
+		} else {
+			c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
+		}
 	}
 	return batch
 }
@@ -196,6 +214,7 @@ func (c *conn) requeue() {
 func (c *conn) drain(why *Error) {
 	c.draining = true
 	c.requeue()
+	c.endWatches(why)
 	c.armWatchdog()
 	c.announce(false, why)
 }
@@ -204,6 +223,7 @@ func (c *conn) drain(why *Error) {
 func (c *conn) suspend(why *Error) {
 	c.ready = false
 	c.requeue()
+	c.endWatches(why)
 	c.armWatchdog()
 	c.announce(false, why)
 	c.pool.failed(c.server, why)
@@ -214,6 +234,7 @@ func (c *conn) resume() {
 	c.ready = true
 	c.announce(!c.draining, nil)
 	c.pool.reached(c.server)
+	c.pool.setLevel(c.level)
 }
 
 // announce reports a change in whether the connection can be used.
@@ -243,6 +264,7 @@ func (c *conn) close(why *Error) {
 	c.announce(false, why)
 	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
 	c.requeue()
+	c.endWatches(why)
 	c.socket.Close() // Close the raw socket, because closing the TLS stream could block.
 	close(c.wake)
 	if c.watchdog != nil {
@@ -298,10 +320,10 @@ func (c *conn) watch() {
 	c.watchdog = nil
 	now := time.Now()
 	c.pool.running.read(now)
-	if c.callers == 0 {
+	if c.callers == 0 && len(c.watches) == 0 {
 		c.idle += watchEvery
 	}
-	switch due := len(c.open) > 0; {
+	switch due := c.expectsInput(); {
 	case c.closed:
 	case due && c.pongOverdue(now, pingTimeout):
 		c.closeUnresponsive()

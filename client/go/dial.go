@@ -21,6 +21,7 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 // dial connects to s and adds the connection to the pool. timeout limits the handshake.
 func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 	c := &conn{pool: p, server: s, class: class, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
+	c.watches = map[uint64]*request{}
 	reason, err := c.connect(timeout)
 	p.mu.Lock()
 	defer p.unlock()

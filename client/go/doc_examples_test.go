@@ -38,7 +38,9 @@ func TestDocumentationExamples(t *testing.T) {
 	u := &user{dir: t.TempDir()}
 	u.endpoint, _ = serve(t)
 	u.client = open(t, Config{Endpoints: u.endpoint})
-	programs := map[string]func(*testing.T){"report": u.report, "worker": u.worker, "election": u.election, "testing": u.testing}
+	programs := map[string]func(*testing.T){
+		"report": u.report, "worker": u.worker, "election": u.election, "follower": u.follower, "testing": u.testing,
+	}
 	page, err := os.ReadFile("../../docs/go.md")
 	ok(t, err)
 	u.run(t, "go mod init example", "")
@@ -83,9 +85,9 @@ func (u *user) worker(t *testing.T) {
 }
 
 func (u *user) election(t *testing.T) {
-	first := start(t, u.command("exec bin/election"))
+	first := start(t, u.command("exec bin/election web-1:8080"))
 	token := first.waitForLine(t, `leading in term (\d+)`)
-	second := start(t, u.command("exec bin/election"))
+	second := start(t, u.command("exec bin/election web-2:8080"))
 	waitForCounts(t, u.client, "leader", 1, 1)
 	ok(t, first.Process.Signal(os.Interrupt))
 	first.waitForLine(t, "stepping down")
@@ -93,4 +95,16 @@ func (u *user) election(t *testing.T) {
 	if next := second.waitForLine(t, `leading in term (\d+)`); next <= token {
 		t.Fatalf("term %s came after %s", next, token)
 	}
+	ok(t, second.Process.Signal(os.Interrupt))
+	ok(t, second.Wait())
+}
+
+func (u *user) follower(t *testing.T) {
+	follower := start(t, u.command("exec bin/follower"))
+	follower.waitForLine(t, "^no leader")
+	term, err := u.client.Election("leader").Campaign(background, "web-3:8080")
+	ok(t, err)
+	follower.waitForLine(t, `^the leader is at "web-3:8080"`)
+	ok(t, term.Resign())
+	follower.waitForLine(t, "^no leader")
 }

@@ -38,7 +38,7 @@ var (
 
 // Error is the error type returned by this package. Its message is a single line that is safe to print.
 type Error struct {
-	Kind   error   // one of the Err values, or context.Canceled
+	Kind   error   // one of the Err values, or the error of a context
 	Holder *Holder // with ErrHeld, the oldest holder of the lock; nil if unknown
 	Key    string  // the key that the call was about; empty if there is none
 

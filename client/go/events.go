@@ -19,7 +19,7 @@ const (
 	EventConnected EventKind = "connected"
 	// EventDisconnected means that such a connection can no longer be used. Err is nil if the client did not need it.
 	EventDisconnected EventKind = "disconnected"
-	// EventAcquired means that Acquire, TryAcquire, Do or Adopt obtained a lock. Duration includes the wait.
+	// EventAcquired means that a call, such as Acquire or Campaign, obtained a lock. Duration includes the wait.
 	EventAcquired EventKind = "acquired"
 	// EventAcquireFailed means that such a call did not obtain the lock. Duration includes the wait.
 	EventAcquireFailed EventKind = "acquire_failed"

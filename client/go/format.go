@@ -45,6 +45,7 @@ func (l *Lock) state() string {
 var kindNames = map[error]string{
 	ErrHeld: "held", ErrBusy: "busy", ErrUnavailable: "unavailable", ErrUnknown: "unknown", ErrLost: "lost",
 	ErrDenied: "denied", ErrTLS: "tls", ErrInvalid: "invalid", ErrClosed: "closed", context.Canceled: "canceled",
+	context.DeadlineExceeded: "deadline_exceeded",
 }
 
 // MarshalJSON returns an object with "kind" (such as "held" or "lost") and "message". Where they apply, it also has

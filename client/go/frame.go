@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"strings"
 	"time"
 	"unicode/utf8"
 )
@@ -22,12 +23,22 @@ const (
 	opRenew      = 'K'
 	opExtend     = 'L'
 	opNotHeld    = 'N'
+	opWatch      = 'O'
 	opPing       = 'P'
 	opRelease    = 'R'
 	opShare      = 'S'
 	opTimeout    = 'T'
+	opUnwatch    = 'U'
+	opValue      = 'V'
 	opWho        = 'W'
 	opExtendOnly = 'X'
+)
+
+// Modes of a watch.
+const (
+	watchChanges = 0
+	watchForced  = 1
+	watchOnce    = 2
 )
 
 // The readiness in an INFO frame once the connection's certificate has expired.
@@ -41,6 +52,7 @@ const (
 	reasonNoLeader   = 4
 	reasonStopping   = 5
 	reasonQuarantine = 6
+	reasonWatches    = 13
 )
 
 // A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
@@ -79,10 +91,12 @@ var (
 // A requestFrame is a frame from client to server.
 type requestFrame struct {
 	op          byte
-	number      uint64 // owner ID, token, nonce or holder index, depending on op
+	number      uint64 // owner ID, token, nonce, holder index or watch ID, depending on op
 	key         string // the key; for opInfo, the client's name
 	wait, lease time.Duration
 	limit       uint16
+	mode        byte   // opWatch
+	value       string // opValue
 	// extend applies only to renewals. If it is nonzero and the server is at feature level 3, the renewal is sent as
 	// opExtendOnly, with extend as its lease.
 	extend time.Duration
@@ -91,13 +105,14 @@ type requestFrame struct {
 // A response is a frame from server to client.
 type response struct {
 	op     byte
-	number uint64  // the owner ID, token, nonce or holder index echoed from the request; for opInstance, the instance ID
+	number uint64  // the number of the request; for opInstance, the instance ID
 	key    string  // the key; for opError and opInfo, the text
 	token  uint64  // opAcquire: the fencing token
 	failed byte    // opFailed: the opcode of the request that failed
 	code   byte    // opError: the code; opFailed: the reason; opInfo: nonzero if the server is ready
 	level  byte    // opInfo: the feature level
 	holder *Holder // opWho: the holder
+	state  *State  // opWatch: the event
 }
 
 // units returns d as a whole number of units, rounded up.
@@ -112,7 +127,9 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		b = append(b, byte(units(q.wait, time.Second)), byte(units(q.lease, time.Second)))
 	case opRenew:
 		b = append(b, byte(units(q.lease, time.Second)))
-	case opShare:
+	case opWatch:
+		b = append(b, q.mode)
+	case opShare, opValue:
 		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
 		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
 		b = wire.AppendUint16(b, q.limit)
@@ -124,14 +141,24 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 	} else if q.op != opInfo {
 		b = wire.AppendUint64(b, q.number)
 	}
+	if q.op == opValue {
+		b = append(wire.AppendUint16(b, uint16(len(q.value))), q.value...)
+	}
 	return append(append(b, q.key...), '\n')
 }
 
-func (q *requestFrame) acquires() bool { return q.op == opAcquire || q.op == opShare }
+func (q *requestFrame) acquires() bool {
+	return q.op == opAcquire || q.op == opShare || q.op == opValue
+}
+
+// reads reports whether the request asks for the state of a key, which needs the permission 'see'.
+func (q *requestFrame) reads() bool { return q.op == opWho || q.op == opWatch }
+
+func (q *requestFrame) needsLevel3() bool { return q.op == opValue || q.op == opWatch }
 
 // changes reports whether the request can modify a lock. A request with token 0 cannot, because no holder has that
 // token.
-func (q *requestFrame) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
+func (q *requestFrame) changes() bool { return !q.reads() && q.op != opPing && q.number != 0 }
 
 // canShorten reports whether the request could shorten a lease if it were executed late.
 func (q *requestFrame) canShorten() bool {
@@ -139,7 +166,9 @@ func (q *requestFrame) canShorten() bool {
 }
 
 // isBasic reports whether every server version supports the request.
-func (q *requestFrame) isBasic() bool { return q.op != opShare && q.op != opExtend && q.op != opWho }
+func (q *requestFrame) isBasic() bool {
+	return q.op != opShare && q.op != opExtend && q.op != opWho && !q.needsLevel3()
+}
 
 // matches reports whether a can be the response to q. The caller has already compared their numbers and keys.
 func (q *requestFrame) matches(a *response) bool {
@@ -160,15 +189,22 @@ func (q *requestFrame) matches(a *response) bool {
 
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
-	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9,
+	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
-// incomplete. It returns 0 for an unknown opcode.
+// incomplete. It returns 0 for an unknown opcode or an overlong value.
 func keyOffset(b []byte) int {
 	size := headerSize[b[0]]
 	if b[0] == opWho && len(b) >= size {
 		size += int(b[size-1])
+	}
+	if b[0] == opWatch && len(b) >= size {
+		nameSize, valueSize := int(b[size-3]), int(wire.Uint16(b[size-2:]))
+		if valueSize > maxValue {
+			return 0
+		}
+		size += nameSize + valueSize
 	}
 	return size
 }
@@ -211,25 +247,43 @@ func parseResponse(b []byte) response {
 		a.failed, a.code, a.number = b[1], b[2], wire.Uint64(b[3:])
 	case opWho:
 		a.number, a.holder = uint64(wire.Uint16(b[1:])), parseHolder(b[:offset])
+	case opWatch:
+		a.number, a.state = wire.Uint64(b[1:]), parseState(b[:offset])
 	default:
 		a.number = wire.Uint64(b[1:])
 	}
 	return a
 }
 
+// splitName returns the parts of a client name as a server reports it.
+func splitName(b []byte) (address, name, remote string) {
+	names, remote, _ := strings.Cut(string(b), "  ")
+	address, name, _ = strings.Cut(names, " ")
+	return address, name, remote
+}
+
+func parseState(b []byte) *State {
+	s := &State{Instance: wire.Uint64(b[9:]), Revision: wire.Uint64(b[17:]), Holders: int(wire.Uint16(b[25:]))}
+	if s.Holders > 0 {
+		valueAt := 30 + int(b[27])
+		s.Leader = &Leader{Value: string(b[valueAt:])}
+		s.Leader.Address, s.Leader.Name, s.Leader.RemoteAddress = splitName(b[30:valueAt])
+	}
+	return s
+}
+
 func parseHolder(b []byte) *Holder {
-	names, remote, _ := bytes.Cut(b[24:], []byte("  "))
-	address, name, _ := bytes.Cut(names, []byte{' '})
+	address, name, remote := splitName(b[24:])
 	h := &Holder{
-		Name:    string(name),
-		Address: string(address),
+		Name:    name,
+		Address: address,
 		Held:    -1,
 		Left:    time.Duration(wire.Uint32(b[19:])) * time.Millisecond,
 		Holders: int(wire.Uint16(b[3:])),
 		Limit:   int(wire.Uint16(b[5:])),
 		Waiters: int(wire.Uint32(b[7:])),
 
-		RemoteAddress: string(remote),
+		RemoteAddress: remote,
 	}
 	// ms is how long the lock has been held. Values from 2^43 up do not fit in a Duration and are ignored. This
 	// includes the maximum uint64, which the server sends if it does not know.

@@ -27,12 +27,13 @@ type vector struct {
 
 type goldenFrame struct {
 	Op, Failed, Owner, Token, Nonce, Number, Instance, Held, Name, Key, Text string
+	ID, Revision, Value                                                      string
 
-	Code, Level, Ready, Reason     byte
-	Limit, Index, Holders, Waiters int
-	Wait, Lease, Left              time.Duration
-	FineWait                       time.Duration `json:"wait_ms"`
-	FineLease                      time.Duration `json:"lease_ms"`
+	Code, Level, Ready, Reason, Mode byte
+	Limit, Index, Holders, Waiters   int
+	Wait, Lease, Left                time.Duration
+	FineWait                         time.Duration `json:"wait_ms"`
+	FineLease                        time.Duration `json:"lease_ms"`
 }
 
 func vectors(t *testing.T, direction string) (all []vector) {
@@ -56,7 +57,15 @@ func u64(digits string) uint64 {
 	return n
 }
 
+func (f *goldenFrame) value() string {
+	value, _ := hex.DecodeString(f.Value)
+	return string(value)
+}
+
 func (f *goldenFrame) number() uint64 {
+	if f.ID != "" {
+		return u64(f.ID)
+	}
 	return u64(f.Owner+f.Token+f.Nonce+f.Number+f.Instance) + uint64(f.Index)
 }
 
@@ -67,6 +76,13 @@ func (f *goldenFrame) response() response {
 		a.number, a.token = u64(f.Owner), u64(f.Token)
 	case 'F':
 		a.failed = f.Failed[0]
+	case 'O':
+		a.state = &State{Holders: f.Holders, Instance: u64(f.Instance), Revision: u64(f.Revision)}
+		if f.Holders > 0 {
+			names, remote, _ := strings.Cut(f.Name, "  ")
+			a.state.Leader = &Leader{Value: f.value(), RemoteAddress: remote}
+			a.state.Leader.Address, a.state.Leader.Name, _ = strings.Cut(names, " ")
+		}
 	case 'W':
 		a.holder = &Holder{Held: -1, Left: f.Left * time.Millisecond, Holders: f.Holders, Limit: f.Limit, Waiters: f.Waiters}
 		a.holder.Address, a.holder.Name, _ = strings.Cut(f.Name, " ")
@@ -89,7 +105,7 @@ func TestGoldenRequests(t *testing.T) {
 	for _, v := range vectors(t, "requests") {
 		if f := v.Frame; f != nil {
 			q := requestFrame{
-				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit),
+				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit), mode: f.Mode, value: f.value(),
 				wait: f.Wait*time.Second + f.FineWait*time.Millisecond, lease: f.Lease*time.Second + f.FineLease*time.Millisecond,
 			}
 			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
@@ -117,6 +133,7 @@ func TestGoldenResponses(t *testing.T) {
 
 func FuzzResponses(f *testing.F) {
 	f.Add([]byte("I\x02\x01node\nPloquet?2\nA1234567812345678key\nFA\x0412345678k\nW1212121234123456781234\x03a bk\nE\x06bye\n"))
+	f.Add([]byte("O123456781234567812345678\x00\x01\x03\x00\x02a b\nvkey\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		whole, wholeErr := decode(bytes.NewReader(b))
 		pieces, piecesErr := decode(iotest.OneByteReader(bytes.NewReader(b)))

@@ -5,6 +5,7 @@ import "time"
 // Protocol limits (docs/protocol.md).
 const (
 	maxText    = 1024 // maximum length of a key or name, in bytes
+	maxValue   = 1024 // maximum length of a value, in bytes
 	maxHolders = 65535
 	maxListed  = 1000 // a holder query can return only the oldest 1000 holders
 	minLease   = time.Second
@@ -33,6 +34,9 @@ const (
 	firstLease = time.Minute
 	// longest renewal interval, which bounds how long a forced release goes unnoticed
 	maxRenewGap = time.Minute
+	// An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule).
+	watchAfter  = time.Second
+	maxKeys     = 64               // keys in one call; they are acquired one at a time, and each is renewed separately
 	maxRetryGap = 10 * time.Second // longest delay after a failed renewal
 	// Longest delay of any timer. Timers stop while the machine is suspended, so the client must reread its clock this
 	// often to notice an expired lease.
@@ -63,6 +67,7 @@ const (
 	// If servers report different cluster instance IDs, the client pings them all. This is the timeout of that ping.
 	instanceCheck   = 2 * time.Second
 	instancePoll    = 5 * time.Millisecond   // how often to check for ping responses during instanceCheck
+	conflictPoll    = 250 * time.Millisecond // how often an observer checks whether such a conflict has ended
 	idleTimeout     = 10 * time.Second       // how long a spare connection is kept
 	watchEvery      = 250 * time.Millisecond // watchdog interval; the precision of pingAfter, pingTimeout and idleTimeout
 	minBackoff      = 20 * time.Millisecond  // initial backoff; short enough to reconnect within a one-second lease

@@ -16,7 +16,6 @@ type Lock struct {
 	client      *Client
 	key         string
 	token       uint64
-	manual      bool
 	exclusive   bool
 	acquiredAt  time.Duration   // read from leaseClock, like the other times
 	values      context.Context // has the values of the acquiring call's context, and is never canceled
@@ -27,9 +26,13 @@ type Lock struct {
 	previous, next *Lock // neighbors in heldLocks, which guards them
 	ended          atomic.Bool
 	cancelWork     atomic.Pointer[context.CancelCauseFunc] // cancels the context that Client.Do passes to its work
+	inDoubt        atomic.Bool                             // the watch has reported an event since the last automatic renewal started
+	provisional    atomic.Bool                             // the application has not got the lock from LockAll yet, so Client.Close releases it
 	lossSteps      atomic.Int32                            // see allowLossEvent
 
 	mu           sync.Mutex
+	manual       bool
+	watch        *watch // nil until the lock has been renewed automatically for watchAfter
 	validity     validity
 	timer        *time.Timer   // fires when a renewal or the expiry is due, so an idle lock needs no goroutine
 	timerDue     time.Duration // when the timer should fire
@@ -55,6 +58,9 @@ func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t val
 		values: context.WithoutCancel(ctx), renewalSlot: make(chan struct{}, 1), validity: t,
 	}
 	l.releaseEnded.L = &l.mu
+	if o.provisional {
+		l.provisional.Store(true)
+	}
 	l.ctx, l.cancel = context.WithCancelCause(l.mark(l.values))
 	l.mu.Lock()
 	l.timerDue = l.nextDue(l.acquiredAt)

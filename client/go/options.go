@@ -32,12 +32,20 @@ func Shared() Option { return Limit(maxHolders) }
 // NoRenewal disables automatic renewal. Unless the caller renews the lock, it is lost shortly before its lease expires.
 func NoRenewal() Option { return func(o *acquireParams) { o.manual = true } }
 
+// Value attaches up to 1024 arbitrary bytes to the grant, which observers of the key see. Unless the value is empty, it
+// needs feature level 3.
+func Value[T ~string | ~[]byte](value T) Option {
+	copied := string(value)
+	return func(o *acquireParams) { o.value = copied }
+}
+
 // acquireParams holds the key and options of an acquire.
 type acquireParams struct {
-	key             string
+	key, value      string
 	wait, lease     time.Duration
 	limit           int
 	endless, manual bool
+	provisional     bool // see Lock.provisional
 }
 
 func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
@@ -50,6 +58,9 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	}
 	if o.limit < 1 || o.limit > maxHolders {
 		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxHolders, o.limit)
+	}
+	if len(o.value) > maxValue {
+		return o, fail(ErrInvalid, "value is %d bytes long; the maximum is %d", len(o.value), maxValue)
 	}
 	if err := checkLease(o.lease); err != nil {
 		return o, err
@@ -92,6 +103,9 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 		q.lease = firstLease
 	} else if o.limit == 1 && o.wait <= maxBasic && isBasicLease(o.lease) {
 		q.op = opAcquire
+	}
+	if o.value != "" {
+		q.op, q.value = opValue, o.value
 	}
 	return q
 }

@@ -55,6 +55,11 @@ type pool struct {
 	scarceUntil   time.Time            // until this time, requests share the existing connections because a new one was refused
 	timer         *time.Timer          // starts the next dial while requests are queued
 	running       runClock
+
+	watches     map[*watch]struct{} // all watches that have not ended
+	parked      map[*watch]struct{} // those that wait for feature level 3
+	level       byte                // the feature level that a ready server reported last
+	lastWatchID uint64
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials, events *reporter) *pool {
@@ -63,6 +68,7 @@ func newPool(endpoints []endpoint, name string, tls *credentials, events *report
 		resolve: net.DefaultResolver.LookupHost, dialSocket: dialTCP, leaseClock: leaseClock,
 		closing: make(chan struct{}), drained: make(chan struct{}),
 		busy: 1, at: rand.Intn(len(endpoints)), lookups: map[endpoint]*lookup{},
+		watches: map[*watch]struct{}{}, parked: map[*watch]struct{}{},
 	}
 	p.lifetime, p.end = context.WithCancel(context.Background())
 	for i, e := range endpoints {
@@ -97,7 +103,9 @@ func (p *pool) unlock() {
 	}
 }
 
-func (p *pool) hasQueued() bool {
+func (p *pool) hasQueued() bool { return p.hasQueuedCalls() || p.queues[watchKind].len() > 0 }
+
+func (p *pool) hasQueuedCalls() bool {
 	return p.queues[idempotentKind].len()+p.queues[tryKind].len()+p.queues[waitKind].len() > 0
 }
 
@@ -151,7 +159,12 @@ func closedError() *Error { return fail(ErrClosed, "the client is closed") }
 // goroutines.
 func (p *pool) close() {
 	close(p.closing)
-	p.exit()
+	p.mu.Lock()
+	for w := range p.watches {
+		w.fail(closedError())
+	}
+	p.ended()
+	p.unlock()
 	timer := time.NewTimer(closeTimeout)
 	defer timer.Stop()
 	select {

@@ -72,6 +72,8 @@ func (c *conn) handle(a *response) {
 		c.resume()
 	case a.op == opInfo:
 		c.resume()
+	case a.op == opWatch || a.op == opFailed && a.failed == opWatch:
+		c.handleWatch(a)
 	default:
 		c.handleResponse(a)
 	}
@@ -101,7 +103,7 @@ func (c *conn) match(a *response) *request {
 func (c *conn) handleResponse(a *response) {
 	switch r := c.match(a); {
 	case r == nil:
-		c.closeFailed(fail(ErrUnavailable, "%s sent a response that matches no request", c.server))
+		c.closeFailed(c.mismatchError())
 	case r.abandoned && r.acquires():
 		if a.op == opAcquire {
 			c.pool.releaseInBackground(r.key, a.token, r.lease)
@@ -127,7 +129,7 @@ func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
 	case r.once || why.Kind != ErrUnavailable:
-	case a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && r.op != opWho:
+	case a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && !r.reads():
 		r.retry = true
 		if c.ready {
 			c.suspend(why)
@@ -163,13 +165,19 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 	switch reason {
 	case reasonNoRight:
 		right := "lock"
-		if q.op == opWho {
+		if q.reads() {
 			right = "see"
 		}
 		return fail(ErrDenied, "%s lacks the right '%s' on %s", identity(c.config), right, quote(q.key))
 	case reasonRange:
+		if q.op == opWatch {
+			return fail(ErrInvalid, "%s does not allow this kind of watch", c.server)
+		}
 		return fail(ErrInvalid, "the servers do not allow a lease of %v (see max_lease)", q.lease)
 	case reasonLevel:
+		if q.needsLevel3() {
+			return c.belowLevel3()
+		}
 		return fail(ErrInvalid, "the cluster's feature level is too low for %s: upgrade all servers, then raise the level", features).because(errors.ErrUnsupported)
 	case reasonNoLeader:
 		return c.noLeader()
@@ -177,6 +185,8 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 		return fail(ErrUnavailable, "%s is stopping", c.server)
 	case reasonQuarantine:
 		return c.quarantine()
+	case reasonWatches:
+		return fail(ErrBusy, "%s has reached its limit on watches", c.server)
 	}
 	return fail(ErrUnavailable, "%s refused the request (reason %d)", c.server, reason)
 }
@@ -185,6 +195,15 @@ const features = "shared locks, holder queries, fractional leases and times abov
 
 func (c *conn) tooOld() *Error {
 	return fail(ErrInvalid, "%s is too old: %s require Loquet 0.2.0", c.server, features).because(errors.ErrUnsupported)
+}
+
+func (c *conn) belowLevel3() *Error {
+	return fail(ErrInvalid, "values and watches require feature level 3, which %s lacks: upgrade all servers, then raise the level",
+		c.server).because(errors.ErrUnsupported)
+}
+
+func (c *conn) mismatchError() *Error {
+	return fail(ErrUnavailable, "%s sent a response that matches no request", c.server)
 }
 
 func (c *conn) noLeader() *Error {

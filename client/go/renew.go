@@ -115,20 +115,25 @@ func (l *Lock) nextDue(now time.Duration) time.Duration {
 	switch {
 	case l.autoRenewing && l.overdueAt != 0:
 		due = min(due, l.overdueAt)
+	case !l.manual && !l.autoRenewing && l.inDoubt.Load():
+		due = now
 	case !l.manual && !l.autoRenewing:
 		due = min(due, l.validity.renewAt)
+	}
+	if !l.manual && l.watch == nil {
+		due = min(due, l.acquiredAt+watchAfter)
 	}
 	return max(due, now)
 }
 
-// tick runs when the timer fires. It rearms the timer before renewing, so that expiry is detected on time even if the
-// renewal hangs.
+// tick runs when the timer fires, and after an event of the watch. It rearms the timer before renewing, so that expiry
+// is detected on time even if the renewal hangs.
 func (l *Lock) tick() {
 	l.mu.Lock()
 	now := l.client.pool.leaseClock()
 	stall := l.recordStall(now)
 	// A long stall is often followed by another, so renew while the process is running.
-	due := !l.manual && !l.autoRenewing && (now >= l.validity.renewAt || stall >= l.validity.lease/10)
+	due := !l.manual && !l.autoRenewing && (now >= l.validity.renewAt || stall >= l.validity.lease/10 || l.inDoubt.Load())
 	if due {
 		l.autoRenewing, l.renewalBegan = true, now
 	}
@@ -139,8 +144,16 @@ func (l *Lock) tick() {
 	if overdue {
 		l.overdueAt = 0
 	}
+	var newWatch *watch
+	if !l.manual && l.watch == nil && now >= l.acquiredAt+watchAfter {
+		newWatch = l.newWatch()
+		l.watch = newWatch
+	}
 	held := l.schedule() > 0
 	l.mu.Unlock()
+	if held && newWatch != nil {
+		l.startWatching(newWatch)
+	}
 	if held && due {
 		l.autoRenew()
 	} else if held && overdue {
@@ -164,6 +177,7 @@ func (l *Lock) reportOverdue() {
 func (l *Lock) autoRenew() {
 	l.renewalSlot <- struct{}{}
 	defer func() { <-l.renewalSlot }()
+	l.inDoubt.Store(false)
 	lease := l.validity.lease // Safe without l.mu: only the holder of renewalSlot changes l.validity.
 	err := l.renew(l.ctx, request{requestFrame: extension(l.key, l.token, lease)})
 	// ErrInvalid means that the server's max_lease was lowered below this lease. Retry with a renewal that names no

@@ -29,7 +29,8 @@ type request struct {
 	// If noResend is set, the request is not sent again once a server may have executed it. It is set on a renewal
 	// whose purpose is to shorten a lease.
 	noResend bool
-	tries    int // number of earlier attempts in the same call
+	watch    *watch // set if the request starts a watch; it is then done only when that watch is interrupted
+	tries    int    // number of earlier attempts in the same call
 
 	beganRun time.Duration // when the first attempt was submitted, in running time
 
@@ -53,6 +54,8 @@ type request struct {
 
 func (r *request) kind() requestKind {
 	switch {
+	case r.watch != nil:
+		return watchKind
 	case r.wait > 0:
 		return waitKind
 	case r.acquires():
@@ -97,6 +100,9 @@ func isClosed(signal <-chan struct{}) bool {
 func (r *request) finish(err *Error) {
 	r.err = err
 	close(r.done)
+	if r.watch != nil {
+		r.watch.interrupted(err, r.retry)
+	}
 }
 
 // without removes item from list. Unlike slices.Delete in Go 1.21, it clears the vacated last element, so no stale
@@ -119,7 +125,7 @@ func (p *pool) submit(r *request) time.Duration {
 	r.done, r.since, r.due = make(chan struct{}), p.failures, now.Add(left)
 	switch c := p.route(r, now, left); {
 	case c == nil:
-		if r.tries == 0 && !p.hasQueued() {
+		if r.tries == 0 && !p.hasQueuedCalls() {
 			p.resetBackoff()
 		}
 		p.queues[r.kind()].push(r)

@@ -23,6 +23,7 @@ const (
 	idempotentKind requestKind = iota
 	tryKind                    // an acquire that does not wait
 	waitKind
+	watchKind
 	numKinds
 )
 
@@ -88,6 +89,12 @@ func (p *pool) route(r *request, now time.Time, timeLeft time.Duration) *conn {
 	}
 	var best *conn
 	conns, shared := p.candidates(r.kind(), now)
+	if r.kind() == watchKind { // It may be repeated, so a stale connection will do.
+		if i := slices.IndexFunc(conns, (*conn).isResponsive); i >= 0 {
+			return conns[i]
+		}
+		return nil
+	}
 	for _, c := range conns {
 		switch {
 		case !c.accepts(shared):
@@ -123,8 +130,8 @@ func (p *pool) idempotentConn(now time.Time, isFirstTry bool) *conn {
 	return best
 }
 
-// candidates returns the connections that acquires of the given kind may use. The result shared is true if no more
-// connections should be opened, in which case waitsPerConn does not apply.
+// candidates returns the connections that acquires or watches of the given kind may use. The result shared is true if no
+// more connections should be opened, in which case waitsPerConn does not apply.
 func (p *pool) candidates(kind requestKind, now time.Time) (conns []*conn, shared bool) {
 	immediate, waiting := p.conns[immediateClass], p.conns[waitClass]
 	switch {
@@ -161,7 +168,7 @@ func (p *pool) waitConnsLeft() int {
 // probe pings the stale connections that queued acquires could use. It returns how much longer to wait for a pong
 // before dialing, or 0 if there is no such connection.
 func (p *pool) probe(kind requestKind, now time.Time, stagger time.Duration) (pause time.Duration) {
-	if kind == idempotentKind {
+	if kind == idempotentKind || kind == watchKind {
 		return 0
 	}
 	conns, shared := p.candidates(kind, now)

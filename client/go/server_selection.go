@@ -84,7 +84,7 @@ func (p *pool) startDials(s *server, class connClass, now time.Time) {
 }
 
 // resetBackoff clears the backoff of every server whose last failure was not a TLS failure. The pool calls it when a
-// request arrives and no other request is queued. That request can then dial immediately.
+// request arrives and no other call is queued. That request can then dial immediately.
 func (p *pool) resetBackoff() {
 	for _, s := range p.servers {
 		if !s.refusesTLS() {

@@ -18,7 +18,7 @@ func (t transport) Dial() net.Conn {
 	s := t.server
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := &conn{server: s}
+	c := &conn{server: s, watches: map[uint64]request{}}
 	c.readable.L = &s.mu
 	s.conns[c] = struct{}{}
 	return c
@@ -42,7 +42,8 @@ func (t transport) DropsAcquire() bool {
 type conn struct {
 	server           *FakeServer
 	readable         sync.Cond
-	output           bytes.Buffer // responses that the client has not read
+	output           bytes.Buffer       // responses that the client has not read
+	watches          map[uint64]request // by ID
 	name             string
 	isProbed, closed bool
 	hasUnhandledInfo bool // the client has not yet handled the last INFO frame

@@ -57,6 +57,9 @@ type scenario struct {
 	locks   []*loquet.Lock // all grants, including those that have ended
 	waits   []wait         // oldest first
 	trace   []string
+
+	observer *loquet.Observer
+	observed loquet.State
 }
 
 type wait struct {
@@ -116,6 +119,26 @@ func (s *scenario) settle() {
 		h := s.who(i)
 		s.record(fmt.Sprint(h.Name, " limit ", h.Limit, " lease ", h.Left.Round(20*time.Minute)), nil)
 	}
+	s.recordLeader()
+}
+
+// recordLeader reads the leader, and waits until the observer agrees.
+func (s *scenario) recordLeader() {
+	describe := func(state loquet.State) string {
+		if state.Leader == nil {
+			return "no leader"
+		}
+		return fmt.Sprintf("%s leads %d with %q", state.Leader.Name, state.Holders, state.Leader.Value)
+	}
+	read, err := s.clients[2].Election(s.key).Leader(background)
+	s.record(describe(read), err)
+	until(s.t, "the observer", func() bool {
+		select {
+		case s.observed = <-s.observer.States():
+		default:
+		}
+		return s.observed.Instance == read.Instance && describe(s.observed) == describe(read)
+	})
 }
 
 func (s *scenario) step() {
@@ -125,7 +148,9 @@ func (s *scenario) step() {
 	case choice < 4 || len(s.locks) == 0:
 		ctx, cancel := context.WithCancel(background)
 		limit, patience := pick(s.random, 1, 2, 3, 65535), pick(s.random, 0, time.Hour, time.Hour)
-		done := begin(ctx, client, s.key, loquet.Limit(limit), loquet.Wait(patience), loquet.Lease(lease), loquet.NoRenewal())
+		value := pick(s.random, "", fmt.Sprint("\xff\n", len(s.trace)))
+		done := begin(ctx, client, s.key,
+			loquet.Limit(limit), loquet.Wait(patience), loquet.Lease(lease), loquet.Value(value), loquet.NoRenewal())
 		s.waits = append(s.waits, wait{done, cancel})
 	case choice == 4 && len(s.waits) > 0:
 		i := s.random.Intn(len(s.waits))
@@ -156,6 +181,7 @@ func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client
 		defer client.Close()
 		s.clients = append(s.clients, client)
 	}
+	s.observer = s.clients[1].Election(s.key).Observe(background)
 	for i := 0; i < 40; i++ {
 		s.step()
 	}

@@ -5,7 +5,7 @@
 //	err := runReport(ctx, server.Client()) // errors.Is(err, loquet.ErrHeld)
 //
 // Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, fencing
-// tokens and leases of a real server with the default settings, but no ACLs or quotas.
+// tokens, leases, values and watches of a real server with the default settings, but no ACLs or quotas.
 //
 // Inside a testing/synctest bubble, waits and leases follow the bubble's fake clock. Create the server in the bubble.
 package loquettest
@@ -13,6 +13,7 @@ package loquettest
 import (
 	"errors"
 	"fmt"
+	"math/rand"
 	"slices"
 	"sync"
 	"time"
@@ -30,7 +31,8 @@ type TB interface {
 
 // A FakeServer is an in-memory lock server. It is safe for concurrent use.
 type FakeServer struct {
-	t TB
+	t        TB
+	instance uint64
 
 	mu          sync.Mutex
 	changed     sync.Cond // signaled when a client has handled all responses on a connection
@@ -47,11 +49,22 @@ func NewFakeServer(t TB) *FakeServer {
 	if t == nil {
 		t = noTest{}
 	}
-	s := &FakeServer{t: t, conns: map[*conn]struct{}{}}
+	s := &FakeServer{t: t, instance: rand.Uint64() | 1, conns: map[*conn]struct{}{}}
 	s.changed.L = &s.mu
-	s.table = table{mu: &s.mu, keys: map[string]*entry{}}
+	s.table = table{mu: &s.mu, keys: map[string]*entry{}, revision: 1, onChange: s.notify}
 	t.Cleanup(s.Close)
 	return s
+}
+
+// notify sends an event to the watches of key. The caller must hold s.mu.
+func (s *FakeServer) notify(key string, e *entry) {
+	for c := range s.conns {
+		for _, watch := range c.watches {
+			if watch.key == key {
+				c.sendEvent(watch, e)
+			}
+		}
+	}
 }
 
 type noTest struct{}
@@ -110,8 +123,8 @@ func (s *FakeServer) Hold(key string) (release func()) {
 }
 
 // Expire ends the leases of all holders of key, and returns their number. Before it returns, and before the key passes
-// to a waiter, their locks are lost and their contexts are canceled. With a real server, a holder would find out only
-// at its next renewal. The context that [loquet.Client.Do] passes to its work is canceled at the same moment.
+// to a waiter, their locks are lost and their contexts are canceled. With a real server, a holder would find out a moment
+// later. The context that [loquet.Client.Do] passes to its work is canceled at the same moment.
 func (s *FakeServer) Expire(key string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,6 +147,12 @@ func (s *FakeServer) SetAvailable(available bool) {
 	s.unavailable = !available
 	for c := range s.conns {
 		c.sendInfo()
+		if !available {
+			for _, watch := range c.watches {
+				c.fail(watch, reasonNoLeader)
+			}
+			clear(c.watches)
+		}
 	}
 	if !available {
 		s.table.withdraw(func(w *claim) bool { return true }, func(w *claim) { w.refuse() })
@@ -182,6 +201,7 @@ type Holder struct {
 	Token uint64
 	Limit int           // 1 for an exclusive lock
 	Left  time.Duration // time left on the lease
+	Value string
 }
 
 // Holders returns the holders of key, oldest first.
@@ -190,7 +210,7 @@ func (s *FakeServer) Holders(key string) []Holder {
 	defer s.mu.Unlock()
 	var all []Holder
 	for _, h := range s.table.lookUp(key).holders {
-		all = append(all, Holder{Name: h.name, Token: h.token, Limit: h.limit, Left: h.left()})
+		all = append(all, Holder{Name: h.name, Token: h.token, Limit: h.limit, Left: h.left(), Value: h.value})
 	}
 	return all
 }

@@ -20,6 +20,8 @@ const (
 	featureLevel = 3
 	probeNonce   = 0x6c6f717565743f32 // "loquet?2"
 
+	watchChanges = 0
+
 	reasonRange    = 2
 	reasonNoLeader = 4
 )
@@ -27,8 +29,9 @@ const (
 // A request is a decoded frame from a client.
 type request struct {
 	op          byte
-	number      uint64 // owner ID, token, nonce or holder index
-	key         string
+	number      uint64 // owner ID, token, nonce, holder index or watch ID
+	key, value  string
+	mode        byte
 	wait, lease time.Duration
 	limit       int
 }
@@ -49,13 +52,19 @@ func parseRequest(b []byte) (q request, rest []byte) {
 	switch q.op {
 	case 'A':
 		q.wait, q.lease, q.number = seconds(), seconds(), take(8)
-	case 'S':
+	case 'S', 'V':
 		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
+		if q.op == 'V' {
+			size := take(2)
+			q.value, rest = string(rest[:size]), rest[size:]
+		}
+	case 'O':
+		q.mode, q.number = byte(take(1)), take(8)
 	case 'K':
 		q.lease, q.number = seconds(), take(8)
 	case 'L', 'X':
 		q.lease, q.number = milliseconds(), take(8)
-	case 'R', 'C', 'P':
+	case 'R', 'C', 'P', 'U':
 		q.number = take(8)
 	case 'W':
 		q.number = take(2)
@@ -101,12 +110,16 @@ func (c *conn) execute(q request) {
 		c.send('P', "", q.number)
 	case q.op == 'C':
 		t.cancel(q.key, func(w *claim) bool { return w.conn == c && w.owner == q.number })
+	case q.op == 'U':
+		delete(c.watches, q.number)
 	case c.server.unavailable:
 		c.fail(q, reasonNoLeader)
 	case q.lease > maxLease:
 		c.fail(q, reasonRange)
-	case q.op == 'A' || q.op == 'S':
+	case q.op == 'A' || q.op == 'S' || q.op == 'V':
 		c.acquire(q)
+	case q.op == 'O':
+		c.watch(q)
 	case q.op == 'W':
 		c.describe(q)
 	case q.op != 'R':
@@ -123,7 +136,7 @@ func (c *conn) acquire(q request) {
 		c.send('B', q.key, q.number)
 		return
 	}
-	w := &claim{name: c.name, limit: q.limit, lease: q.lease, conn: c, owner: q.number}
+	w := &claim{name: c.name, value: q.value, limit: q.limit, lease: q.lease, conn: c, owner: q.number}
 	w.refuse = func() { c.fail(q, reasonNoLeader) }
 	w.respond = func(token uint64) {
 		if token == 0 {
@@ -149,6 +162,23 @@ func (c *conn) renew(q request) byte {
 	}
 	c.server.table.startLease(q.key, h, q.lease)
 	return 'K'
+}
+
+// watch starts a watch. A watch for forced releases gets only its first event, because Expire tells the holders directly.
+func (c *conn) watch(q request) {
+	c.sendEvent(q, c.server.table.lookUp(q.key))
+	if q.mode == watchChanges {
+		c.watches[q.number] = q
+	}
+}
+
+func (c *conn) sendEvent(watch request, e *entry) {
+	var name, value []byte
+	if len(e.holders) > 0 {
+		name, value = []byte(address+" "+e.holders[0].name), []byte(e.holders[0].value)
+	}
+	c.send('O', watch.key, watch.number, c.server.instance, c.server.table.revision, uint16(len(e.holders)),
+		byte(len(name)), uint16(len(value)), name, value)
 }
 
 // describe responds to a holder query.

@@ -52,6 +52,22 @@ func TestALeaseRunsOut(t *testing.T) {
 	})
 }
 
+func TestALostSetIsNoLongerRenewed(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		time.AfterFunc(10*time.Minute, s.Hold("b"))
+		set, err := s.Client().LockAll(background, []string{"a", "b"}, loquet.WaitForever())
+		is(t, err, nil)
+		after(10 * time.Minute)
+		time.Sleep(time.Minute)
+		is(t, set.Err(), nil)
+		s.Expire("b")
+		time.Sleep(31 * time.Second)
+		if keys := s.Keys(); len(keys) > 0 {
+			t.Fatal(keys)
+		}
+	})
+}
+
 func TestEventsOfAnOutage(t *testing.T) {
 	for lease, lostAfter := range map[time.Duration]time.Duration{time.Second: 800 * time.Millisecond, 30 * time.Second: 26 * time.Second} {
 		inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {

@@ -13,29 +13,32 @@ type table struct {
 	mu        *sync.Mutex
 	keys      map[string]*entry
 	lastToken uint64
+	revision  uint64                     // increases with each change of any key's holders
+	onChange  func(key string, e *entry) // called after such a change
 }
 
 // An entry is the state of one key. A key without holders has no entry.
 type entry struct {
 	holders []*holder // oldest first
 	waiters []*claim
+	changed bool // the holders have changed since onChange was called
 }
 
 // A claim is an acquire that has not been granted.
 type claim struct {
-	name  string
-	limit int
-	lease time.Duration // 0 if the lease never ends
-	conn  *conn
-	owner uint64
-	timer *time.Timer // ends the wait
+	name, value string
+	limit       int
+	lease       time.Duration // 0 if the lease never ends
+	conn        *conn
+	owner       uint64
+	timer       *time.Timer // ends the wait
 
 	respond func(token uint64) // reports a grant, or a timeout if token is 0
 	refuse  func()             // reports that the server is unavailable
 }
 
 type holder struct {
-	name              string
+	name, value       string
 	limit             int
 	token             uint64
 	lease             time.Duration // 0 if the lease never ends
@@ -61,6 +64,12 @@ func (e *entry) limit() int {
 
 func (e *entry) admits(w *claim) bool { return len(e.holders) < min(e.limit(), w.limit) }
 
+func (e *entry) remove(matches func(*holder) bool) {
+	before := len(e.holders)
+	e.holders = slices.DeleteFunc(e.holders, matches)
+	e.changed = e.changed || len(e.holders) < before
+}
+
 func stop(timer *time.Timer) {
 	if timer != nil {
 		timer.Stop()
@@ -83,7 +92,7 @@ func (t *table) lookUp(key string) *entry {
 	if e == nil {
 		return &entry{}
 	}
-	e.holders = slices.DeleteFunc(e.holders, func(h *holder) bool { return h.left() <= 0 })
+	e.remove(func(h *holder) bool { return h.left() <= 0 })
 	for ; len(e.waiters) > 0 && e.admits(e.waiters[0]); e.waiters = e.waiters[1:] {
 		stop(e.waiters[0].timer)
 		t.grant(key, e, e.waiters[0])
@@ -91,13 +100,18 @@ func (t *table) lookUp(key string) *entry {
 	if len(e.holders) == 0 {
 		delete(t.keys, key)
 	}
+	if e.changed {
+		e.changed = false
+		t.revision++
+		t.onChange(key, e)
+	}
 	return e
 }
 
 func (t *table) grant(key string, e *entry, w *claim) {
 	t.lastToken++
-	h := &holder{name: w.name, limit: w.limit, token: t.lastToken, grantedAt: time.Now()}
-	e.holders, t.keys[key] = append(e.holders, h), e
+	h := &holder{name: w.name, value: w.value, limit: w.limit, token: t.lastToken, grantedAt: time.Now()}
+	e.holders, e.changed, t.keys[key] = append(e.holders, h), true, e
 	t.startLease(key, h, w.lease)
 	w.respond(h.token)
 }
@@ -113,6 +127,7 @@ func (t *table) acquire(key string, w *claim, wait time.Duration) {
 	switch e := t.lookUp(key); {
 	case len(e.waiters) == 0 && e.admits(w):
 		t.grant(key, e, w)
+		t.lookUp(key)
 	case wait == 0:
 		w.respond(0)
 	default:
@@ -167,8 +182,7 @@ func (t *table) release(key string, token uint64) bool {
 		return false
 	}
 	stop(h.timer)
-	e := t.keys[key]
-	e.holders = slices.DeleteFunc(e.holders, func(other *holder) bool { return other == h })
+	t.keys[key].remove(func(other *holder) bool { return other == h })
 	t.lookUp(key)
 	return true
 }
@@ -182,7 +196,7 @@ func (t *table) removeHolders(key string, notify func(*holder)) int {
 		stop(h.timer)
 		notify(h)
 	}
-	e.holders = nil
+	e.holders, e.changed = nil, len(removed) > 0
 	t.lookUp(key)
 	return len(removed)
 }

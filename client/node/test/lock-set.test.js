@@ -31,7 +31,9 @@ test('keys are acquired once each, in the order of their UTF-8 bytes', async (t)
 test('invalid keys are refused before any is acquired', async (t) => {
   const { client, heldKeys } = setUp(t);
   const many = Array.from({ length: 65 }, (_, number) => `k${number}`);
-  for (const keys of [[], 'ab', null, many, ['a', 1]]) await assert.rejects(client.lockAll(keys), { code: 'LOQUET_INVALID' });
+  for (const keys of [[], 'ab', null, many, ['a', 1]]) {
+    await assert.rejects(client.lockAll(keys), { code: 'LOQUET_INVALID' });
+  }
   await assert.rejects(client.lockAll(['a', 'b\n']), { code: 'LOQUET_INVALID', key: 'b\n' });
   assert.deepEqual(heldKeys(), []);
   assert.equal((await client.lockAll(new Set(many.slice(1)))).tokens.size, 64);

@@ -4,6 +4,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log"
@@ -50,13 +51,31 @@ func (f fields) client() *loquet.Client {
 	return client.(*loquet.Client)
 }
 
-func (f fields) lock() *loquet.Lock {
-	lock, _ := locks.Load(f["lock"])
-	return lock.(*loquet.Lock)
+// A held is a lock, a set of locks or a leadership.
+type held interface {
+	Context() context.Context
+	Err() error
+	Remaining() time.Duration
 }
 
+type renewable interface {
+	Renew(context.Context, time.Duration) error
+}
+
+func (f fields) lock() held {
+	lock, _ := locks.Load(f["lock"])
+	return lock.(held)
+}
+
+func (f fields) value() string { return string(must(hex.DecodeString(f["value"]))) }
+
+func (f fields) election() *loquet.Election { return f.client().Election(f["key"], f.options()...) }
+
 func (f fields) options() []loquet.Option {
-	options := []loquet.Option{loquet.Lease(f.time("lease"))}
+	options := []loquet.Option{loquet.Value(f.value())}
+	if f["lease"] != "" {
+		options = append(options, loquet.Lease(f.time("lease")))
+	}
 	if f["wait"] != "" {
 		options = append(options, loquet.Wait(f.time("wait")))
 	}
@@ -73,13 +92,17 @@ func (f fields) hold(lock *loquet.Lock, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	f.remember(lock)
+	return fmt.Sprint("ok token=", lock.Token()), nil
+}
+
+func (f fields) remember(lock held) {
 	locks.Store(f["lock"], lock)
 	context.AfterFunc(lock.Context(), func() {
-		if cause := context.Cause(lock.Context()); f["keep"] == "1" && errors.Is(cause, loquet.ErrLost) {
+		if cause := context.Cause(lock.Context()); f["keep"] != "0" && errors.Is(cause, loquet.ErrLost) {
 			out.Printf("* lost lock=%s text=%s", url.PathEscape(f["lock"]), url.PathEscape(cause.Error()))
 		}
 	})
-	return fmt.Sprint("ok token=", lock.Token()), nil
 }
 
 func run(ctx context.Context, command string, f fields) (string, error) {
@@ -109,17 +132,73 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 		}
 		return "ok", nil
 	case "release":
-		return "ok", f.lock().Release()
+		if term, ok := f.lock().(*loquet.Leadership); ok {
+			return "ok", term.Resign()
+		}
+		return "ok", f.lock().(interface{ Release() error }).Release()
 	case "renew":
-		return "ok", f.lock().Renew(ctx, f.time("lease"))
+		return "ok", f.lock().(renewable).Renew(ctx, f.time("lease"))
 	case "check":
 		return fmt.Sprint("ok left=", f.lock().Remaining().Milliseconds()), f.lock().Err()
 	case "who":
 		return who(ctx, f)
 	case "pairs":
 		return pairs(ctx, f)
+	case "acquire_all":
+		return acquireAll(ctx, f)
+	}
+	return runElection(ctx, command, f)
+}
+
+func runElection(ctx context.Context, command string, f fields) (string, error) {
+	switch command {
+	case "campaign":
+		term, err := f.election().Campaign(ctx, f.value())
+		if err != nil {
+			return "", err
+		}
+		f.remember(term)
+		return fmt.Sprint("ok token=", term.Token()), nil
+	case "lead":
+		return "ok", f.election().Run(ctx, f.value(), func(ctx context.Context, term *loquet.Leadership) error {
+			out.Printf("* elected call=%s token=%d", f["number"], term.Token())
+			<-ctx.Done()
+			out.Printf("* deposed call=%s", f["number"])
+			return nil
+		})
+	case "leader":
+		state, err := f.election().Leader(ctx)
+		return "ok " + describe(state), err
+	case "observe":
+		observer := f.election().Observe(ctx)
+		for state := range observer.States() {
+			out.Printf("* event call=%s %s reset=%d", f["number"], describe(state), map[bool]int{true: 1}[state.Reset])
+		}
+		return "ok", observer.Err()
 	}
 	return "", fmt.Errorf("unknown command %q", command)
+}
+
+func describe(s loquet.State) string {
+	text := fmt.Sprintf("holders=%d instance=%d revision=%d", s.Holders, s.Instance, s.Revision)
+	if l := s.Leader; l != nil {
+		text += fmt.Sprintf(" name=%s value=%x", url.PathEscape(strings.TrimSpace(l.Address+" "+l.Name)), l.Value)
+	}
+	return text
+}
+
+func acquireAll(ctx context.Context, f fields) (string, error) {
+	keys := strings.Split(f["keys"], "\n")
+	set, err := f.client().LockAll(ctx, keys, f.options()...)
+	if err != nil {
+		return "", err
+	}
+	f.remember(set)
+	tokens := make([]string, len(keys))
+	for i, key := range keys {
+		tokens[i] = fmt.Sprint(set.Tokens()[key])
+	}
+	return "ok tokens=" + strings.Join(tokens, ","), nil
 }
 
 func who(ctx context.Context, f fields) (string, error) {
@@ -170,6 +249,7 @@ func main() {
 			name, value, _ := strings.Cut(field, "=")
 			f[name] = must(url.PathUnescape(value))
 		}
+		f["number"] = words[0]
 		ctx, cancel := context.WithCancel(context.Background())
 		calls.Store(words[0], cancel)
 		go func() {

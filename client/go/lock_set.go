@@ -1,0 +1,185 @@
+// Several locks that are acquired, lost and released together (the "acquire several keys in order" rule in
+// docs/protocol.md).
+
+package loquet
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A LockSet holds several keys. The loss of one key is the loss of the set: renewal stops, and the other keys stay held
+// until Release is called or their leases expire. Any goroutine may use a LockSet.
+type LockSet struct {
+	locks  []*Lock // sorted by key
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+// LockAll acquires 1 to 64 distinct keys. All clients acquire them in the same order, so callers of LockAll cannot
+// deadlock each other. The options apply to each key, except that one wait covers them all.
+//
+// On failure, LockAll releases the keys that it has acquired, and [Error.Key] names the key that failed. The error is
+// one of those of [Client.Acquire], or [ErrLost] if a key was lost during the wait for another.
+func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) (*LockSet, error) {
+	keys = slices.Clone(keys)
+	slices.Sort(keys)
+	keys = slices.Compact(keys)
+	if len(keys) < 1 || len(keys) > maxKeys {
+		return nil, fail(ErrInvalid, "expected 1 to %d keys, not %d", maxKeys, len(keys))
+	}
+	var o acquireParams
+	for _, key := range keys {
+		var err *Error
+		if o, err = newAcquireParams(key, options); err != nil {
+			return nil, err.withKey(key)
+		}
+	}
+	s := &LockSet{}
+	s.ctx, s.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	if err := s.acquire(ctx, c, keys, o); err != nil {
+		s.rollBack()
+		return nil, err
+	}
+	if o.manual {
+		s.stopRenewing()
+	} else {
+		context.AfterFunc(s.ctx, s.stopRenewing)
+	}
+	return s, nil
+}
+
+// acquire adds the keys to s, one at a time. It renews them regardless of o, because the wait may outlast their leases.
+func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acquireParams) error {
+	waiting, stopWaiting := context.WithCancelCause(ctx)
+	defer stopWaiting(nil)
+	deadline := time.Now().Add(o.wait)
+	o.manual, o.provisional = false, true
+	for _, o.key = range keys {
+		if !o.endless {
+			o.wait = max(time.Until(deadline), 0)
+		}
+		lock, err := c.Acquire(waiting, o.key, func(each *acquireParams) { *each = o })
+		if err != nil {
+			if loss := s.interruption(o.key); loss != nil && contextErr(ctx) == nil {
+				return loss
+			}
+			return err
+		}
+		s.locks = append(s.locks, lock)
+		lock.cancelOnEnd(func(cause error) {
+			s.cancel(cause)
+			stopWaiting(cause)
+		})
+	}
+	for _, l := range s.locks {
+		l.provisional.Store(false)
+	}
+	return s.interruption(o.key)
+}
+
+// interruption returns an error if a key was lost while the set was being acquired. key is the one being acquired.
+func (s *LockSet) interruption(key string) error {
+	err := s.Err()
+	if errors.Is(err, ErrClosed) {
+		return closedError().withKey(key)
+	}
+	return err
+}
+
+// rollBack releases an incomplete set. If that takes long, it continues in the background.
+func (s *LockSet) rollBack() {
+	released, done := context.WithCancel(context.Background())
+	go func() {
+		defer done()
+		_ = s.Release() // The caller gets the original error. A key that is not released expires.
+	}()
+	sleep(released, cancelMargin)
+}
+
+func (s *LockSet) stopRenewing() {
+	for _, l := range s.locks {
+		l.stopRenewing()
+	}
+}
+
+// Tokens returns the fencing token of each key.
+func (s *LockSet) Tokens() map[string]uint64 {
+	tokens := make(map[string]uint64, len(s.locks))
+	for _, l := range s.locks {
+		tokens[l.key] = l.token
+	}
+	return tokens
+}
+
+// Context returns a context that is canceled when the set is lost or released. See [Lock.Context].
+func (s *LockSet) Context() context.Context { return s.ctx }
+
+// Err returns nil while all keys are held, and [ErrLost] or [ErrReleased] afterward. See [Lock.Err].
+func (s *LockSet) Err() error {
+	for _, l := range s.locks {
+		if err := l.Err(); err != nil {
+			s.cancel(err)
+		}
+	}
+	return context.Cause(s.ctx)
+}
+
+// Remaining returns how long all keys can be relied on without another renewal, or 0 if the set is not held.
+func (s *LockSet) Remaining() time.Duration {
+	left := maxTime
+	for _, l := range s.locks {
+		left = min(left, l.Remaining())
+	}
+	return left
+}
+
+// Renew renews all keys. See [Lock.Renew].
+func (s *LockSet) Renew(ctx context.Context, lease time.Duration) error {
+	if err := s.Err(); err != nil {
+		return err
+	}
+	return s.each(func(l *Lock) error { return l.Renew(ctx, lease) })
+}
+
+// Release frees all keys, even if the set was lost. See [Lock.Release].
+func (s *LockSet) Release() error {
+	loss := s.Err()
+	if err := s.each((*Lock).Release); !errors.Is(loss, ErrLost) {
+		return err
+	}
+	return loss
+}
+
+// each calls f for all locks concurrently, and returns one of the errors. A loss takes precedence.
+func (s *LockSet) each(f func(*Lock) error) (worst error) {
+	errs := make([]error, len(s.locks))
+	var calls sync.WaitGroup
+	for i := range s.locks {
+		calls.Add(1)
+		go func(i int) {
+			defer calls.Done()
+			errs[i] = f(s.locks[i])
+		}(i)
+	}
+	calls.Wait()
+	for _, err := range errs {
+		if worst == nil || errors.Is(err, ErrLost) && !errors.Is(worst, ErrLost) {
+			worst = err
+		}
+	}
+	return worst
+}
+
+// String describes the locks, without their tokens.
+func (s *LockSet) String() string {
+	texts := make([]string, len(s.locks))
+	for i, l := range s.locks {
+		texts[i] = l.String()
+	}
+	return strings.Join(texts, ", ")
+}
