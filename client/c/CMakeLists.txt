@@ -1,14 +1,15 @@
 # The C client library. Each part is compiled once, for both the static and the shared libraries:
 #   lq_client_core     the sans-I/O core (core/)
 #   lq_client_driver   sockets and TLS (tls/); both libraries contain this and the core
-#   lq_client_block    the blocking client of loquet.h
+#   lq_client_block    the blocking client of loquet.h, loquet_election.h and loquet_set.h
 #   lq_client_uv       the client of loquet_uv.h, the only part that needs libuv
 #   lq_client_testing  the test double of loquet_testing.h
 add_subdirectory(core)
 
 add_library(lq_client_driver OBJECT
     lq_server_set.c lq_poll_driver.c lq_endpoints.c lq_error_text.c lq_fork.c lq_lock_state.c lq_holder_description.c
-    lq_api_args.c lq_printable.c lq_socket.c lq_time.c lq_error_class.c lq_events.c lq_held_keys.c lq_name_lookup.c)
+    lq_api_args.c lq_printable.c lq_socket.c lq_time.c lq_error_class.c lq_events.c lq_held_keys.c lq_name_lookup.c
+    lq_held_set.c)
 # Only include/ is public. The other headers are for the CLI and the tests, and are not installed.
 target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)
@@ -27,16 +28,18 @@ if(LOQUET_TESTS) # build the stub anyway, so that compilers and linters check it
 endif()
 
 add_library(lq_client_block OBJECT loquet.c lq_blocking_client.c lq_open_with_tls.c
-    lq_blocking_lock_handle.c lq_background_thread.c)
+    lq_blocking_lock_handle.c lq_background_thread.c lq_blocking_acquire.c lq_blocking_cancel.c
+    lq_blocking_election.c lq_blocking_observer.c lq_blocking_set.c)
 target_link_libraries(lq_client_block PUBLIC lq_client_driver)
 
 if(UV_FOUND)
-    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with_tls.c uv/lq_uv_lock_handle.c uv/lq_uv_requests.c)
+    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with_tls.c uv/lq_uv_lock_handle.c uv/lq_uv_requests.c
+        uv/lq_uv_lead.c uv/lq_uv_observer.c uv/lq_uv_set.c)
     target_include_directories(lq_client_uv PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/uv)
     target_link_libraries(lq_client_uv PUBLIC lq_client_driver PkgConfig::UV)
 endif()
 
-add_library(lq_client_testing OBJECT testing/loquet_testing.c testing/lq_fake_table.c)
+add_library(lq_client_testing OBJECT testing/loquet_testing.c testing/lq_fake_table.c testing/lq_fake_watches.c)
 target_link_libraries(lq_client_testing PUBLIC lq_client_driver)
 
 set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<TARGET_OBJECTS:lq_protocol_client>)

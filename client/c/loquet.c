@@ -4,6 +4,7 @@
 
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
+#include "lq_blocking_observer.h"
 #include "lq_check.h"
 #include "lq_client_thread.h"
 #include "lq_error_class.h"
@@ -75,7 +76,10 @@ static struct loquet_client *make(void)
     lq_events_init(&client->events, &client->driver.cluster);
     lq_held_keys_init(&client->held);
     lq_list_init(&client->callers);
+    lq_heap_init(&client->sleepers);
     lq_list_init(&client->tickets);
+    lq_list_init(&client->observers);
+    lq_list_init(&client->followers);
     lq_list_init(&client->lost);
     client->close_by_ms = client->alarm_ms = LQ_NEVER;
     client->alarm_fd = lq_alarm_open();
@@ -97,6 +101,7 @@ static void free_client(struct loquet_client *client)
     close_fd(client->wake_fd);
     close_fd(client->worker_fd);
     lq_events_done(&client->events);
+    lq_heap_done(&client->sleepers);
     (void)pthread_cond_destroy(&client->changed);
     (void)pthread_mutex_destroy(&client->mutex);
     lq_free(client);
@@ -205,8 +210,11 @@ static void finish(struct loquet_client *client)
     }
 }
 
-static void detach_tickets(struct loquet_client *client)
+static void detach_handles(struct loquet_client *client)
 {
+    while (!lq_list_is_empty(&client->observers)) {
+        lq_observer_detach(LQ_CONTAINER(client->observers.next, struct loquet_observer, in_client));
+    }
     while (!lq_list_is_empty(&client->tickets)) {
         lq_ticket_detach(LQ_CONTAINER(client->tickets.next, struct loquet_ticket, in_client));
     }
@@ -259,78 +267,13 @@ void loquet_close(struct loquet_client *client)
     /* A thread in loquet_ticket_free may have been waiting for a callback to finish. Let that
      * thread return before freeing the client. */
     wait_for_callers(client);
-    detach_tickets(client);
+    detach_handles(client);
     lq_driver_done(&client->driver);
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
     free_client(client);
 }
 
 /* ---- Calls. */
-
-/* Returns whether a grant is too late to deliver, and if so starts to release the lock in the
- * background. The core has already checked this. But the calling thread may have been woken late
- * since then, or the client may have started to close. */
-static bool is_late(struct loquet_client *client, const struct lq_request_params *acquire,
-                    uint64_t deadline_ms, struct lq_operation_outcome *outcome,
-                    struct loquet_why *ret_why)
-{
-    uint64_t now_ms = lq_time_now_ms();
-
-    if (now_ms < deadline_ms && now_ms < outcome->ends_ms && !client->closing) {
-        return false;
-    }
-    lq_core_release_grant(client->driver.cluster.core, acquire, outcome->token, now_ms);
-    lq_client_iterate(client);
-    outcome->result = LOQUET_INDETERMINATE;
-    outcome->why = LQ_WHY_LATE_GRANT;
-    lq_server_set_explain(&client->driver.cluster, outcome, ret_why);
-    return true;
-}
-
-static struct loquet_ticket *make_ticket(struct loquet_client *client,
-                                         const struct lq_request_params *params,
-                                         const struct lq_operation_outcome *outcome)
-{
-    struct loquet_ticket *ticket =
-        lq_ticket_new(client, params->key, params->key_len, outcome->token);
-
-    lq_lock_state_granted(&ticket->lock_state, params->lease_ms, outcome);
-    lq_held_keys_add(&client->held, &ticket->lock_state);
-    return ticket;
-}
-
-static enum loquet_result acquire(struct loquet_client *client, struct lq_request_params *params,
-                                  const struct lq_call_context *call,
-                                  struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
-{
-    uint32_t limit_ms = params->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : params->wait_ms;
-    uint64_t began_ms = lq_time_now_ms(), deadline_ms = began_ms + limit_ms;
-    struct lq_operation_outcome outcome;
-    enum loquet_result result;
-
-    lq_client_lock(client);
-    if (call->cancel != NULL && call->cancel->fired) {
-        lq_error_class_report(ret_why, LOQUET_ERROR_CANCELED, "the request was canceled");
-        result = LOQUET_TIMEOUT;
-    } else {
-        result = lq_client_run(client, params, call, &outcome, ret_why);
-    }
-    if (result == LOQUET_ACQUIRED && is_late(client, params, deadline_ms, &outcome, ret_why)) {
-        result = LOQUET_INDETERMINATE;
-    } else if (result == LOQUET_ACQUIRED) {
-        *ret_ticket = make_ticket(client, params, &outcome);
-        params->token = outcome.token;
-    }
-    if (params->holder != NULL) {
-        lq_holder_report(params->holder, params, call->ret_holder, ret_why);
-    }
-    if (result == LOQUET_TIMEOUT) {
-        lq_held_keys_explain(&client->held, params, lq_time_now_ms(), ret_why);
-    }
-    lq_client_report(client, params, began_ms, ret_why);
-    lq_client_unlock(client);
-    return result;
-}
 
 enum loquet_result loquet_acquire(struct loquet_client *client,
                                   const struct loquet_request *request,
@@ -347,7 +290,8 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
     if (problem != NULL) {
         return lq_api_args_refuse(problem, ret_why);
     }
-    return acquire(client, &params, &call, ret_ticket, ret_why == NULL ? &unused : ret_why);
+    return lq_client_acquire(client, &params, &call, ret_ticket,
+                             ret_why == NULL ? &unused : ret_why);
 }
 
 enum loquet_result loquet_lock(struct loquet_client *client,
@@ -367,9 +311,10 @@ enum loquet_result loquet_lock(struct loquet_client *client,
         return lq_api_args_refuse(problem, ret_why);
     }
     params.holder = known.holder == NULL ? NULL : &holder;
-    return acquire(client, &params,
-                   &(struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder},
-                   ret_ticket, why);
+    return lq_client_acquire(
+        client, &params,
+        &(struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder}, ret_ticket,
+        why);
 }
 
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,
@@ -379,7 +324,7 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
     struct lq_holder holder;
     struct lq_request_params params =
         lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
-    const char *problem = lq_api_args_check_holder(ret_holder);
+    const char *problem = lq_api_args_check_size(ret_holder->size);
     struct lq_operation_outcome outcome;
     enum loquet_result result;
 

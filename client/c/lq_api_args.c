@@ -1,8 +1,10 @@
 #include "lq_api_args.h"
 
+#include "lq_campaign.h"
 #include "lq_client_limits.h"
 #include "lq_error_class.h"
 #include "lq_key.h"
+#include "lq_key_set.h"
 #include "lq_limits.h"
 #include "lq_tls_backoff.h"
 
@@ -12,6 +14,15 @@
 
 /* No library version has a struct this large, so a larger `size` must be uninitialized memory. */
 #define SIZED_MAX 4096
+
+/* A struct must not end with padding. A later version's field would start there, and be read from
+ * bytes that older programs do not initialize. */
+#define ENDS_WITH(type, field)                                                                     \
+    _Static_assert(offsetof(type, field) + sizeof(size_t) == sizeof(type), "tail padding")
+ENDS_WITH(struct loquet_lock_request, value_len);
+ENDS_WITH(struct loquet_election, context);
+ENDS_WITH(struct loquet_keys, failed);
+ENDS_WITH(struct loquet_state, value_len);
 
 static bool is_size(size_t size)
 {
@@ -44,9 +55,9 @@ const char *lq_api_args_read_options(const struct loquet_options *options,
     return copy_sized(ret_options, sizeof *ret_options, options);
 }
 
-const char *lq_api_args_check_holder(const struct loquet_holder *holder)
+const char *lq_api_args_check_size(size_t size)
 {
-    return is_size(holder->size) ? NULL : "the size field of a struct is not set";
+    return is_size(size) ? NULL : "the size field of a struct is not set";
 }
 
 /* ---- Requests. */
@@ -96,7 +107,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         return "the limit must be at most 65535";
     }
     if (ret_request->holder != NULL) {
-        problem = lq_api_args_check_holder(ret_request->holder);
+        problem = lq_api_args_check_size(ret_request->holder->size);
     }
     *ret_params = (struct lq_request_params){
         .goal = LQ_GOAL_ACQUIRE,
@@ -105,8 +116,79 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         .wait_ms = ret_request->wait_ms,
         .lease_ms = ret_request->lease_ms,
         .limit = (uint16_t)ret_request->limit,
+        .value = ret_request->value,
+        .value_len = ret_request->value_len,
         .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
     return problem;
+}
+
+const char *lq_api_args_read_keys(const struct loquet_keys *keys, struct lq_request_params *params,
+                                  size_t **ret_failed)
+{
+    struct lq_key_set_key list[LOQUET_KEYS_MAX];
+    struct loquet_keys known;
+    const char *problem = copy_sized(&known, sizeof known, keys);
+
+    if (problem != NULL) {
+        return problem;
+    }
+    if (params->key != NULL) {
+        return "the request for several keys must not have a key of its own";
+    }
+    if (known.keys == NULL || known.count < 1 || known.count > LOQUET_KEYS_MAX) {
+        return "the number of keys must be 1 to 64";
+    }
+    for (size_t i = 0; i < known.count; i++) {
+        struct lq_request_params one = *params;
+        one.key = list[i].key = known.keys[i];
+        one.key_len = list[i].key_len =
+            known.key_lens != NULL ? known.key_lens[i] : len_of(known.keys[i], 0);
+        problem = lq_api_args_validate(&one);
+        if (problem != NULL) {
+            return problem;
+        }
+    }
+    lq_key_set_prepare(lq_key_set_new(list, known.count), params);
+    *ret_failed = known.failed;
+    return NULL;
+}
+
+const char *lq_api_args_read_election(const struct loquet_election *election,
+                                      struct loquet_election *ret_election)
+{
+    const char *problem = copy_sized(ret_election, sizeof *ret_election, election);
+    struct lq_request_params params;
+
+    if (problem != NULL) {
+        return problem;
+    }
+    ret_election->key_len = len_of(ret_election->key, ret_election->key_len);
+    params = lq_api_args_campaign(ret_election, 0);
+    return lq_api_args_validate(&params);
+}
+
+struct lq_request_params lq_api_args_campaign(const struct loquet_election *election,
+                                              uint64_t now_ms)
+{
+    struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
+                                       .key = election->key,
+                                       .key_len = election->key_len,
+                                       .lease_ms = election->lease_ms,
+                                       .value = election->value,
+                                       .value_len = election->value_len};
+
+    lq_campaign_prepare(&params, now_ms);
+    return params;
+}
+
+struct lq_request_params lq_api_args_watch(const char *key, size_t key_len,
+                                           struct lq_key_state *state, uint64_t now_ms)
+{
+    struct lq_request_params params = lq_api_args_who(key, key_len, 0, NULL, now_ms);
+
+    params.goal = LQ_GOAL_WATCH;
+    params.state = state;
+    return params;
 }
 
 struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32_t index,

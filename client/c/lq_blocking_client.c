@@ -3,8 +3,8 @@
 
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
+#include "lq_blocking_observer.h"
 #include "lq_check.h"
-#include "lq_mem.h"
 #include "lq_time.h"
 
 #include <sys/eventfd.h>
@@ -14,19 +14,6 @@
  * delivering outcomes can create more work, such as releasing a late grant. If work remains after
  * the last pass, the alarm timer fires immediately. */
 #define ROUNDS_PER_ITERATION 4
-
-/* A thread that is waiting for the outcome of its request. */
-struct lq_caller {
-    struct lq_list in_client, in_cancel;
-    struct lq_operation *request;
-    struct lq_lock_state *lock_state; /* the lock being released or renewed, or NULL */
-    enum lq_goal goal;
-    uint32_t lease_ms;
-    uint64_t began_ms;
-    struct lq_operation_outcome outcome;
-    bool over, sleeping, polling;
-    pthread_cond_t outcome_came;
-};
 
 void lq_client_lock(struct loquet_client *client)
 {
@@ -80,9 +67,14 @@ static void ensure_poller(struct loquet_client *client)
     }
     if (!client->busy) {
         lq_client_wake_worker(client);
-    } else if (!lq_list_is_empty(&client->callers)) {
-        struct lq_caller *first = LQ_CONTAINER(client->callers.next, struct lq_caller, in_client);
-        (void)pthread_cond_signal(&first->outcome_came); /* that thread takes over the polling */
+        return;
+    }
+    for (struct lq_list *at = client->callers.next; at != &client->callers; at = at->next) {
+        struct lq_caller *caller = LQ_CONTAINER(at, struct lq_caller, in_client);
+        if (caller->sleeping) { /* a thread with several requests sleeps on only one of them */
+            (void)pthread_cond_signal(&caller->outcome_came); /* it takes over the polling */
+            return;
+        }
     }
 }
 
@@ -98,6 +90,7 @@ static void set_alarm(struct loquet_client *client)
 {
     uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
 
+    due_ms = lq_earlier(due_ms, lq_heap_first_ms(&client->sleepers));
     if (lq_core_is_watching(client->driver.cluster.core) &&
         lq_time_now_ms() < client->watch_from_ms) {
         due_ms = lq_earlier(due_ms, client->watch_from_ms);
@@ -132,6 +125,23 @@ static void end_lock_update(struct loquet_client *client, struct lq_caller *call
     }
 }
 
+void lq_client_wake_caller(struct loquet_client *client, struct lq_caller *caller)
+{
+    caller->over = true;
+    lq_list_remove(&caller->in_client);
+    lq_list_remove(&caller->in_cancel);
+    if (lq_heap_is_linked(&caller->timer)) {
+        lq_heap_remove(&client->sleepers, &caller->timer);
+    }
+    if (caller->sleeping) {
+        (void)pthread_cond_signal(&caller->outcome_came);
+    } else if (caller->polling) {
+        /* Another thread has read this caller's response, so the caller's own poll would not
+         * return. Wake the caller. */
+        wake_poller(client);
+    }
+}
+
 static void deliver(struct loquet_client *client, const struct lq_operation_outcome *outcome)
 {
     struct lq_caller *caller = outcome->user;
@@ -140,21 +150,30 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
         return; /* no thread is waiting for this outcome */
     }
     caller->outcome = *outcome;
-    caller->over = true;
     if (lq_core_is_watching(client->driver.cluster.core)) {
         client->watch_from_ms = lq_time_now_ms() + LQ_WATCH_LINGER_MS;
     }
     if (caller->lock_state != NULL) {
         end_lock_update(client, caller);
     }
-    lq_list_remove(&caller->in_client);
-    lq_list_remove(&caller->in_cancel);
-    if (caller->sleeping) {
-        (void)pthread_cond_signal(&caller->outcome_came);
-    } else if (caller->polling) {
-        /* Another thread has read this caller's response, so the caller's own poll would not
-         * return. Wake the caller. */
-        wake_poller(client);
+    lq_client_wake_caller(client, caller);
+}
+
+/* Wakes the threads whose observers have news, or whose sleep is over. */
+static void wake_sleepers(struct loquet_client *client)
+{
+    struct lq_client_watch *watch;
+
+    while ((watch = lq_core_take_news(client->driver.cluster.core)) != NULL) {
+        const struct loquet_observer *observer = watch->user;
+        if (observer->sleeper != NULL) {
+            lq_client_wake_caller(client, observer->sleeper);
+        }
+    }
+    while (client->sleepers.count > 0 &&
+           (client->closing || lq_heap_first_ms(&client->sleepers) <= lq_time_now_ms())) {
+        lq_client_wake_caller(
+            client, LQ_CONTAINER(lq_heap_first(&client->sleepers), struct lq_caller, timer));
     }
 }
 
@@ -175,6 +194,7 @@ void lq_client_iterate(struct loquet_client *client)
         while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
             lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, lock_state.lease), loss);
         }
+        wake_sleepers(client);
     } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_ITERATION);
     if (!lq_list_is_empty(&client->lost) || client->events.n_queued > 0) {
         lq_client_wake_worker(client);
@@ -213,6 +233,8 @@ void lq_client_poll(struct loquet_client *client)
 
 static void wait_for(struct loquet_client *client, struct lq_caller *caller)
 {
+    lq_client_enter(client);
+    lq_client_iterate(client);
     while (!caller->over) {
         if (client->polling) {
             caller->sleeping = true;
@@ -224,6 +246,8 @@ static void wait_for(struct loquet_client *client, struct lq_caller *caller)
             caller->polling = false;
         }
     }
+    (void)pthread_cond_destroy(&caller->outcome_came);
+    lq_client_leave(client);
 }
 
 void lq_client_enter(struct loquet_client *client)
@@ -253,32 +277,63 @@ static void attach_caller(struct loquet_client *client, struct lq_caller *caller
     }
 }
 
+bool lq_client_submit(struct loquet_client *client, struct lq_caller *caller,
+                      struct lq_request_params *params, const struct lq_call_context *call,
+                      struct loquet_why *ret_why)
+{
+    *caller = (struct lq_caller){.outcome_came = PTHREAD_COND_INITIALIZER,
+                                 .timer.place = LQ_HEAP_OUT,
+                                 .goal = params->goal,
+                                 .lease_ms = params->lease_ms,
+                                 .began_ms = lq_time_now_ms()};
+    params->user = caller;
+    caller->request = lq_driver_submit(&client->driver, params, ret_why);
+    if (caller->request != NULL) {
+        attach_caller(client, caller, call);
+    }
+    return caller->request != NULL;
+}
+
+void lq_client_await(struct loquet_client *client, struct lq_caller *caller,
+                     struct loquet_why *ret_why)
+{
+    wait_for(client, caller);
+    lq_server_set_explain(&client->driver.cluster, &caller->outcome, ret_why);
+}
+
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
                                  const struct lq_call_context *call,
                                  struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why)
 {
-    struct lq_caller caller = {.outcome_came = PTHREAD_COND_INITIALIZER,
-                               .goal = params->goal,
-                               .lease_ms = params->lease_ms,
-                               .began_ms = lq_time_now_ms()};
+    struct lq_caller caller;
     struct loquet_why unused;
 
     ret_why = ret_why == NULL ? &unused : ret_why;
-    params->user = &caller;
-    caller.request = lq_driver_submit(&client->driver, params, ret_why);
-    if (caller.request == NULL) {
+    if (!lq_client_submit(client, &caller, params, call, ret_why)) {
         return LOQUET_INVALID;
     }
-    lq_client_enter(client);
-    attach_caller(client, &caller, call);
-    lq_client_iterate(client);
-    wait_for(client, &caller);
-    (void)pthread_cond_destroy(&caller.outcome_came);
-    lq_client_leave(client);
+    lq_client_await(client, &caller, ret_why);
     *ret_outcome = caller.outcome;
-    lq_server_set_explain(&client->driver.cluster, ret_outcome, ret_why);
     return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
+}
+
+uint64_t lq_client_deadline_ms(uint64_t timeout_ms)
+{
+    return timeout_ms > UINT64_MAX / 4 ? LQ_NEVER : lq_time_now_ms() + timeout_ms;
+}
+
+void lq_client_sleep(struct loquet_client *client, struct loquet_cancel *cancel, uint64_t until_ms,
+                     struct lq_caller **ret_sleeper)
+{
+    struct lq_caller caller = {.outcome_came = PTHREAD_COND_INITIALIZER,
+                               .timer.place = LQ_HEAP_OUT};
+
+    attach_caller(client, &caller, &(struct lq_call_context){.cancel = cancel});
+    lq_heap_insert(&client->sleepers, &caller.timer, until_ms);
+    *ret_sleeper = &caller;
+    wait_for(client, &caller);
+    *ret_sleeper = NULL;
 }
 
 void lq_client_report(struct loquet_client *client, const struct lq_request_params *request,
@@ -293,38 +348,4 @@ void lq_client_report(struct loquet_client *client, const struct lq_request_para
         lq_client_lock(client);
         lq_client_leave(client);
     }
-}
-
-/* ---- Cancellation. */
-
-struct loquet_cancel *loquet_cancel_new(struct loquet_client *client)
-{
-    struct loquet_cancel *cancel = lq_malloc(sizeof *cancel);
-
-    *cancel = (struct loquet_cancel){.client = client};
-    lq_list_init(&cancel->callers);
-    return cancel;
-}
-
-void loquet_cancel_fire(struct loquet_cancel *cancel)
-{
-    struct loquet_client *client = cancel->client;
-    uint64_t now_ms = lq_time_now_ms();
-
-    if (lq_client_is_inherited(client)) {
-        return; /* an inherited client rejects all requests anyway */
-    }
-    lq_client_lock(client);
-    cancel->fired = true;
-    for (struct lq_list *at = cancel->callers.next; at != &cancel->callers; at = at->next) {
-        struct lq_caller *caller = LQ_CONTAINER(at, struct lq_caller, in_cancel);
-        lq_core_cancel(client->driver.cluster.core, caller->request, now_ms);
-    }
-    lq_client_iterate(client);
-    lq_client_unlock(client);
-}
-
-void loquet_cancel_free(struct loquet_cancel *cancel)
-{
-    lq_free(cancel);
 }

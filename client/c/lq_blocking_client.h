@@ -26,6 +26,7 @@
 
 #include "lq_events.h"
 #include "lq_fork.h"
+#include "lq_heap.h"
 #include "lq_held_keys.h"
 #include "lq_list.h"
 #include "lq_poll_driver.h"
@@ -48,9 +49,11 @@ struct loquet_client {
     /* value of `driver.changes` when the polling thread built its set of descriptors */
     uint64_t polled_changes;
 
-    struct lq_list callers; /* threads that are waiting for their outcome */
-    size_t n_inside;        /* number of threads inside an API call */
-    struct lq_list tickets;
+    struct lq_list callers;  /* threads that are waiting for their outcome */
+    size_t n_inside;         /* number of threads inside an API call */
+    struct lq_heap sleepers; /* the callers without a request, ordered by their timeouts */
+    struct lq_list tickets, observers;
+    struct lq_list followers; /* cancellation handles that follow another */
 
     pthread_t worker;
     bool worker_idle;    /* the background thread is waiting on `worker_fd` */
@@ -73,8 +76,24 @@ struct loquet_client {
 /* A handle that cancels acquires. The client's mutex guards it. */
 struct loquet_cancel {
     struct loquet_client *client;
-    struct lq_list callers; /* the acquires in progress that use this handle */
+    struct lq_list callers; /* the calls in progress that use this handle */
+    struct lq_list in_followers;
+    const struct loquet_cancel *followed;
     bool fired;
+};
+
+/* A thread that is waiting for the outcome of its request, or is in lq_client_sleep. */
+struct lq_caller {
+    struct lq_list in_client, in_cancel;
+    struct lq_operation *request; /* NULL in lq_client_sleep */
+    struct lq_heap_node timer;
+    struct lq_lock_state *lock_state; /* the lock being released or renewed, or NULL */
+    enum lq_goal goal;
+    uint32_t lease_ms;
+    uint64_t began_ms;
+    struct lq_operation_outcome outcome;
+    bool over, sleeping, polling;
+    pthread_cond_t outcome_came;
 };
 
 /* The optional objects that a call is associated with. Unused pointers are NULL. */
@@ -83,6 +102,7 @@ struct lq_call_context {
     /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
     struct lq_lock_state *lock_state;
     struct loquet_holder *ret_holder; /* receives the holder of a lock that was not acquired */
+    size_t *ret_failed;               /* receives the index of a set's key that was not acquired */
     bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
 };
 
@@ -118,6 +138,38 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
                                  const struct lq_call_context *call,
                                  struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why);
+
+/* The two halves of lq_client_run, for several requests at once. The first returns false if the
+ * parameters are invalid. The second leaves the outcome in `caller`. */
+bool lq_client_submit(struct loquet_client *client, struct lq_caller *caller,
+                      struct lq_request_params *params, const struct lq_call_context *call,
+                      struct loquet_why *ret_why);
+void lq_client_await(struct loquet_client *client, struct lq_caller *caller,
+                     struct loquet_why *ret_why);
+
+/* Runs an acquire, and creates a ticket for its lock or for each member of its key set. It takes the
+ * mutex itself (lq_blocking_acquire.c). */
+enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_request_params *params,
+                                     const struct lq_call_context *call,
+                                     struct loquet_ticket **ret_tickets,
+                                     struct loquet_why *ret_why);
+
+/* Returns the time at which a caller's timeout ends. */
+uint64_t lq_client_deadline_ms(uint64_t timeout_ms);
+
+/* Waits with the mutex released until `until_ms`, until `cancel` fires, or until the client starts
+ * to close. `cancel` may be NULL. Meanwhile, `*ret_sleeper` can be passed to lq_client_wake_caller. */
+void lq_client_sleep(struct loquet_client *client, struct loquet_cancel *cancel, uint64_t until_ms,
+                     struct lq_caller **ret_sleeper);
+
+/* Ends a caller's wait. This function is idempotent. */
+void lq_client_wake_caller(struct loquet_client *client, struct lq_caller *caller);
+
+/* Initializes a cancellation handle (lq_blocking_cancel.c). */
+void lq_cancel_init(struct loquet_cancel *cancel, struct loquet_client *client);
+
+/* Makes an unused handle fire with `followed`, which may be NULL, until `in_followers` is unlinked. */
+void lq_cancel_follow(struct loquet_cancel *cancel, const struct loquet_cancel *followed);
 
 /* Mark the start and the end of an API call. In between, a loquet_close in another thread waits
  * instead of freeing the client. */

@@ -4,6 +4,7 @@
 #include "lq_blocking_lock_handle.h"
 
 #include "lq_api_args.h"
+#include "lq_held_set.h"
 #include "lq_key.h"
 #include "lq_mem.h"
 #include "lq_time.h"
@@ -42,6 +43,7 @@ void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
     lq_lock_state_lose(&ticket->lock_state, loss);
     lq_events_add_loss(&ticket->client->events, &ticket->lock_state, loss);
+    lq_held_set_stop_auto_renew(&ticket->lock_state, core_of(ticket));
     ticket->loss = loss;
     lq_list_remove(&ticket->in_lost); /* the callback for an earlier loss may still be queued */
     if (ticket->on_lost != NULL) {
@@ -205,28 +207,49 @@ struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const cha
     return ticket;
 }
 
-void loquet_ticket_free(struct loquet_ticket *ticket)
+static void detach_all(struct loquet_client *client, struct loquet_ticket **tickets, size_t n)
 {
-    struct loquet_client *client;
+    bool was_kept = tickets[0]->lock_state.kept;
 
-    if (ticket == NULL) {
-        return;
+    lq_held_set_stop_auto_renew(&tickets[0]->lock_state, core_of(tickets[0]));
+    for (size_t i = 0; i < n; i++) {
+        lq_list_remove(&tickets[i]->in_lost);
     }
-    client = ticket->client;
-    if (client != NULL && !lq_client_is_inherited(client)) {
-        lq_client_lock(client);
-        lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
-        lq_list_remove(&ticket->in_lost);
-        lq_client_enter(client);
-        while (client->in_callback == ticket) { /* the callback may still be using the ticket */
+    if (was_kept) {
+        lq_client_iterate(client); /* end the watches */
+    }
+    lq_client_enter(client);
+    for (size_t i = 0; i < n; i++) {
+        while (client->in_callback == tickets[i]) { /* the callback may still be using them */
             (void)pthread_cond_wait(&client->changed, &client->mutex);
         }
-        lq_ticket_detach(ticket);
-        lq_client_leave(client);
+    }
+    for (size_t i = 0; i < n; i++) {
+        lq_ticket_detach(tickets[i]);
+    }
+    lq_client_leave(client);
+}
+
+void lq_ticket_free_all(struct loquet_ticket **tickets, size_t n)
+{
+    struct loquet_client *client = tickets[0]->client;
+
+    if (client != NULL && !lq_client_is_inherited(client)) {
+        lq_client_lock(client);
+        detach_all(client, tickets, n);
         lq_client_unlock(client);
     }
-    lq_lock_state_done(&ticket->lock_state);
-    lq_free(ticket);
+    for (size_t i = 0; i < n; i++) {
+        lq_lock_state_done(&tickets[i]->lock_state);
+        lq_free(tickets[i]);
+    }
+}
+
+void loquet_ticket_free(struct loquet_ticket *ticket)
+{
+    if (ticket != NULL) {
+        lq_ticket_free_all(&ticket, 1);
+    }
 }
 
 uint64_t loquet_ticket_token(const struct loquet_ticket *ticket)

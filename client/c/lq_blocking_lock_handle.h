@@ -23,7 +23,7 @@ struct loquet_ticket {
 struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
                                     uint64_t token);
 
-/* Marks an auto-renewed ticket as lost, and queues its callback. */
+/* Marks an auto-renewed ticket as lost, stops renewing the rest of its set, and queues its callback. */
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss);
 
 /* Stops automatic renewal for all of the client's tickets, without running any callback. */
@@ -33,7 +33,10 @@ void lq_ticket_stop_all_renewals(struct loquet_client *client);
 void lq_ticket_detach(struct loquet_ticket *ticket);
 
 /* Implements lq_transport_revoke_fn, and returns once the ticket's callback has run. Unlike the
- * functions above, it takes the client's mutex itself. */
+ * functions above, it and the next one take the client's mutex themselves. */
 void lq_ticket_revoke(void *context, uint64_t token);
+
+/* Frees one ticket, or all tickets of a set. See loquet_ticket_free. */
+void lq_ticket_free_all(struct loquet_ticket **tickets, size_t n);
 
 #endif

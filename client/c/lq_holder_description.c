@@ -68,12 +68,20 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 
-/* ---- Converting to the public struct loquet_holder. */
+/* ---- Converting to the public structs. */
+
+/* Copies this version's struct of `len` bytes to a caller's struct of `size` bytes. */
+static void copy_out(void *ret_to, size_t size, const void *from, size_t len)
+{
+    if (size > len) { /* the program was built against a newer library */
+        memset((char *)ret_to + len, 0, size - len);
+    }
+    memcpy(ret_to, from, size < len ? size : len);
+}
 
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder)
 {
     struct loquet_holder all = {.size = ret_holder->size};
-    size_t len = ret_holder->size;
     const char *name;
 
     if (holder->is_known) {
@@ -86,11 +94,24 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
         (void)snprintf(all.name, sizeof all.name, "%s", name);
         memcpy(all.remote_address, holder->remote_address, sizeof all.remote_address);
     }
-    if (len > sizeof all) { /* the program was built against a newer library */
-        memset((char *)ret_holder + sizeof all, 0, len - sizeof all);
-        len = sizeof all;
-    }
-    memcpy(ret_holder, &all, len);
+    copy_out(ret_holder, all.size, &all, sizeof all);
+}
+
+void lq_holder_export_state(const struct lq_key_state *state, struct loquet_state *ret_state)
+{
+    struct loquet_state all = {.size = ret_state->size,
+                               .instance = state->instance,
+                               .revision = state->revision,
+                               .holders = state->holder.holders,
+                               .is_reset = state->is_reset,
+                               .value_len = state->value_len};
+    const char *name;
+
+    lq_holder_split(&state->holder, all.address, sizeof all.address, &name);
+    (void)snprintf(all.name, sizeof all.name, "%s", name);
+    memcpy(all.remote_address, state->holder.remote_address, sizeof all.remote_address);
+    memcpy(all.value, state->value, state->value_len);
+    copy_out(ret_state, all.size, &all, sizeof all);
 }
 
 void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,

@@ -2,6 +2,7 @@
 #ifndef LQ_HOLDER_DESCRIPTION_H
 #define LQ_HOLDER_DESCRIPTION_H
 
+#include "loquet_election.h"
 #include "lq_core.h"
 
 /* Splits a holder's name into the address that the servers saw and the name that the holder
@@ -21,6 +22,9 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
 /* Copies `holder` to `ret_holder`, whose size may differ if the application was built against
  * another version of the library. */
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
+
+/* Like lq_holder_export, for the state of a key. */
+void lq_holder_export_state(const struct lq_key_state *state, struct loquet_state *ret_state);
 
 /* Copies `holder` to `ret_holder` with lq_holder_export. If the holder is known, also overwrites
  * the message in `why`. The new message says who holds the key `params->key`. */

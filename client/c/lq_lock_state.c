@@ -13,6 +13,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     state->cap_ms = LQ_NEVER;
     state->limit = LOQUET_READER;
     lq_list_init(&state->by_key);
+    lq_list_init(&state->in_set);
     state->key_len = key_len;
     state->key = lq_malloc(key_len + 1);
     memcpy(state->key, key, key_len);
@@ -21,6 +22,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
 
 void lq_lock_state_done(struct lq_lock_state *state)
 {
+    lq_list_remove(&state->in_set);
     lq_free(state->key);
     state->key = NULL;
 }
@@ -106,6 +108,17 @@ void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *
 {
     interrupt(state, core);
     lq_core_stop_auto_renewal(core, &state->lease);
+}
+
+void lq_lock_state_discard(struct lq_lock_state *state, struct lq_core *core, uint64_t now_ms)
+{
+    const struct lq_request_params lock = lq_lock_state_params(state, LQ_GOAL_RELEASE, 0);
+
+    lq_lock_state_stop_auto_renew(state, core);
+    if (!state->loss_confirmed && !state->released) {
+        (void)lq_core_release_grant(core, &lock, state->token, now_ms);
+        state->released = true;
+    }
 }
 
 void lq_lock_state_lose(struct lq_lock_state *state, enum loquet_loss loss)

@@ -6,7 +6,8 @@ if(NOT Python3_Interpreter_FOUND)
 endif()
 
 set(headers ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet.h ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet_uv.h
-    ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet_testing.h)
+    ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet_testing.h ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet_election.h
+    ${CMAKE_CURRENT_SOURCE_DIR}/../c/include/loquet_set.h)
 list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/make_man.py)
 set(pages ${CMAKE_CURRENT_BINARY_DIR}/pages)

@@ -63,6 +63,21 @@ class Election(ExamplesCase):
         self.assertRegex(leader.stdout.readline(), r"steps down \d+")
 
 
+class Leader(ExamplesCase):
+    def test_a_follower_learns_each_address(self):
+        follower = self.launch("leader", "scheduler")
+        self.assertEqual(follower.stdout.readline(), "no leader\n")
+        first = self.launch("leader", "scheduler", "first:80")
+        token = re.fullmatch(r"leads (\d+)\n", first.stdout.readline())[1]
+        self.assertEqual(follower.stdout.readline(), "leader first:80\n")
+        second = self.launch("leader", "scheduler", "\x1b[2J:80")
+        self.assertEqual(self.finish(first), ["steps down " + token])
+        self.assertRegex(second.stdout.readline(), r"leads \d+")
+        line = follower.stdout.readline()
+        self.assertEqual(follower.stdout.readline() if line == "no leader\n" else line, "leader ?[2J:80\n")
+        self.assertEqual(self.finish(follower), [])
+
+
 class Slots(ExamplesCase):
     def test_never_more_than_two(self):
         runs = [self.launch("slots", "import", 2, 20000) for _ in range(6)]

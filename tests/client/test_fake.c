@@ -305,7 +305,25 @@ struct side {
     struct loquet_client *client;
     struct loquet_ticket *tickets[N_SLOTS];
     uint64_t last_token;
+    struct loquet_observer *observer; /* of the key "a" */
+    struct loquet_state observed;
 };
+
+/* Returns the length of a key's value. For "a", also waits until its observer has caught up. */
+static size_t read_value(struct side *side, const char *key)
+{
+    struct loquet_state state = {.size = sizeof state}, *observed = &side->observed;
+
+    ck_assert_int_eq(loquet_leader(side->client, key, 0, &state, NULL), LOQUET_ALIVE);
+    ck_assert(strncmp(state.value, "value", state.value_len) == 0);
+    while (key[0] == 'a' &&
+           (observed->holders != state.holders || observed->value_len != state.value_len)) {
+        uint64_t revision = observed->revision;
+        ck_assert_int_eq(loquet_observer_next(side->observer, 20000, observed, NULL), LOQUET_ALIVE);
+        ck_assert(observed->revision >= revision && observed->instance == state.instance);
+    }
+    return state.value_len;
+}
 
 static enum loquet_result lock_slot(struct side *side, struct lq_rand *rand, const char *key,
                                     struct loquet_ticket **slot)
@@ -314,6 +332,8 @@ static enum loquet_result lock_slot(struct side *side, struct lq_rand *rand, con
     struct loquet_ticket *ticket;
     enum loquet_result result;
 
+    request.value = "value";
+    request.value_len = lq_rand_below(rand, 6);
     request.limit = (const uint32_t[]){1, 2, 3, LOQUET_READER}[lq_rand_below(rand, 4)];
     request.lease_ms =
         (const uint32_t[]){LEASE_MS, 200500, 3600000, 3600001}[lq_rand_below(rand, 4)];
@@ -347,6 +367,7 @@ static uint64_t operate(struct side *side, struct lq_rand rand)
     }
     ck_assert_int_eq(loquet_who(side->client, key, 0, (uint32_t)choice, &holder, NULL),
                      LOQUET_ALIVE);
+    result = result * 10 + read_value(side, key);
     return ((result * 100 + holder.holders) * 100000 + holder.limit) * 10 +
            (holder.address[0] != '\0');
 }
@@ -358,6 +379,10 @@ START_TEST(fake_behaves_like_the_server)
 
     server_start(&server);
     sides[1].client = open_client(server.endpoint, NULL);
+    for (size_t i = 0; i < 2; i++) {
+        sides[i].observer = loquet_observe(sides[i].client, "a", 0, NULL, NULL);
+        sides[i].observed.size = sizeof sides[i].observed;
+    }
     for (uint64_t i = 0; i < 1000; i++) {
         struct lq_rand rand = lq_rand_of(lq_test_seed(), i);
         ck_assert_uint_eq(operate(&sides[0], rand), operate(&sides[1], rand));
@@ -366,6 +391,8 @@ START_TEST(fake_behaves_like_the_server)
         loquet_ticket_free(sides[0].tickets[i]);
         loquet_ticket_free(sides[1].tickets[i]);
     }
+    loquet_observer_free(sides[0].observer);
+    loquet_observer_free(sides[1].observer);
     loquet_close(sides[1].client);
     server_kill(&server);
 }

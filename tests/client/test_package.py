@@ -122,6 +122,11 @@ _Static_assert(sizeof(struct loquet_request) == 32, "loquet_request");
 AT(loquet_why, text, 0, 256);
 AT(loquet_why, endpoint, 256, 280);
 _Static_assert(sizeof(struct loquet_why) == 536, "loquet_why");
+AT(loquet_lock_request, key, 8, 8);
+AT(loquet_lock_request, limit, 32, 4);
+AT(loquet_lock_request, cancel, 40, 8);
+AT(loquet_lock_request, holder, 48, 8);
+AT(loquet_lock_request, value, 56, 8); /* behind the struct of 0.2.0 */
 _Static_assert(LOQUET_ALIVE == 9 && LOQUET_LOSS_POSSIBLE == 2, "results");
 int main(void) { return 0; }
 """
@@ -168,7 +173,7 @@ class Libraries(unittest.TestCase):
         return {line.split()[0].partition("@")[0] for line in lines if line.split()[1] != "A"}
 
     def test_exported_names(self):
-        self.assertEqual(self.exported("libloquet.so"), declared("loquet.h"))
+        self.assertEqual(self.exported("libloquet.so"), declared("loquet.h") | declared("loquet_election.h") | declared("loquet_set.h"))
         self.assertEqual(self.exported("libloquet_uv.so"), declared("loquet_uv.h"))
         self.assertEqual(self.exported("libloquet_testing.so"), declared("loquet_testing.h"))
 

@@ -41,7 +41,8 @@
  * machine was suspended, whether the process has forked, and the state of OpenSSL. If memory runs
  * out, the library aborts the process rather than lose track of a lock.
  *
- * loquet_uv.h provides an asynchronous version of this API for libuv. Link with -lloquet
+ * loquet_election.h adds leader election, and loquet_set.h locks on several keys. loquet_uv.h
+ * provides an asynchronous version of all of them for libuv. Link with -lloquet
  * (pkg-config loquet; CMake: find_package(loquet), loquet::loquet). */
 #ifndef LOQUET_H
 #define LOQUET_H
@@ -240,7 +241,8 @@ typedef void loquet_lost_fn(struct loquet_ticket *ticket, enum loquet_loss loss,
  * called if no renewal has been confirmed shortly before the lease expires by the local clock. That
  * margin is a tenth of the lease, limited to between 0.1 and 1 s. The protected work must then
  * stop, and the lock is not renewed any further. A loss that loquet_renew or loquet_release has
- * returned is not reported again.
+ * returned is not reported again. From feature level 3, a lock that has been renewed automatically
+ * for a second is also watched, so that a forced release is reported at once.
  *
  * Returns false if the lock is already lost, if it is already being renewed automatically, or if
  * its lease is unknown.
@@ -351,6 +353,10 @@ struct loquet_lock_request {
     /* If not NULL, receives the current holder when the acquire fails because the lock is held.
      * `ret_why` then describes the holder as well. */
     struct loquet_holder *holder;
+    /* Up to LOQUET_VALUE_MAX arbitrary bytes that observers see (loquet_election.h). A value that
+     * is not empty needs feature level 3. */
+    const void *value;
+    size_t value_len;
 };
 
 /* Acquires an exclusive lock, a semaphore or a read-write lock. The results and the ticket are the

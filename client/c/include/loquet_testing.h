@@ -10,8 +10,8 @@
  *
  * The clients are those of loquet.h and loquet_uv.h, so the code under test needs no change. They
  * reach the fake through socket pairs, without a port, a file or loquetd. The fake has the queues,
- * limits, tokens and leases of a real server with default settings, and runs in real time. It has no
- * TLS, ACL or quotas.
+ * limits, tokens, leases, values and watches of a real server with default settings, and runs in real
+ * time. It has no TLS, ACL or quotas.
  *
  * All functions are thread-safe, but must not be called from a client's callback. If the fake has
  * libuv clients, call loquet_fake_expire only in their loop's thread. Keys are NUL-terminated.
@@ -55,6 +55,10 @@ uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t le
  * next iteration. */
 size_t loquet_fake_expire(struct loquet_fake *fake, const char *key);
 
+/* Like loquet_fake_expire, but the holders learn of the loss as from a real server. One whose lock has
+ * been renewed automatically for a second notices it within milliseconds. */
+size_t loquet_fake_force_release(struct loquet_fake *fake, const char *key);
+
 /* Starts or ends an outage. During an outage, the fake closes and refuses all connections. Locks
  * stay held until their leases expire. */
 void loquet_fake_set_available(struct loquet_fake *fake, bool is_available);
@@ -67,8 +71,10 @@ void loquet_fake_fail_next(struct loquet_fake *fake, enum loquet_result result);
 /* One holder of a lock. */
 struct loquet_fake_holder {
     uint64_t token;
-    uint32_t left_ms; /* time left on the lease */
-    char name[256];   /* the client's name */
+    uint32_t left_ms;                 /* time left on the lease */
+    char name[256];                   /* the client's name */
+    char value[LOQUET_VALUE_MAX + 1]; /* followed by a NUL */
+    size_t value_len;
 };
 
 /* Returns the number of holders of a lock, and stores the oldest `cap` of them in `ret_holders`. */

@@ -30,6 +30,8 @@
 #define LOQUET_UV_H
 
 #include <loquet.h>
+#include <loquet_election.h>
+#include <loquet_set.h>
 #include <uv.h>
 
 #ifdef __cplusplus
@@ -43,8 +45,8 @@ struct loquet_uv_wait;   /* an acquire in progress */
 /* Creates a client on a libuv loop. It behaves like loquet_open, but resolves host names in libuv's
  * thread pool.
  *
- * The client keeps the loop alive only while a request is in progress or a lock is being renewed
- * automatically. A DNS lookup keeps the loop alive until the system resolver returns, even if the
+ * The client keeps the loop alive only while it has a request, an observer or an automatically
+ * renewed lock. A DNS lookup keeps the loop alive until the system resolver returns, even if the
  * client is closed first. Returns NULL if the endpoint list is invalid or the process is out of
  * file descriptors. */
 struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints,
@@ -179,6 +181,95 @@ uint64_t loquet_uv_ticket_ends_ms(const struct loquet_uv_ticket *ticket);
 
 /* Returns whether the lock is certainly held right now. See loquet_ticket_is_held. */
 bool loquet_uv_ticket_is_held(const struct loquet_uv_ticket *ticket);
+
+/* ---- Elections and observers. See loquet_election.h. */
+
+/* Starts a campaign. See loquet_campaign. The election's `cancel` and `on_lost` must be NULL, and its
+ * key and value are copied. Once elected, the lock is renewed as by loquet_uv_keep with `on_lost` and
+ * `context`. Cancel the campaign with loquet_uv_give_up, and resign with loquet_uv_release. */
+struct loquet_uv_wait *loquet_uv_campaign(struct loquet_uv *client,
+                                          const struct loquet_election *election,
+                                          loquet_uv_acquired_fn *on_done,
+                                          loquet_uv_lost_fn *on_lost, void *context);
+
+struct loquet_uv_candidate; /* a call of loquet_uv_lead in progress */
+
+/* The callback for terms. It is called with the ticket when a term starts, and with NULL if the work
+ * must stop, because the lock is lost, the election is canceled or the client is closing. The ticket
+ * belongs to the library, and is valid until loquet_uv_end_term. */
+typedef void loquet_uv_term_fn(void *context, struct loquet_uv_candidate *candidate,
+                               struct loquet_uv_ticket *term);
+
+/* Campaigns again and again. See loquet_lead and loquet_uv_campaign. `on_done`, which may be NULL,
+ * receives the result. The returned handle is valid until then. */
+struct loquet_uv_candidate *loquet_uv_lead(struct loquet_uv *client,
+                                           const struct loquet_election *election,
+                                           loquet_uv_term_fn *on_term, loquet_uv_done_fn *on_done,
+                                           void *context);
+
+/* Reports that the work of the current term has stopped. Call this exactly once for each term. It has
+ * the effect of returning from the callback of loquet_lead. loquet_uv_close waits for it. */
+void loquet_uv_end_term(struct loquet_uv_candidate *candidate);
+
+/* Cancels loquet_uv_lead. A term in progress is told to stop. This function is idempotent. */
+void loquet_uv_cancel_lead(struct loquet_uv_candidate *candidate);
+
+/* The callback for states. `state` is meaningful only if `result` is ALIVE. Both `state` and `why`
+ * are valid only during the callback. */
+typedef void loquet_uv_state_fn(void *context, enum loquet_result result,
+                                const struct loquet_state *state, const struct loquet_why *why);
+
+/* Reads the current leader. See loquet_leader. The key is copied. */
+void loquet_uv_leader(struct loquet_uv *client, const char *key, size_t key_len,
+                      loquet_uv_state_fn *on_done, void *context);
+
+struct loquet_uv_observer; /* a stream of the states of one key */
+
+/* Starts observing a key. See loquet_observer_next. `on_state` is called with ALIVE for each state.
+ * Any other result is the last call. Returns NULL if the key is invalid or the client is closing or
+ * inherited. Free the observer with loquet_uv_observer_free. */
+struct loquet_uv_observer *loquet_uv_observe(struct loquet_uv *client, const char *key,
+                                             size_t key_len, loquet_uv_state_fn *on_state,
+                                             void *context);
+
+/* Ends and frees an observer. No callback follows. Its client may already be closed. `observer` may
+ * be NULL. */
+void loquet_uv_observer_free(struct loquet_uv_observer *observer);
+
+/* ---- Several keys. See loquet_set.h. */
+
+struct loquet_uv_set; /* a handle to the locks on several keys */
+
+/* The callback of loquet_uv_lock_all. It owns `set`, which is NULL unless `result` is ACQUIRED. */
+typedef void loquet_uv_set_fn(void *context, enum loquet_result result, struct loquet_uv_set *set,
+                              const struct loquet_why *why);
+
+/* Starts acquiring several keys. See loquet_lock_all and loquet_uv_lock. The keys are copied.
+ * `keys->failed` must stay valid until the callback runs. */
+struct loquet_uv_wait *loquet_uv_lock_all(struct loquet_uv *client,
+                                          const struct loquet_lock_request *request,
+                                          const struct loquet_keys *keys, loquet_uv_set_fn *on_done,
+                                          void *context);
+
+/* Starts renewing all keys automatically. See loquet_set_keep. The callback may free the set, but not
+ * the ticket. */
+bool loquet_uv_set_keep(struct loquet_uv_set *set, loquet_uv_lost_fn *on_lost, void *context);
+
+/* Starts releasing all keys. See loquet_set_release. `on_done` may be NULL. The set may be freed
+ * before the callback runs. */
+void loquet_uv_set_release(struct loquet_uv_set *set, loquet_uv_done_fn *on_done, void *context);
+
+/* Returns the fencing token of one key. See loquet_set_token. */
+uint64_t loquet_uv_set_token(const struct loquet_uv_set *set, size_t index);
+
+/* Returns the earliest expiry among the keys. See loquet_set_ends_ms. */
+uint64_t loquet_uv_set_ends_ms(const struct loquet_uv_set *set);
+
+/* Returns whether all keys are certainly held right now. See loquet_set_is_held. */
+bool loquet_uv_set_is_held(const struct loquet_uv_set *set);
+
+/* Frees a set without releasing its keys. `set` may be NULL. See loquet_uv_ticket_free. */
+void loquet_uv_set_free(struct loquet_uv_set *set);
 
 #ifdef __cplusplus
 }

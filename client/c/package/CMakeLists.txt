@@ -21,7 +21,7 @@ if(LOQUET_OPENSSL_FOUND)
 endif()
 
 set(modules loquet loquet-testing)
-set(headers ../include/loquet.h ../include/loquet_testing.h)
+set(headers ../include/loquet.h ../include/loquet_election.h ../include/loquet_set.h ../include/loquet_testing.h)
 set(archives loquet_client loquet_client_testing)
 set(shared loquet_shared loquet_shared_testing)
 if(UV_FOUND)

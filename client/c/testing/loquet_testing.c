@@ -102,7 +102,7 @@ static bool execute(struct loquet_fake *fake, struct lq_fake_session *session,
     enum loquet_result failure = LOQUET_ACQUIRED;
     size_t out_len = session->out_len;
 
-    if (request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE) {
+    if (lq_fake_is_acquire(request)) {
         failure = fake->failure;
         fake->failure = LOQUET_ACQUIRED;
     }
@@ -150,13 +150,15 @@ static void await_work(struct loquet_fake *fake)
     eventfd_t unused;
     nfds_t n = 0;
 
+    lq_fake_table_notify(&fake->table);
     pollfds[n++] = (struct pollfd){.fd = fake->wake_fd, .events = POLLIN};
     for (struct lq_list *at = fake->connections.next; at != &fake->connections; at = at->next) {
         struct connection *connection = connection_at(at);
+        bool may_have_more = connection->session.out_len >= LQ_FAKE_BACKLOG_MAX;
         flush(connection);
-        pollfds[n++] =
-            (struct pollfd){.fd = connection->fd,
-                            .events = connection->session.out_len > 0 ? POLLIN | POLLOUT : POLLIN};
+        may_have_more |= connection->session.out_len > 0;
+        pollfds[n++] = (struct pollfd){.fd = connection->fd,
+                                       .events = may_have_more ? POLLIN | POLLOUT : POLLIN};
     }
     LQ_CHECK(pthread_mutex_unlock(&fake->mutex) == 0);
     (void)poll(pollfds, n, (int)lq_earlier(due_ms - now_ms, SLEEP_MAX_MS));
@@ -278,7 +280,7 @@ struct loquet_fake *loquet_fake_new(void)
     LQ_CHECK(pthread_mutex_init(&fake->clients_mutex, NULL) == 0);
     lq_list_init(&fake->clients);
     lq_list_init(&fake->connections);
-    lq_fake_table_init(&fake->table);
+    lq_fake_table_init(&fake->table, (uintptr_t)fake ^ loquet_now_ms() << 48);
     fake->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (fake->wake_fd < 0 || lq_client_thread_start(&fake->thread, serve, fake) != 0) {
         destroy(fake);
@@ -340,21 +342,38 @@ uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t le
     return token;
 }
 
-size_t loquet_fake_expire(struct loquet_fake *fake, const char *key)
+/* Releases a key by force. Returns the tokens of its `*ret_n` holders, which the caller frees. */
+static uint64_t *force(struct loquet_fake *fake, const char *key, size_t *ret_n)
 {
     const struct lq_frame request = frame_of(key);
     uint64_t *tokens;
-    size_t n;
 
     enter(fake);
-    n = lq_fake_table_lock(&fake->table, &request).n_holders;
-    tokens = lq_calloc(n + 1, sizeof *tokens);
-    for (size_t i = 0; i < n; i++) {
+    *ret_n = lq_fake_table_lock(&fake->table, &request).n_holders;
+    tokens = lq_calloc(*ret_n + 1, sizeof *tokens);
+    for (size_t i = 0; i < *ret_n; i++) {
         struct lq_fake_claim *oldest = lq_fake_table_claim(&fake->table, &request, 0);
         tokens[i] = oldest->token;
         lq_fake_table_remove(&fake->table, oldest);
+        lq_fake_watches_mark(&fake->table.watches, &request, LQ_WATCH_FORCED);
     }
     leave(fake);
+    return tokens;
+}
+
+size_t loquet_fake_force_release(struct loquet_fake *fake, const char *key)
+{
+    size_t n;
+
+    lq_free(force(fake, key, &n));
+    return n;
+}
+
+size_t loquet_fake_expire(struct loquet_fake *fake, const char *key)
+{
+    size_t n;
+    uint64_t *tokens = force(fake, key, &n);
+
     for (size_t i = 0; i < n; i++) {
         revoke_everywhere(fake, tokens[i]);
     }
@@ -397,6 +416,9 @@ size_t loquet_fake_holders(struct loquet_fake *fake, const char *key,
         ret_holders[i].token = holder->token;
         ret_holders[i].left_ms = (uint32_t)(holder->ends_ms - fake->table.now_ms);
         (void)snprintf(ret_holders[i].name, sizeof ret_holders[i].name, "%s", holder->name);
+        memcpy(ret_holders[i].value, holder->value, holder->value_len);
+        ret_holders[i].value[holder->value_len] = '\0';
+        ret_holders[i].value_len = holder->value_len;
     }
     leave(fake);
     return n;

@@ -14,11 +14,12 @@ static struct lq_fake_claim *claim_at(struct lq_list *link)
     return LQ_CONTAINER(link, struct lq_fake_claim, link);
 }
 
-void lq_fake_table_init(struct lq_fake_table *table)
+void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance)
 {
     /* Real tokens do not fit in 32 bits, so a test should notice if its program truncates them. */
     *table = (struct lq_fake_table){.last_token = UINT64_C(1) << 48};
     lq_list_init(&table->claims);
+    lq_fake_watches_init(&table->watches, instance);
 }
 
 void lq_fake_table_done(struct lq_fake_table *table)
@@ -54,7 +55,7 @@ static void refuse_lease(struct lq_fake_session *session, const struct lq_frame 
 
     response.failed_op = request->op;
     response.code = LQ_REASON_RANGE;
-    response.owner = request->op == LQ_OP_SHARE ? request->owner : request->token;
+    response.owner = lq_fake_is_acquire(request) ? request->owner : request->token;
     respond(session, &response, LQ_OP_FAILED);
 }
 
@@ -117,6 +118,7 @@ static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *re
         grant = frame_of(next);
         respond(next->session, &grant, LQ_OP_ACQUIRE);
         next->session = NULL;
+        lq_fake_watches_mark(&table->watches, request, LQ_WATCH_CHANGES);
     }
 }
 
@@ -126,6 +128,9 @@ void lq_fake_table_remove(struct lq_fake_table *table, struct lq_fake_claim *cla
 
     if (claim->session != NULL) {
         respond(claim->session, &frame, LQ_OP_TIMEOUT);
+    }
+    if (claim->token != 0) {
+        lq_fake_watches_mark(&table->watches, &frame, LQ_WATCH_CHANGES);
     }
     lq_list_remove(&claim->link);
     grant_waiters(table, &frame);
@@ -151,6 +156,7 @@ void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_sess
 {
     struct lq_list *at = table->claims.prev;
 
+    lq_fake_watches_forget(&table->watches, session);
     while (at != &table->claims) { /* backwards, so that none of these waiters is granted a lock */
         struct lq_fake_claim *claim = claim_at(at);
         at = at->prev;
@@ -177,6 +183,10 @@ static void acquire(struct lq_fake_table *table, struct lq_fake_session *session
     claim->limit = is_plain ? 1 : request->limit;
     claim->key_len = request->key_len;
     memcpy(claim->name, session->name, sizeof claim->name);
+    claim->value_len = request->value_len;
+    if (request->value_len > 0) {
+        memcpy(claim->value, request->value, request->value_len);
+    }
     memcpy(claim->key, request->key, request->key_len);
     lq_list_append(&table->claims, &claim->link);
     grant_waiters(table, request);
@@ -217,19 +227,59 @@ static enum lq_op renew(const struct lq_fake_table *table, struct lq_fake_claim 
     return LQ_OP_RENEW;
 }
 
+#define NAME_SIZE (LQ_NAME_MAX + 8)
+
+static void write_name(char ret_name[NAME_SIZE], const struct lq_fake_claim *holder)
+{
+    (void)snprintf(ret_name, NAME_SIZE, "fake%s%s", holder->name[0] != '\0' ? " " : "",
+                   holder->name);
+}
+
+static void send_event(const struct lq_fake_table *table, struct lq_fake_session *session,
+                       const struct lq_frame *watch)
+{
+    struct lq_frame event = *watch;
+    char name[NAME_SIZE] = "";
+
+    event.instance = table->watches.instance;
+    event.revision = table->watches.revision;
+    event.holders = (uint16_t)lq_fake_table_lock(table, watch).n_holders;
+    if (event.holders > 0) {
+        const struct lq_fake_claim *oldest = lq_fake_table_claim(table, watch, 0);
+        write_name(name, oldest);
+        event.value = oldest->value;
+        event.value_len = oldest->value_len;
+    }
+    event.name = (const uint8_t *)name;
+    event.name_len = (uint8_t)strlen(name);
+    respond(session, &event, LQ_OP_WATCH);
+}
+
+void lq_fake_table_notify(struct lq_fake_table *table)
+{
+    struct lq_list *list = &table->watches.list;
+
+    for (struct lq_list *at = list->next; at != list; at = at->next) {
+        struct lq_fake_watch *watch = LQ_CONTAINER(at, struct lq_fake_watch, link);
+        if (watch->is_due && watch->session->out_len < LQ_FAKE_BACKLOG_MAX) {
+            watch->is_due = false;
+            send_event(table, watch->session, &watch->request);
+        }
+    }
+}
+
 static void describe(const struct lq_fake_table *table, struct lq_fake_session *session,
                      const struct lq_frame *request)
 {
     struct lq_fake_lock lock = lq_fake_table_lock(table, request);
     struct lq_frame response = *request;
-    char name[LQ_NAME_MAX + 8] = "";
+    char name[NAME_SIZE] = "";
 
     response.holders = (uint16_t)lock.n_holders;
     response.waiters = (uint32_t)lock.n_waiters;
     if (request->index < lock.n_holders) {
         const struct lq_fake_claim *holder = lq_fake_table_claim(table, request, request->index);
-        (void)snprintf(name, sizeof name, "fake%s%s", holder->name[0] != '\0' ? " " : "",
-                       holder->name);
+        write_name(name, holder);
         response.limit = lock.limit;
         response.held_ms = table->now_ms - holder->granted_ms;
         response.lease_ms = (uint32_t)(holder->ends_ms - table->now_ms);
@@ -275,8 +325,13 @@ void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *
 {
     if (request->lease_ms > LEASE_MAX_MS) {
         refuse_lease(session, request);
-    } else if (request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE) {
+    } else if (lq_fake_is_acquire(request)) {
         acquire(table, session, request);
+    } else if (request->op == LQ_OP_WATCH) {
+        lq_fake_watches_add(&table->watches, session, request);
+        send_event(table, session, request);
+    } else if (request->op == LQ_OP_UNWATCH) {
+        lq_fake_watches_remove(&table->watches, session, request);
     } else if (request->op == LQ_OP_WHO) {
         describe(table, session, request);
     } else if (request->op == LQ_OP_PING) {

@@ -4,9 +4,13 @@
 #ifndef LQ_FAKE_TABLE_H
 #define LQ_FAKE_TABLE_H
 
+#include "lq_fake_watches.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_list.h"
+
+/* Events wait while a session has this many unsent bytes, so that a slow reader skips states. */
+#define LQ_FAKE_BACKLOG_MAX 65536
 
 /* A client's connection, as far as the table is concerned. */
 struct lq_fake_session {
@@ -22,13 +26,15 @@ struct lq_fake_claim {
     uint64_t owner, token;           /* `token` is 0 for a waiter */
     uint64_t granted_ms, ends_ms;    /* `ends_ms` is the end of the lease or of the wait */
     uint32_t lease_ms;
-    uint16_t limit, key_len;
+    uint16_t limit, key_len, value_len;
     char name[LQ_NAME_MAX + 1];
+    uint8_t value[LQ_VALUE_MAX];
     uint8_t key[];
 };
 
 struct lq_fake_table {
     struct lq_list claims; /* in order of arrival, so a key's holders precede its waiters */
+    struct lq_fake_watches watches;
     uint64_t now_ms, last_token;
 };
 
@@ -38,7 +44,8 @@ struct lq_fake_lock {
     uint16_t limit; /* the smallest limit among the holders */
 };
 
-void lq_fake_table_init(struct lq_fake_table *table);
+/* `instance` must not be 0. */
+void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance);
 void lq_fake_table_done(struct lq_fake_table *table);
 
 /* Advances the time, and ends the leases and waits that have expired. Returns when the next one
@@ -49,7 +56,10 @@ uint64_t lq_fake_table_advance(struct lq_fake_table *table, uint64_t now_ms);
 void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *session,
                            const struct lq_frame *request);
 
-/* Removes the waiters of a session that has ended. */
+/* Appends the events that are due to their sessions' output. */
+void lq_fake_table_notify(struct lq_fake_table *table);
+
+/* Removes the waiters and watches of a session that has ended. */
 void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_session *session);
 
 /* Removes a holder or waiter, and grants the lock to the waiters that can now have it. */
@@ -61,6 +71,11 @@ struct lq_fake_lock lq_fake_table_lock(const struct lq_fake_table *table,
                                        const struct lq_frame *request);
 struct lq_fake_claim *lq_fake_table_claim(const struct lq_fake_table *table,
                                           const struct lq_frame *request, size_t index);
+
+static inline bool lq_fake_is_acquire(const struct lq_frame *request)
+{
+    return request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE || request->op == LQ_OP_VALUE;
+}
 
 /* Appends a response to a session's output. */
 void lq_fake_session_send(struct lq_fake_session *session, const struct lq_frame *response);

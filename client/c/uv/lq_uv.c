@@ -118,9 +118,16 @@ static void on_alarm(uv_poll_t *poll, int status, int events)
     lq_uv_wake(client);
 }
 
+static bool has_terms(const struct loquet_uv *client)
+{
+    return !lq_list_is_empty(&client->terms) || !lq_list_is_empty(&client->stopping_terms);
+}
+
 static void set_alarm(struct loquet_uv *client)
 {
-    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
+    /* A term may outlast the closing deadline. */
+    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver),
+                                 has_terms(client) ? LQ_NEVER : client->close_by_ms);
 
     if (due_ms < client->alarm_ms || client->alarm_ms <= lq_time_now_ms()) {
         client->alarm_ms = due_ms;
@@ -183,6 +190,8 @@ static void deliver(struct loquet_uv *client)
     while ((lease = take_lost(client, &loss)) != NULL) {
         lq_uv_ticket_lose(LQ_CONTAINER(lease, struct loquet_uv_ticket, lock_state.lease), loss);
     }
+    lq_uv_observer_deliver_all(client);
+    lq_uv_lead_deliver_stops(client);
 }
 
 static void handle_closed(uv_handle_t *handle)
@@ -229,9 +238,9 @@ static void end(struct loquet_uv *client)
     if (lq_uv_is_inherited(client)) {
         lq_core_tick(client->driver.cluster.core, client->close_by_ms);
     }
-    while (client->n_waits > 0) {
+    do {
         deliver(client);
-    }
+    } while (client->n_waits > 0);
     detach_tickets(client);
     lq_events_done(&client->events);
     lq_driver_done(&client->driver);
@@ -244,7 +253,8 @@ static void end(struct loquet_uv *client)
 
 static void keep_loop_alive(struct loquet_uv *client)
 {
-    bool idle = client->n_waits == 0 && lq_core_is_idle(client->driver.cluster.core);
+    bool idle =
+        client->n_waits == 0 && !has_terms(client) && lq_core_is_idle(client->driver.cluster.core);
 
     if (idle && !client->closing) {
         uv_unref((uv_handle_t *)&client->alarm);
@@ -258,7 +268,8 @@ static void keep_loop_alive(struct loquet_uv *client)
 static void iterate_in_child(struct loquet_uv *client)
 {
     lq_driver_drop(&client->driver);
-    if (client->closing) {
+    lq_uv_lead_deliver_stops(client);
+    if (client->closing && !has_terms(client)) {
         close_handles(client);
         return;
     }
@@ -289,7 +300,7 @@ static void on_check(uv_check_t *check)
     if (lq_core_wants_lookup(core)) {
         lq_uv_lookup_start(client);
     }
-    if (client->closing && client->n_waits == 0 &&
+    if (client->closing && client->n_waits == 0 && !has_terms(client) &&
         (lq_core_is_idle(core) || lq_time_now_ms() >= client->close_by_ms)) {
         close_handles(client);
         return;
@@ -328,6 +339,8 @@ static struct loquet_uv *make(uv_loop_t *loop, struct lq_client_tls *tls,
         .context = client, .begin = begin_watch, .want = want_events, .end = end_watch};
     lq_list_init(&client->refused);
     lq_list_init(&client->tickets);
+    lq_list_init(&client->terms);
+    lq_list_init(&client->stopping_terms);
     lq_driver_init(&client->driver);
     lq_events_init(&client->events, &client->driver.cluster);
     lq_held_keys_init(&client->held);
@@ -408,6 +421,7 @@ void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, v
         struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
         lq_lock_state_stop_auto_renew(&ticket->lock_state, client->driver.cluster.core);
     }
+    lq_uv_lead_stop_all(client);
     lq_core_shutdown(client->driver.cluster.core, lq_time_now_ms());
     lq_uv_wake(client);
 }

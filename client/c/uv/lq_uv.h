@@ -9,7 +9,7 @@
  * only after its handle, because libuv tracks the descriptor until then.
  *
  * Only the alarm's handle keeps the loop alive. It does so only while a request is in progress, a
- * lock is being renewed automatically, or the client is closing. */
+ * key is observed, a lock is being renewed automatically, or the client is closing. */
 #ifndef LQ_UV_H
 #define LQ_UV_H
 
@@ -35,6 +35,9 @@ struct loquet_uv {
     struct lq_held_keys held;
     struct lq_list refused; /* rejected requests whose callbacks have yet to run */
     struct lq_list tickets;
+    struct lq_list terms;                   /* candidates whose term has not ended (lq_uv_lead.c) */
+    struct lq_list stopping_terms;          /* like `terms`, but they must be told to stop */
+    struct loquet_uv_observer *in_callback; /* the observer being served, until it is freed */
     uv_poll_t alarm;
     uv_idle_t idle; /* keeps the loop from blocking while work is scheduled */
     uv_check_t check;
@@ -80,7 +83,14 @@ struct loquet_uv_wait {
     /* The caller's output struct. If an acquire fails, the lock's current holder is written to it.
      */
     struct loquet_holder *ret_holder;
+    struct lq_key_state *state; /* where the core stores the result of loquet_uv_leader */
+    struct lq_key_set *key_set; /* the keys of loquet_uv_lock_all */
+    size_t *ret_failed;
+    bool is_campaign;
     loquet_uv_acquired_fn *on_acquired;
+    loquet_uv_lost_fn *on_lost;
+    loquet_uv_set_fn *on_set;
+    loquet_uv_state_fn *on_state;
     loquet_uv_done_fn *on_done;
     loquet_uv_alive_fn *on_alive;
     loquet_uv_told_fn *on_holder;
@@ -105,7 +115,7 @@ void lq_uv_wake(struct loquet_uv *client);
 /* Runs the callback of a finished request, and frees the request (lq_uv_requests.c). */
 void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome);
 
-/* Marks an auto-renewed ticket as lost, and runs its callback. */
+/* Marks an auto-renewed ticket as lost, stops renewing the rest of its set, and runs its callback. */
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss);
 
 /* Implements lq_transport_revoke_fn. The ticket's callback runs in the next loop iteration. */
@@ -114,6 +124,23 @@ void lq_uv_ticket_revoke(void *context, uint64_t token);
 /* Creates a ticket (the handle of a held lock) whose lease length and expiry are not known yet. */
 struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *key, size_t key_len,
                                           uint64_t token);
+
+/* Returns whether the ticket is a forked child's copy of its parent's ticket. */
+static inline bool lq_uv_ticket_is_inherited(const struct loquet_uv_ticket *ticket)
+{
+    return ticket->client != NULL && lq_uv_is_inherited(ticket->client);
+}
+
+/* Creates the handle for a key set that was acquired, and takes ownership of `keys`. */
+struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client, struct lq_key_set *keys,
+                                    uint32_t lease_ms);
+
+/* Runs the callbacks of the observers that have news. */
+void lq_uv_observer_deliver_all(struct loquet_uv *client);
+
+/* The first function schedules the end of all terms. The second runs the callbacks for that. */
+void lq_uv_lead_stop_all(struct loquet_uv *client);
+void lq_uv_lead_deliver_stops(struct loquet_uv *client);
 
 /* Starts resolving each host name that has no lookup in progress. */
 void lq_uv_lookup_start(struct loquet_uv *client);

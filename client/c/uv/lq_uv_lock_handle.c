@@ -1,4 +1,5 @@
 /* The functions of loquet_uv.h that operate on a ticket, the handle to an acquired lock. */
+#include "lq_held_set.h"
 #include "lq_key.h"
 #include "lq_mem.h"
 #include "lq_time.h"
@@ -37,6 +38,7 @@ void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 {
     lq_lock_state_lose(&ticket->lock_state, loss);
     lq_events_add_loss(&ticket->client->events, &ticket->lock_state, loss);
+    lq_held_set_stop_auto_renew(&ticket->lock_state, ticket->client->driver.cluster.core);
     if (ticket->on_lost != NULL) {
         ticket->on_lost(ticket, loss, ticket->context);
     }
@@ -75,6 +77,9 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
 
     if (ticket == NULL) {
         return;
+    }
+    if (ticket->client != NULL && ticket->lock_state.kept) {
+        lq_uv_wake(ticket->client); /* end the watch */
     }
     if (ticket->client != NULL) {
         lq_lock_state_stop_auto_renew(&ticket->lock_state, ticket->client->driver.cluster.core);
@@ -120,19 +125,15 @@ uint32_t loquet_uv_ticket_lease_s(const struct loquet_uv_ticket *ticket)
     return ticket->lock_state.lease_ms / 1000;
 }
 
-/* Returns whether the ticket is a forked child's copy of its parent's ticket. */
-static bool is_inherited(const struct loquet_uv_ticket *ticket)
-{
-    return ticket->client != NULL && lq_uv_is_inherited(ticket->client);
-}
-
 uint64_t loquet_uv_ticket_ends_ms(const struct loquet_uv_ticket *ticket)
 {
-    return is_inherited(ticket) ? 0
-                                : lq_time_as_boottime(lq_lock_state_ends_ms(&ticket->lock_state));
+    return lq_uv_ticket_is_inherited(ticket)
+               ? 0
+               : lq_time_as_boottime(lq_lock_state_ends_ms(&ticket->lock_state));
 }
 
 bool loquet_uv_ticket_is_held(const struct loquet_uv_ticket *ticket)
 {
-    return !is_inherited(ticket) && lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
+    return !lq_uv_ticket_is_inherited(ticket) &&
+           lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
 }

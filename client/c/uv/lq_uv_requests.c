@@ -2,6 +2,7 @@
 #include "lq_api_args.h"
 #include "lq_check.h"
 #include "lq_error_class.h"
+#include "lq_held_set.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
 #include "lq_time.h"
@@ -71,20 +72,64 @@ struct loquet_uv_wait *loquet_uv_acquire(struct loquet_uv *client,
     return acquire(wait, &params, problem, on_done);
 }
 
+static const char *read_lock(struct loquet_uv_wait *wait, const struct loquet_lock_request *request,
+                             struct lq_request_params *ret_params)
+{
+    struct loquet_lock_request known;
+    const char *problem = lq_api_args_read_lock(request, wait->began_ms, &known, ret_params);
+
+    if (problem == NULL && known.holder != NULL) {
+        wait->ret_holder = known.holder;
+        ret_params->holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
+    }
+    LQ_CHECK(problem != NULL || known.cancel == NULL);
+    return problem;
+}
+
 struct loquet_uv_wait *loquet_uv_lock(struct loquet_uv *client,
                                       const struct loquet_lock_request *request,
                                       loquet_uv_acquired_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
-    struct loquet_lock_request known;
-    struct lq_request_params params;
-    const char *problem = lq_api_args_read_lock(request, wait->began_ms, &known, &params);
+    struct lq_request_params params = {0};
+    const char *problem = read_lock(wait, request, &params);
 
-    if (problem == NULL && known.holder != NULL) {
-        wait->ret_holder = known.holder;
-        params.holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
+    return acquire(wait, &params, problem, on_done);
+}
+
+struct loquet_uv_wait *loquet_uv_lock_all(struct loquet_uv *client,
+                                          const struct loquet_lock_request *request,
+                                          const struct loquet_keys *keys, loquet_uv_set_fn *on_done,
+                                          void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
+    struct lq_request_params params = {0};
+    const char *problem = read_lock(wait, request, &params);
+
+    if (problem == NULL) {
+        problem = lq_api_args_read_keys(keys, &params, &wait->ret_failed);
     }
-    LQ_CHECK(problem != NULL || known.cancel == NULL);
+    wait->key_set = params.key_set;
+    wait->on_set = on_done;
+    submit(wait, &params, problem);
+    return wait;
+}
+
+struct loquet_uv_wait *loquet_uv_campaign(struct loquet_uv *client,
+                                          const struct loquet_election *election,
+                                          loquet_uv_acquired_fn *on_done,
+                                          loquet_uv_lost_fn *on_lost, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
+    struct loquet_election known = {0};
+    const char *problem = lq_api_args_read_election(election, &known);
+    struct lq_request_params params = lq_api_args_campaign(&known, wait->began_ms);
+
+    if (problem == NULL && (known.cancel != NULL || known.on_lost != NULL)) {
+        problem = "an election for libuv must not set cancel or on_lost";
+    }
+    wait->is_campaign = true;
+    wait->on_lost = on_lost;
     return acquire(wait, &params, problem, on_done);
 }
 
@@ -165,6 +210,18 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
     submit(wait, &params, NULL);
 }
 
+void loquet_uv_leader(struct loquet_uv *client, const char *key, size_t key_len,
+                      loquet_uv_state_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_WATCH, context);
+    struct lq_request_params params;
+
+    wait->state = lq_calloc(1, sizeof *wait->state);
+    wait->on_state = on_done;
+    params = lq_api_args_watch(key, key_len, wait->state, wait->began_ms);
+    submit(wait, &params, NULL);
+}
+
 static void submit_ping(struct loquet_uv_wait *wait)
 {
     struct lq_request_params params = {.goal = LQ_GOAL_PING,
@@ -198,6 +255,14 @@ static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result
     wait->on_holder(wait->context, result, &holder, &wait->why);
 }
 
+static void end_leader(const struct loquet_uv_wait *wait, enum loquet_result result)
+{
+    struct loquet_state state = {.size = sizeof state};
+
+    lq_holder_export_state(wait->state, &state);
+    wait->on_state(wait->context, result, &state, &wait->why);
+}
+
 /* Delivers the event for an acquire, release or renewal. */
 static void report(const struct loquet_uv_wait *wait)
 {
@@ -209,6 +274,17 @@ static void report(const struct loquet_uv_wait *wait)
     }
     lq_event_deliver(
         lq_events_of_call(&wait->client->events, &request, wait->began_ms, &wait->why));
+}
+
+/* Starts renewing the lock of an elected candidate. If its lease has just expired, the loss is
+ * reported as usual. */
+static void keep_elected(const struct loquet_uv_wait *wait, uint64_t ends_ms)
+{
+    wait->ticket->on_lost = wait->on_lost;
+    wait->ticket->context = wait->context;
+    LQ_CHECK(lq_lock_state_start_auto_renew(&wait->ticket->lock_state,
+                                            wait->client->driver.cluster.core,
+                                            lq_earlier(lq_time_now_ms(), ends_ms - 1)));
 }
 
 static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
@@ -225,6 +301,9 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
     if (outcome->result == LOQUET_ACQUIRED) {
         lq_lock_state_granted(&ticket->lock_state, wait->lease_ms, outcome);
         lq_held_keys_add(&wait->client->held, &ticket->lock_state);
+        if (wait->is_campaign) {
+            keep_elected(wait, outcome->ends_ms);
+        }
     } else if (ticket != NULL) {
         lq_held_keys_explain(&wait->client->held, &params, lq_time_now_ms(), &wait->why);
     }
@@ -235,6 +314,57 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
         ticket = NULL;
     }
     wait->on_acquired(wait->context, result_of(wait, outcome), ticket, &wait->why);
+}
+
+static struct lq_request_params member_at(const struct lq_key_set *keys, size_t index)
+{
+    return (struct lq_request_params){.goal = LQ_GOAL_ACQUIRE,
+                                      .key = keys->members[index].key,
+                                      .key_len = keys->members[index].key_len};
+}
+
+static void end_set(struct loquet_uv_wait *wait, enum loquet_result result)
+{
+    struct loquet_uv *client = wait->client;
+    struct lq_key_set *keys = wait->key_set; /* NULL if the arguments are invalid */
+    struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE};
+    struct loquet_uv_set *set = NULL;
+
+    wait->request = NULL; /* the event callback may call loquet_uv_give_up */
+    if (keys != NULL) {
+        params = member_at(keys, keys->failed);
+    }
+    if (wait->ret_holder != NULL) {
+        lq_holder_report(wait->holder, &params, wait->ret_holder, &wait->why);
+    }
+    if (keys != NULL && result == LOQUET_ACQUIRED) {
+        set = lq_uv_set_new(client, keys, wait->lease_ms);
+        for (size_t i = 0; i < keys->n_members; i++) {
+            params = member_at(keys, i);
+            params.token = keys->members[i].grant.token;
+            lq_event_deliver(
+                lq_events_of_call(&client->events, &params, wait->began_ms, &wait->why));
+        }
+    } else if (keys != NULL) {
+        lq_held_keys_explain(&client->held, &params, lq_time_now_ms(), &wait->why);
+        lq_event_deliver(lq_events_of_call(&client->events, &params, wait->began_ms, &wait->why));
+        lq_held_set_name_failed(keys, &wait->why, wait->ret_failed);
+        lq_key_set_free(keys);
+    }
+    wait->on_set(wait->context, result, set, &wait->why);
+}
+
+static void end_renewal(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome)
+{
+    if (wait->ticket != NULL && wait->request != NULL) {
+        lq_lock_state_end_renewal(&wait->ticket->lock_state, wait->client->driver.cluster.core,
+                                  wait->lease_ms, wait->began_ms, outcome);
+        if (outcome->why == LQ_WHY_STRAY_RENEWAL) {
+            lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
+        }
+        lq_uv_wake(wait->client);
+    }
+    report(wait);
 }
 
 /* Sends the second ping after the first has succeeded, and returns whether it did. The first ping
@@ -266,7 +396,11 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     }
     switch (wait->goal) {
     case LQ_GOAL_ACQUIRE:
-        end_acquire(wait, outcome);
+        if (wait->on_set != NULL) {
+            end_set(wait, result_of(wait, outcome));
+        } else {
+            end_acquire(wait, outcome);
+        }
         break;
     case LQ_GOAL_RELEASE:
         if (wait->ticket != NULL) {
@@ -275,20 +409,13 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         report(wait);
         break;
     case LQ_GOAL_RENEW:
-        if (wait->ticket != NULL && wait->request != NULL) {
-            lq_lock_state_end_renewal(&wait->ticket->lock_state, wait->client->driver.cluster.core,
-                                      wait->lease_ms, wait->began_ms, outcome);
-            if (outcome->why == LQ_WHY_STRAY_RENEWAL) {
-                lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
-            }
-            lq_uv_wake(wait->client);
-        }
-        report(wait);
+        end_renewal(wait, outcome);
         break;
     case LQ_GOAL_WHO:
         end_who(wait, result_of(wait, outcome));
         break;
     case LQ_GOAL_WATCH:
+        end_leader(wait, result_of(wait, outcome));
         break;
     case LQ_GOAL_PING:
         wait->on_alive(wait->context, outcome->result, lq_time_now_us() - wait->began_us,
@@ -300,5 +427,6 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     }
     lq_free(wait->key);
     lq_free(wait->holder);
+    lq_free(wait->state);
     lq_free(wait);
 }

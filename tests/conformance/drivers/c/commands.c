@@ -47,8 +47,8 @@ static const char *result_word(const struct lq_command *command, enum loquet_res
     return result == LOQUET_TIMEOUT && command->is_cancelled ? "cancelled" : refusal(why);
 }
 
-static void report_result(const struct lq_command *command, enum loquet_result result,
-                          const struct loquet_why *why)
+void lq_command_report(const struct lq_command *command, enum loquet_result result,
+                       const struct loquet_why *why)
 {
     const char *word = result_word(command, result, why);
     bool is_none = strcmp(command->line.verb, "try") == 0 && strcmp(word, "held") == 0;
@@ -66,7 +66,7 @@ static void report_loss(const struct lq_command *command, const char *text)
 static _Thread_local const struct lq_command *losses[CALLERS_MAX];
 static _Thread_local size_t n_losses, n_reported;
 
-static void on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
+void lq_command_on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
     (void)ticket;
     (void)loss;
@@ -84,7 +84,8 @@ static void on_event(const struct loquet_event *event, void *context)
 static void report_lock(struct lq_command *command, struct loquet_ticket *ticket)
 {
     command->ticket = ticket;
-    if (lq_line_number(&command->line, "keep") == 1 && !loquet_keep(ticket, on_lost, command)) {
+    if (lq_line_number(&command->line, "keep") == 1 &&
+        !loquet_keep(ticket, lq_command_on_lost, command)) {
         report_loss(command, "it is not held");
     }
     lq_line_write("", "%s ok token=%" PRIu64, command->line.number, loquet_ticket_token(ticket));
@@ -125,18 +126,28 @@ static void run_close(struct lq_command *command)
     lq_line_write("", "%s ok", command->line.number);
 }
 
-static void run_acquire(struct lq_command *command)
+static struct loquet_lock_request request_of(const struct lq_command *command,
+                                             struct loquet_holder *holder)
 {
     struct lq_field key = lq_line_field(&command->line, "key");
+    struct lq_field value = lq_line_field(&command->line, "value");
+
+    return (struct loquet_lock_request){.size = sizeof(struct loquet_lock_request),
+                                        .key = key.value,
+                                        .key_len = key.len,
+                                        .wait_ms = number(command, "wait"),
+                                        .lease_ms = number(command, "lease"),
+                                        .limit = number(command, "limit"),
+                                        .cancel = command->cancel,
+                                        .holder = holder,
+                                        .value = value.value,
+                                        .value_len = value.len};
+}
+
+static void run_acquire(struct lq_command *command)
+{
     struct loquet_holder holder = {.size = sizeof holder};
-    struct loquet_lock_request request = {.size = sizeof request,
-                                          .key = key.value,
-                                          .key_len = key.len,
-                                          .wait_ms = number(command, "wait"),
-                                          .lease_ms = number(command, "lease"),
-                                          .limit = number(command, "limit"),
-                                          .cancel = command->cancel,
-                                          .holder = &holder};
+    const struct loquet_lock_request request = request_of(command, &holder);
     struct loquet_ticket *ticket;
     struct loquet_why why;
     enum loquet_result result = loquet_lock(command->subject->client, &request, &ticket, &why);
@@ -144,7 +155,49 @@ static void run_acquire(struct lq_command *command)
     if (result == LOQUET_ACQUIRED) {
         report_lock(command, ticket);
     } else {
-        report_result(command, result, &why);
+        lq_command_report(command, result, &why);
+    }
+}
+
+static void report_set(struct lq_command *command, struct loquet_set *set, size_t n_keys)
+{
+    char tokens[LOQUET_KEYS_MAX * 21 + 1] = "";
+
+    command->set = set;
+    if (number(command, "keep") == 1 && !loquet_set_keep(set, lq_command_on_lost, command)) {
+        report_loss(command, "it is not held");
+    }
+    for (size_t i = 0; i < n_keys; i++) {
+        size_t len = strlen(tokens);
+        (void)snprintf(tokens + len, sizeof tokens - len, "%s%" PRIu64, i > 0 ? "," : "",
+                       loquet_set_token(set, i));
+    }
+    lq_line_write(tokens, "%s ok tokens=", command->line.number);
+}
+
+static void run_acquire_all(struct lq_command *command)
+{
+    struct lq_field list = lq_line_field(&command->line, "keys");
+    const char *names[LOQUET_KEYS_MAX + 1]; /* one more, so that the library sees too many */
+    size_t lens[LOQUET_KEYS_MAX + 1];
+    struct loquet_keys keys = {.size = sizeof keys, .keys = names, .key_lens = lens};
+    struct loquet_holder holder = {.size = sizeof holder};
+    const struct loquet_lock_request request = request_of(command, &holder);
+    struct loquet_set *set;
+    struct loquet_why why;
+    enum loquet_result result;
+
+    for (size_t at = 0; at <= list.len && keys.count <= LOQUET_KEYS_MAX; keys.count++) {
+        const char *end = memchr(list.value + at, '\n', list.len - at);
+        names[keys.count] = list.value + at;
+        lens[keys.count] = end != NULL ? (size_t)(end - list.value) - at : list.len - at;
+        at += lens[keys.count] + 1;
+    }
+    result = loquet_lock_all(command->subject->client, &request, &keys, &set, &why);
+    if (result == LOQUET_ACQUIRED) {
+        report_set(command, set, keys.count);
+    } else {
+        lq_command_report(command, result, &why);
     }
 }
 
@@ -159,26 +212,30 @@ static void run_cancel(struct lq_command *command)
 
 static void run_release(struct lq_command *command)
 {
+    const struct lq_command *lock = command->subject;
     struct loquet_why why;
+    enum loquet_result result = lock->set != NULL ? loquet_set_release(lock->set, &why)
+                                                  : loquet_release(lock->ticket, &why);
 
-    report_result(command, loquet_release(command->subject->ticket, &why), &why);
+    lq_command_report(command, result, &why);
 }
 
 static void run_renew(struct lq_command *command)
 {
     struct loquet_why why;
 
-    report_result(command,
-                  loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
+    lq_command_report(
+        command, loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
 }
 
 static void run_check(struct lq_command *command)
 {
     const struct loquet_ticket *ticket = command->subject->ticket;
-    uint64_t ends_ms = loquet_ticket_ends_ms(ticket);
+    const struct loquet_set *set = command->subject->set;
+    uint64_t ends_ms = set != NULL ? loquet_set_ends_ms(set) : loquet_ticket_ends_ms(ticket);
     uint64_t now_ms = loquet_now_ms();
 
-    if (loquet_ticket_is_held(ticket)) {
+    if (set != NULL ? loquet_set_is_held(set) : loquet_ticket_is_held(ticket)) {
         lq_line_write("", "%s ok left=%" PRIu64, command->line.number,
                       ends_ms > now_ms ? ends_ms - now_ms : 0);
     } else {
@@ -199,7 +256,7 @@ static void run_adopt(struct lq_command *command)
         report_lock(command, ticket);
     } else {
         loquet_ticket_free(ticket);
-        report_result(command, result, &why);
+        lq_command_report(command, result, &why);
     }
 }
 
@@ -216,7 +273,7 @@ static void run_who(struct lq_command *command)
                       "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
                       holder.holders, holder.waiters, holder.limit);
     } else {
-        report_result(command, result, &why);
+        lq_command_report(command, result, &why);
     }
 }
 
@@ -279,10 +336,22 @@ void lq_command_run(struct lq_command *command)
         const char *verb;
         void (*run)(struct lq_command *command);
     } verbs[] = {
-        {"open", run_open},   {"close", run_close},   {"acquire", run_acquire},
-        {"try", run_acquire}, {"cancel", run_cancel}, {"release", run_release},
-        {"renew", run_renew}, {"check", run_check},   {"adopt", run_adopt},
-        {"who", run_who},     {"pairs", run_pairs},
+        {"open", run_open},
+        {"close", run_close},
+        {"acquire", run_acquire},
+        {"try", run_acquire},
+        {"cancel", run_cancel},
+        {"release", run_release},
+        {"renew", run_renew},
+        {"check", run_check},
+        {"adopt", run_adopt},
+        {"who", run_who},
+        {"pairs", run_pairs},
+        {"acquire_all", run_acquire_all},
+        {"campaign", lq_command_campaign},
+        {"lead", lq_command_lead},
+        {"leader", lq_command_leader},
+        {"observe", lq_command_observe},
     };
 
     for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {

@@ -3,7 +3,7 @@
 #define LQ_COMMANDS_H
 
 #include "line_protocol.h"
-#include "loquet.h"
+#include "loquet_set.h"
 
 #include <stdatomic.h>
 
@@ -17,6 +17,7 @@ struct lq_command {
     struct lq_command *subject;
     struct loquet_client *_Atomic client;
     struct loquet_ticket *_Atomic ticket;
+    struct loquet_set *_Atomic set;
     struct loquet_cancel *cancel;
     atomic_bool is_cancelled;
     bool is_named;
@@ -24,5 +25,18 @@ struct lq_command {
 
 /* Executes `command` and writes its result line. Blocks until the command completes. */
 void lq_command_run(struct lq_command *command);
+
+/* Writes the result line of a command whose result has no fields. */
+void lq_command_report(const struct lq_command *command, enum loquet_result result,
+                       const struct loquet_why *why);
+
+/* The loss callback for the lock of the command `context`. */
+loquet_lost_fn lq_command_on_lost;
+
+/* The commands in elections.c. */
+void lq_command_campaign(struct lq_command *command);
+void lq_command_lead(struct lq_command *command);
+void lq_command_leader(struct lq_command *command);
+void lq_command_observe(struct lq_command *command);
 
 #endif

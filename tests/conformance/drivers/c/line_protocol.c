@@ -30,6 +30,19 @@ static size_t unescape(char *value)
     return len;
 }
 
+/* Decodes hexadecimal digits in place. Returns the new length. */
+static size_t unhex(char *value)
+{
+    size_t len = unescape(value) / 2;
+
+    for (size_t i = 0; i < len; i++) {
+        const char digits[] = {value[2 * i], value[2 * i + 1], '\0'};
+        value[i] = (char)strtoul(digits, NULL, 16);
+    }
+    value[len] = '\0';
+    return len;
+}
+
 void lq_line_parse(struct lq_line *line, char *text)
 {
     text[strcspn(text, "\n")] = '\0';
@@ -45,7 +58,8 @@ void lq_line_parse(struct lq_line *line, char *text)
         if (value == NULL || line->n_fields == LQ_LINE_FIELDS) {
             lq_line_die("a field without a value, or too many fields");
         }
-        line->fields[line->n_fields++] = (struct lq_field){name, value, unescape(value)};
+        line->fields[line->n_fields++] = (struct lq_field){
+            name, value, strcmp(name, "value") == 0 ? unhex(value) : unescape(value)};
     }
 }
 

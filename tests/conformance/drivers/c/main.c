@@ -46,6 +46,7 @@ static void resolve(struct lq_command *command)
     const struct lq_line *line = &command->line;
     const char *client = lq_line_field(line, "client").value;
     const char *lock = lq_line_field(line, "lock").value;
+    bool is_endless = strcmp(line->verb, "lead") == 0 || strcmp(line->verb, "observe") == 0;
 
     if (strcmp(line->verb, "open") == 0) {
         remember(command, "client", client);
@@ -61,6 +62,8 @@ static void resolve(struct lq_command *command)
     }
     if (client != NULL && lock != NULL) {
         remember(command, "lock", lock);
+    }
+    if (client != NULL && (lock != NULL || is_endless)) {
         remember(command, "call", line->number);
         command->cancel = loquet_cancel_new(command->subject->client);
     }

@@ -1,0 +1,98 @@
+#include "lq_held_set.h"
+
+#include "lq_printable.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Returns the lock after `state`, or NULL if that would be `first` again. */
+static struct lq_lock_state *after(const struct lq_lock_state *state,
+                                   const struct lq_lock_state *first)
+{
+    struct lq_lock_state *next = LQ_CONTAINER(state->in_set.next, struct lq_lock_state, in_set);
+
+    return next == first ? NULL : next;
+}
+
+bool lq_held_set_start_auto_renew(struct lq_lock_state *any, struct lq_core *core, uint64_t now_ms)
+{
+    bool is_started = lq_held_set_is_certain(any, now_ms);
+
+    /* The locks are renewed either all or not at all, so only the first can fail. */
+    for (struct lq_lock_state *state = any; is_started && state != NULL;
+         state = after(state, any)) {
+        is_started = lq_lock_state_start_auto_renew(state, core, now_ms);
+    }
+    return is_started;
+}
+
+void lq_held_set_stop_auto_renew(struct lq_lock_state *any, struct lq_core *core)
+{
+    for (struct lq_lock_state *state = any; state != NULL; state = after(state, any)) {
+        lq_lock_state_stop_auto_renew(state, core);
+    }
+}
+
+uint64_t lq_held_set_ends_ms(const struct lq_lock_state *any)
+{
+    uint64_t ends_ms = LQ_NEVER;
+
+    for (const struct lq_lock_state *state = any; state != NULL; state = after(state, any)) {
+        ends_ms = lq_earlier(ends_ms, lq_lock_state_ends_ms(state));
+    }
+    return ends_ms;
+}
+
+bool lq_held_set_is_certain(const struct lq_lock_state *any, uint64_t now_ms)
+{
+    for (const struct lq_lock_state *state = any; state != NULL; state = after(state, any)) {
+        if (!lq_lock_state_is_certain(state, now_ms)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index)
+{
+    return index < set->n_keys ? set->members[set->member_of[index]].grant.token : 0;
+}
+
+/* ---- Errors. */
+
+static void name_key(struct loquet_why *why, const void *key, size_t key_len)
+{
+    char shown[LQ_KEY_SHOWN_MAX + 1], text[sizeof shown + sizeof why->text + 8];
+
+    if (why->text[0] == '\'') {
+        return; /* the message describes the key's holder */
+    }
+    lq_printable_copy(shown, sizeof shown, key, key_len);
+    (void)snprintf(text, sizeof text, "'%s%s': %s", shown, key_len > LQ_KEY_SHOWN_MAX ? "..." : "",
+                   why->text);
+    lq_printable_copy(why->text, sizeof why->text, text, strlen(text));
+}
+
+void lq_held_set_name_failed(const struct lq_key_set *set, struct loquet_why *why,
+                             size_t *ret_index)
+{
+    name_key(why, set->members[set->failed].key, set->members[set->failed].key_len);
+    for (size_t i = set->n_keys; ret_index != NULL && i-- > 0;) {
+        if (set->member_of[i] == set->failed) {
+            *ret_index = i;
+        }
+    }
+}
+
+void lq_held_set_add_release(struct lq_set_release *all, const struct lq_key_set_key *key,
+                             enum loquet_result result, const struct loquet_why *why)
+{
+    if (all->result == LOQUET_RELEASED ||
+        (result == LOQUET_NOT_HELD && all->result != LOQUET_NOT_HELD)) {
+        all->result = result;
+        all->why = *why;
+        if (result != LOQUET_RELEASED) {
+            name_key(&all->why, key->key, key->key_len);
+        }
+    }
+}
