@@ -44,8 +44,8 @@ class Process:
 
 class Clients:
     def __init__(self, folder, places, seed, prefix=(), **options):
-        """places: {number: (host, port)}. Options: mix, rate, threads (of libloquet), users (their program), and further
-        ones of driver.py."""
+        """places: {number: (host, port)}. Options: mix, rate, threads (of libloquet), users (their program), http (like
+        places), and further ones of driver.py."""
         self.folder, self.places, self.prefix = folder, places, prefix
         self.processes, self.store = [], None
         self.log = os.path.join(folder, "clients.log")
@@ -72,6 +72,8 @@ class Clients:
         command += ["--seed", str(seed), "--store", str(self.store_port), "--prefix", KEY_PREFIX]
         for number, address in self.places.items():
             command += ["--node", "%d=%s:%d" % (number, *address)]
+        for number, address in options.pop("http", {}).items():
+            command += ["--http", "%d=%s:%d" % (number, *address)]
         for option, value in options.items():
             command += ["--" + option.replace("_", "-"), str(value)]
         self.processes.append(Process("driver", command, self._path("driver"), self.log, self.prefix))

@@ -1,4 +1,4 @@
-"""Forces a snapshot installation under observers, and checks that a run has exercised elections at all.
+"""Forces a snapshot installation under observers, and checks that a run has exercised elections and HTTP at all.
 
 A snapshot replaces a node's state without applying the entries in between, so watches need a path of their own. The
 first phase of a run therefore freezes a follower, changes the leader of a key that nobody else acquires, and lets the
@@ -22,10 +22,17 @@ KEY = KEY_PREFIX + QUIET_KEY
 FIRST_OPTIONS = ("--snapshot-entries=64", "--trailing-entries=0", "--election-ms=1000")
 ATTEMPTS = 3
 LEASE_MS = 3_600_000
-RESIDENTS = ("resident",)  # the workloads whose observers stay with one node
-# What each workload must achieve in a run.
-MIN_GRANTS = {"candidate": 20}
-MIN_EVENTS = {"observer": 50, "resident": 50}
+RESIDENTS = ("resident", "httpresident")  # the workloads whose observers stay with one node
+# What the workloads must achieve in a run.
+MINIMUMS = {
+    "candidate": {"grants": 20, "handovers across protocols": 1},
+    "observer": {"first events": 20, "events": 50},
+    "resident": {"events": 50},
+    "httpcandidate": {"grants": 10, "grants without a wait": 1, "renewals": 1, "handovers across protocols": 1},
+    "httphot": {"grants": 5, "timeouts": 3, "releases": 5, "handovers across protocols": 3},
+    "httplong": {"renewals": 5},
+    "httpobserver": {"first events": 3, "events": 20},
+}
 
 
 def workload_of(conn):
@@ -126,10 +133,32 @@ def watches_across_snapshots(history):
                for watch in history.watches if watch.events and watch.mode == EVERY_CHANGE for snapshot in history.snapshots)
 
 
-def shortfalls(history, mix):
-    """Returns a message for each workload in `mix` that did too little for the verdict to say anything about it."""
-    grants = collections.Counter(workload_of(each.conn) for each in history.acquires if each.outcome == "A")
-    events = collections.Counter(workload_of(watch.conn) for watch in history.watches for event in watch.events if event["holders"])
-    minimums = [("grants", grants, MIN_GRANTS)] + ([("events with a leader", events, MIN_EVENTS)] if mix.get("candidate") else [])
-    return [f"the workload {name} got {counts[name]} {what}, fewer than {least}"
-            for what, counts, needed in minimums for name, least in needed.items() if mix.get(name) and counts[name] < least]
+def achievements(history):
+    """Counts what each workload did: {(workload, achievement): count}."""
+    counts = collections.Counter((workload_of(each.conn), "grants") for each in history.acquires if each.outcome == "A")
+    counts.update((workload_of(each.conn), "grants without a wait") for each in history.acquires if each.outcome == "A" and not each.wait)
+    counts.update((workload_of(each.conn), "timeouts") for each in history.acquires if each.outcome == "T")
+    counts.update((workload_of(each.conn), {"K": "renewals", "R": "releases"}.get(each.outcome)) for each in history.touches)
+    counts.update((workload_of(watch.conn), "events") for watch in history.watches for _ in watch.events[1:])
+    counts.update((workload_of(watch.conn), "first events") for watch in history.watches if watch.events)
+    # A grant to one protocol that was requested before the previous holder, of the other protocol, began to release.
+    released = {each.token: each.sent for each in history.touches if each.outcome == "R"}
+    grants = sorted((each for each in history.acquires if each.outcome == "A"), key=lambda each: (each.key, each.token))
+    for before, after in itertools.pairwise(grants):
+        is_mixed = workload_of(before.conn).startswith("http") != workload_of(after.conn).startswith("http")
+        if is_mixed and before.key == after.key and after.sent < released.get(before.token, 0):
+            counts[workload_of(after.conn), "handovers across protocols"] += 1
+    return counts
+
+
+def summary(history):
+    counts = achievements(history)
+    lines = [f"{name}: " + ", ".join(f"{counts[name, what]} {what}" for what in needed) for name, needed in MINIMUMS.items()]
+    return "\n".join([*lines, f"watches across a snapshot installation: {watches_across_snapshots(history)}"])
+
+
+def shortfalls(history):
+    """Returns a message for each thing that the default mix did too rarely for the verdict to say anything about it."""
+    counts = achievements(history)
+    return [f"the workload {name} had {counts[name, what]} {what}, fewer than {least}"
+            for name, needed in MINIMUMS.items() for what, least in needed.items() if counts[name, what] < least]

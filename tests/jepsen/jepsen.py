@@ -45,7 +45,8 @@ import net as network  # noqa: E402
 import timeline  # noqa: E402
 
 MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
-       "candidate=6,incumbent=2,observer=3,resident=%(nodes)d")
+       "candidate=6,incumbent=2,observer=3,resident=%(nodes)d,"
+       "httphot=4,httplong=2,httpcandidate=4,httpobserver=3,httpresident=%(nodes)d")
 # In half of the runs the log is short, so that they see many segments and snapshots; in the others a node that was away
 # goes through all of the log.
 SHORT_LOG = ("--segment-bytes=1M", "--snapshot-entries=2000", "--trailing-entries=1000")
@@ -251,6 +252,7 @@ class Run:
         self.clients = Clients(
             self.folder, places, self.options.seed, prefix, mix=self.options.mix, rate=self.options.rate,
             threads=self.options.threads, users=self.build.users,
+            http={place.number: place.http for place in self.world.places.values()},
         )  # fmt: skip
         self.clients.wait_flowing()
 
@@ -335,7 +337,7 @@ class Run:
             print("TROUBLE: nobody was answered, so this says nothing", file=file)
         elif self.nemeses and self.schedule and not self.schedule.struck:
             print("TROUBLE: no nemesis struck, so this says nothing: give it more time", file=file)
-        elif shortfalls := elections.shortfalls(case.history, self.mix):
+        elif self.options.mix == MIX % vars(self.options) and (shortfalls := elections.shortfalls(case.history)):
             print("TROUBLE: " + "; ".join(shortfalls), file=file)
         else:
             return True
@@ -352,7 +354,7 @@ class Run:
                 print("\nTROUBLE: %s" % trouble, file=file)
             try:
                 case = self.judge()
-                print("watches across a snapshot installation: %d" % elections.watches_across_snapshots(case.history), file=file)
+                print(elections.summary(case.history), file=file)
                 judge.tell(case, file)
                 violations, is_judged = case.violations, self.was_of_use(case, file)
             except history.BadHistory as trouble:

@@ -27,7 +27,7 @@ import lqfaults  # noqa: E402
 import lqserver  # noqa: E402
 import net as network  # noqa: E402
 
-CLIENT_PORT, PEER_PORT, ADMIN_PORT = 7311, 7312, 7313
+CLIENT_PORT, PEER_PORT, ADMIN_PORT, HTTP_PORT = 7311, 7312, 7313, 7314
 READY_S = 40.0
 EXPECTED = (0, -signal.SIGKILL)
 LEADS = re.compile(r'msg="leads the cluster" node=(\d+) term=(\d+)')
@@ -44,10 +44,12 @@ class Place(lqcluster.Node):
         self.lock = threading.RLock()  # who starts, kills or asks for the process
         self.is_wanted = False  # it ought to run
         self.log = open(os.path.join(world.folder, "node-%d.log" % number), "a", encoding="utf-8")  # noqa: SIM115
+        self.http = ("127.0.0.1", lqcluster.free_port())
         if world.net is not None:
             host = network.address_of(number)
-            self.client, self.peer, self.admin = ((host, port) for port in (CLIENT_PORT, PEER_PORT, ADMIN_PORT))
+            self.client, self.peer, self.admin, self.http = ((host, port) for port in (CLIENT_PORT, PEER_PORT, ADMIN_PORT, HTTP_PORT))
             self.prefix = world.net.prefix("n%d" % number)
+        self.extra.append("--http=%s:%d" % self.http)
         self.layer = None
         self.snapshots = 0  # how many it has installed
         self.environment.update(world.environment(number))

@@ -2,5 +2,9 @@
 
 import workloads
 from election_workloads import Candidate, Incumbent, Observer, Resident
+from http_workloads import HttpCandidate, HttpHot, HttpLong, HttpObserver, HttpResident
 
-KINDS = {**workloads.KINDS, **{kind.__name__.lower(): kind for kind in (Candidate, Incumbent, Observer, Resident)}}
+KINDS = workloads.KINDS | {
+    kind.__name__.lower(): kind
+    for kind in (Candidate, Incumbent, Observer, Resident, HttpCandidate, HttpHot, HttpLong, HttpObserver, HttpResident)
+}

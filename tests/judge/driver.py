@@ -3,6 +3,7 @@
 
     tests/judge/driver.py --node 1=HOST:PORT [--node 2=...] --out HISTORY [--seconds 10] [--seed N] [--rate 2000]
                           [--mix hot=16,churn=16,...] [--keys 512] [--hot-keys 3] [--store PORT] [--name NAME]
+                          [--http 1=HOST:PORT ...]
 
 The workloads of --mix are in all_workloads.py. A client whose connection ends goes to another node, and takes what it holds
 along. --rate bounds the requests of all clients in a second. At the end, or when stdin ends, nobody asks for more, what is
@@ -35,6 +36,8 @@ QUIET_KEY = "quiet"  # Observers watch it, but no workload acquires it.
 class Wire:
     """One connection. It is recorded as open once it is connected."""
 
+    takes_strangers = True  # Other clients may send their releases on it.
+
     def __init__(self, driver, client, node):
         self.driver, self.client, self.node = driver, client, node
         count = driver.count()
@@ -53,9 +56,15 @@ class Wire:
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if client.receive_bytes:
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, client.receive_bytes)
-        self.sock.connect_ex(driver.nodes[node])
+        self.sock.connect_ex(self.address())
         driver.selector.register(self.sock, selectors.EVENT_WRITE, self)
         driver.after(CONNECT_S, self._watch)
+
+    def address(self):
+        return self.driver.nodes[self.node]
+
+    def encode(self, op, key, fields):
+        return encode(op, key, fields)
 
     def _watch(self):
         now = time.monotonic()
@@ -79,7 +88,7 @@ class Wire:
 
     def ask(self, *requests):
         """Sends requests in one piece: ("A", key, {"owner": ..}), and so on."""
-        data = b"".join(encode(op, key, fields) for op, key, fields in requests)
+        data = b"".join(self.encode(op, key, fields) for op, key, fields in requests)
         now = time.monotonic_ns()  # before the first byte can leave
         for op, key, fields in requests:
             self.driver.recorder.event("send", now, conn=self.number, op=op, key=key, **fields)
@@ -147,7 +156,7 @@ class Wire:
 
     def _has_shaken(self):
         if self.sock.tls is None:
-            self.sock.start(lqtls.CONTEXT, self.driver.nodes[self.node][0])
+            self.sock.start(lqtls.CONTEXT, self.address()[0])
             self.driver.selector.modify(self.sock, selectors.EVENT_READ, self)
         try:
             self.sock.shake()
@@ -168,10 +177,13 @@ class Wire:
         self.heard_at = time.monotonic()
         self.driver.recorder.event("open", conn=self.number, client=self.client.name, node=self.node)
         self.driver.selector.modify(self.sock, selectors.EVENT_READ, self)
+        self.greet()
+        self.client.connected()
+
+    def greet(self):
         if not self.is_plain:
             self.out[:0] = lqwire.ping_frame(PROBE_3 if self.client.wants_level_3 else lqwire.PROBE)
             self.flush()
-        self.client.connected()
 
     def _read(self):
         try:
@@ -297,8 +309,9 @@ class StoreLink:
 
 class Driver:
     def __init__(self, nodes, recorder, seed, **options):
-        """nodes: {number: (host, port)}. Options: rate, keys, hot_keys, store (a port), name, prefix."""
+        """nodes: {number: (host, port)}. Options: rate, keys, hot_keys, store (a port), name, prefix, http_nodes."""
         self.nodes, self.recorder = nodes, recorder
+        self.http_nodes = options.get("http_nodes")
         self.random = random.Random(seed)
         self.name = options.get("name") or ""
         self.step_ns = NS // (options.get("rate") or 2000)
@@ -377,6 +390,7 @@ class Driver:
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--node", action="append", required=True, metavar="N=HOST:PORT")
+    parser.add_argument("--http", action="append", default=[], metavar="N=HOST:PORT", help="the nodes' HTTP APIs, for the HTTP workloads")
     parser.add_argument("--out", required=True)
     parser.add_argument("--seconds", type=float, default=10)
     parser.add_argument("--seed", type=int, default=time.time_ns() % (1 << 32))
@@ -390,19 +404,23 @@ def parse_options():
     return parser.parse_args()
 
 
+def parse_nodes(texts):
+    nodes = {}
+    for text in texts:
+        number, _, address = text.partition("=")
+        host, _, port = address.rpartition(":")
+        nodes[int(number)] = (host, int(port))
+    return nodes
+
+
 def main():
     import all_workloads  # it needs this module
 
     options = parse_options()
-    nodes = {}
-    for text in options.node:
-        number, _, address = text.partition("=")
-        host, _, port = address.rpartition(":")
-        nodes[int(number)] = (host, int(port))
     with open(options.out, "w", encoding="ascii") as file:
-        driver = Driver(nodes, Recorder(file), options.seed, rate=options.rate, keys=options.keys,
+        driver = Driver(parse_nodes(options.node), Recorder(file), options.seed, rate=options.rate, keys=options.keys,
                         hot_keys=options.hot_keys, store=options.store, name=options.name,
-                        prefix=options.prefix)  # fmt: skip
+                        prefix=options.prefix, http_nodes=parse_nodes(options.http))  # fmt: skip
         for part in options.mix.split(","):
             kind, _, count = part.partition("=")
             driver.add(all_workloads.KINDS[kind], int(count))

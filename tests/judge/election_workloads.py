@@ -30,7 +30,7 @@ class Candidate(Client):
         return "V", key, {"owner": owner, **times, "limit": limit, "value": self.value(owner)}
 
     def value(self, owner):
-        return f"{owner}\n\0\"\\" + "." * self.random.choice((0, 0, 0, 900))
+        return f"{owner}\n\0\"\\" + self.random.choice(("", "", "\xff", "." * 900))
 
     def granted(self, key, token):
         draw = self.random.random()
@@ -73,7 +73,6 @@ class Observer(Client):
     """Watches keys, and resumes each watch that fails. It changes nodes when a connection ends, and now and then by choice."""
 
     wants_more = wants_level_3 = True
-    pause_s = 0.3
 
     def keys(self):
         return [*self.driver.election_keys, self.driver.incumbents_key, self.driver.quiet_key]

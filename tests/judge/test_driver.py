@@ -98,6 +98,21 @@ class DriverTest(unittest.TestCase):
         self.assertGreater(max(look.answer["holders"] for look in case.history.looks), 1)
         self.assertLessEqual({"W", "levels", "fifo", "T", "late", "store"}, set(case.checked))
 
+    def test_elections_over_both_protocols(self):
+        server = lqserver.Server("--http", "127.0.0.1:0").start()
+        self.addCleanup(server.kill)
+        http = server.wait_for_log(lambda pairs: pairs.get("msg") == "serving the HTTP lock API", 20)["address"]
+        mix = "candidate=6,observer=3,httpcandidate=6,httpobserver=3,httphot=2"
+        self.finish(self.drive(server.address, seconds=SECONDS, more=("--http", "1=" + http, "--mix", mix)))
+        server.stop()
+        case = self.judged("driver-")
+        self.assertEqual(case.violations, [])
+        rules = {"observed leader", "first event", "revisions", "equal revisions", "grant order", "convergence"}
+        self.assertLessEqual(rules, set(+case.checked))
+        seen = {(watch.conn.client.split("-")[0], event["name"].split()[-1].split("-")[0])
+                for watch in case.history.watches for event in watch.events if "candidate" in event["name"]}
+        self.assertEqual(len(seen), 4, "each kind of observer sees each kind of candidate")
+
     def test_rude_clients_and_those_that_sleep(self):
         """Crowds, clients that do not read, cut connections; and sleepers, whose late writes a store must refuse."""
         store = self.spawn(os.path.join(HERE, "store.py"), self.path("store"))

@@ -16,6 +16,7 @@ class Client:
     receive_bytes = None  # of its sockets' buffers
     wants_more = False  # than the frames of the first release
     wants_level_3 = False
+    wire_class = Wire
 
     def __init__(self, driver, name):
         self.driver, self.name = driver, name
@@ -32,7 +33,7 @@ class Client:
 
     def connect(self):
         if self.wire is None and not self.is_leaving:
-            self.wire = Wire(self.driver, self, self.node)
+            self.wire = self.wire_class(self.driver, self, self.node)
 
     def connected(self):
         for token, key in self.holds.items():
@@ -265,7 +266,7 @@ class Stranger(Client):
     """Lets another client's connection release what it holds."""
 
     def release(self, key, token):
-        others = [client for client in self.driver.clients if client.is_up and client is not self]
+        others = [client for client in self.driver.clients if client.is_up and client.wire.takes_strangers and client is not self]
         if others and token in self.holds and not self.driver.ending:
             self.random.choice(others).wire.ask(("R", key, {"token": token}))
             self.holds.pop(token)
