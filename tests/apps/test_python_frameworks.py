@@ -122,6 +122,14 @@ class GreenSocketsWithNativeThreads(AppCase):
         self.finish(self.start(PYTHON, "native_threads.py", "eventlet"))
 
 
+class GreenElection(AppCase):
+    def test_gevent(self):
+        self.finish(self.start(PYTHON, "green_election.py", "gevent"))
+
+    def test_eventlet(self):
+        self.finish(self.start(PYTHON, "green_election.py", "eventlet"))
+
+
 class FastApi(AppCase):
     def serve(self, endpoint):
         fd = self.listen()

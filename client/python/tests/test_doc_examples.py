@@ -13,7 +13,7 @@ from support import Case
 EXAMPLES = blocks("python")
 OUTPUTS = {"quick_start": r"working with token \d+", "api": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
-           "test_your_application": "held: False"}
+           "test_your_application": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
 
 
 class Page(Case):
@@ -34,7 +34,7 @@ class Page(Case):
         self.assertTrue((self.folder / "to/loquet/py.typed").exists(), done.stderr)
 
     def test_short_examples(self):
-        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "example_leader_election"})
+        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "leader_election", "observe_the_leader"})
         self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["quick_start"]})
         for title, output in OUTPUTS.items():
             with self.subTest(title):
@@ -49,9 +49,12 @@ class Page(Case):
         self.assertCountEqual("".join(map(self.finish, workers)).splitlines(), [f"did {number}" for number in range(1, 60)])
 
     def test_election(self):
-        first = self.start(EXAMPLES["example_leader_election"])
+        follower = self.start(EXAMPLES["observe_the_leader"])
+        self.assertEqual(self.line(follower), "no leader")
+        first = self.start(EXAMPLES["leader_election"])
         token = int(self.line(first).split()[-1])
-        second = self.start(EXAMPLES["example_leader_election"])
+        self.assertEqual(self.line(follower), "the leader is at 'app-1.example:8080'")
+        second = self.start(EXAMPLES["leader_election"])
         self.await_waiters("scheduler", 1)
         first.terminate()
         self.finish(first)
@@ -59,4 +62,5 @@ class Page(Case):
         next_token = int(self.line(second).split()[-1])
         self.assertGreater(next_token, token)
         self.force_release("scheduler", next_token)
-        self.assertIn("not leading: lock 'scheduler' is no longer held", self.line(second))
+        self.assertEqual(self.line(second), "no longer leading")
+        self.assertGreater(int(self.line(second).split()[-1]), next_token)

@@ -86,10 +86,12 @@ class Player:
         self.locks, self.waits, self.log = [], {"a": [], "b": []}, []
 
     async def play(self, steps):
+        self.observers = {key: self.clients[1].election(key).observe() for key in "ab"}
+        self.observed = {key: await observer.__anext__() for key, observer in self.observers.items()}
         for _ in range(steps):
             client, key = self.random.choice(self.clients), self.random.choice("ab")
             step = self.random.choice([self.attempt, self.attempt, self.wait, self.cancel, self.release, self.release, self.release,
-                                       self.renew, self.steal])
+                                       self.renew, self.steal, self.attempt_both])
             try:
                 outcome = await step(client, key)
             except loquet.LoquetError as error:
@@ -101,13 +103,17 @@ class Player:
         return self.log
 
     def terms(self):
-        return {"limit": self.random.choice([1, 1, 2, 3, loquet.SHARED]), "lease": self.random.choice([200, 200.5, 600, 4000])}
+        return {"limit": self.random.choice([1, 1, 2, 3, loquet.SHARED]), "lease": self.random.choice([200, 200.5, 600, 4000]),
+                "value": self.random.choice([None, "text", b"\n\xff"])}
 
     def pick(self, items):
         return items[self.random.randrange(1000) % len(items)] if items else None
 
     async def attempt(self, client, key):
         self.locks.append(await client.lock(key, **self.terms()))
+
+    async def attempt_both(self, client, key):
+        await (await client.lock_all(["b", "a"], **self.terms())).release()
 
     async def wait(self, client, key):
         self.waits[key].append(asyncio.ensure_future(client.lock(key, wait=200, **self.terms())))
@@ -143,7 +149,15 @@ class Player:
         self.locks += granted
         order = sorted(range(len(self.locks)), key=lambda index: self.locks[index].token)
         holder = status.holder
-        return status.holders, status.waiters, holder and (holder.name, holder.identity, holder.limit), ended, order
+        return status.holders, status.waiters, holder and (holder.name, holder.identity, holder.limit), ended, order, await self.leader(key)
+
+    async def leader(self, key):
+        """Reads the state of the key, and waits until its observer agrees."""
+        state = await self.clients[2].election(key).leader()
+        while ((last := self.observed[key]).holders, last.leader) != (state.holders, state.leader):
+            self.observed[key] = await asyncio.wait_for(self.observers[key].__anext__(), TIMEOUT)
+            assert self.observed[key].revision > last.revision and not self.observed[key].reset
+        return state.holders, state.leader
 
 
 class Differential(Case):

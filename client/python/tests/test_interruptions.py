@@ -95,6 +95,60 @@ class Interruptions(Case):
             if not place:
                 break
 
+    def test_an_interrupted_lock_set_or_election_leaks_no_lock(self):
+        calls = (lambda client: client.lock_all(["j", "k"], lease=200), lambda client: client.election("k", lease=200).campaign("v"),
+                 lambda client: client.election("k", lease=200).run("v", bool))
+        for call in calls:
+            for number in lines():
+                with self.warm_client() as client:
+                    lock = None
+                    with contextlib.suppress(KeyboardInterrupt), at_line(number, interrupt) as place:
+                        lock = call(client)
+                    if lock:
+                        lock.release()
+                    if not place:
+                        break
+                    client.lock_all(["j", "k"], wait=TIMEOUT).release()
+                    self.assert_freed("k", place)
+            self.assertGreater(number, 50)
+
+    def test_observers_and_campaigns_outlast_the_interruption_of_another_call(self):
+        async def follow():
+            async for state in election.observe():
+                values.append(state.leader and state.leader.text)
+
+        async def take_turn(value):
+            campaign = asyncio.ensure_future(election.campaign(value))
+            await asyncio.sleep(0)
+            held.release()
+            leadership = await campaign
+            while value not in values:
+                assert not follower.done(), follower.exception()
+                await asyncio.sleep(0.001)
+            await leadership.resign()
+
+        def strike():
+            caller = sys._getframe(2)
+            while caller and caller.f_code.co_name != "_iterate":
+                caller = caller.f_back
+            if caller and not asyncio.current_task(loop):  # Only the core's callbacks are interrupted, not the tasks.
+                raise KeyboardInterrupt
+
+        loop, client, values = asyncio.new_event_loop(), loquet.AsyncClient(self.endpoint), []
+        election, follower = client.election("k", lease=1), loop.create_task(follow())
+        for number in range(0, 1200, 1 if os.environ.get("LQ_LONG") else 97):
+            held = self.other.lock("k", wait=TIMEOUT)
+            turn = loop.create_task(asyncio.wait_for(take_turn(str(number)), TIMEOUT))
+            with contextlib.suppress(KeyboardInterrupt, loquet.Unknown), at_line(number, strike) as place:
+                loop.run_until_complete(turn)
+            with self.subTest(place), contextlib.suppress(loquet.Unknown):  # The resignation may be interrupted.
+                loop.run_until_complete(turn)
+            self.assertIn(str(number), values, place)
+            loop.run_until_complete(loop.run_until_complete(client.lock("k", wait=TIMEOUT)).release())
+        loop.run_until_complete(client.aclose())
+        self.assertRaises(loquet.Closed, loop.run_until_complete, follower)
+        loop.close()
+
     def test_a_timeout_from_a_handler_is_not_mistaken_for_a_socket_error(self):
         def time_out():
             raise TimeoutError("the job took too long")
@@ -171,6 +225,29 @@ class Interruptions(Case):
                             break
                         self.assertEqual(seen, [(None, False)], place)
                         self.assert_freed("held", place)
+
+    def test_a_handler_may_release_a_lock_set_or_cancel_an_election_at_any_point(self):
+        def handler():
+            held.renew(100)
+            held.release()
+            seen.extend(map(self.other.who, "ab"))
+
+        for number in lines():
+            with self.warm_client() as client:
+                held, seen = client.lock_all(["a", "b"], renew=False), []
+                with at_line(number, handler) as place:
+                    client.who("k")
+                if not place:
+                    break
+                self.assertEqual(seen, [None, None], place)
+        for number in lines():
+            with self.warm_client() as client:
+                election = client.election("k", lease=200)
+                with at_line(number, election.cancel) as place:
+                    election.run("v", lambda leadership: self.assertTrue(not place or leadership.lost.wait(TIMEOUT)))
+                self.assert_freed("k", place)
+            if not place:
+                break
 
     def test_a_handler_may_close_the_client_at_any_point(self):
         for number in lines():

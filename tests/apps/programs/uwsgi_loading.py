@@ -22,6 +22,7 @@ def application(environment, start_response):
 client = loquet.Client(on_event=lambda event: None)
 with client.lock("migration"):
     loquet.Client().who("migration")  # This client is closed by its finalizer.
+next(observer := client.election("migration").observe())  # An open observer needs no thread either.
 lease = float(os.environ["KEPT_LEASE"])
 kept = client.lock("kept", lease=lease, on_lost=lambda error: jobs.record("lost")) if lease else None
 uwsgi.post_fork_hook = lambda: jobs.record("forked", held=bool(kept and kept.held), free=not client.who("migration"))

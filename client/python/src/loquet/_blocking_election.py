@@ -41,7 +41,7 @@ class Leadership(Lock):
     def _cancel(self) -> None:
         """Ends the campaign. A callback of `run` sees a loss, but the lock is renewed until the callback returns."""
         self._driver.post(self._campaign.cancel)
-        if self._in_run and not self._canceled:
+        if self._in_run and not self._canceled and not self._lease.released:
             self._canceled = True
             # Setting the event here would deadlock in a signal handler that has interrupted a wait for it.
             self._driver.post(lambda: self._driver.core.losses.append(self))

@@ -1,6 +1,7 @@
 """The conformance driver of loquet.AsyncClient."""
 
 import asyncio
+import contextlib
 import functools
 import os
 import sys
@@ -16,10 +17,23 @@ async def work(name, lock, done):
     """Holds the lock in an `async with` block, so that a loss is detected as in an application: by cancellation."""
     try:
         async with lock:
+            if isinstance(lock, loquet.AsyncLockSet):
+                await outlast_loss(name, lock, done)
             await done.wait()
     except loquet.Lost as error:
         if not done.is_set():
             line_protocol.write("*", "lost", lock=name, text=error)
+
+
+async def outlast_loss(name, locks, done):
+    """Stays in the block after a loss, because leaving it would release the other keys before the suite asks for that."""
+    with contextlib.suppress(asyncio.CancelledError):
+        await done.wait()
+        return
+    try:
+        locks.check()
+    except loquet.Lost as error:
+        line_protocol.write("*", "lost", lock=name, text=error)
 
 
 async def take(client, word, fields):

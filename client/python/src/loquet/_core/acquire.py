@@ -157,7 +157,7 @@ class Acquire(Operation):
         if error and not self.done:
             self._undo()
         Operation.finish(self, error)
-        if not error and self._request:
+        if not self.error and self._request:
             self._request.operation = self.lease.core.nobody  # Break the reference cycle, to spare the garbage collector.
 
     def abandon(self) -> None:
