@@ -102,6 +102,8 @@ class Operation(Timer):
     def recover(self) -> None:
         self.when = inf
         if self.done:
+            if self.waiter is not None:
+                self.scheduler.finished.append(self)  # The exception may have struck before the caller was woken.
             self.finish(None)
         elif self._steps is not None and self._steps.gi_frame is not None:
             self.scheduler.ready.append(self)
