@@ -112,6 +112,7 @@ class Interruptions(Case):
                     self.assert_freed("k", place)
             self.assertGreater(number, 50)
 
+    @mock.patch.multiple("loquet._limits", RETRY_MIN=0.001, RETRY_LONGEST=0.001)
     def test_observers_and_campaigns_outlast_the_interruption_of_another_call(self):
         async def follow():
             async for state in election.observe():
