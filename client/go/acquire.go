@@ -40,6 +40,7 @@ type acquisition struct {
 	*Client
 	acquireParams
 	wantsHolder bool
+	isCampaign  bool      // the caller repeats a wait that times out, after a pause
 	deadline    time.Time // one deadline for the whole Acquire call, including retries (the "one deadline" rule)
 	server      *server   // the server to which the last attempt went; nil if none
 }
@@ -153,7 +154,7 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case r.err == nil:
-		return a.endless && r.response.op == opTimeout
+		return a.endless && !a.isCampaign && r.response.op == opTimeout
 	case a.endless && a.wait > maxBasic && a.value == "" && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true

@@ -34,7 +34,7 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, err
 	}
 	options := []Option{WaitForever(), Lease(e.lease), Value(value)}
 	for pauses := (backoff{}); ; {
-		lock, err := (&acquisition{Client: e.client}).call(ctx, e.key, options)
+		lock, err := (&acquisition{Client: e.client, isCampaign: true}).call(ctx, e.key, options)
 		if err == nil {
 			return &Leadership{lock}, nil
 		}

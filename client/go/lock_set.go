@@ -68,7 +68,7 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 			if loss := s.interruption(o.key); loss != nil && contextErr(ctx) == nil {
 				return loss
 			}
-			return err
+			return naming(err.(*Error))
 		}
 		s.locks = append(s.locks, lock)
 		lock.cancelOnEnd(func(cause error) {
@@ -82,11 +82,20 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 	return s.interruption(o.key)
 }
 
+// naming returns err with its key in the message, because the caller of LockAll has named several.
+func naming(err *Error) *Error {
+	named := *err
+	if key := printable(quote(err.Key)); !strings.Contains(err.text, key) {
+		named.text = key + " was not acquired: " + err.text
+	}
+	return &named
+}
+
 // interruption returns an error if a key was lost while the set was being acquired. key is the one being acquired.
 func (s *LockSet) interruption(key string) error {
 	err := s.Err()
 	if errors.Is(err, ErrClosed) {
-		return closedError().withKey(key)
+		return naming(closedError().withKey(key).(*Error))
 	}
 	return err
 }

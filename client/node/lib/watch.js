@@ -63,7 +63,8 @@ async function keepWatching(pool, watch) {
     }
     const failure = await attempt(pool, watch);
     if (isOver()) break;
-    const isTransient = failure.type === UnavailableError || (isHint && (failure.type === TlsError || failure.unsent));
+    const isTransient = failure.type === UnavailableError || failure.retry === 'again'
+      || (isHint && (failure.type === TlsError || failure.unsent));
     if (!isTransient) return failure;
     if (failure.unsent || failure.retry === 'never') {
       // No server could take the watch. A dial keeps the process alive, so let the pending ones end before the next.
