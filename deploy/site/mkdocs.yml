@@ -46,6 +46,8 @@ nav:
       - client-library.md
       - api/loquet.md
       - api/loquet_uv.md
+      - api/loquet_election.md
+      - api/loquet_set.md
       - api/loquet_testing.md
       - python.md
       - node.md

@@ -95,6 +95,30 @@ int main(void)
     return 0;
 }
 """
+# Runs the manual's examples for elections and several keys, which replace the word EXAMPLES.
+AROUND_EXAMPLES = r"""
+#include <loquet_testing.h>
+#include <pthread.h>
+#include <stdio.h>
+static struct loquet_client *shared;
+static struct loquet_cancel *done;
+static void work(uint64_t token) {}
+static void connect_to(const char *address) { if (address != NULL) puts(address), loquet_cancel_fire(done); }
+static void move_money(uint64_t from, uint64_t to) { printf("%d\n", (int)(from - to)); }
+EXAMPLES
+static void *lead(void *unused) { run_scheduler(shared, done); return NULL; }
+int main(void)
+{
+    struct loquet_fake *fake = loquet_fake_new();
+    pthread_t thread;
+    done = loquet_cancel_new(shared = loquet_fake_open(fake, NULL));
+    pthread_create(&thread, NULL, lead, NULL);
+    follow_scheduler(shared, done);
+    pthread_join(thread, NULL);
+    transfer(shared, "b", "a");
+    return loquet_fake_holders(fake, "scheduler", NULL, 0) + loquet_fake_holders(fake, "a", NULL, 0);
+}
+"""
 # What programs that were built with a release rely on: each function in the version that it came with, and the structs that
 # callers allocate. Releases only add to this.
 RELEASED = {
@@ -264,6 +288,13 @@ class Programs(unittest.TestCase):
         for how in ((), ("--static",)):
             run("cc", "-x", "c", "-", "-o", program, *self.flags(*how, "--cflags", "--libs", "loquet-testing"), input=WITH_FAKE)
             self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}), "timeout\n")
+
+    def test_examples_of_the_manual(self):
+        manual = (ROOT / "docs" / "client-library.md").read_text(encoding="utf-8")
+        source = AROUND_EXAMPLES.replace("EXAMPLES", "".join(re.findall(r"```c\n(#include.*?)```", manual, flags=re.S)))
+        program = self.folder / "program"
+        run("cc", "-Wall", "-Werror", "-x", "c", "-", "-o", program, *self.flags("--cflags", "--libs", "loquet-testing"), input=source)
+        self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}, timeout=60), "web-3:8080\n1\n")
 
     def test_released_program_links_without_openssl(self):
         self.compile(("cc",), "blocking.c", (self.libdir / "libloquet.a", "-lunistring", "-pthread"))

@@ -3,9 +3,11 @@
 #ifndef LQ_FUZZ_CLIENT_CALLS_H
 #define LQ_FUZZ_CLIENT_CALLS_H
 
+#include "lq_campaign.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
 #include "lq_error_text.h"
+#include "lq_key_set.h"
 #include "lq_lease.h"
 
 #define CALLS_MAX 48
@@ -13,6 +15,9 @@
 struct call {
     struct lq_request_params params;
     struct lq_holder holder;
+    struct lq_key_state state;
+    struct lq_client_watch *observer; /* of the call's key, or NULL */
+    struct lq_key_state observed;
     struct lq_operation *request; /* NULL once the outcome has been collected */
     uint64_t owner;               /* final owner ID, saved with the outcome */
     uint64_t token;               /* token of the acquired lock */
@@ -33,6 +38,25 @@ static inline uint64_t owner_of(const struct call *call)
     return call->request != NULL ? call->request->outcome.owner : call->owner;
 }
 
+/* Turns some calls into the requests of feature level 3, campaigns or sets of keys. */
+static inline void vary(struct call *call, uint8_t variant)
+{
+    static const struct lq_key_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
+    struct lq_request_params *params = &call->params;
+
+    if (params->goal == LQ_GOAL_WHO && variant > 1) {
+        params->goal = LQ_GOAL_WATCH;
+        params->state = &call->state;
+    } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 1) {
+        params->value = "\n";
+        params->value_len = 1;
+    } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 2) {
+        lq_campaign_prepare(params, now_ms);
+    } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 3) {
+        lq_key_set_prepare(lq_key_set_new(keys, 3), params);
+    }
+}
+
 static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
 {
     switch (result) {
@@ -47,7 +71,7 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
     case LOQUET_NOT_HELD:
         return goal == LQ_GOAL_RELEASE || goal == LQ_GOAL_RENEW;
     case LOQUET_ALIVE:
-        return goal == LQ_GOAL_PING || goal == LQ_GOAL_WHO;
+        return goal == LQ_GOAL_PING || goal == LQ_GOAL_WHO || goal == LQ_GOAL_WATCH;
     case LOQUET_INVALID:
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
@@ -82,13 +106,17 @@ static inline void check_outcome(const struct call *call,
         LQ_CHECK(call->responses[LQ_OP_RELEASE] > 0);
         break;
     case LOQUET_RENEWED:
-        LQ_CHECK(call->responses[LQ_OP_RENEW] > 0);
+        LQ_CHECK(call->responses[LQ_OP_RENEW] > 0 || call->responses[LQ_OP_EXTEND_ONLY] > 0);
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_NOT_HELD:
         LQ_CHECK(call->responses[LQ_OP_NOT_HELD] > 0);
         break;
     case LOQUET_ALIVE:
+        if (call->params.goal == LQ_GOAL_WATCH) {
+            LQ_CHECK(call->state.holder.is_known);
+            break;
+        }
         LQ_CHECK(call->responses[call->params.goal == LQ_GOAL_WHO ? LQ_OP_WHO : LQ_OP_PING] > 0);
         LQ_CHECK(call->params.goal != LQ_GOAL_WHO || call->holder.is_known);
         break;
@@ -104,6 +132,24 @@ static inline void check_outcome(const struct call *call,
     }
 }
 
+/* Checks the outcomes that only a campaign or a set has. Returns false for all others. */
+static inline bool check_repeated(const struct call *call,
+                                  const struct lq_operation_outcome *outcome)
+{
+    const struct lq_key_set *set = call->params.key_set;
+
+    if (call->params.is_campaign && outcome->result != LOQUET_ACQUIRED) {
+        LQ_CHECK(outcome->result == LOQUET_INVALID || outcome->why == LQ_WHY_CANCELED ||
+                 outcome->why == LQ_WHY_CLIENT_CLOSING || lq_error_text_is_tls(outcome));
+        return true;
+    }
+    for (size_t i = 0; set != NULL && i < set->n_members; i++) {
+        LQ_CHECK(set->members[i].lease.state == LQ_LEASE_FREE && set->failed < set->n_members);
+        LQ_CHECK(outcome->result != LOQUET_ACQUIRED || now_ms < set->members[i].grant.ends_ms);
+    }
+    return set != NULL && set->loss != 0 && outcome->result == LOQUET_NOT_HELD;
+}
+
 static inline void take_outcomes(void)
 {
     struct lq_operation_outcome outcome;
@@ -113,9 +159,11 @@ static inline void take_outcomes(void)
         struct call *call = outcome.user;
         LQ_CHECK(call->request != NULL);
         call->request = NULL;
-        LQ_CHECK(is_result_of(call->params.goal, outcome.result));
         LQ_CHECK(lq_error_text_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING));
-        check_outcome(call, &outcome);
+        if (!check_repeated(call, &outcome)) {
+            LQ_CHECK(is_result_of(call->params.goal, outcome.result));
+            check_outcome(call, &outcome);
+        }
         call->owner = outcome.owner;
         call->is_acquired = outcome.result == LOQUET_ACQUIRED;
         call->token = outcome.token;

@@ -3,11 +3,13 @@
  * - Every request has exactly one outcome. The outcome must come from a response to that request,
  *   unless it is INDETERMINATE or reports that nothing was sent.
  * - The client writes only valid requests.
+ * - An observer never goes backwards without a reset.
  * - The client never busy-loops, and it finishes after it is closed.
  *
  * The input is a sequence of events. The first byte of each selects the event type (enum event) and
  * the connection or request. Further bytes are the event's arguments. */
 #include "client_calls.h"
+#include "client_watches.h"
 #include "fuzz_input.h"
 #include "lq_buffer.h"
 #include "lq_channel.h"
@@ -42,7 +44,7 @@ enum event {
     EVENT_DUE,      /* advances the clock to the core's next deadline */
     EVENT_ADDRESSES,
     EVENT_SHUT,
-    EVENT_AUTO_RENEW, /* enables auto-renewal for an acquired lock */
+    EVENT_AUTO_RENEW, /* enables auto-renewal for an acquired lock, or else toggles an observer */
     N_EVENTS,
 };
 
@@ -82,6 +84,9 @@ static void check_written(struct wire *wire)
            LQ_DECODED_FRAME) {
         at += used;
         wire->nonce = frame.op == LQ_OP_PING ? frame.owner : wire->nonce;
+        if (frame.op == LQ_OP_WATCH) {
+            remember_watch(&frame);
+        }
     }
     LQ_CHECK(decoded == LQ_DECODED_MORE);
     memmove(bytes->bytes, bytes->bytes + at, bytes->len - at);
@@ -149,6 +154,7 @@ static void drain(void)
     write_all();
     forget_closed();
     take_outcomes();
+    take_news();
 }
 
 static void settle(void)
@@ -203,7 +209,7 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
 {
     frame->failed_op = call->request != NULL ? call->request->op : (uint8_t)LQ_OP_ACQUIRE;
     frame->code = take(input);
-    if (call->params.goal == LQ_GOAL_WHO) {
+    if (call->params.goal == LQ_GOAL_WHO || call->params.goal == LQ_GOAL_WATCH) {
         frame->owner = call->params.index;
     } else if (call->params.goal != LQ_GOAL_ACQUIRE || frame->failed_op == LQ_OP_EXTEND ||
                frame->failed_op == LQ_OP_RENEW) {
@@ -239,6 +245,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .owner = owner_of(call),
                               .token = token_of(call, op),
                               .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
+                              .level = which < 64 ? 0 : 3,
                               .ready = op == LQ_OP_INFO ? which % 3 : 0,
                               .index = call->params.index,
                               .holders = op == LQ_OP_WHO ? which : 0,
@@ -246,7 +253,13 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .name_len = op == LQ_OP_WHO ? which % 16 : 0,
                               .key = call->params.key,
                               .key_len = (uint16_t)call->params.key_len};
-    if (op == LQ_OP_PING) {
+    if (call->params.key_set != NULL && call->request != NULL) {
+        frame.key = call->request->key;
+        frame.key_len = call->request->key_len;
+    }
+    if (op == LQ_OP_WHO && which >= 64) {
+        frame = watch_response(input);
+    } else if (op == LQ_OP_PING) {
         frame.owner = wire->nonce;
         frame.key_len = 0;
     } else if (op == LQ_OP_FAILED) {
@@ -303,6 +316,7 @@ static void submit(struct input *input)
     if (kind >= 128) {
         call->params.redial_until_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
     }
+    vary(call, kind / 16 % 4);
     n_calls++;
     call->request = lq_core_submit(core, &call->params, now_ms);
 }
@@ -434,8 +448,10 @@ static void play_event(struct input *input)
         is_shut = true;
         break;
     case EVENT_AUTO_RENEW:
-        if (call != NULL) {
+        if (call != NULL && call->is_acquired) {
             enable_auto_renewal(call);
+        } else if (call != NULL) {
+            toggle_observer(call);
         }
         break;
     case EVENT_ACCEPT:
@@ -488,7 +504,7 @@ static void finish(void)
 static void play(const uint8_t *bytes, size_t len)
 {
     struct input input = {.at = bytes, .left = len};
-    n_calls = 0;
+    n_calls = n_seen_watches = 0;
     now_ms = 1000;
     is_shut = false;
     core = lq_core_new(ADDRESSES, 7);
@@ -498,6 +514,9 @@ static void play(const uint8_t *bytes, size_t len)
     }
     finish();
     lq_core_free(core);
+    for (size_t i = 0; i < n_calls; i++) {
+        lq_key_set_free(calls[i].params.key_set);
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
