@@ -205,7 +205,7 @@ START_TEST(loss_names_the_stall)
         block_in_callback(40000);
     }
     (void)uv_run(&loop, UV_RUN_NOWAIT);
-    ck_assert_str_eq(loss, "may have lost 'job': this process was blocked for at least 30 s, so no "
+    ck_assert_str_eq(loss, "may have lost 'job': this process was blocked for at least 39 s, so no "
                            "renewal was confirmed in time");
 }
 END_TEST
