@@ -196,13 +196,8 @@ class Connection:
         pool, scheduler = self._pool, self._scheduler
         if scheduler.now >= request.deadline:
             request.fail(pool.servers.explain())
-        elif self.level < 3 and request.op in "VO":
-            pool.level = self.level
-            request.fail(Failure(Invalid, self.describe("does not support values and watches, which require feature level 3: "
-                                                        "upgrade all servers, then raise the level"), too_old=True))
-        elif not self.has_info and request.op in "SLW":
-            request.fail(Failure(Invalid, self.describe("is too old: shared locks, holder queries, fractional leases "
-                                                        "and times above 255 s require Loquet 0.2.0")))
+        elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
+            self._refuse_as_too_old(request)
         elif pool.may_conflict and request.op in "ASV" and conflict(pool.connections):
             request.fail(INSTANCE_CONFLICT)
         elif request.streams:
@@ -220,6 +215,14 @@ class Connection:
             request.connection = self
             self.output += frame
             pool.changed[self] = None
+
+    def _refuse_as_too_old(self, request: Request) -> None:
+        if request.op in "VO":
+            text = "does not support values and watches, which require feature level 3: upgrade all servers, then raise the level"
+        else:
+            text = "is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0"
+        self._pool.level = self.level
+        request.fail(Failure(Invalid, self.describe(text), too_old=True))
 
     def write(self, frame: bytes) -> None:
         self.output += frame

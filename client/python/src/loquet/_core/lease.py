@@ -121,12 +121,15 @@ class Lease(Timer):
 
     def monitor(self) -> None:
         """Starts watching for expiry, and renewing if `renews` is set."""
+        core, when = self.core, self.until
         self.monitored = True
-        self.core.leases.setdefault(self.key, {})[self] = None
+        core.leases.setdefault(self.key, {})[self] = None
         if self.renews:
-            self.core.pool.renewing[self] = None
-            self._notice_at = self.core.scheduler.now + self.core.notice_after
-        self.fire()
+            core.pool.renewing[self] = None
+            when = self._notice_at = core.scheduler.now + core.notice_after
+            if self.renew_at < when:  # A renewal is always due before `until`.
+                when = self.renew_at
+        core.scheduler.set(self, when)
 
     def stop_renewing(self) -> None:
         self.renews, self._notice_at = False, inf
