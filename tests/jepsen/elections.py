@@ -118,8 +118,9 @@ class ForcedSnapshot:
         missed = leader.see("status")["log"]["applied_index"]
         wait_until("the log is compacted", lambda: time.sleep(0.05) or leader.see("status")["log"]["first_index"] > missed)
         follower.thaw()
-        self._wait_seen(follower, value, "after the snapshot")
+        self.strike.wait_ready([follower])
         self.strike.healed(fault)
+        self._wait_seen(follower, value, "after the snapshot")
         return follower.snapshots > installed
 
     def _wait_seen(self, place, value, when):

@@ -40,6 +40,10 @@ FAULTS = {
     18: ("leases run by a clock that the system corrects", PROCESSES),
     21: ("a reader comes in past a writer who waits", PROCESSES),
     22: ("after a cancel, waiters come in beyond the limit", PROCESSES),
+    34: ("an expiry causes no event", "transfer"),
+    35: ("the installation of a snapshot causes no event", "transfer"),
+    36: ("a node that is not ready keeps its watches", "isolate-follower,one-way"),
+    37: ("the first event does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
 }
 
 

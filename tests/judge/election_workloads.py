@@ -11,7 +11,7 @@ class Candidate(Client):
 
     wants_more = wants_level_3 = True
     pause_s, hold_s = 0.3, 0.05
-    lease_ms = 2000
+    lease_ms, waits_ms = 2000, (0, 300, 5000)
 
     def key(self):
         return self.random.choice(self.driver.election_keys)
@@ -26,7 +26,7 @@ class Candidate(Client):
         owner = self.driver.owner()
         limit = self.random.choice((1, 2, 2)) if key == self.driver.election_keys[-1] else 1
         self.asking[owner], self.limits[owner] = key, limit
-        times = {"wait_ms": self.random.choice((0, 300, 5000)), "lease_ms": self.lease_ms}
+        times = {"wait_ms": self.random.choice(self.waits_ms), "lease_ms": self.lease_ms}
         return "V", key, {"owner": owner, **times, "limit": limit, "value": self.value(owner)}
 
     def value(self, owner):
@@ -35,12 +35,15 @@ class Candidate(Client):
     def granted(self, key, token):
         draw = self.random.random()
         if draw < 0.02:
-            self.holds.pop(token, None)
-            self.soon(self.act)
+            self.abandon(token)
         elif draw < 0.3:
             self.renew(key, token)
         else:
             super().granted(key, token)
+
+    def abandon(self, token):
+        self.holds.pop(token, None)
+        self.soon(self.act)
 
     def renew(self, key, token):
         if self.is_up and token in self.holds:
@@ -53,15 +56,20 @@ class Candidate(Client):
 
 
 class Incumbent(Candidate):
-    """Leads for so long that an observer that missed the change is not saved by the next one."""
+    """Leads for so long that an observer that missed the change is not saved by the next one. Half of its terms expire."""
 
-    lease_ms = 15000
+    lease_ms, waits_ms = 9000, (20000,)
 
     def key(self):
         return self.driver.incumbents_key
 
     def granted(self, key, token):
-        self.driver.after(self.random.uniform(8, 14), lambda: self.release(key, token))
+        if self.driver.ending:
+            self.release(key, token)
+        elif self.random.random() < 0.5:
+            self.abandon(token)
+        else:
+            self.driver.after(self.random.uniform(7, 8.5), lambda: self.release(key, token))
 
     def give_up(self):
         super().give_up()

@@ -59,7 +59,7 @@ def judge(events, limits=None):
 def describe(event, begin):
     """An event as a line for people: seconds since the begin, who, what."""
     rest = {name: value for name, value in event.items() if name not in ("t", "e", "conn", "op")}
-    words = ["%s %s" % item for item in rest.items()]
+    words = [("%s %.60a" if item[0] == "value" else "%s %s") % item for item in rest.items()]
     where = "conn %s" % event["conn"] if "conn" in event else ""
     return "%12.6f  %-10s %-7s %-2s %s" % (
         (event["t"] - begin) / NS, where, event["e"], event.get("op", ""), ", ".join(words))  # fmt: skip

@@ -114,7 +114,7 @@ def check_watches(case):
 
 
 def _describe(event):
-    state = f"{event['name']!r} with the value {event['value']!r:.60}" if event["holders"] else "no holder"
+    state = f"{event['name']!r} with the value {event['value']!a:.60}" if event["holders"] else "no holder"
     return f"{state} for {event['key']!r} at revision {event['revision']}"
 
 
@@ -211,11 +211,13 @@ def _check_grant_order(case, states, events):
 def _due(case, watch, moment):
     """Returns when a watch must have heard of what happened at `moment`.
 
-    A node that cannot keep up must end its watches, so only faults of the watch's own node and slow nodes excuse it.
+    A node that is cut off from the others must end its watches, so a partition is no excuse. Only slowness is, or a
+    fault that keeps the node's output from its clients. A library may use any node, and needs time to resume.
     """
     due, grace = moment + case.late, case.limits.grace_ms * 1_000_000
     for fault in case.history.faults:
-        if fault.begin <= due and (watch.conn.node in (*fault.nodes, ANY_NODE) or fault.is_slow):
+        is_muted = fault.is_quiet and watch.conn.node in fault.nodes
+        if fault.begin <= due and (is_muted or fault.is_slow or watch.conn.node == ANY_NODE):
             if fault.end is None:
                 return FOREVER
             retransmission = fault.end - fault.begin if fault.is_quiet else 0

@@ -180,10 +180,20 @@ class Convergence(WatchCase):
         self.good(self.STUCK + "2.2 o closes own")
 
     def test_a_fault_excuses_only_until_it_has_healed(self):
-        late = self.STUCK + "1.9 - fault 1 %d\n4 - healed 1\n%s o < O k 1 13 1 bob two"
-        self.good(late % (2, 4.7))
-        self.only("convergence", late % (2, 5.0))
-        self.only("convergence", late % (3, 4.7))
+        late = self.STUCK + "1.9 - fault 1 %s\n4 - healed 1\n%s o < O k 1 13 1 bob two"
+        self.good(late % ("3 slow", 4.7))
+        self.only("convergence", late % ("3 slow", 5.0))
+        self.good(late % ("2 quiet", 6.8))
+        self.only("convergence", late % ("2 quiet", 7.0))
+        self.only("convergence", late % ("3 quiet", 4.7))
+
+    def test_a_node_that_is_cut_off_must_end_its_watches(self):
+        self.only("convergence", self.STUCK + "1.9 - fault 1 2\n4 - healed 1\n4.1 o < O k 1 13 1 bob two")
+
+    def test_a_library_needs_time_to_resume(self):
+        late = self.STUCK.replace("opens 2", "opens 0") + "1.9 - fault 1 2\n4 - healed 1\n%s o < O k 1 13 1 bob two"
+        self.good(late % 4.7)
+        self.only("convergence", late % 5.0)
 
     def test_a_watch_fails_only_in_a_fault(self):
         self.only("convergence", self.STUCK + "1.9 o < FO k 1 4")
