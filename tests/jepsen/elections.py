@@ -8,7 +8,6 @@ cluster compact that change out of its log. The follower's observers must then r
 import collections
 import itertools
 import json
-import time
 
 from clients import KEY_PREFIX, Trouble
 from nemeses import restart
@@ -71,10 +70,10 @@ class Sightings:
     """Follows the history that the driver is writing."""
 
     def __init__(self, path):
-        self.path, self.offset, self.opens, self.seen = path, 0, {}, set()
+        self.path, self.offset, self.opens, self.seen = path, 0, {}, collections.defaultdict(set)
 
-    def workloads(self, place, value):
-        """Returns the workloads that have seen `value` as the leader of KEY at this place."""
+    def watches(self, place, value):
+        """Returns (workload, watch ID) for each watch that has seen `value` as the leader of KEY at this place."""
         with open(self.path, "rb") as file:
             file.seek(self.offset)
             lines = [line for line in file if line.endswith(b"\n")]
@@ -83,8 +82,9 @@ class Sightings:
             if event["e"] == "open":
                 self.opens[event["conn"]] = event["client"].rpartition("-")[0], event["node"]
             elif event["e"] == "recv" and event["op"] == "O":
-                self.seen.add((*self.opens[event["conn"]], event["value"]))
-        return {workload for workload, *rest in self.seen if rest == [place.number, value]}
+                workload, node = self.opens[event["conn"]]
+                self.seen[node, event["value"]].add((workload, event["watch"]))
+        return self.seen[place.number, value]
 
 
 class ForcedSnapshot:
@@ -97,7 +97,7 @@ class ForcedSnapshot:
 
     def run(self):
         if not any(self._attempt() for _ in range(ATTEMPTS)):
-            raise Trouble(f"no follower installed a snapshot in {ATTEMPTS} attempts")
+            raise Trouble(f"no watch lasted through the installation of a snapshot in {ATTEMPTS} attempts")
         for place in self.world.voters():
             fault = self.strike.hurt("rolling", [place])
             place.stop()
@@ -106,9 +106,10 @@ class ForcedSnapshot:
             self.strike.healed(fault)
 
     def _attempt(self):
+        """Returns whether the follower installed a snapshot, and one watch saw the leaders before and after that."""
         leader = wait_until("there is a leader", self.world.leader)
         follower = self.strike.random.choice([place for place in self.world.voters() if place is not leader])
-        self._wait_seen(follower, self.leader.take_over(leader), "before the snapshot")
+        before = self._wait_seen(follower, self.leader.take_over(leader), "before the snapshot")
         installed = follower.snapshots
         fault = self.strike.hurt("SIGSTOP until a snapshot", [follower], quiet=True)
         follower.freeze()
@@ -116,16 +117,19 @@ class ForcedSnapshot:
         wait_until("the link is down", lambda: not all(peer["up"] for peer in leader.see("status")["peers"]))
         value = self.leader.take_over(leader)
         missed = leader.see("status")["log"]["applied_index"]
-        wait_until("the log is compacted", lambda: time.sleep(0.05) or leader.see("status")["log"]["first_index"] > missed)
+        wait_until("the log is compacted", lambda: leader.see("status")["log"]["first_index"] > missed)
         follower.thaw()
         self.strike.wait_ready([follower])
         self.strike.healed(fault)
-        self._wait_seen(follower, value, "after the snapshot")
-        return follower.snapshots > installed
+        after = self._wait_seen(follower, value, "after the snapshot")
+        return follower.snapshots > installed and bool(before & after)
 
     def _wait_seen(self, place, value, when):
-        wait_until(f"the observers at place {place.number} converge {when}",
-                   lambda: time.sleep(0.02) or self.residents <= self.sightings.workloads(place, value))
+        def seen_by_all():
+            watches = self.sightings.watches(place, value)
+            return self.residents <= {workload for workload, _ in watches} and watches
+
+        return wait_until(f"the observers at place {place.number} converge {when}", seen_by_all)
 
 
 def watches_across_snapshots(history):
