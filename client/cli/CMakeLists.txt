@@ -18,7 +18,7 @@ add_executable(loquet
     commands/cmd_completion.c commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c
     commands/cmd_locks.c commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c
     commands/cmd_run.c commands/cmd_show.c commands/cmd_snapshot.c commands/cmd_status.c commands/cmd_top.c
-    commands/cmd_version.c commands/cmd_who.c commands/cmd_why.c output/lq_error_exit.c output/lq_lock_query_output.c
+    commands/cmd_token.c commands/cmd_version.c commands/cmd_who.c commands/cmd_why.c output/lq_error_exit.c output/lq_lock_query_output.c
     output/lq_output.c output/lq_screen.c run/lq_descendants.c run/lq_process_group.c run/lq_run.c run/lq_run_frontend.c
     run/lq_supervisor.c run/lq_supervisor_lock.c run/lq_tty.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)

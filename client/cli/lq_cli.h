@@ -157,6 +157,7 @@ enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli);
 enum lq_exit lq_cmd_fence(const struct lq_cli *cli);
 enum lq_exit lq_cmd_bench(const struct lq_cli *cli);
 enum lq_exit lq_cmd_transfer(const struct lq_cli *cli);
+enum lq_exit lq_cmd_token(const struct lq_cli *cli);
 enum lq_exit lq_cmd_version(const struct lq_cli *cli);
 enum lq_exit lq_cmd_completion(const struct lq_cli *cli);
 

@@ -243,6 +243,16 @@ const struct lq_cli_command lq_cli_commands[] = {
      .has_file = true,
      .action = lq_cmd_snapshot_action,
      .run = lq_cmd_snapshot},
+    {.name = "token",
+     .usage = "NAME",
+     .summary = "Create a bearer token for the HTTP lock API",
+     .details =
+         "Prints a random secret for the client, and then its line for the http_tokens file\n"
+         "of every server. The line has NAME, which the ACL and quotas use, and a hash of\n"
+         "the secret. loquet stores nothing and contacts no server.\n",
+     .options = LQ_CLI_COMMON,
+     .n_arguments = 1,
+     .run = lq_cmd_token},
     {.name = "bench",
      .usage = "",
      .summary = "Measure acquire and release throughput and latency",

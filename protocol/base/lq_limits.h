@@ -259,6 +259,9 @@
  * so that the reserve lasts for bursts from several addresses. */
 #define LQ_HANDSHAKE_SHARE 8
 
+/* Maximum length of the name of a bearer token, which leaves room for its address in LQ_NAME_MAX. */
+#define LQ_BEARER_NAME_MAX 150
+
 /* ---- Eviction of unauthenticated connections (server/lq_eviction.h). */
 
 /* The longest grace period for a TLS handshake or a client's first frame. */

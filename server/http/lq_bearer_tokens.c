@@ -4,6 +4,7 @@
 
 #include "lq_buffer.h"
 #include "lq_key.h"
+#include "lq_limits.h"
 #include "lq_mem.h"
 
 #include <sodium/crypto_hash_sha256.h>

@@ -6,9 +6,6 @@
 
 #include "lq_acl.h"
 
-/* Maximum length of a name, which then fits into the name of a holder with its address. */
-#define LQ_BEARER_NAME_MAX 150
-
 struct lq_bearer_digest {
     uint8_t bytes[32];
 };

@@ -7,7 +7,7 @@ import re
 from clicase import CliCase
 
 COMMANDS = ("acquire", "release", "renew", "run", "who", "ping", "status", "member", "transfer", "cluster",
-            "bench", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence")  # fmt: skip
+            "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence")  # fmt: skip
 
 
 class Usage(CliCase):

@@ -1,0 +1,62 @@
+/* `loquet token` creates a bearer token for the HTTP lock API, and its line for the server. */
+#include "lq_check.h"
+#include "lq_cli.h"
+#include "lq_key.h"
+#include "lq_limits.h"
+#include "lq_output.h"
+
+#include <openssl/rand.h>
+#include <openssl/sha.h>
+#include <string.h>
+
+/* The prefix lets secret scanners recognize a token. */
+#define PREFIX       "lqt_"
+#define RANDOM_BYTES 32
+
+static bool is_name(const char *name)
+{
+    size_t len = strlen(name);
+    for (size_t i = 0; i < len; i++) {
+        if ((uint8_t)name[i] <= ' ' || name[i] == '\x7f') {
+            return false;
+        }
+    }
+    return len > 0 && len <= LQ_BEARER_NAME_MAX && name[0] != '#' &&
+           lq_key_is_utf8((const uint8_t *)name, len);
+}
+
+static void append_hex(char *text, const uint8_t *bytes, size_t len)
+{
+    text += strlen(text);
+    for (size_t i = 0; i < len; i++) {
+        (void)snprintf(text + 2 * i, sizeof "ff", "%02x", bytes[i]);
+    }
+}
+
+enum lq_exit lq_cmd_token(const struct lq_cli *cli)
+{
+    uint8_t random[RANDOM_BYTES], digest[SHA256_DIGEST_LENGTH];
+    char token[sizeof PREFIX + 2 * sizeof random] = PREFIX;
+    char line[LQ_BEARER_NAME_MAX + sizeof " sha256:" + 2 * sizeof digest];
+    if (!is_name(cli->arguments[0])) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "invalid name: expected 1 to %d bytes of UTF-8 without spaces, control "
+                           "characters or a leading #",
+                           LQ_BEARER_NAME_MAX);
+    }
+    LQ_CHECK(RAND_priv_bytes(random, sizeof random) == 1);
+    append_hex(token, random, sizeof random);
+    LQ_CHECK(SHA256((const uint8_t *)token, strlen(token), digest) != NULL);
+    (void)snprintf(line, sizeof line, "%s sha256:", cli->arguments[0]);
+    append_hex(line, digest, sizeof digest);
+    if (cli->json) {
+        json_t *object = lq_out_object(cli, "ok");
+        lq_out_set_text(object, "bearer_token", token);
+        lq_out_set_text(object, "line", line);
+        return lq_out_end_json(object);
+    }
+    (void)printf("%s\n%s\n", token, line);
+    lq_out_note(cli, "loquet: give the first line to the client; add the second to the http_tokens "
+                     "file of every server, and reload them");
+    return lq_out_end();
+}
