@@ -18,3 +18,13 @@ package_of() {
     [ -n "$package" ] || die "$file does not belong to a package, so its license is unknown"
     echo "$package"
 }
+
+# Prints the path of llhttp's license if the given program does not load llhttp as a library, and therefore contains it.
+llhttp_license_of() {
+    local file
+    [[ $(ldd "$1") != *libllhttp* ]] || return 0
+    for file in /usr{,/local}/share/doc/node-llhttp/copyright; do
+        [ ! -e "$file" ] || { echo "$file" && return; }
+    done
+    die "the license of llhttp is missing: run deploy/install-deps.sh build"
+}

@@ -74,6 +74,8 @@ install -D -s -t bin "${programs[@]}"
 while read -r library; do
     bundle "$library"
 done <<<"$libraries"
+llhttp=$(llhttp_license_of "${programs[0]}")
+[ -z "$llhttp" ] || install -m 644 "$llhttp" licenses/llhttp
 cp -r /usr/share/common-licenses licenses/
 # Unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified.
 # shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN

@@ -60,6 +60,8 @@ for library in "${libraries[@]}"; do
     install -D "$library" "$work$library"
 done
 copy_licenses "$busybox" "${libraries[@]}"
+llhttp=$(llhttp_license_of "$2")
+[ -z "$llhttp" ] || install -D -m 644 "$llhttp" "$work/usr/share/doc/llhttp/copyright"
 cp -r /usr/share/common-licenses "$work/usr/share/"
 cp -L /etc/os-release "$work/etc/"
 
