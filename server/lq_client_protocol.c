@@ -126,12 +126,19 @@ static bool http_wants_input(const struct lq_client_conn *conn)
     return lq_http_conn_wants_input(conn->http);
 }
 
+/* Counts the work of parsing, and updates whether the connection may be evicted. */
 static void http_after_parsing(struct lq_client_conn *conn)
 {
     struct lq_server *server = conn->server;
     server->n_calls += lq_http_take_work(server->http) / LQ_ITERATION_CALL_COST;
     if (lq_http_conn_is_proven(conn->http)) {
         lq_eviction_authenticated(&server->unproven, &conn->in_unproven);
+    } else if (!lq_eviction_is_member(&conn->in_unproven) &&
+               lq_tls_identity(&conn->stream) == NULL) {
+        char address[LQ_STREAM_ADDRESS];
+        lq_stream_address(conn->stream.fd, address);
+        lq_eviction_add(&server->unproven, &conn->in_unproven, address, lq_clock_ms());
+        lq_listeners_resume(server);
     }
 }
 

@@ -11,8 +11,11 @@ static bool is_ready(void *context)
     if (server->stop != LQ_STOP_SERVING) {
         return false;
     }
-    return server->node != NULL ? server->backend->is_ready
-                                : lq_local_not_ready(server->backend, lq_clock_ms()) == NULL;
+    if (server->node == NULL) {
+        return lq_local_not_ready(server->backend, lq_clock_ms()) == NULL;
+    }
+    return !lq_node_has_failed(server->node) &&
+           lq_replica_not_ready(lq_node_replica(server->node)) == NULL;
 }
 
 static bool is_known_host(void *context, const char *host)

@@ -64,6 +64,11 @@ void lq_http_set_tokens(struct lq_http *http, const struct lq_bearer_tokens *tok
         }
         if (is_accepted(tokens, bearer)) {
             accepted = bearer;
+        } else if (conn->phase == LQ_HTTP_READING) {
+            /* The next request may have another token. The session ends when its output is gone. */
+            conn->is_proven = false;
+            conn->is_session_ending = true;
+            lq_session_end(conn->session, 0);
         } else {
             lq_http_conn_revoke(conn);
         }

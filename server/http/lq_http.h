@@ -77,7 +77,8 @@ struct lq_http_conn *lq_http_conn_new(struct lq_http *http, void *link,
  * to its first request with 429, and closes. */
 bool lq_http_conn_is_excess(const struct lq_http_conn *conn);
 
-/* Returns true once the connection has carried a valid, authenticated request for a key. */
+/* Returns true if the connection has carried a valid, authenticated request for a key, unless the
+ * bearer token of the latest one was removed since. */
 bool lq_http_conn_is_proven(const struct lq_http_conn *conn);
 
 /* Returns the names that the ACL applies to the current request, or NULL. */

@@ -70,10 +70,11 @@ struct lq_http_conn {
     char address[LQ_HTTP_ADDRESS_SIZE];
     bool is_encrypted, is_excess, is_proven;
     bool is_half_closed, is_eof;
-    bool is_last;    /* the connection closes after the current response */
-    bool is_revoked; /* its certificate or token is no longer accepted */
-    bool has_name;   /* the session has a self-reported name from an earlier request */
-    bool is_due;     /* `timer` has expired */
+    bool is_last;           /* the connection closes after the current response */
+    bool is_revoked;        /* its certificate or token is no longer accepted */
+    bool is_session_ending; /* its token was removed between two requests */
+    bool has_name;          /* the session has a self-reported name from an earlier request */
+    bool is_due;            /* `timer` has expired */
     enum lq_http_phase phase;
     enum lq_http_timer timer;
     struct lq_heap_node by_deadline;

@@ -4,6 +4,11 @@
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
 
+static bool is_query(const struct lq_http_conn *conn)
+{
+    return conn->exchange.operation == LQ_HTTP_HOLDERS || conn->exchange.operation == LQ_HTTP_WATCH;
+}
+
 /* ---- Refusals. */
 
 /* The options that reasons 7 to 13 refer to. */
@@ -47,7 +52,7 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
     case LQ_REASON_NO_RIGHT:
         return lq_http_fail(ret_error, LQ_HTTP_DENIED, "",
                             "the ACL does not give this client the permission '%s' on the key",
-                            conn->exchange.operation >= LQ_HTTP_HOLDERS ? "see" : "lock");
+                            is_query(conn) ? "see" : "lock");
     case LQ_REASON_RANGE: /* all other ranges were checked before */
         return lq_http_reject_lease(http->options.max_lease_ms, ret_error);
     case LQ_REASON_LEVEL:
@@ -188,7 +193,7 @@ static void on_session_end(struct lq_http_conn *conn)
         lq_http_respond_held(conn, NULL);
     } else if (conn->phase == LQ_HTTP_STREAMING && conn->is_half_closed) {
         lq_http_stream_end(conn, NULL);
-    } else if (operation == LQ_HTTP_HOLDERS || operation == LQ_HTTP_WATCH) {
+    } else if (is_query(conn)) {
         respond_failed(conn, LQ_REASON_NO_LEADER);
     } else {
         (void)lq_http_fail(&error, LQ_HTTP_UNKNOWN, "",
@@ -205,6 +210,16 @@ static bool has_request(const struct lq_http_conn *conn)
            conn->phase == LQ_HTTP_STREAMING;
 }
 
+/* Returns true if another event follows the one at the front of the session's output. */
+static bool is_superseded(const struct lq_http_conn *conn, const struct lq_frame *frame, size_t len)
+{
+    struct lq_view views[2];
+    size_t n = lq_session_views(conn->session, views, 2);
+    return frame->op == LQ_OP_WATCH &&
+           (views[0].len > len ? views[0].bytes[len] == LQ_OP_WATCH
+                               : n > 1 && views[1].bytes[0] == LQ_OP_WATCH);
+}
+
 /* While output is pending, frames stay in the session, which then skips states for a watch. */
 void lq_http_take_outcome(struct lq_http_conn *conn)
 {
@@ -212,7 +227,7 @@ void lq_http_take_outcome(struct lq_http_conn *conn)
     size_t len;
     while (conn->out.len == 0 && (len = lq_http_session_peek(conn, &frame)) > 0) {
         LQ_CHECK(frame.op != LQ_OP_ACQUIRE || conn->phase == LQ_HTTP_PENDING);
-        if (has_request(conn)) {
+        if (has_request(conn) && !is_superseded(conn, &frame, len)) {
             on_frame(conn, &frame);
         }
         if (frame.op == LQ_OP_ACQUIRE) {

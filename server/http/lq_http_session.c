@@ -21,12 +21,13 @@ void lq_http_session_close(struct lq_http_conn *conn)
     lq_free(conn->bearer);
     conn->session = NULL;
     conn->bearer = NULL;
-    conn->has_name = false;
+    conn->has_name = conn->is_session_ending = false;
 }
 
 static bool has_identity(const struct lq_http_conn *conn, const char *name)
 {
-    if (conn->session == NULL || (conn->bearer == NULL) != (name == NULL)) {
+    if (conn->session == NULL || conn->is_session_ending ||
+        (conn->bearer == NULL) != (name == NULL)) {
         return false;
     }
     return name == NULL || strcmp(conn->bearer->name, name) == 0;
