@@ -414,6 +414,12 @@ security() {
     LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/security "${@:2}"
 }
 
+http() {
+    environment
+    export LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
+    LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/http "${@:2}"
+}
+
 # with_tls COMMAND...: runs the command with mTLS enabled for all servers and clients.
 with_tls() {
     LQ_TLS=1 "$@"

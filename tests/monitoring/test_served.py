@@ -23,16 +23,16 @@ class Served(unittest.TestCase):
         server = Node(0, None)
         server.options.append("--admin=%s:%d" % server.admin)
         with server:
-            self.check(server.wait_ready(), "single", metrics.documented(without=("Raft cluster", "TLS")))
+            self.check(server.wait_ready(), "single", metrics.documented(without=("Raft cluster", "TLS", "HTTP API")))
 
     def test_with_a_certificate(self):
         ca = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory()))
-        with lqadmin.Single(*ca.node().flags()) as server:
+        with lqadmin.Single("--http=127.0.0.1:0", *ca.node().flags()) as server:
             server.tls = ca.client().context()
             self.check(server, "single", metrics.documented(without=("Raft cluster",)))
 
     def test_leader_and_follower(self):
-        expected = metrics.documented(without=("TLS",))
+        expected = metrics.documented(without=("TLS", "HTTP API"))
         with Cluster(options=["--election-ms=1500"]) as cluster:
             self.check(cluster.wait_for_leader(), "leader", expected)
             del expected["loquet_peer_lag_entries"]

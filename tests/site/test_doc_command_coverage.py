@@ -18,6 +18,7 @@ ELSEWHERE = {
     "docs/backup.md": "tests/cli/test_snapshot.py",
     "docs/fencing.md": "tests/fencing/test_fencing.py",
     "docs/go.md": "client/go/doc_examples_test.go",
+    "docs/http-api.md": "tests/http/test_http_locks.py",
     "docs/install.md": "tests/packages/manual.py",
     "docs/node.md": "client/node/test/package.test.js",
     "docs/python.md": "client/python/tests/test_doc_examples.py",
