@@ -115,8 +115,8 @@ func newClient(config Config, endpoints []endpoint, credentials *credentials) *C
 	return c
 }
 
-// Close stops all calls, observers, connections and goroutines of the client within about two seconds. It always returns
-// nil.
+// Close stops all calls, observers, connections and goroutines of the client within about two seconds. It always
+// returns nil.
 //
 // Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
 // because the work that they protect may need time to stop. They are freed when their leases expire.

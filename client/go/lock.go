@@ -26,8 +26,8 @@ type Lock struct {
 	previous, next *Lock // neighbors in heldLocks, which guards them
 	ended          atomic.Bool
 	cancelWork     atomic.Pointer[context.CancelCauseFunc] // cancels the context that Client.Do passes to its work
-	inDoubt        atomic.Bool                             // the watch has reported an event since the last automatic renewal started
-	provisional    atomic.Bool                             // the application has not got the lock from LockAll yet, so Client.Close releases it
+	inDoubt        atomic.Bool                             // an event has arrived since the last automatic renewal began
+	provisional    atomic.Bool                             // LockAll has not returned it, so Client.Close releases it
 	lossSteps      atomic.Int32                            // see allowLossEvent
 
 	mu           sync.Mutex

@@ -130,8 +130,8 @@ func (p *pool) idempotentConn(now time.Time, isFirstTry bool) *conn {
 	return best
 }
 
-// candidates returns the connections that acquires or watches of the given kind may use. The result shared is true if no
-// more connections should be opened, in which case waitsPerConn does not apply.
+// candidates returns the connections that acquires or watches of the given kind may use. The result shared is true if
+// no more connections should be opened, in which case waitsPerConn does not apply.
 func (p *pool) candidates(kind requestKind, now time.Time) (conns []*conn, shared bool) {
 	immediate, waiting := p.conns[immediateClass], p.conns[waitClass]
 	switch {

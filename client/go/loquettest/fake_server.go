@@ -123,8 +123,8 @@ func (s *FakeServer) Hold(key string) (release func()) {
 }
 
 // Expire ends the leases of all holders of key, and returns their number. Before it returns, and before the key passes
-// to a waiter, their locks are lost and their contexts are canceled. With a real server, a holder would find out a moment
-// later. The context that [loquet.Client.Do] passes to its work is canceled at the same moment.
+// to a waiter, their locks are lost and their contexts are canceled. With a real server, a holder would find out a
+// moment later. The context that [loquet.Client.Do] passes to its work is canceled at the same moment.
 func (s *FakeServer) Expire(key string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -164,7 +164,8 @@ func (c *conn) renew(q request) byte {
 	return 'K'
 }
 
-// watch starts a watch. A watch for forced releases gets only its first event, because Expire tells the holders directly.
+// watch starts a watch. A watch for forced releases gets only its first event, because Expire tells the
+// holders directly.
 func (c *conn) watch(q request) {
 	c.sendEvent(q, c.server.table.lookUp(q.key))
 	if q.mode == watchChanges {
