@@ -199,6 +199,8 @@ static void wait_for_callers(struct loquet_client *client)
 static void finish(struct loquet_client *client)
 {
     wait_for_callers(client);
+    /* A leader resigns only when its callback has returned, which may have taken long. */
+    client->close_by_ms = lq_later(client->close_by_ms, lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS);
     while (!lq_core_is_idle(client->driver.cluster.core) &&
            lq_time_now_ms() < client->close_by_ms) {
         if (client->polling) {

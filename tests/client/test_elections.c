@@ -22,6 +22,7 @@ static struct loquet_why why;
 static struct loquet_state state;
 static struct loquet_election election;
 static atomic_int n_terms, n_losses;
+static int stopping_ms; /* how long the callback takes to stop */
 
 static void setup(void)
 {
@@ -34,7 +35,7 @@ static void setup(void)
                                         .value_len = 4,
                                         .lease_ms = LEASE_MS,
                                         .cancel = loquet_cancel_new(client)};
-    n_terms = n_losses = 0;
+    n_terms = n_losses = stopping_ms = 0;
 }
 
 static void teardown(void)
@@ -140,6 +141,7 @@ static void serve(struct loquet_ticket *term, struct loquet_cancel *stop, void *
     ck_assert(loquet_ticket_is_held(term) && !loquet_cancel_wait(stop, 1));
     if (++n_terms < 3) {
         ck_assert(loquet_cancel_wait(stop, LOQUET_FOREVER));
+        (void)poll(NULL, 0, stopping_ms);
     }
 }
 
@@ -172,6 +174,7 @@ START_TEST(lead_resigns_when_it_is_ended)
     enum loquet_result result;
     pthread_t thread;
 
+    stopping_ms = _i == 0 ? 0 : 2100; /* longer than closing usually may take */
     ck_assert_int_eq(pthread_create(&thread, NULL, lead, &result), 0);
     await_count(&n_terms, 1);
     if (_i == 0) {

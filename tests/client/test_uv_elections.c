@@ -120,6 +120,7 @@ START_TEST(lead_is_ended)
     if (leads) {
         run_until(&n_stops, 1);
         ck_assert(n_done == 0 && n_closed == 0 && loquet_fake_holders(fake, "job", NULL, 0) == 1);
+        uv_sleep(closes ? 2100 : 0); /* longer than closing usually may take */
         loquet_uv_end_term(candidate);
     }
     (void)uv_run(&loop, UV_RUN_DEFAULT);

@@ -88,20 +88,22 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
     if (core->is_shut) {
         return;
     }
-    *lease = (struct lq_lease){
-        .timer.place = LQ_HEAP_OUT,
-        .hint = hint != NULL ? hint : lq_client_watch_hint(core, lock, core->now_ms),
-        .hinted_ms = hinted_ms,
-        .key = lq_malloc(lock->key_len),
-        .key_len = lock->key_len,
-        .token = lock->token,
-        .lease_ms = lock->lease_ms,
-        .stray_ms = known->stray_ms,
-        .lost_ms = LQ_NEVER,
-        .confirmed_ms = known->sent_ms,
-        .state = LQ_LEASE_AUTO_RENEWED};
+    if (hint == NULL) {
+        hint = lq_client_watch_hint(core, lock, core->now_ms);
+    }
+    hint->lease = lease;
+    *lease = (struct lq_lease){.timer.place = LQ_HEAP_OUT,
+                               .hint = hint,
+                               .hinted_ms = hinted_ms,
+                               .key = lq_malloc(lock->key_len),
+                               .key_len = lock->key_len,
+                               .token = lock->token,
+                               .lease_ms = lock->lease_ms,
+                               .stray_ms = known->stray_ms,
+                               .lost_ms = LQ_NEVER,
+                               .confirmed_ms = known->sent_ms,
+                               .state = LQ_LEASE_AUTO_RENEWED};
     memcpy(lease->key, lock->key, lock->key_len);
-    lease->hint->lease = lease;
     lq_list_init(&lease->link);
     lq_renewal_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
     lq_heap_insert(&core->leases, &lease->timer, due_ms(lease));

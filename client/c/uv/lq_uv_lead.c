@@ -124,6 +124,8 @@ void loquet_uv_end_term(struct loquet_uv_candidate *candidate)
     LQ_CHECK(candidate->phase == LEADING || candidate->phase == STOPPING);
     lq_list_remove(&candidate->link);
     candidate->ticket = NULL;
+    /* If the client is closing, leave time for the release. */
+    client->close_by_ms = lq_later(client->close_by_ms, lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS);
     if (!client->closing && loquet_uv_ticket_is_held(ticket)) {
         candidate->phase = RESIGNING;
         loquet_uv_release(ticket, on_resigned, candidate);

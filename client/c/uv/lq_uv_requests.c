@@ -299,6 +299,7 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
         lq_holder_report(wait->holder, &params, wait->ret_holder, &wait->why);
     }
     if (outcome->result == LOQUET_ACQUIRED) {
+        LQ_CHECK(ticket != NULL);
         lq_lock_state_granted(&ticket->lock_state, wait->lease_ms, outcome);
         lq_held_keys_add(&wait->client->held, &ticket->lock_state);
         if (wait->is_campaign) {
