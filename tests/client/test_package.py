@@ -289,7 +289,7 @@ class Programs(unittest.TestCase):
             run("cc", "-x", "c", "-", "-o", program, *self.flags(*how, "--cflags", "--libs", "loquet-testing"), input=WITH_FAKE)
             self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}), "timeout\n")
 
-    def test_examples_of_the_manual(self):
+    def test_code_in_the_manual(self):
         manual = (ROOT / "docs" / "client-library.md").read_text(encoding="utf-8")
         source = AROUND_EXAMPLES.replace("EXAMPLES", "".join(re.findall(r"```c\n(#include.*?)```", manual, flags=re.S)))
         program = self.folder / "program"
