@@ -1,0 +1,25 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>loquet</groupId>
+    <artifactId>loquet-parent</artifactId>
+    <version>${revision}</version>
+  </parent>
+
+  <artifactId>loquet-client</artifactId>
+  <name>Loquet client</name>
+  <description>Distributed locks, semaphores and leader election with fencing tokens</description>
+
+  <dependencies>
+    <dependency>
+      <!-- Reads the golden vectors. -->
+      <groupId>org.json</groupId>
+      <artifactId>json</artifactId>
+      <version>20250517</version>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,72 @@
+package loquet;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import loquet.internal.core.Limits;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
+
+/** Validates arguments before anything is sent. */
+final class Arguments {
+    private static final Duration DAY = Duration.ofMillis(Protocol.DAY_MS);
+    private static final Duration LEASE_MIN = Duration.ofMillis(Protocol.LEASE_MIN_MS);
+
+    private Arguments() {
+    }
+
+    static InvalidRequestException invalid(String message) {
+        return new InvalidRequestException(message, null);
+    }
+
+    static String key(String key) {
+        byte[] bytes = key.getBytes(UTF_8);
+        // An unpaired surrogate is encoded as '?', which would turn different keys into the same one.
+        boolean isUnicode = key.equals(new String(bytes, UTF_8));
+        if (bytes.length == 0 || bytes.length > Protocol.KEY_MAX || key.indexOf('\n') >= 0 || !isUnicode) {
+            throw new InvalidRequestException("a key must be 1 to 1024 bytes of UTF-8 without a line feed, not " + Text.quoted(key), key);
+        }
+        return key;
+    }
+
+    static List<String> keys(Collection<String> keys) {
+        List<String> distinct = keys.stream().map(Arguments::key).distinct().toList();
+        inRange("the number of keys", distinct.size(), 1, Limits.KEYS_MAX);
+        return distinct;
+    }
+
+    static long waitMs(Duration wait) {
+        if (wait.isNegative() || wait.compareTo(DAY) > 0) {
+            throw invalid("a wait must be from zero to one day, not " + wait);
+        }
+        return roundUp(wait);
+    }
+
+    static long leaseMs(Duration lease) {
+        if (lease.compareTo(LEASE_MIN) < 0 || lease.compareTo(DAY) > 0) {
+            throw invalid("a lease must be from 1 s to the servers' max_lease, which is at most one day, not " + lease);
+        }
+        return roundUp(lease);
+    }
+
+    /** Returns a copy. */
+    static byte[] value(byte[] value) {
+        if (value.length > Protocol.VALUE_MAX) {
+            throw invalid("a value must be at most 1024 bytes, not " + value.length);
+        }
+        return value.clone();
+    }
+
+    static int inRange(String what, int number, int least, int most) {
+        if (number < least || number > most) {
+            throw invalid(what + " must be from " + least + " to " + most + ", not " + number);
+        }
+        return number;
+    }
+
+    private static long roundUp(Duration time) {
+        return (time.toNanos() + 999_999) / 1_000_000;
+    }
+}

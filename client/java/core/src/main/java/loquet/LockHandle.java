@@ -1,0 +1,185 @@
+package loquet;
+
+import static java.util.Objects.requireNonNull;
+
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import loquet.internal.core.Failure;
+import loquet.internal.core.Holding;
+import loquet.internal.core.Lease;
+import loquet.internal.core.Operation;
+import loquet.internal.core.Report;
+import loquet.internal.io.Clock;
+import loquet.internal.io.Driver;
+import loquet.internal.wire.Text;
+
+/**
+ * An acquired lock on one key or several. It belongs to no thread, and all methods are thread-safe.
+ *
+ * <p>A lock is lost when a server says so, or when no renewal is confirmed in time. A lost lock stays lost. Automatic renewal continues
+ * until the lock is released or lost, even if the application drops this object.
+ */
+public abstract sealed class LockHandle implements AutoCloseable permits LoquetLock, LockSet {
+    final Driver driver;
+
+    private final Holding holding;
+    private final CompletableFuture<Failure> loss;
+    private final AtomicBoolean releaseReported = new AtomicBoolean();
+    private volatile double acquiredAt;
+    /** Whether a release has succeeded or thrown the loss, so that closing has nothing left to do. */
+    private volatile boolean concluded;
+
+    LockHandle(Acquisition<?, ?> acquisition, Holding holding) {
+        this.driver = acquisition.driver;
+        this.loss = acquisition.loss;
+        this.holding = holding;
+    }
+
+    /** Returns whether the lock is guaranteed to be held right now. Contacts no server. */
+    public final boolean isHeld() {
+        return whyNotHeld() == null;
+    }
+
+    /**
+     * Checks that the lock is guaranteed to be held right now. Contacts no server.
+     *
+     * @throws LockLostException if it is lost or released
+     */
+    public final void check() {
+        Failure failure = whyNotHeld();
+        if (failure != null) {
+            throw failure.toException();
+        }
+    }
+
+    /** Returns how long the lock is guaranteed to be held without another renewal. This is zero if it is not held. */
+    public final Duration remaining() {
+        return isHeld() ? Duration.ofNanos((long) (Math.max(holding.validUntil() - Clock.now(), 0) * 1e9)) : Duration.ZERO;
+    }
+
+    /**
+     * Adds a callback that runs once if the lock is lost before it is released, even if that has happened already. It runs in a thread of
+     * its own and may block. Its exceptions are logged.
+     */
+    public final void onLost(Consumer<? super LockLostException> callback) {
+        requireNonNull(callback);
+        loss.thenAcceptAsync(failure -> {
+            try {
+                callback.accept((LockLostException) failure.toException());
+            } catch (RuntimeException | Error e) {
+                driver.reporter().log(Level.WARNING, "the loss callback failed for ", Text.quoted(failure.key()), e);
+            }
+        }, driver);
+    }
+
+    /** Waits until the lock is lost or the timeout has passed, and returns whether it is lost. Use this instead of sleeping. */
+    public final boolean awaitLoss(Duration timeout) throws InterruptedException {
+        try {
+            loss.get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+            return true;
+        } catch (TimeoutException e) {
+            return isLost();
+        } catch (ExecutionException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    /**
+     * Releases the lock, and waits up to 5 s for the confirmation, even if the thread is interrupted. It is idempotent. Renewal ends
+     * whatever the outcome.
+     *
+     * @throws LockLostException if the lock was lost, so that the work may have been unprotected
+     * @throws UnavailableException if no server was ready, so that the key stays locked until the lease expires
+     * @throws UnknownOutcomeException if no server confirmed the release
+     */
+    public final void release() {
+        Operation<Void> release = holding.release();
+        driver.awaitUninterruptibly(release);
+        conclude(release);
+    }
+
+    /** Like {@link #release}. Canceling the future does not stop the release. */
+    public final CompletableFuture<Void> releaseAsync() {
+        Operation<Void> release = holding.release();
+        CompletableFuture<Void> future = new CompletableFuture<>();
+        driver.submit(release, () -> future.completeAsync(() -> conclude(release), Runnable::run));
+        return future;
+    }
+
+    /**
+     * Releases the lock like {@link #release}, but only logs an unconfirmed release, because the work was protected all the same.
+     *
+     * @throws LockLostException if the lock was lost, unless an earlier release has thrown that already
+     */
+    @Override
+    public final void close() {
+        try {
+            if (!concluded) {
+                release();
+            }
+        } catch (LockLostException e) {
+            throw e;
+        } catch (LoquetException e) {
+            driver.reporter().log(Level.WARNING, "a key may stay locked until its lease expires: ", keyList() + ": " + e.getMessage(), null);
+        }
+    }
+
+    /** Returns the keys and the state. It omits tokens, because a token authorizes a release. */
+    @Override
+    public final String toString() {
+        return getClass().getSimpleName() + "[" + keyList() + (isHeld() ? " held]" : loss.isDone() ? " lost]" : " released]");
+    }
+
+    final boolean isLost() {
+        return !isHeld() && loss.isDone();
+    }
+
+    final void reportAcquire(double began) {
+        if (driver.reporter().hasHook()) {
+            acquiredAt = Clock.now();
+            report(Event.Kind.ACQUIRED, acquiredAt - began, null);
+        }
+    }
+
+    final void reportRelease(Failure failure) {
+        if (driver.reporter().hasHook() && releaseReported.compareAndSet(false, true)) {
+            report(Event.Kind.RELEASED, Clock.now() - acquiredAt, failure);
+        }
+    }
+
+    private void report(Event.Kind kind, double seconds, Failure failure) {
+        for (Lease lease : holding.leases()) {
+            driver.reporter().callHook(new Report(kind, lease.key(), lease.token(), lease.server(), seconds, failure));
+        }
+    }
+
+    private Void conclude(Operation<Void> release) {
+        Failure failure = release.failure();
+        if (failure == null || failure.kind() == Failure.Kind.LOST || failure.kind() == Failure.Kind.MAYBE_LOST) {
+            concluded = true;
+        }
+        reportRelease(failure);
+        return OperationFuture.outcome(release);
+    }
+
+    private String keyList() {
+        return holding.leases().stream().map(lease -> Text.quoted(lease.key())).collect(Collectors.joining(", "));
+    }
+
+    private Failure whyNotHeld() {
+        if (Clock.now() < holding.validUntil()) {
+            return null;
+        }
+        AtomicReference<Failure> failure = new AtomicReference<>();
+        driver.runCaughtUp(() -> failure.set(holding.check())); // After a stall, a confirmation may be waiting to be read.
+        return failure.get();
+    }
+}

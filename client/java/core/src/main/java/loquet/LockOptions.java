@@ -1,0 +1,74 @@
+package loquet;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.time.Duration;
+import loquet.internal.core.Terms;
+import loquet.internal.wire.Protocol;
+
+/** How to acquire a lock. Options are immutable: each {@code with} method validates its argument and returns a copy. */
+public final class LockOptions {
+    /** The limit of a read lock, which admits any number of readers but no exclusive holder. */
+    public static final int SHARED = Protocol.LIMIT_MAX;
+
+    private static final LockOptions DEFAULTS = new LockOptions(0, 30_000, 1, true, new byte[0]);
+
+    private final long waitMs;
+    private final long leaseMs;
+    private final int limit;
+    private final boolean autoRenew;
+    private final byte[] value;
+
+    private LockOptions(long waitMs, long leaseMs, int limit, boolean autoRenew, byte[] value) {
+        this.waitMs = waitMs;
+        this.leaseMs = leaseMs;
+        this.limit = limit;
+        this.autoRenew = autoRenew;
+        this.value = value;
+    }
+
+    /** Returns the options for one attempt at an exclusive lock, with a lease of 30 s that is renewed automatically. */
+    public static LockOptions defaults() {
+        return DEFAULTS;
+    }
+
+    /** Sets how long to wait, up to a day. A call overruns this by at most 1.5 s. Zero makes one attempt, which may take 5 s. */
+    public LockOptions withWait(Duration wait) {
+        return new LockOptions(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value);
+    }
+
+    /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
+    public LockOptions withLease(Duration lease) {
+        return new LockOptions(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value);
+    }
+
+    /** Sets the number of holders. Above 1, the key is a semaphore. For a read-write lock, readers pass {@link #SHARED} and writers 1. */
+    public LockOptions withLimit(int holders) {
+        return new LockOptions(waitMs, leaseMs, Arguments.inRange("the limit", holders, 1, SHARED), autoRenew, value);
+    }
+
+    /** Sets whether the lock is renewed in the background until it is released. */
+    public LockOptions withAutoRenew(boolean enabled) {
+        return new LockOptions(waitMs, leaseMs, limit, enabled, value);
+    }
+
+    /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
+    public LockOptions withValue(byte[] bytes) {
+        return new LockOptions(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes));
+    }
+
+    /** Attaches text to the grant, as UTF-8. */
+    public LockOptions withValue(String text) {
+        return withValue(text.getBytes(UTF_8));
+    }
+
+    @Override
+    public String toString() {
+        return "LockOptions[wait=" + Duration.ofMillis(waitMs) + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + limit
+                + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes]";
+    }
+
+    Terms terms(boolean namesHolder) {
+        return new Terms(waitMs, leaseMs, limit, autoRenew, value, namesHolder);
+    }
+}

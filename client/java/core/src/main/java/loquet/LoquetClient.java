@@ -1,0 +1,193 @@
+package loquet;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import loquet.internal.core.Acquire;
+import loquet.internal.core.AcquireAll;
+import loquet.internal.core.Adopt;
+import loquet.internal.core.Close;
+import loquet.internal.core.Lease;
+import loquet.internal.core.LeaseSet;
+import loquet.internal.core.Query;
+import loquet.internal.core.Terms;
+import loquet.internal.io.Driver;
+import loquet.internal.wire.Protocol;
+
+/**
+ * A client of a Loquet server or cluster. It is thread-safe, so share one in the whole application.
+ *
+ * <pre>{@code
+ * try (LoquetLock lock = client.lock("nightly", Duration.ofSeconds(10))) {
+ *     work(lock.token());
+ * }
+ * }</pre>
+ *
+ * <p>A key is 1 to 1024 bytes of UTF-8 without line feeds. Locks are not reentrant.
+ *
+ * <p>Interrupting a blocking call withdraws it, and releases a grant that was already on its way. So does completing the future of an
+ * asynchronous call, as {@code cancel} and {@code orTimeout} do. As usual, that has no effect on the stages that a future depends on, so
+ * apply it to the very future that the client returned. Futures complete in background threads, in which continuations may block.
+ *
+ * <p>All of the client's threads are daemon threads.
+ */
+public final class LoquetClient implements AutoCloseable {
+    private static final Duration DEFAULT_LEASE = Duration.ofSeconds(30);
+
+    private final Driver driver;
+    private final String endpoints;
+
+    LoquetClient(Driver driver, String endpoints) {
+        this.driver = driver;
+        this.endpoints = endpoints;
+    }
+
+    /** Returns a client that is configured by the environment. */
+    public static LoquetClient create() {
+        return builder().build();
+    }
+
+    /** Returns a builder whose defaults come from the environment. */
+    public static ClientBuilder builder() {
+        return new ClientBuilder(System.getenv());
+    }
+
+    /** Acquires a lock with the {@linkplain LockOptions#defaults default options}, which make one attempt. */
+    public LoquetLock lock(String key) throws InterruptedException {
+        return lock(key, LockOptions.defaults());
+    }
+
+    /** Acquires a lock, waiting for at most the given time. The other options have their {@linkplain LockOptions#defaults defaults}. */
+    public LoquetLock lock(String key, Duration wait) throws InterruptedException {
+        return lock(key, LockOptions.defaults().withWait(wait));
+    }
+
+    /**
+     * Acquires a lock. After any exception, do not start the work.
+     *
+     * @throws LockHeldException if the key is still held when the wait ends
+     * @throws ServerBusyException if a server has reached a limit or quota
+     * @throws UnavailableException if no server was ready
+     * @throws UnknownOutcomeException if no response arrived in time. If the lock was granted, it ends with its lease
+     * @throws DeniedException if a permission is missing or TLS failed
+     * @throws InvalidRequestException if the key is invalid, or the servers do not allow the options
+     * @throws ClientClosedException if the client is closed
+     */
+    public LoquetLock lock(String key, LockOptions options) throws InterruptedException {
+        return acquire(key, options.terms(true)).await();
+    }
+
+    /** Like {@link #lock(String, LockOptions)}. */
+    public CompletableFuture<LoquetLock> lockAsync(String key, LockOptions options) {
+        return acquire(key, options.terms(true)).start();
+    }
+
+    /** Like {@link #tryLock(String, LockOptions)}, with the default options. */
+    public Optional<LoquetLock> tryLock(String key) throws InterruptedException {
+        return tryLock(key, LockOptions.defaults());
+    }
+
+    /** Like {@link #lock(String, LockOptions)}, but returns nothing if the key is held. An outage is still an exception. */
+    public Optional<LoquetLock> tryLock(String key, LockOptions options) throws InterruptedException {
+        return acquire(key, options.terms(false)).awaitUnlessHeld();
+    }
+
+    /** Like {@link #tryLock(String, LockOptions)}. */
+    public CompletableFuture<Optional<LoquetLock>> tryLockAsync(String key, LockOptions options) {
+        return acquire(key, options.terms(false)).startUnlessHeld();
+    }
+
+    /**
+     * Acquires 1 to 64 keys within one wait, or none of them. All clients use the same order, so such calls cannot deadlock. It throws like
+     * {@link #lock(String, LockOptions)}, and {@link LockLostException} if it loses one key while it waits for another.
+     */
+    public LockSet lockAll(Collection<String> keys, LockOptions options) throws InterruptedException {
+        return acquireAll(keys, options).await();
+    }
+
+    /** Like {@link #lockAll}. */
+    public CompletableFuture<LockSet> lockAllAsync(Collection<String> keys, LockOptions options) {
+        return acquireAll(keys, options).start();
+    }
+
+    /**
+     * Takes over a token that was acquired elsewhere, and renews it for the lease in {@code options}. Only one process may renew a token.
+     * The wait and the value do not apply. Interrupting the call does not release the token.
+     *
+     * @throws LockLostException if the token does not hold the key
+     */
+    public LoquetLock adopt(String key, long token, LockOptions options) throws InterruptedException {
+        return adoption(key, token, options).await();
+    }
+
+    /** Like {@link #adopt}. */
+    public CompletableFuture<LoquetLock> adoptAsync(String key, long token, LockOptions options) {
+        return adoption(key, token, options).start();
+    }
+
+    /** Returns the oldest holder of a key, or nothing if the key is free. */
+    public Optional<Holder> who(String key) throws InterruptedException {
+        return status(key, 0).holder();
+    }
+
+    /** Returns the numbers of holders and waiters, and the holder at {@code index}, from 0 (the oldest) to 999. It may take 5 s. */
+    public KeyStatus status(String key, int index) throws InterruptedException {
+        Query<KeyStatus> query = query(key, index);
+        driver.await(query);
+        return OperationFuture.outcome(query);
+    }
+
+    /** Like {@link #status}. */
+    public CompletableFuture<KeyStatus> statusAsync(String key, int index) {
+        return OperationFuture.start(driver, query(key, index));
+    }
+
+    /** Returns the election on a key, with a lease of 30 s. Contacts no server. */
+    public Election election(String key) {
+        return election(key, DEFAULT_LEASE);
+    }
+
+    /** Returns the election on a key. A leader that dies is replaced when its {@code lease} expires. Contacts no server. */
+    public Election election(String key, Duration lease) {
+        return new Election(driver, Arguments.key(key), Arguments.leaseMs(lease));
+    }
+
+    /**
+     * Ends all calls and connections, after waiting up to 2 s for pending releases and cancels. Unreleased locks are lost and left to
+     * expire, because their work may still be running. It is idempotent.
+     */
+    @Override
+    public void close() {
+        driver.awaitUninterruptibly(new Close(driver.core()));
+        driver.stop();
+    }
+
+    @Override
+    public String toString() {
+        return "LoquetClient" + endpoints;
+    }
+
+    private Acquisition<Lease, LoquetLock> acquire(String key, Terms terms) {
+        Arguments.key(key);
+        return new Acquisition<>(driver, onLoss -> new Acquire(driver.core(), key, terms, onLoss), LoquetLock::new);
+    }
+
+    private Acquisition<LeaseSet, LockSet> acquireAll(Collection<String> keys, LockOptions options) {
+        List<String> valid = Arguments.keys(keys);
+        return new Acquisition<>(driver, onLoss -> new AcquireAll(driver.core(), valid, options.terms(true), onLoss), LockSet::new);
+    }
+
+    private Acquisition<Lease, LoquetLock> adoption(String key, long token, LockOptions options) {
+        Arguments.key(key);
+        if (token == 0) {
+            throw new InvalidRequestException("a token must not be 0", key);
+        }
+        return new Acquisition<>(driver, onLoss -> new Adopt(driver.core(), key, token, options.terms(false), onLoss), LoquetLock::new);
+    }
+
+    private Query<KeyStatus> query(String key, int index) {
+        return Query.status(driver.core(), Arguments.key(key), Arguments.inRange("the index", index, 0, Protocol.INDEX_MAX));
+    }
+}

@@ -1,0 +1,58 @@
+package loquet;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import loquet.internal.core.Lease;
+import loquet.internal.core.Renewal;
+
+/** An acquired lock on one key, or one slot of a semaphore. */
+public sealed class LoquetLock extends LockHandle permits Leadership {
+    private final Lease lease;
+
+    LoquetLock(Acquisition<?, ?> acquisition, Lease lease) {
+        super(acquisition, lease);
+        this.lease = lease;
+    }
+
+    /** Returns the key. */
+    public final String key() {
+        return lease.key();
+    }
+
+    /**
+     * Returns the fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects. The protocol
+     * defines it as unsigned.
+     */
+    public final long token() {
+        return lease.token();
+    }
+
+    /** Restarts the lease with its current length. See {@link #renew(Duration)}. */
+    public final void renew() {
+        renew(0);
+    }
+
+    /**
+     * Makes the lease end this long from now, which may be earlier than before. Later renewals use the new length. It waits up to 5 s for
+     * the confirmation, even if the thread is interrupted.
+     *
+     * @throws LockLostException if the lock is lost or released
+     * @throws InvalidRequestException if the length exceeds the servers' {@code max_lease}
+     * @throws UnavailableException if no server was ready, so that the lease is unchanged
+     * @throws UnknownOutcomeException if no server confirmed the renewal, or an earlier, unanswered one may still shorten the lease
+     */
+    public final void renew(Duration length) {
+        renew(Arguments.leaseMs(length));
+    }
+
+    /** Like {@link #renew(Duration)}. */
+    public final CompletableFuture<Void> renewAsync(Duration length) {
+        return OperationFuture.start(driver, Renewal.requested(lease, Arguments.leaseMs(length)));
+    }
+
+    private void renew(long leaseMs) {
+        Renewal renewal = Renewal.requested(lease, leaseMs);
+        driver.awaitUninterruptibly(renewal);
+        OperationFuture.outcome(renewal);
+    }
+}

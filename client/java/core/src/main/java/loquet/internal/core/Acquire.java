@@ -1,0 +1,230 @@
+package loquet.internal.core;
+
+import java.util.function.Consumer;
+import loquet.Holder;
+import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
+
+/**
+ * Acquires one key. The result is a monitored lease.
+ *
+ * <pre>
+ * [check a long lease] --&gt; attempt --&gt; [cancel at the deadline] --A--&gt; [confirm] --&gt; deliver
+ *                             ^                 |      +--T--&gt; [query the holder] --&gt; fail
+ *                             +----no effect----+
+ * </pre>
+ *
+ * <p>Every failure withdraws the request, or releases the lock if it was granted.
+ */
+public final class Acquire extends Operation<Lease> {
+    private final Terms terms;
+    private final Lease lease;
+    private final boolean waits;
+    private final Request.Retry retry;
+    /** One deadline covers the whole call. */
+    private double deadline;
+    private Request request;
+    private Request holderQuery;
+    private boolean undone;
+
+    public Acquire(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
+        super(core, key);
+        this.terms = terms;
+        lease = new Lease(core, key, terms, onLoss);
+        waits = terms.waitMs() > 0;
+        retry = waits ? Request.Retry.UNLESS_DENIED : Request.Retry.ONE_ROUND;
+    }
+
+    @Override
+    public void abandon() {
+        super.abandon();
+        undo();
+    }
+
+    @Override
+    void begin() {
+        deadline = scheduler.now + (waits ? terms.waitMs() / 1000.0 : Limits.REQUEST_TIMEOUT);
+        if (terms.leaseMs() <= Protocol.BASIC_MAX_MS) {
+            attempt();
+            return;
+        }
+        // The lease will be acquired in two steps (the "start with a short lease" rule). Renewing token 0 shows whether it is allowed.
+        lease.leaseMs = Limits.FIRST_LEASE_MS;
+        IdempotentCall check = new IdempotentCall(core, 'L', 0, key, deadline - scheduler.now);
+        check.leaseMs = terms.leaseMs();
+        check.retry = retry;
+        check.deadline = deadline;
+        attemptAfter(check);
+    }
+
+    private void attemptAfter(Operation<?> check) {
+        call(check, () -> {
+            if (check.failure() != null) {
+                fail(check.failure());
+            } else {
+                attempt();
+            }
+        });
+    }
+
+    private void attempt() {
+        if (core.closing) {
+            fail(Failure.CLOSED);
+            return;
+        }
+        boolean isBasic = terms.limit() == 1 && terms.waitMs() <= Protocol.BASIC_MAX_MS && Lease.fitsBasicFrame(terms.leaseMs());
+        request = new Request(this, terms.value().length > 0 ? 'V' : isBasic ? 'A' : 'S', core.nextId(), deadline);
+        request.retry = retry;
+        request.leaseMs = lease.leaseMs;
+        request.limit = terms.limit();
+        request.value = terms.value();
+        request.waits = waits;
+        core.pool.submit(request);
+        awaitResponse();
+    }
+
+    private void awaitResponse() {
+        if (!request.isOpen()) {
+            conclude();
+        } else if (scheduler.now < deadline) {
+            await(deadline, this::awaitResponse);
+        } else if (request.connection == null) {
+            core.pool.withdraw(request);
+            conclude();
+        } else if (waits) { // the "cancel at the deadline" rule
+            request.connection.write(Frame.of('C', key, request.number));
+            awaitLateResponse(scheduler.running + Limits.CANCEL_MARGIN);
+        } else { // A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
+            awaitLateResponse(request.sentRunning + Limits.RESPONSE_MIN);
+        }
+    }
+
+    /** {@code ends} is by the running clock. */
+    private void awaitLateResponse(double ends) {
+        double left = ends - scheduler.running;
+        if (request.isOpen() && left > Limits.EPSILON) {
+            await(scheduler.now + left, () -> awaitLateResponse(ends));
+            return;
+        }
+        if (request.isOpen()) {
+            request.connection.fail("did not respond in time");
+        }
+        conclude();
+    }
+
+    private void conclude() {
+        if (request.response == null) {
+            retryOrFail(request.failure);
+        } else if (request.response.op() == 'A') {
+            confirm();
+        } else if (request.response.op() == 'T') {
+            queryHolder();
+        } else {
+            String limit = request.response.op() == 'F' ? ": " + Refusals.limit((int) request.response.field(1)) : "";
+            fail(Failure.of(Kind.BUSY, request.connection.describe("is at a resource limit and cannot accept " + Text.quoted(key) + limit)));
+        }
+    }
+
+    private void retryOrFail(Failure failure) {
+        if (failure == Failure.INSTANCE_CONFLICT) {
+            attemptAfter(new InstanceCheck(core, key, deadline));
+        } else if (failure.kind() == Kind.UNKNOWN) { // the "never resend an acquire" rule
+            fail(failure.withText("it is unknown whether " + Text.quoted(key) + " was acquired: " + failure.text()));
+        } else if (failure.kind() == Kind.UNAVAILABLE && waits && scheduler.now < deadline) { // the "prefer a ready server" rule
+            attempt();
+        } else {
+            fail(failure);
+        }
+    }
+
+    /** Asks the server that refused the acquire who holds the key, and waits briefly for the response. */
+    private void queryHolder() {
+        boolean isOwn = core.leases.containsKey(key);
+        Connection connection = request.connection;
+        if (!terms.namesHolder() || connection.isClosed() || connection.expired) {
+            failAsHeld(null, isOwn);
+            return;
+        }
+        holderQuery = new Request(this, 'W', 0, scheduler.now + Limits.AFTERMATH);
+        holderQuery.retry = Request.Retry.ONE_ROUND;
+        connection.send(holderQuery);
+        awaitHolder(isOwn);
+    }
+
+    private void awaitHolder(boolean isOwn) {
+        if (holderQuery.isOpen() && scheduler.now < holderQuery.deadline) {
+            await(holderQuery.deadline, () -> awaitHolder(isOwn));
+        } else {
+            failAsHeld(holderQuery.response == null ? null : Query.parseStatus(holderQuery.response).holder().orElse(null), isOwn);
+        }
+    }
+
+    private void failAsHeld(Holder holder, boolean isOwn) {
+        String text = Text.quoted(key) + " is held by " + (holder == null ? "another client" : holder);
+        if (isOwn) {
+            text = (holder == null ? Text.quoted(key) : text + ". It") + " is held by this client; locks are not reentrant";
+        }
+        fail(new Failure(Kind.HELD, text, true, key, holder));
+    }
+
+    /** Renews a new lock if its lease is shorter than wanted, or if a long wait has left the start of the lease unclear. */
+    private void confirm() {
+        lease.token = request.response.field(0);
+        lease.countFrom(request);
+        boolean isLong = terms.leaseMs() > lease.leaseMs;
+        double left = deadline - scheduler.now;
+        if (left <= 0 || !isLong && scheduler.now - request.sentAt <= lease.leaseMs / 2000.0) {
+            deliver();
+            return;
+        }
+        Extension extension = new Extension(lease, terms.leaseMs(), Math.min(left, isLong ? Limits.REQUEST_TIMEOUT : Limits.CANCEL_MARGIN));
+        extension.call.deadline = deadline;
+        call(extension, () -> {
+            Failure failure = extension.failure();
+            if (failure != null && (isLong || lease.check() != null)) {
+                fail(Failure.of(failure.isFinal() ? failure.kind() : Kind.UNKNOWN,
+                        Text.quoted(key) + " was granted, but its lease could not be confirmed: " + failure.text()));
+            } else {
+                deliver();
+            }
+        });
+    }
+
+    private void deliver() {
+        if (scheduler.now >= deadline || lease.check() != null) { // the "release a late grant" rule
+            fail(Failure.of(Kind.UNKNOWN, Text.quoted(key) + " was granted too late and is being released"));
+        } else {
+            lease.monitor();
+            succeed(lease);
+        }
+    }
+
+    @Override
+    void cleanUp() {
+        if (holderQuery != null) {
+            core.pool.withdraw(holderQuery);
+        }
+        if (failure() != null) {
+            undo();
+        }
+    }
+
+    /** Withdraws the acquire at any stage, without disturbing other requests on its connection. */
+    private void undo() {
+        if (request == null || undone) {
+            return;
+        }
+        undone = true;
+        request.unwanted = true;
+        if (request.response != null && request.response.op() == 'A') {
+            lease.token = request.response.field(0);
+            lease.releaseInBackground();
+        } else if (request.connection != null && request.isOpen()) {
+            new Withdrawal(core, request).detach();
+        } else {
+            core.pool.withdraw(request);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+package loquet.internal.core;
+
+import java.util.function.Consumer;
+
+/** Acquires a key with a value, however long that takes (the "campaign until canceled" rule). */
+public final class Campaign extends Operation<Lease> {
+    private final Terms terms;
+    private final Consumer<Failure> onLoss;
+    private final Backoff backoff = new Backoff();
+    private Acquire acquire;
+
+    public Campaign(Core core, String key, long leaseMs, byte[] value, Consumer<Failure> onLoss) {
+        super(core, key);
+        this.terms = new Terms(Limits.CAMPAIGN_WAIT_MS, leaseMs, 1, true, value, false);
+        this.onLoss = onLoss;
+    }
+
+    @Override
+    public void abandon() {
+        super.abandon();
+        if (acquire != null) {
+            acquire.abandon();
+        }
+    }
+
+    @Override
+    void begin() {
+        double began = scheduler.now;
+        acquire = new Acquire(core, key, terms, onLoss);
+        call(acquire, () -> {
+            if (acquire.failure() == null) {
+                succeed(acquire.result());
+            } else if (acquire.failure().isFinal()) {
+                fail(acquire.failure());
+            } else {
+                if (scheduler.now - began > Limits.BACKOFF_MAX) {
+                    backoff.reset();
+                }
+                await(scheduler.now + backoff.next(core.random), this::begin);
+            }
+        });
+    }
+}

@@ -1,0 +1,29 @@
+package loquet.internal.core;
+
+/** Closes the client, after a brief wait for pending cancels and releases. Unreleased locks are lost and left to expire. */
+public final class Close extends Operation<Void> {
+    private static final String WHY = "the client was closed";
+
+    private double deadline;
+
+    public Close(Core core) {
+        super(core, null);
+    }
+
+    @Override
+    void begin() {
+        core.beginClosing(WHY);
+        deadline = scheduler.now + Limits.CLOSE;
+        await(Limits.NEVER, this::drain);
+        wake(); // The operations that were just ended may still start releases.
+    }
+
+    private void drain() {
+        if (scheduler.now < deadline && core.operations.stream().anyMatch(Operation::delaysClose)) {
+            await(scheduler.now + Limits.RECHECK, this::drain);
+        } else {
+            core.abort(WHY);
+            succeed(null);
+        }
+    }
+}

@@ -1,0 +1,454 @@
+package loquet.internal.core;
+
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.util.Objects;
+import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Codec;
+import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
+
+/**
+ * One connection to a server. It performs the handshake, matches responses to requests, and fails pending requests when it closes.
+ *
+ * <p>The driver calls the public methods. All bytes here are plaintext.
+ */
+public final class Connection {
+    final Server server;
+    double receivedAt = Limits.LONG_AGO;
+    /** The duration of the last ping or probe. */
+    double roundTrip;
+    /** When data last arrived, or the connection last went from idle to busy, by the running clock. */
+    double silentSince;
+    /** The end of the current stage of connecting, by the running clock. */
+    double opensBy;
+    /** The cluster's instance ID, or 0. */
+    long instance;
+    int level;
+    /** The number of sent requests that somebody is still waiting for, including watches. */
+    int load;
+    boolean established;
+    /** Whether the server reports that it can commit requests. */
+    boolean ready = true;
+    /** A ping after idleness is overdue. Any data clears the suspicion. */
+    boolean suspect;
+    /** A retired connection accepts no new requests, and closes after the last response. */
+    boolean retired;
+    /** The certificate has expired, so any new request would end the pending ones. */
+    boolean expired;
+
+    private final Core core;
+    private final Pool pool;
+    private final Scheduler scheduler;
+    private final PendingRequests pending = new PendingRequests();
+    private ByteBuffer output = ByteBuffer.allocate(2 * Codec.FRAME_MAX);
+    private String identity;
+    /** When the unanswered ping was sent, by the running clock. */
+    private double pingedAt = Limits.NEVER;
+    /** The part of the load that consists of watches, and the part of those that serves early notice. */
+    private int watches;
+    private int hints;
+    /** Whether the server responded to the probe with I, which means that it is 0.2.0 or later. */
+    private boolean hasInfo;
+    /** True while the handshake waits for the server to say why it is not ready. */
+    private boolean queryingReason;
+    private boolean closed;
+
+    Connection(Core core, Server server) {
+        this.core = core;
+        this.pool = core.pool;
+        this.scheduler = core.scheduler;
+        this.server = server;
+        silentSince = scheduler.running;
+        opensBy = scheduler.running + Limits.DIAL;
+    }
+
+    // What the driver needs and reports.
+
+    public Endpoint endpoint() {
+        return server.endpoint;
+    }
+
+    public InetSocketAddress address() {
+        return new InetSocketAddress(server.address, server.endpoint.port());
+    }
+
+    /** Returns the bytes to send, in a buffer that is ready for appending. The driver removes what it has sent. */
+    public ByteBuffer output() {
+        return output;
+    }
+
+    public boolean isClosed() {
+        return closed;
+    }
+
+    /** Reports that the TCP connection is open. A TLS handshake may follow. */
+    public void connected() {
+        opensBy = scheduler.running + (core.config.tls() ? Limits.HANDSHAKE : Limits.PING_TIMEOUT);
+    }
+
+    /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */
+    public void opened(String certificateName) {
+        identity = certificateName;
+        pingedAt = scheduler.running;
+        write(Frame.of('P', "", Protocol.PROBE_3));
+        write(Frame.of('P', "", Protocol.PROBE));
+    }
+
+    /** Reports a TLS failure that a retry with the same files cannot fix. */
+    public void refused(String text) {
+        if (established) {
+            lost(text);
+        } else {
+            end(Failure.reported(Kind.TLS, describe(text)));
+        }
+    }
+
+    /** Reports that the transport failed, or that the server closed it if {@code cause} is null. */
+    public void lost(String cause) {
+        String text = cause == null ? "closed the connection" : (established ? "dropped the connection: " : "is unreachable: ") + cause;
+        if (established && ready && load == hints && !retired) {
+            close(); // Losing an idle connection does not mean that the server has failed.
+            pool.reportIdleLoss(this, describe(text));
+        } else {
+            fail(text);
+        }
+    }
+
+    /** Reports that no socket could be created, usually for lack of file descriptors. */
+    public void cannotOpen(String cause) {
+        pool.shareConnections();
+        end(Failure.of(Kind.UNAVAILABLE, "cannot open a connection to " + server.endpoint + ": " + cause));
+    }
+
+    /** Consumes the complete frames in a heap buffer. */
+    public void receive(ByteBuffer input) {
+        silentSince = scheduler.running;
+        receivedAt = scheduler.now;
+        if (isPinging()) {
+            roundTrip = scheduler.running - pingedAt;
+            pingedAt = Limits.NEVER;
+            if (suspect) {
+                suspect = false;
+                reportState(Refusals.NOT_READY);
+            }
+        }
+        try {
+            while (!closed) {
+                Frame frame = Codec.RESPONSES.decode(input);
+                if (frame == null) {
+                    break;
+                }
+                handle(frame);
+            }
+        } catch (ProtocolException e) {
+            fail("sent " + e.getMessage() + ": is this the client port of a Loquet server?");
+        }
+        if (retired) {
+            retire();
+        }
+        if (pool.hasUnsent()) {
+            pool.dispatch();
+        }
+    }
+
+    // State and closing.
+
+    boolean isUsable() {
+        return established && ready && !retired && !suspect;
+    }
+
+    String describe(String text) {
+        return server.endpoint + " " + text;
+    }
+
+    /** Closes the connection and marks its server as failed. The outcome of the pending requests is unknown. */
+    void fail(String text) {
+        end(Failure.of(Kind.UNKNOWN, describe(text)));
+    }
+
+    private void end(Failure failure) {
+        boolean wasRetired = retired;
+        close(failure);
+        if (!wasRetired) {
+            pool.reportFailure(this, failure);
+        }
+    }
+
+    void close() {
+        close(Failure.of(Kind.UNKNOWN, "the connection was closed before a response arrived"));
+    }
+
+    private void close(Failure failure) {
+        if (closed) {
+            return;
+        }
+        closed = true;
+        retired = true;
+        pending.snapshot().forEach(request -> request.fail(failure));
+        pending.clear();
+        if (!established) {
+            server.dials--;
+        }
+        pool.connections.remove(this);
+        core.changed.add(this);
+    }
+
+    void retire() {
+        retired = true;
+        if (watches > 0 && !closed) { // A watch has no last response, so it must move.
+            for (Request request : pending.snapshot()) {
+                if (request.isWatch()) {
+                    forget(request);
+                    request.fail(Failure.of(Kind.UNAVAILABLE, describe("is no longer used")));
+                }
+            }
+        }
+        if (load == 0) {
+            close();
+        }
+    }
+
+    // Pinging.
+
+    boolean isPinging() {
+        return pingedAt < Limits.NEVER;
+    }
+
+    void ping() {
+        if (!isPinging()) {
+            pingedAt = scheduler.running;
+            write(Frame.of('P', "", 1));
+            pool.sweepSoon();
+        }
+    }
+
+    /** Pings the server after {@code silence} without data, and fails the connection if no pong arrives within {@code timeout}. */
+    void checkAlive(double silence, double timeout) {
+        if (scheduler.running >= pingedAt + timeout) {
+            if (suspect && load == hints) {
+                lost("no response to a ping"); // The race has replaced this connection, perhaps at the same server.
+            } else {
+                fail("did not respond to a ping");
+            }
+        } else if (scheduler.running >= silentSince + silence) {
+            ping();
+        }
+    }
+
+    // Sending requests.
+
+    void send(Request request) {
+        Failure obstacle = obstacle(request);
+        if (obstacle != null) {
+            request.fail(obstacle);
+            return;
+        }
+        if (request.extendMs > 0 && level >= 3) {
+            request.op = 'X';
+            request.leaseMs = request.extendMs;
+        }
+        if (load == 0) {
+            silentSince = scheduler.running;
+            pool.sweepSoon();
+        }
+        count(request, 1);
+        request.sentAt = scheduler.now;
+        request.sentRunning = scheduler.running;
+        request.connection = this;
+        pending.add(request);
+        write(request.frame());
+    }
+
+    /** Returns why the request must not be sent, or null. */
+    private Failure obstacle(Request request) {
+        char op = request.op;
+        if (scheduler.now >= request.deadline) {
+            return pool.servers.explain();
+        }
+        if (level < 3 && (op == 'V' || op == 'O')) {
+            return Failure.of(Kind.INVALID, describe("does not support values and watches, which require feature level 3: "
+                    + "upgrade all servers, then raise the level"));
+        }
+        if (!hasInfo && (op == 'S' || op == 'L' || op == 'W')) {
+            return Failure.of(Kind.INVALID, describe("is too old: shared locks, holder queries, fractional leases "
+                    + "and times above 255 s require Loquet 0.2.0"));
+        }
+        return request.isAcquire() && pool.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
+    }
+
+    void write(Frame frame) {
+        output = Codec.REQUESTS.encode(frame, output);
+        core.changed.add(this);
+    }
+
+    /** Ends a watch, or stops waiting for a response. A late response is still matched to its request. */
+    void abandon(Request request) {
+        if (!request.isOpen() || request.abandoned) {
+            return;
+        }
+        if (request.isWatch()) {
+            forget(request);
+            if (!expired) {
+                write(Frame.of('U', request.key, request.number));
+            }
+        } else {
+            count(request, -1);
+        }
+        request.abandoned = true;
+        if (retired) {
+            retire();
+        }
+    }
+
+    private void forget(Request request) {
+        pending.remove(request);
+        if (!request.abandoned) {
+            count(request, -1);
+        }
+    }
+
+    private void count(Request request, int change) {
+        load += change;
+        watches += request.isWatch() ? change : 0;
+        hints += request.isHint ? change : 0;
+    }
+
+    // The handshake and notifications.
+
+    private void handle(Frame frame) throws ProtocolException {
+        switch (frame.op()) {
+            case 'P' -> handlePong(frame.field(0));
+            case 'I' -> handleInfo((int) frame.field(0), (int) frame.field(1));
+            case 'E' -> handleError((int) frame.field(0), frame.key());
+            case 'D' -> {
+                instance = frame.field(0);
+                pool.compareInstances();
+            }
+            default -> {
+                if (queryingReason && (frame.op() == 'F' || frame.op() == 'N')) {
+                    handleNotReadyReason(frame.op() == 'F' ? (int) frame.field(1) : 0);
+                } else {
+                    handleResponse(frame);
+                }
+            }
+        }
+    }
+
+    private void handleInfo(int newLevel, int readiness) {
+        hasInfo = true;
+        level = newLevel;
+        ready = readiness != 0;
+        if (established && readiness == Protocol.READY_EXPIRED) {
+            expired = true;
+            retired = true;
+        }
+        reportState(Refusals.NOT_READY);
+    }
+
+    private void handlePong(long nonce) throws ProtocolException {
+        if (established || nonce == Protocol.PROBE_3) {
+            return;
+        }
+        if (nonce != Protocol.PROBE) {
+            throw new ProtocolException("an unexpected pong");
+        }
+        if (!ready && level >= 3 && !pool.queue.isEmpty()) {
+            // Ask why the server is not ready. Renewing token 0 changes nothing, and the F has the reason.
+            queryingReason = true;
+            write(Frame.of('X', pool.queue.oldest().key, 0, 0));
+        } else {
+            finishHandshake();
+            reportState(Refusals.NOT_READY);
+        }
+    }
+
+    /** Completes the handshake with a server that was not ready. A cluster in quarantine is not ready, but accepts releases. */
+    private void handleNotReadyReason(int reason) {
+        finishHandshake();
+        if (!ready && reason != Protocol.F_NO_LEADER && reason != Protocol.F_STOPPING) {
+            pool.sendReleases(this);
+        }
+        reportState(reason == Protocol.F_QUARANTINE ? Refusals.outage(reason) : Refusals.NOT_READY);
+    }
+
+    private void finishHandshake() {
+        if (hasInfo && !core.config.name().isEmpty()) {
+            write(Frame.of('I', core.config.name()));
+        }
+        established = true;
+        queryingReason = false;
+        server.dials--;
+    }
+
+    private void reportState(String whyNotReady) {
+        if (isUsable()) {
+            pool.reportReady(this);
+        } else if (established && !retired) {
+            pool.reportFailure(this, Failure.reported(Kind.UNAVAILABLE, describe(whyNotReady)));
+        }
+    }
+
+    private void handleError(int code, String text) {
+        String reason = Refusals.closing(code);
+        if (code == Protocol.E_NEEDS_TLS && !established) {
+            refused("requires TLS: call tls(true) or caFile, and for mTLS also certFile and keyFile");
+        } else if (reason == null) {
+            fail("closed the connection with error " + code + ": " + Text.printable(text));
+        } else {
+            if (code == Protocol.E_CONNECTION_QUOTA) {
+                pool.shareConnections();
+            }
+            // A server that sends I responds to every request that it has executed before it sends E.
+            end(Failure.reported(hasInfo ? Kind.UNAVAILABLE : Kind.UNKNOWN, describe(reason)));
+        }
+    }
+
+    // Responses.
+
+    private void handleResponse(Frame frame) throws ProtocolException {
+        Request request = pending.match(frame);
+        boolean failed = frame.op() == 'F';
+        if (request == null) {
+            if ((failed ? frame.field(0) : frame.op()) == 'O') {
+                return; // The watch was ended while this frame was on its way.
+            }
+            throw new ProtocolException("a response that matches no request");
+        }
+        if (failed && !(request.isAcquire() && Refusals.limit((int) frame.field(1)) != null)) {
+            forget(request);
+            handleFailed(request, (int) frame.field(1));
+            return;
+        }
+        server.backoff.reset();
+        if (request.isWatch()) {
+            scheduler.post(() -> request.onEvent.accept(frame));
+            return;
+        }
+        forget(request);
+        request.complete(frame);
+        if (request.unwanted && frame.op() == 'A') {
+            scheduler.post(() -> core.releaseInBackground(request.key, frame.field(0), request.leaseMs));
+        }
+    }
+
+    private void handleFailed(Request request, int reason) {
+        String right = request.op == 'W' || request.op == 'O' ? "see" : "lock";
+        Failure failure = switch (reason) {
+            case Protocol.F_DENIED -> Failure.of(Kind.DENIED,
+                    Objects.requireNonNullElse(identity, "this client") + " lacks the right '" + right + "' on " + Text.quoted(request.key));
+            case Protocol.F_RANGE -> Failure.of(Kind.INVALID, describe(request.op == 'O' ? "does not support this kind of watch"
+                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
+            case Protocol.F_LEVEL -> Failure.of(Kind.INVALID, Refusals.LEVEL_TOO_LOW);
+            case Protocol.F_MAX_WATCHES -> Failure.of(Kind.BUSY, describe("has reached its limit on watches (max_watches)"));
+            default -> Failure.reported(Kind.UNAVAILABLE, describe(Refusals.outage(reason)));
+        };
+        request.fail(failure);
+        if (failure.kind() == Kind.UNAVAILABLE && request.retry != Request.Retry.ONE_ROUND && !request.isHint && isUsable()) {
+            ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
+            pool.reportFailure(this, failure);
+        }
+    }
+}

@@ -1,0 +1,138 @@
+package loquet.internal.core;
+
+import java.net.InetAddress;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.Consumer;
+import loquet.internal.wire.Protocol;
+
+/**
+ * The state of one client.
+ *
+ * <p>In each iteration, the driver calls {@link #advance}, reports input or starts operations, calls {@link #runReady} or
+ * {@link #runTimers}, and carries out {@link #nextChanged} and {@link #nextLookup}.
+ */
+public final class Core {
+    /**
+     * The settings of a client.
+     *
+     * @param name the text of the I frame, or empty to send none
+     * @param reports receives events during an iteration, and must neither block nor call the core
+     */
+    public record Config(List<Endpoint> endpoints, String name, boolean tls, Consumer<Report> reports) {
+    }
+
+    final Config config;
+    final SplittableRandom random;
+    final Scheduler scheduler = new Scheduler();
+    final Pool pool;
+    final Set<Operation<?>> operations = new LinkedHashSet<>();
+    /** The monitored leases, by key. */
+    final Map<String, Set<Lease>> leases = new HashMap<>();
+    final Set<Connection> changed = new LinkedHashSet<>();
+    final ArrayDeque<Endpoint> lookups = new ArrayDeque<>();
+    /** Whether the client accepts no more acquires. Releases continue until the pool is closed too. */
+    boolean closing;
+
+    private long nextId;
+
+    public Core(Config config, long seed) {
+        this.config = config;
+        random = new SplittableRandom(seed);
+        nextId = random.nextLong(1, 1L << 62);
+        pool = new Pool(this);
+    }
+
+    /** Sets the time, in positive seconds on a monotonic clock. */
+    public void advance(double now) {
+        scheduler.advance(now);
+    }
+
+    /** Returns the time at which {@link #runTimers} must be called, or infinity. */
+    public double due() {
+        return scheduler.due;
+    }
+
+    public boolean hasReady() {
+        return scheduler.hasReady();
+    }
+
+    /** Continues the operations that have something new. */
+    public void runReady() {
+        scheduler.runReady();
+    }
+
+    /** Also handles timeouts. The driver must first read its sockets, so that a stall of this process is not blamed on a server. */
+    public void runTimers() {
+        scheduler.runTimers();
+    }
+
+    /** Removes and returns a connection that is new, is closed or has output. Returns null if there is none. */
+    public Connection nextChanged() {
+        if (changed.isEmpty()) {
+            return null;
+        }
+        Iterator<Connection> iterator = changed.iterator();
+        Connection connection = iterator.next();
+        iterator.remove();
+        return connection;
+    }
+
+    /** Removes and returns an endpoint for which the driver must call {@link #resolved}. Returns null if there is none. */
+    public Endpoint nextLookup() {
+        return lookups.poll();
+    }
+
+    /** Reports the distinct addresses of a name. If there are none, {@code problem} says why, and the previous ones stay in use. */
+    public void resolved(Endpoint endpoint, List<InetAddress> addresses, String problem) {
+        pool.dialer.resolved(endpoint, addresses, problem);
+    }
+
+    /** Ends all operations, locks and connections at once. */
+    public void abort(String why) {
+        beginClosing(why);
+        pool.close();
+    }
+
+    /** For the test double: loses the locks with these tokens, as if a renewal had received N. */
+    public void revoke(String key, Set<Long> tokens) {
+        for (Lease lease : List.copyOf(leases.getOrDefault(key, Set.of()))) {
+            if (tokens.contains(lease.token)) {
+                lease.loseCertainly();
+            }
+        }
+    }
+
+    void beginClosing(String why) {
+        closing = true;
+        for (Operation<?> operation : List.copyOf(operations)) { // A parent precedes its children.
+            if (!operation.delaysClose() && !(operation instanceof Close)) {
+                operation.fail(Failure.CLOSED);
+            }
+        }
+        leases.values().stream().flatMap(Set::stream).toList().forEach(lease -> lease.lose(why));
+    }
+
+    /** Returns a fresh owner or watch ID. */
+    long nextId() {
+        return nextId++;
+    }
+
+    void report(Report report) {
+        config.reports().accept(report);
+    }
+
+    /** Starts a release that nobody needs to wait for. If it fails, the lock is freed when its lease expires. */
+    Operation<?> releaseInBackground(String key, long token, long leaseMs) {
+        double seconds = leaseMs > Protocol.BASIC_MAX_MS ? Limits.FIRST_LEASE_MS / 1000.0 : Math.min(leaseMs / 1000.0, Limits.REQUEST_TIMEOUT);
+        IdempotentCall call = new IdempotentCall(this, 'R', token, key, seconds);
+        call.detach();
+        return call;
+    }
+}

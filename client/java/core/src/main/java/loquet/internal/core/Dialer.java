@@ -1,0 +1,168 @@
+package loquet.internal.core;
+
+import java.net.InetAddress;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Opens connections for the pool's queued requests (the "race connections" and "probe after idleness" rules).
+ *
+ * <p>Dials race: if a server has not responded within the stagger, the next one is dialed too, and whichever is ready first is used. A slow
+ * handshake is not aborted, because it would lose its place in the server's queue. An idle connection may have died unnoticed, so it must
+ * respond to a ping before it carries an acquire. That ping is the first entrant of the same race.
+ */
+final class Dialer {
+    private final Core core;
+    private final Scheduler scheduler;
+    private final Pool pool;
+    private final Set<Endpoint> resolving = new HashSet<>();
+    /** The idle connections whose pongs the queued acquires are waiting for. */
+    private final Set<Connection> probes = new LinkedHashSet<>();
+    /** By the running clock. */
+    private double probingSince = Limits.NEVER;
+    private double waitsNotBefore = Limits.LONG_AGO;
+
+    Dialer(Core core, Pool pool) {
+        this.core = core;
+        this.scheduler = core.scheduler;
+        this.pool = pool;
+    }
+
+    boolean isIdle(Connection connection) {
+        return scheduler.now - connection.receivedAt > Limits.PROBE_AFTER;
+    }
+
+    /** Returns whether an acquire must wait for a pong before it uses the connection, and if so sends the ping. */
+    boolean mustProbe(Connection connection, double deadline) {
+        if (!isIdle(connection) || deadline - scheduler.now < 3 * connection.roundTrip && !probes.contains(connection)) {
+            return false;
+        }
+        connection.ping();
+        probes.add(connection);
+        probingSince = Math.min(probingSince, scheduler.running);
+        return true;
+    }
+
+    /** Reports that nothing needs a connection. */
+    void rest() {
+        probes.clear();
+        probingSince = Limits.NEVER;
+    }
+
+    /** Starts the dials that are due. Returns the time at which to call this method again. */
+    double dialNext(boolean standby) {
+        double now = scheduler.now;
+        double probesLeft = awaitProbes();
+        if (probesLeft > 0) {
+            return now + probesLeft;
+        }
+        boolean needsShared = standby || !pool.queue.hasOnlyWaits();
+        if (!needsShared && now < waitsNotBefore) {
+            return waitsNotBefore;
+        }
+        int forWaits = (pool.queue.waits.size() + Limits.WAITS_PER_CONNECTION - 1) / Limits.WAITS_PER_CONNECTION;
+        int wanted = Math.min((needsShared ? 1 : 0) + Math.min(forWaits, Math.max(pool.roomForWaits(), 1)), Limits.DIALS);
+        return wanted == 0 ? Limits.NEVER : race(wanted);
+    }
+
+    private double race(int wanted) {
+        double again = Limits.NEVER;
+        double stagger = stagger(core.config.tls() ? Limits.STAGGER_TLS : Limits.STAGGER);
+        for (Server server : pool.servers.rotation) {
+            if (scheduler.now < server.notBefore) {
+                again = Math.min(again, server.notBefore);
+                continue;
+            }
+            if (server.dials == 0) {
+                server.dialedAt = scheduler.running;
+            }
+            int dials = pool.works(server) ? wanted : 1;
+            while (server.dials < dials) {
+                dial(server);
+            }
+            double left = server.dialedAt + stagger - scheduler.running;
+            if (left > Limits.EPSILON) {
+                return Math.min(again, scheduler.now + left);
+            }
+        }
+        return again;
+    }
+
+    /** Returns how long one server gets to respond alone. All servers must get a chance before the first deadline. */
+    private double stagger(double longest) {
+        double left = pool.queue.earliestDeadline() - scheduler.now;
+        return Math.max(Math.min(longest, left / (2 * pool.servers.rotation.size())), Limits.STAGGER_MIN);
+    }
+
+    /** Returns how much longer to wait for pongs before dialing. Stops relying on connections whose pong is overdue. */
+    private double awaitProbes() {
+        probes.removeIf(each -> !each.isUsable() || !each.isPinging());
+        if (probes.isEmpty()) {
+            probingSince = Limits.NEVER;
+            return 0;
+        }
+        double left = probingSince + stagger(Limits.STAGGER) - scheduler.running;
+        if (left > Limits.EPSILON) {
+            return left;
+        }
+        for (Connection connection : pool.connections) {
+            // The other idle connections to the same server are no better, and probing them in turn would take too long.
+            if (connection.isUsable() && isIdle(connection) && probes.stream().anyMatch(each -> each.server == connection.server)) {
+                connection.ping();
+                connection.suspect = true;
+            }
+        }
+        for (Connection connection : probes) {
+            lookUp(connection.server.endpoint);
+            pool.servers.avoid(connection.server);
+        }
+        pool.sendQueued();
+        return 0;
+    }
+
+    private void dial(Server server) {
+        server.dials++;
+        if (server.address == null) {
+            lookUp(server.endpoint);
+        } else {
+            Connection connection = new Connection(core, server);
+            pool.connections.add(connection);
+            core.changed.add(connection);
+            pool.sweepSoon();
+        }
+    }
+
+    /** Delays the dials for waits by a random time, so that the clients of a failed server do not all start handshakes at once. */
+    void spreadReconnects() {
+        waitsNotBefore = scheduler.now + core.random.nextDouble() * stagger(Limits.RECONNECT_JITTER);
+    }
+
+    void failOver(Server server, Failure failure) {
+        server.fail(failure, scheduler.now, core.random);
+        pool.servers.avoid(server);
+    }
+
+    void lookUp(Endpoint endpoint) {
+        if (endpoint.literal() == null && resolving.add(endpoint)) {
+            core.lookups.add(endpoint);
+        }
+    }
+
+    void resolved(Endpoint endpoint, List<InetAddress> addresses, String problem) {
+        resolving.remove(endpoint);
+        pool.servers.resolvedAt.put(endpoint, scheduler.now);
+        if (!addresses.isEmpty()) {
+            pool.servers.replace(endpoint, addresses);
+        }
+        for (Server server : List.copyOf(pool.servers.rotation)) {
+            if (server.endpoint.equals(endpoint) && server.address == null) {
+                server.dials = 0;
+                failOver(server, Failure.of(Failure.Kind.UNAVAILABLE, "cannot resolve host '" + endpoint.host() + "': " + problem));
+            }
+        }
+        pool.failHopeless();
+        pool.dispatch();
+    }
+}

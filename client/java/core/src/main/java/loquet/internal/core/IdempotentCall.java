@@ -1,0 +1,138 @@
+package loquet.internal.core;
+
+import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
+
+/** A release, renewal or query. It is safe to repeat, so it is retried until a server responds. The result is the answered request. */
+final class IdempotentCall extends Operation<Request> {
+    // Parameters, which the creator may set before the start.
+    Request.Retry retry = Request.Retry.UNLESS_DENIED;
+    /** An additional limit in real time. The constructor's timeout does not count stalls of this process. */
+    double deadline = Limits.NEVER;
+    long leaseMs;
+    /** See {@link Request#extendMs}. */
+    long extendMs;
+    /** If X leaves a longer lease than requested, whether to follow it with one L, which is not retried. */
+    boolean mustShorten;
+
+    /** Whether an attempt got no response, so that it may have been executed or may be executed later. */
+    boolean unanswered;
+    /** Whether that attempt was a K or L, which may shorten the lease if it arrives late. */
+    boolean mayShorten;
+
+    private final long number;
+    private final double seconds;
+    private char op;
+    /** The end of the timeout, by the running clock. */
+    private double ends;
+    /** How long to wait for one server. */
+    private double patience;
+    private boolean shortening;
+    private Request request;
+
+    IdempotentCall(Core core, char op, long number, String key, double seconds) {
+        super(core, key);
+        this.op = op;
+        this.number = number;
+        this.seconds = seconds;
+    }
+
+    @Override
+    boolean delaysClose() {
+        return op == 'R';
+    }
+
+    @Override
+    void begin() {
+        ends = scheduler.running + seconds;
+        patience = Math.max(Math.min(seconds, Limits.REQUEST_TIMEOUT) / 3, Limits.RESPONSE_MIN);
+        attempt();
+    }
+
+    @Override
+    void cleanUp() {
+        settle();
+    }
+
+    private void attempt() {
+        request = new Request(this, op, op == 'O' ? core.nextId() : number, realDeadline());
+        request.retry = retry;
+        request.leaseMs = leaseMs;
+        request.extendMs = extendMs;
+        request.mode = Protocol.WATCH_ONCE;
+        core.pool.submit(request);
+        poll();
+    }
+
+    private double realDeadline() {
+        return Math.min(ends + scheduler.stalled, deadline);
+    }
+
+    /** Waits until the request completes, the deadline passes, or the server is slow and there is another one to try. */
+    private void poll() {
+        request.deadline = realDeadline();
+        double left = Math.min(request.sentRunning - scheduler.running, 0) + patience;
+        boolean isSlow = left <= Limits.EPSILON;
+        if (!request.isOpen() || scheduler.now >= request.deadline || isSlow && core.pool.servers.rotation.size() > 1) {
+            conclude();
+            return;
+        }
+        if (isSlow) { // There is no other server, so keep waiting, but ping in case this connection is dead.
+            request.connection.checkAlive(Limits.RESPONSE_MIN, Limits.RESPONSE_MIN);
+            left = Math.max((request.deadline - scheduler.now) / 3, Limits.RESPONSE_MIN);
+        }
+        await(Math.min(scheduler.now + left, request.deadline), this::poll);
+    }
+
+    private void conclude() {
+        if (request.response == null) {
+            boolean timedOut = request.isOpen() && request.connection != null;
+            settle();
+            retryOrFail(timedOut ? blameServer() : request.failure);
+        } else if (mustShorten && request.response.op() == 'X') {
+            op = 'L';
+            leaseMs = request.leaseMs;
+            extendMs = 0;
+            shortening = true;
+            patience = Limits.NEVER;
+            attempt();
+        } else {
+            succeed(request);
+        }
+    }
+
+    /** Stops waiting for the current attempt, and records whether it may still take effect. */
+    private void settle() {
+        if (request.response == null) {
+            core.pool.withdraw(request);
+            if (request.failure == null || request.failure.kind() == Kind.UNKNOWN) {
+                unanswered = true;
+                mayShorten |= (request.op == 'K' || request.op == 'L') && request.leaseMs > 0;
+            }
+        }
+    }
+
+    private Failure blameServer() {
+        Connection connection = request.connection;
+        Failure failure = Failure.of(Kind.UNKNOWN, connection.describe("did not respond in time"));
+        if (!connection.retired && scheduler.running >= request.sentRunning + Limits.RESPONSE_MIN - Limits.EPSILON) {
+            connection.retire();
+            core.pool.reportFailure(connection, failure);
+        }
+        return failure;
+    }
+
+    private void retryOrFail(Failure failure) {
+        boolean isUnknown = failure.kind() == Kind.UNKNOWN;
+        boolean again = isUnknown ? !shortening : failure.kind() == Kind.UNAVAILABLE && retry != Request.Retry.ONE_ROUND;
+        if (again && scheduler.now < realDeadline()) {
+            attempt();
+        } else if (unanswered && op != 'W' && op != 'O' && number != 0) {
+            String verb = op == 'R' ? "released" : "renewed";
+            fail(Failure.of(Kind.UNKNOWN, "it is unknown whether " + Text.quoted(key) + " was " + verb + ": " + failure.text()));
+        } else {
+            fail(isUnknown ? Failure.of(Kind.UNAVAILABLE, failure.text()) : failure);
+        }
+    }
+}

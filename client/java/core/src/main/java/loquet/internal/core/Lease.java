@@ -1,0 +1,252 @@
+package loquet.internal.core;
+
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import loquet.Event;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
+
+/**
+ * Tracks how long a token is guaranteed to hold its key, and schedules renewals.
+ *
+ * <pre>
+ * granted --monitor()--&gt; monitored --release--&gt; released
+ *                            +--N response, expiry, closing the client--&gt; lost
+ * </pre>
+ *
+ * <p>A lease is counted from the time at which its request was sent. The lock is declared lost shortly before the lease expires, so that
+ * the application has time to stop. This needs only the local clock, so it works even if the network is down. A lost lock stays lost. It
+ * is not released automatically, because the application may still be using it.
+ */
+public final class Lease implements Holding {
+    final Core core;
+    final String key;
+    long token;
+    long leaseMs;
+    /** When the lock will be declared lost. */
+    volatile double until = Limits.NEVER;
+    double renewAt = Limits.NEVER;
+    Failure loss;
+    /** The application has released the lock. */
+    boolean released;
+    /** A server has confirmed the release. */
+    boolean settled;
+    /** The release that nobody waits for, once it has started. */
+    Operation<?> backgroundRelease;
+    /** The running renewal. Renewals run one at a time, because they could reach the server in any order. */
+    Renewal renewal;
+    /** The renewals that the application has requested meanwhile. */
+    final ArrayDeque<Renewal> successors = new ArrayDeque<>(0);
+    /** The shortest lease among unanswered renewals, any of which may still arrive and override a longer lease. */
+    long unansweredMs = Long.MAX_VALUE;
+    /** Whether max_lease has been lowered below this lease. If so, renewals specify no length, which keeps the current one. */
+    boolean capped;
+    /** Why the last automatic renewal failed, or null. */
+    String lastError;
+
+    private final Scheduler scheduler;
+    private final boolean exclusive;
+    private final Consumer<Failure> onLoss;
+    private final Timer timer = new Timer(this::review);
+    private boolean renews;
+    private boolean monitored;
+    private volatile boolean ended;
+    private volatile Endpoint server;
+    /** The scheduler's total of stalls when the last confirmed request was sent. */
+    private double stalledBefore;
+    private double noticeAt = Limits.NEVER;
+    private Watch notice;
+    /** An event suggests that the lock may be lost, so a renewal must start as soon as possible. */
+    private boolean hinted;
+
+    /** {@code onLoss} is called at most once, during an iteration. */
+    Lease(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
+        this.core = core;
+        this.scheduler = core.scheduler;
+        this.key = key;
+        this.leaseMs = terms.leaseMs();
+        this.renews = terms.renews();
+        this.exclusive = terms.limit() == 1;
+        this.onLoss = onLoss;
+    }
+
+    /** Returns whether a lease fits the A and K frames, which every server supports. */
+    static boolean fitsBasicFrame(long ms) {
+        return ms % 1000 == 0 && ms > 0 && ms <= Protocol.BASIC_MAX_MS;
+    }
+
+    /** Returns how long the lock counts as held, measured from when a lease of this length was requested. */
+    static double validSeconds(long ms) {
+        return ms / 1000.0 * Limits.TRUSTED_FRACTION - Math.min(ms / 10_000.0, 1);
+    }
+
+    public String key() {
+        return key;
+    }
+
+    public long token() {
+        return token;
+    }
+
+    /** Returns the server that last confirmed the lease. Any thread may call this. */
+    public Endpoint server() {
+        return server;
+    }
+
+    @Override
+    public double validUntil() {
+        return ended ? Limits.LONG_AGO : until;
+    }
+
+    @Override
+    public Operation<Void> release() {
+        return new Release(this);
+    }
+
+    @Override
+    public List<Lease> leases() {
+        return List.of(this);
+    }
+
+    @Override
+    public Failure check() {
+        if (loss == null && !released && scheduler.now >= until) {
+            lose(renews ? "no renewal was confirmed in time" + cause() : "its lease expired without renewal");
+        }
+        return loss == null && released ? describeLoss(Failure.Kind.LOST, "it was released") : loss;
+    }
+
+    private String cause() {
+        double blocked = scheduler.stalled - stalledBefore;
+        if (blocked > Math.min(leaseMs, unansweredMs) / 3000.0) {
+            return ", because this process was blocked for at least " + Text.seconds((long) (blocked * 10) * 100);
+        }
+        return lastError == null ? "" : " (" + lastError + ")";
+    }
+
+    private Failure describeLoss(Failure.Kind kind, String why) {
+        return Failure.of(kind, "lock " + Text.quoted(key) + " is no longer held: " + why).about(key);
+    }
+
+    /** Returns the failure for an N response. */
+    Failure notHeld() {
+        return describeLoss(Failure.Kind.LOST, "its lease expired, or another client released it");
+    }
+
+    void countFrom(Request request) {
+        long ms = Math.min(leaseMs, unansweredMs);
+        server = request.connection.server.endpoint;
+        stalledBefore = request.sentAt - request.sentRunning;
+        until = request.sentAt + validSeconds(ms);
+        renewAt = request.sentAt + Math.min(ms / 3000.0, Limits.RENEW_MAX);
+    }
+
+    // Monitoring.
+
+    /** Starts watching for expiry, and renewing if the terms say so. */
+    void monitor() {
+        monitored = true;
+        core.leases.computeIfAbsent(key, unused -> new HashSet<>(2)).add(this);
+        if (renews) {
+            core.pool.renewing++;
+            noticeAt = scheduler.now + Limits.NOTICE_AFTER;
+        }
+        review();
+    }
+
+    boolean isMonitored() {
+        return monitored;
+    }
+
+    /** Does what is due, and sets the timer. */
+    void review() {
+        if (!monitored || check() != null) {
+            return;
+        }
+        if (scheduler.now >= noticeAt) {
+            noticeAt = Limits.NEVER;
+            notice = new LossNotice(this, exclusive ? Protocol.WATCH_CHANGES : Protocol.WATCH_FORCED);
+            notice.detach();
+        }
+        if (renews && renewal == null && (hinted || scheduler.now >= renewAt)) {
+            hinted = false;
+            Renewal.automatic(this).detach();
+        }
+        reschedule();
+    }
+
+    void reschedule() {
+        if (monitored) {
+            scheduler.set(timer, Math.min(Math.min(until, noticeAt), renews && renewal == null ? renewAt : Limits.NEVER));
+        }
+    }
+
+    /** Renews now, or after the renewal that is in flight. */
+    void hint() {
+        hinted = true;
+        review();
+    }
+
+    void stopRenewing() {
+        if (renews && monitored) {
+            core.pool.renewing--;
+        }
+        renews = false;
+        noticeAt = Limits.NEVER;
+        if (notice != null) {
+            notice.abandon();
+        }
+    }
+
+    /** Stops relying on the lease, without a report. */
+    void stop() {
+        ended = true;
+        stopRenewing();
+        if (monitored) {
+            monitored = false;
+            scheduler.cancel(timer);
+            Set<Lease> others = core.leases.get(key);
+            others.remove(this);
+            if (others.isEmpty()) {
+                core.leases.remove(key);
+            }
+        }
+        if (renewal != null && renewal.isAutomatic()) {
+            renewal.abandon();
+        }
+    }
+
+    void lose(String why) {
+        lose(describeLoss(Failure.Kind.MAYBE_LOST, why));
+    }
+
+    void loseCertainly() {
+        lose(notHeld());
+    }
+
+    private void lose(Failure failure) {
+        boolean wasMonitored = monitored;
+        loss = loss == null ? failure : loss;
+        stop();
+        if (wasMonitored) {
+            report(Event.Kind.LOST, Double.NaN, loss);
+            onLoss.accept(loss);
+        }
+    }
+
+    void report(Event.Kind kind, double seconds, Failure failure) {
+        core.report(new Report(kind, key, token, server, seconds, failure));
+    }
+
+    /** Releases the lock without waiting for the response. */
+    void releaseInBackground() {
+        if (!released) {
+            released = true;
+            stop();
+            backgroundRelease = core.releaseInBackground(key, token, leaseMs);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+package loquet.internal.core;
+
+/** Timeouts, in seconds, and size limits. Those shared with the C client are explained in client/c/core/lq_client_limits.h. */
+public final class Limits {
+    public static final double NEVER = Double.POSITIVE_INFINITY;
+    public static final int ENDPOINTS_MAX = 16;
+    public static final int ADDRESSES_MAX = 32;
+    /** The most keys in one lock set. */
+    public static final int KEYS_MAX = 64;
+
+    static final double LONG_AGO = Double.NEGATIVE_INFINITY;
+    /** A remaining time below this counts as over, so that rounding cannot cause a busy loop. */
+    static final double EPSILON = 1e-6;
+    /** The part of a lease that can be relied on. A time service may slow System.nanoTime by up to 10%. */
+    static final double TRUSTED_FRACTION = 0.9;
+
+    /** The timeout of a release, a renewal, a query, or an acquire without a wait. */
+    static final double REQUEST_TIMEOUT = 5;
+    /** How long to wait for the response to a cancel. */
+    static final double CANCEL_MARGIN = 1.25;
+    /** The minimum wait before a server counts as slow. A lost packet costs at least 0.2 s. */
+    static final double RESPONSE_MIN = 0.5;
+    /** How long a failed acquire waits to learn the holder, or for the release of its other keys. */
+    static final double AFTERMATH = 0.25;
+    /** How long closing the client waits for pending releases and cancels. */
+    static final double CLOSE = 2;
+
+    /** The connect timeout, which allows for one lost SYN. */
+    static final double DIAL = 2;
+    /** The TLS handshake timeout. Servers allow this long when thousands of clients connect at once. */
+    static final double HANDSHAKE = 10;
+    /** If a server takes longer than the stagger to respond, the next one is dialed in parallel. Short deadlines reduce it. */
+    static final double STAGGER = 0.25;
+    static final double STAGGER_MIN = 0.005;
+    /** The stagger with TLS is longer, so that a reconnect storm does not multiply. */
+    static final double STAGGER_TLS = 1;
+    /** The most concurrent dials to a healthy server. */
+    static final int DIALS = 16;
+    /** The delay before a failed server, watch or campaign is tried again. */
+    static final double BACKOFF_MIN = 0.02;
+    static final double BACKOFF_MAX = 1;
+    /** After a server fails, waiting acquires spread their new TLS handshakes over this time. */
+    static final double RECONNECT_JITTER = 0.25;
+
+    /** A connection that was silent for this long must respond to a ping before it carries an acquire. */
+    static final double PROBE_AFTER = 1;
+    /** A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT. */
+    static final double PING_AFTER = 2;
+    static final double PING_TIMEOUT = 5;
+    /** If servers report different cluster instances, each has this long to respond to a ping. */
+    static final double INSTANCE_CHECK = 2;
+    /** The interval between checks for silent servers and idle connections. */
+    static final double SWEEP = 0.25;
+    /** Closing a connection to abort one wait aborts all waits on it, so each carries few. */
+    static final int WAITS_PER_CONNECTION = 8;
+    /** Beyond this many connections for waits, each carries more waits, to save file descriptors. */
+    static final int WAIT_CONNECTIONS = 64;
+    /** How long to use only the existing connections when file descriptors or the connection quota run out. */
+    static final double SHARE = 1;
+    /** How long an idle connection stays open for reuse, and how many may be idle. */
+    static final double IDLE = 10;
+    static final int IDLE_MAX = 2;
+
+    /** An iteration that starts later than this counts as a stall of this process. */
+    static final double STALL = 0.05;
+    /** The longest time between iterations while a timer is set, because timers stop while the machine is suspended. */
+    static final double HEARTBEAT = 1;
+    /** The polling interval for rare conditions that have no notification. */
+    static final double RECHECK = 0.005;
+
+    /** The initial lease of an acquire that wants more than the A frame can express. */
+    static final long FIRST_LEASE_MS = 60_000;
+    /** The wait of each acquire of a campaign. It is long because a new acquire joins the end of the queue. */
+    static final long CAMPAIGN_WAIT_MS = 3_600_000;
+    /** The longest interval between renewals, and the longest delay after a failed one. */
+    static final double RENEW_MAX = 60;
+    static final double RETRY_MAX = 10;
+    /** A renewed lock is watched once it has been held for this long. */
+    static final double NOTICE_AFTER = 1;
+
+    private Limits() {
+    }
+}

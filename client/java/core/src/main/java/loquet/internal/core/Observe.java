@@ -1,0 +1,44 @@
+package loquet.internal.core;
+
+import java.util.function.Consumer;
+import loquet.KeyState;
+import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
+
+/** Reports the states of a key, in the order of their revisions. */
+public final class Observe extends Watch {
+    private final Consumer<KeyState> onState;
+    /** The last state that was reported, with the latest revision at which it was seen. */
+    private KeyState last;
+
+    /** {@code onState} is called during an iteration, and must neither block nor call the core. */
+    public Observe(Core core, String key, Consumer<KeyState> onState) {
+        super(core, key, Protocol.WATCH_CHANGES);
+        this.onState = onState;
+    }
+
+    @Override
+    void prepare(Request next) {
+        // A TLS failure at the start is a mistake in the configuration. Later it is an outage, such as a late certificate rotation.
+        next.retry = last == null ? Request.Retry.UNLESS_DENIED : Request.Retry.ENDLESS;
+    }
+
+    @Override
+    void onEvent(Frame event, boolean isFirst) {
+        if (core.pool.hasInstanceConflict()) {
+            suspend();
+            call(new InstanceCheck(core, key, Limits.NEVER), this::resumeLater);
+            return;
+        }
+        boolean continues = last != null && last.instance() == event.field(1);
+        KeyState state = Query.parseState(event, last != null && !continues);
+        if (continues && Long.compareUnsigned(state.revision(), last.revision()) <= 0) {
+            return;
+        }
+        boolean isRepeat = continues && isFirst && state.holders() == last.holders() && state.leader().equals(last.leader());
+        last = state;
+        if (!isRepeat) {
+            onState.accept(state);
+        }
+    }
+}

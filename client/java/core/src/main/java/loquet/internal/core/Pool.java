@@ -1,0 +1,348 @@
+package loquet.internal.core;
+
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import loquet.Event;
+
+/**
+ * Routes requests to a ready server.
+ *
+ * <p>Waiting acquires use dedicated connections, a few per connection. All other requests share one connection. A request is queued if no
+ * connection is available, and the {@link Dialer} works for as long as anything is queued.
+ */
+final class Pool {
+    final Servers servers;
+    final Dialer dialer;
+    final List<Connection> connections = new ArrayList<>();
+    final RequestQueue queue = new RequestQueue();
+    /** The number of leases that will need a connection for their renewals. */
+    int renewing;
+
+    private final Core core;
+    private final Scheduler scheduler;
+    /** The watches for early notice that are waiting for a connection at level 3. */
+    private final Set<Request> hints = new LinkedHashSet<>();
+    private final Timer redial = new Timer(this::dispatch);
+    private final Timer sweeper = new Timer(this::sweep);
+    private Connection shared;
+    private double shareUntil = Limits.LONG_AGO;
+    /** Whether to dial although nothing is queued, so that the next renewal or hint finds a connection. */
+    private boolean standby;
+    /** Whether the connections led to different cluster instances when they were last compared. */
+    private boolean mayConflict;
+    private boolean closed;
+
+    Pool(Core core) {
+        this.core = core;
+        scheduler = core.scheduler;
+        servers = new Servers(core.config.endpoints(), core.random);
+        dialer = new Dialer(core, this);
+    }
+
+    void close() {
+        closed = true;
+        failQueued(Failure.CLOSED, request -> true);
+        List.copyOf(connections).forEach(Connection::close);
+        scheduler.cancel(redial);
+        scheduler.cancel(sweeper);
+    }
+
+    // Routing requests.
+
+    void submit(Request request) {
+        if (closed) {
+            request.fail(Failure.CLOSED);
+        } else if (request.isHint) {
+            hints.add(request);
+            dispatch();
+        } else if (!queue.lane(request).isEmpty() || !trySend(request)) {
+            request.queuedAt = scheduler.now;
+            queue.add(request);
+            if (isDenied(request)) {
+                withdraw(request);
+            }
+            dispatch();
+        }
+    }
+
+    /** Stops waiting for a request. If it is still queued, it fails and is never sent. */
+    void withdraw(Request request) {
+        if (request.connection != null) {
+            request.connection.abandon(request);
+        } else if (request.isHint) {
+            hints.remove(request);
+        } else if (request.isOpen()) {
+            request.fail(servers.explain());
+            queue.remove(request);
+            if (queue.isEmpty()) {
+                dispatch();
+            }
+        }
+    }
+
+    boolean hasUnsent() {
+        return !queue.isEmpty() || !hints.isEmpty();
+    }
+
+    /** Sends queued requests on the available connections, and dials new connections for any that are left. */
+    void dispatch() {
+        sendQueued();
+        boolean hintsNeedConnection = sendHints();
+        standby = (standby || hintsNeedConnection) && renewing > 0 && chooseShared() == null;
+        if (closed || queue.isEmpty() && !standby) {
+            dialer.rest();
+            scheduler.cancel(redial);
+        } else {
+            scheduler.set(redial, dialer.dialNext(standby));
+        }
+    }
+
+    void sendQueued() {
+        for (Set<Request> lane : queue.lanes) {
+            while (!lane.isEmpty()) {
+                Request request = lane.iterator().next();
+                if (!trySend(request)) {
+                    break;
+                }
+                queue.remove(request);
+            }
+        }
+    }
+
+    /** Sends the hints if the servers support them. Returns whether only a connection for them is missing. */
+    private boolean sendHints() {
+        if (hints.isEmpty()) {
+            return false;
+        }
+        Connection connection = findShared(isSharing());
+        if (connection == null) {
+            return connections.stream().anyMatch(each -> each.isUsable() && each.level >= 3);
+        }
+        if (connection.level >= 3) {
+            hints.forEach(connection::send);
+            hints.clear();
+        }
+        return false;
+    }
+
+    void sendReleases(Connection connection) {
+        for (Request request : List.copyOf(queue.idempotent)) {
+            if (request.op == 'R') {
+                connection.send(request);
+                queue.remove(request);
+            }
+        }
+    }
+
+    /** Returns false if the request must wait for a dial or a pong. */
+    private boolean trySend(Request request) {
+        Connection connection = request.waits ? findForWait() : findShared(isSharing() || !request.isAcquire() && !request.isWatch());
+        if (connection == null || request.isAcquire() && dialer.mustProbe(connection, request.deadline)) {
+            return false;
+        }
+        connection.send(request);
+        return true;
+    }
+
+    private Connection findShared(boolean mayJoinWaits) {
+        Connection connection = chooseShared();
+        return connection == null && mayJoinWaits ? leastLoadedForWaits() : connection;
+    }
+
+    private Connection chooseShared() {
+        if (shared != null && shared.isUsable()) {
+            return shared;
+        }
+        if (shared != null && shared.load > 0) {
+            shared.retire(); // Otherwise waiting acquires could be put on it while its earlier requests are still pending.
+        }
+        shared = null;
+        for (Connection each : connections) {
+            if (each.load == 0 && each.isUsable() && (shared == null || each.receivedAt > shared.receivedAt)) {
+                shared = each;
+            }
+        }
+        return shared;
+    }
+
+    private Connection findForWait() {
+        Connection idle = null;
+        for (Connection each : connections) {
+            if (each.isUsable() && each != shared && each.load < Limits.WAITS_PER_CONNECTION) {
+                if (!dialer.isIdle(each)) {
+                    return each;
+                }
+                idle = idle == null ? each : idle;
+            }
+        }
+        if (isSharing()) {
+            Connection least = leastLoadedForWaits();
+            return least == null && shared != null && shared.isUsable() ? shared : least;
+        }
+        return idle == null && roomForWaits() <= 0 ? leastLoadedForWaits() : idle;
+    }
+
+    private Connection leastLoadedForWaits() {
+        Connection least = null;
+        for (Connection each : connections) {
+            if (each.isUsable() && each != shared && (least == null || each.load < least.load)) {
+                least = each;
+            }
+        }
+        return least;
+    }
+
+    /** Returns how many more connections may be opened for waits. */
+    int roomForWaits() {
+        return Limits.WAIT_CONNECTIONS - (int) connections.stream().filter(each -> (each.isUsable() || each.suspect) && each != shared).count();
+    }
+
+    /** Reports that no further connection can be opened. For a while, all requests use the existing ones. */
+    void shareConnections() {
+        shareUntil = scheduler.now + Limits.SHARE;
+    }
+
+    private boolean isSharing() {
+        return scheduler.now < shareUntil;
+    }
+
+    // Failing requests early.
+
+    private boolean isDenied(Request request) {
+        return request.retry != Request.Retry.ENDLESS && servers.allDeny(request.queuedAt);
+    }
+
+    /** Fails the queued requests that may make no further attempt. */
+    void failHopeless() {
+        sendQueued();
+        if (queue.isEmpty()) {
+            return;
+        }
+        boolean mayRespond = connections.stream().anyMatch(each -> each.isPinging() && each.established && !each.retired);
+        double roundBegan = mayRespond ? Limits.LONG_AGO : servers.roundBegan();
+        boolean mayDeny = servers.allDeny(Limits.LONG_AGO);
+        failQueued(servers.explain(),
+                request -> mayDeny && isDenied(request) || request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan);
+    }
+
+    private void failQueued(Failure failure, Predicate<Request> isOver) {
+        for (Request request : queue.snapshot()) {
+            if (isOver.test(request)) {
+                request.fail(failure);
+                queue.remove(request);
+            }
+        }
+    }
+
+    // What the connections report.
+
+    void compareInstances() {
+        mayConflict = InstanceCheck.describeConflict(connections) != null;
+    }
+
+    boolean hasInstanceConflict() {
+        if (mayConflict) {
+            compareInstances();
+        }
+        return mayConflict;
+    }
+
+    boolean works(Server server) {
+        return server.failure == null && connections.stream().anyMatch(each -> each.server == server && each.isUsable());
+    }
+
+    /** Records that a server is ready. Switches to it if the preferred one is failing or slow. */
+    void reportReady(Connection connection) {
+        Server server = connection.server;
+        Server preferred = servers.preferred();
+        server.clearFailure();
+        if (!works(preferred) || preferred.dials > 0 && preferred.dialedAt < server.dialedAt) {
+            servers.prefer(server);
+        }
+        server.dialedAt = scheduler.running;
+        if (!server.announced) {
+            server.announced = true;
+            core.report(new Report(Event.Kind.CONNECTED, null, 0, server.endpoint, Double.NaN, null));
+        }
+    }
+
+    void reportIdleLoss(Connection connection, String text) {
+        if (!works(connection.server)) {
+            reportDisconnect(connection.server, text);
+        }
+        if (!queue.isEmpty()) {
+            dialer.lookUp(connection.server.endpoint);
+        }
+        sweepSoon();
+        dispatch();
+    }
+
+    /**
+     * Records that a server has failed or is not ready, and moves on to the next one. If the connection is still open, it is kept so that
+     * the server can report when it is ready again.
+     */
+    void reportFailure(Connection connection, Failure failure) {
+        Server server = connection.server;
+        if (connection.established) {
+            reportDisconnect(server, failure.text());
+            // A single address may be a load balancer, so its other ready connections may lead to other servers.
+            boolean isOnly = servers.rotation.size() == 1;
+            for (Connection other : List.copyOf(connections)) {
+                if (other != connection && other.server == server && other.established && !(isOnly && other.ready)) {
+                    other.retire();
+                }
+            }
+            if (core.config.tls() && connection.load > 0) {
+                dialer.spreadReconnects();
+            }
+        }
+        dialer.lookUp(server.endpoint);
+        dialer.failOver(server, failure);
+        failHopeless();
+        sweepSoon();
+        dispatch();
+    }
+
+    private void reportDisconnect(Server server, String text) {
+        if (server.announced) {
+            server.announced = false;
+            core.report(new Report(Event.Kind.DISCONNECTED, null, 0, server.endpoint, Double.NaN, Failure.of(Failure.Kind.UNAVAILABLE, text)));
+        }
+    }
+
+    // Periodic checks for unresponsive and spare connections. An idle client runs no timer.
+
+    void sweepSoon() {
+        if (!sweeper.isSet() && !closed) {
+            scheduler.set(sweeper, scheduler.now + Limits.SWEEP);
+        }
+    }
+
+    private void sweep() {
+        if (renewing > 0 && chooseShared() == null && connections.stream().noneMatch(Connection::isUsable)) {
+            standby = true;
+        }
+        int spares = 0;
+        for (Connection connection : List.copyOf(connections)) {
+            if (!connection.established) {
+                if (scheduler.running >= connection.opensBy) {
+                    connection.fail("did not respond in time");
+                }
+            } else if (connection.load > 0 || connection.isPinging()) {
+                connection.checkAlive(Limits.PING_AFTER, Limits.PING_TIMEOUT);
+            } else if (connection == shared) {
+                continue;
+            } else {
+                spares += connection.ready ? 1 : 0;
+                if (connection.ready && spares > Limits.IDLE_MAX || scheduler.running >= connection.silentSince + Limits.IDLE) {
+                    connection.close();
+                }
+            }
+            sweepSoon();
+        }
+        dispatch();
+    }
+}

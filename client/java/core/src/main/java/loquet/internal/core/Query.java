@@ -1,0 +1,73 @@
+package loquet.internal.core;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Function;
+import loquet.Holder;
+import loquet.KeyState;
+import loquet.KeyStatus;
+import loquet.Leader;
+import loquet.internal.wire.Frame;
+
+/**
+ * A linearizable read of a key.
+ *
+ * @param <T> the result
+ */
+public final class Query<T> extends Operation<T> {
+    private final IdempotentCall call;
+    private final Function<Frame, T> parser;
+
+    /** The parts of a client name: "IDENTITY TEXT", and with mTLS two spaces and the address. */
+    private record Name(String identity, String text, String address) {
+        static Name parse(String whole) {
+            String[] addressed = whole.split(" {2}", 2);
+            String[] words = addressed[0].split(" ", 2);
+            return new Name(words[0], words.length > 1 ? words[1] : "", addressed.length > 1 ? addressed[1] : "");
+        }
+    }
+
+    private Query(Core core, char op, int index, String key, Function<Frame, T> parser) {
+        super(core, key);
+        this.call = new IdempotentCall(core, op, index, key, Limits.REQUEST_TIMEOUT);
+        this.parser = parser;
+    }
+
+    public static Query<KeyStatus> status(Core core, String key, int index) {
+        return new Query<>(core, 'W', index, key, Query::parseStatus);
+    }
+
+    public static Query<KeyState> state(Core core, String key) {
+        return new Query<>(core, 'O', 0, key, event -> parseState(event, false));
+    }
+
+    static KeyStatus parseStatus(Frame response) {
+        int holders = (int) response.field(1);
+        long waiters = response.field(3);
+        if (response.field(0) >= holders) {
+            return new KeyStatus(holders, waiters, Optional.empty());
+        }
+        Name name = Name.parse(response.name());
+        Optional<Duration> heldFor = response.field(4) < 0 ? Optional.empty() : Optional.of(Duration.ofMillis(response.field(4)));
+        return new KeyStatus(holders, waiters, Optional.of(new Holder(name.text, name.identity, name.address, heldFor,
+                Duration.ofMillis(response.field(5)), holders, (int) response.field(2), waiters)));
+    }
+
+    static KeyState parseState(Frame event, boolean reset) {
+        int holders = (int) event.field(3);
+        Name name = Name.parse(event.name());
+        Optional<Leader> leader = holders == 0 ? Optional.empty() : Optional.of(new Leader(name.text, name.identity, name.address, event.value()));
+        return new KeyState(holders, leader, event.field(1), event.field(2), reset);
+    }
+
+    @Override
+    void begin() {
+        call(call, () -> {
+            if (call.failure() != null) {
+                fail(call.failure());
+            } else {
+                succeed(parser.apply(call.result().response));
+            }
+        });
+    }
+}

@@ -1,0 +1,47 @@
+package loquet.internal.core;
+
+import loquet.internal.wire.Protocol;
+
+/** The texts for the reasons of F and the codes of E. Most are meant to follow the server's name. */
+final class Refusals {
+    static final String NOT_READY = "has no leader, or is stopping";
+    static final String LEVEL_TOO_LOW = "the cluster's feature level is too low: upgrade all servers, then raise the level";
+
+    private Refusals() {
+    }
+
+    /** Returns the limit that an F reports instead of B, or null if the reason is not a limit on acquires. */
+    static String limit(int reason) {
+        return switch (reason) {
+            case 7 -> "this client's identity has reached its lock quota (lock_quota)";
+            case 8 -> "the server has reached its limit on keys (max_keys)";
+            case 9 -> "the key has reached its limit on waiters (max_waiters_per_key)";
+            case 10 -> "the server has reached its limit on waiters (max_waiters)";
+            case 11 -> "the server has reached its limit on memory (max_state_bytes)";
+            case 12 -> "the connection has reached its limit on pending requests (max_requests)";
+            default -> null;
+        };
+    }
+
+    static String outage(int reason) {
+        return switch (reason) {
+            case Protocol.F_NO_LEADER -> "has no leader";
+            case Protocol.F_STOPPING -> "is stopping";
+            case Protocol.F_QUARANTINE ->
+                "reports that the cluster is in quarantine: locks granted before its restore or restart may still be held";
+            default -> "refused the request (reason " + reason + ")";
+        };
+    }
+
+    /** Returns why a server closes a connection in good order, or null if the code is not such a reason. */
+    static String closing(int code) {
+        return switch (code) {
+            case Protocol.E_STOPPING -> "is stopping";
+            case Protocol.E_NO_LEADER -> "has no leader";
+            case Protocol.E_CERTIFICATE -> "no longer accepts the certificate of this connection";
+            case Protocol.E_CONNECTION_QUOTA ->
+                "closed the connection: this client's identity has reached its connection quota (connection_quota)";
+            default -> null;
+        };
+    }
+}

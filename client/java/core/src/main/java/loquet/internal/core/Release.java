@@ -1,0 +1,58 @@
+package loquet.internal.core;
+
+import loquet.Event;
+
+/** Releases a lease for the application. It fails if the lock was lost, since the work may then have been unprotected. */
+final class Release extends Operation<Void> {
+    private final Lease lease;
+    private IdempotentCall call;
+    private boolean repeated;
+
+    Release(Lease lease) {
+        super(lease.core, lease.key);
+        this.lease = lease;
+    }
+
+    @Override
+    public void abandon() {
+        // A release continues without its caller.
+    }
+
+    @Override
+    boolean delaysClose() {
+        return true;
+    }
+
+    @Override
+    void begin() {
+        repeated = lease.released;
+        lease.check();
+        if (lease.loss != null) {
+            if (lease.loss.kind() != Failure.Kind.LOST) {
+                lease.releaseInBackground(); // The server may still consider the lock held.
+            }
+            fail(lease.loss);
+        } else if (lease.settled) {
+            succeed(null);
+        } else {
+            lease.released = true;
+            lease.stop();
+            call = new IdempotentCall(core, 'R', lease.token, key, Limits.REQUEST_TIMEOUT);
+            call(call, this::conclude);
+        }
+    }
+
+    private void conclude() {
+        if (call.failure() != null) {
+            fail(call.failure());
+        } else if (call.result().response.op() == 'N' && !repeated && !call.unanswered) {
+            // After a retry, N may only mean that an earlier attempt succeeded. Here it means that the lock was lost.
+            lease.loss = lease.notHeld();
+            lease.report(Event.Kind.LOST, Double.NaN, lease.loss);
+            fail(lease.loss);
+        } else {
+            lease.settled = true;
+            succeed(null);
+        }
+    }
+}

@@ -1,0 +1,114 @@
+package loquet.internal.core;
+
+import java.util.function.Consumer;
+import loquet.internal.wire.Frame;
+
+/**
+ * A single request frame and its outcome. A request is sent at most once, so a retry uses a new one.
+ *
+ * <pre>
+ * queued in the pool --&gt; sent on a connection --&gt; response
+ *         |                       |
+ *         +--&gt; failure            +--&gt; failure, or abandoned
+ * </pre>
+ */
+final class Request {
+    /** When a request stops looking for a usable server before its deadline. */
+    enum Retry {
+        /** After every server has failed once. */
+        ONE_ROUND,
+        /** Only if TLS fails with every server. */
+        UNLESS_DENIED,
+        /** Never, since a rejected certificate may be replaced before the deadline. */
+        ENDLESS
+    }
+
+    /** The operation to wake at the outcome. */
+    Operation<?> operation;
+    char op;
+    /** The owner, token, holder index or watch ID, depending on the opcode. */
+    final long number;
+    final String key;
+    double deadline;
+
+    // Parameters. The creator sets those that apply to the opcode.
+    Retry retry = Retry.UNLESS_DENIED;
+    long leaseMs;
+    /** If not 0, a renewal is sent as X with this lease to a server that supports it. */
+    long extendMs;
+    int limit = 1;
+    byte[] value;
+    boolean waits;
+    int mode;
+    /** Receives the events of a watch that stays open after its first event. */
+    Consumer<Frame> onEvent;
+    /** Whether this watch serves early notice, and so must not disturb other requests. */
+    boolean isHint;
+
+    // State.
+    double queuedAt = Limits.NEVER;
+    double sentAt = Limits.NEVER;
+    double sentRunning = Limits.NEVER;
+    Connection connection;
+    Frame response;
+    Failure failure;
+    /** The caller has gone, so the lock must be released if this acquire is granted. */
+    boolean unwanted;
+    /** The connection may close without waiting for the response. */
+    boolean abandoned;
+
+    Request(Operation<?> operation, char op, long number, double deadline) {
+        this.operation = operation;
+        this.op = op;
+        this.number = number;
+        this.key = operation.key;
+        this.deadline = deadline;
+    }
+
+    boolean isOpen() {
+        return response == null && failure == null;
+    }
+
+    boolean isAcquire() {
+        return op == 'A' || op == 'S' || op == 'V';
+    }
+
+    boolean isWatch() {
+        return onEvent != null;
+    }
+
+    /** Returns whether a response with this opcode, other than F, can belong to this request. */
+    boolean accepts(char responseOp) {
+        return switch (responseOp) {
+            case 'A', 'T', 'B' -> isAcquire();
+            case 'K' -> op == 'K' || op == 'L' || op == 'X';
+            case 'N' -> op == 'K' || op == 'L' || op == 'X' || op == 'R';
+            default -> op == responseOp;
+        };
+    }
+
+    Frame frame() {
+        // Send only the part of the wait that is left (the "recompute the wait" rule).
+        long waitMs = waits ? Math.max(1, (long) Math.ceil((deadline - sentAt) * 1000 - 0.001)) : 0;
+        return switch (op) {
+            case 'A' -> Frame.of(op, key, (waitMs + 999) / 1000, leaseMs / 1000, number);
+            case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
+            case 'K' -> Frame.of(op, key, leaseMs / 1000, number);
+            case 'L', 'X' -> Frame.of(op, key, leaseMs, number);
+            case 'O' -> Frame.of(op, key, mode, number);
+            default -> Frame.of(op, key, number);
+        };
+    }
+
+    void complete(Frame frame) {
+        response = frame;
+        operation.wake();
+    }
+
+    void fail(Failure cause) {
+        if (isOpen()) {
+            failure = cause;
+            operation.wake();
+        }
+    }
+}

@@ -1,0 +1,63 @@
+package loquet.internal.core;
+
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/** The requests that are waiting for a connection, and therefore certainly unsent. */
+final class RequestQueue {
+    // Each kind of request needs a different kind of connection, so each has a lane of its own.
+    final Set<Request> idempotent = new LinkedHashSet<>();
+    final Set<Request> attempts = new LinkedHashSet<>();
+    final Set<Request> watches = new LinkedHashSet<>();
+    final Set<Request> waits = new LinkedHashSet<>();
+    final List<Set<Request>> lanes = List.of(idempotent, attempts, watches, waits);
+
+    /** Every request, with the deadline that it had when it was added. */
+    private final Map<Request, Double> deadlines = new LinkedHashMap<>();
+    private final TreeMap<Double, Integer> deadlineCounts = new TreeMap<>();
+
+    Set<Request> lane(Request request) {
+        if (request.isAcquire()) {
+            return request.waits ? waits : attempts;
+        }
+        return request.isWatch() ? watches : idempotent;
+    }
+
+    void add(Request request) {
+        lane(request).add(request);
+        deadlines.put(request, request.deadline);
+        deadlineCounts.merge(request.deadline, 1, Integer::sum);
+    }
+
+    void remove(Request request) {
+        Double deadline = deadlines.remove(request);
+        if (deadline != null) {
+            lane(request).remove(request);
+            deadlineCounts.computeIfPresent(deadline, (time, count) -> count == 1 ? null : count - 1);
+        }
+    }
+
+    boolean isEmpty() {
+        return deadlines.isEmpty();
+    }
+
+    boolean hasOnlyWaits() {
+        return deadlines.size() == waits.size();
+    }
+
+    Request oldest() {
+        return deadlines.keySet().iterator().next();
+    }
+
+    List<Request> snapshot() {
+        return List.copyOf(deadlines.keySet());
+    }
+
+    double earliestDeadline() {
+        return isEmpty() ? Limits.NEVER : deadlineCounts.firstKey();
+    }
+}

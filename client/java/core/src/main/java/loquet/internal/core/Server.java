@@ -1,0 +1,46 @@
+package loquet.internal.core;
+
+import java.net.InetAddress;
+import java.util.SplittableRandom;
+
+/** One address of an endpoint, with its last failure and its backoff. */
+final class Server {
+    final Endpoint endpoint;
+    /** Null until the host name is resolved. */
+    final InetAddress address;
+    final Backoff backoff = new Backoff();
+    Failure failure;
+    double failedAt = Limits.LONG_AGO;
+    double notBefore = Limits.LONG_AGO;
+    /** By the running clock. */
+    double dialedAt = Limits.LONG_AGO;
+    /** The number of dials in progress. For an unresolved name, it is 1 during the lookup. */
+    int dials;
+    /** Whether the last event about this server was CONNECTED. */
+    boolean announced;
+
+    Server(Endpoint endpoint, InetAddress address) {
+        this.endpoint = endpoint;
+        this.address = address;
+    }
+
+    boolean isDenied() {
+        return failure != null && failure.kind() == Failure.Kind.TLS;
+    }
+
+    void fail(Failure cause, double now, SplittableRandom random) {
+        failure = cause;
+        failedAt = now;
+        if (isDenied()) {
+            notBefore = now + Limits.BACKOFF_MAX * random.nextDouble(1, 1.2);
+        } else if (now >= notBefore) { // Connections that fail together increase the backoff only once.
+            notBefore = now + backoff.next(random);
+        }
+    }
+
+    void clearFailure() {
+        failure = null;
+        failedAt = Limits.LONG_AGO;
+        notBefore = Limits.LONG_AGO;
+    }
+}

@@ -1,0 +1,105 @@
+package loquet.internal.core;
+
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.stream.Collectors;
+
+/** The known server addresses. */
+final class Servers {
+    /** The servers in the order in which they are tried, starting at a random one. */
+    final List<Server> rotation = new ArrayList<>();
+    /** When the last lookup of each host name ended. Numeric endpoints have no entry. */
+    final Map<Endpoint, Double> resolvedAt = new HashMap<>();
+
+    private final SplittableRandom random;
+
+    Servers(List<Endpoint> endpoints, SplittableRandom random) {
+        this.random = random;
+        for (Endpoint endpoint : endpoints) {
+            rotation.add(new Server(endpoint, endpoint.literal()));
+            if (endpoint.literal() == null) {
+                resolvedAt.put(endpoint, Limits.LONG_AGO);
+            }
+        }
+        Collections.rotate(rotation, random.nextInt(rotation.size()));
+    }
+
+    Server preferred() {
+        return rotation.get(0);
+    }
+
+    void prefer(Server server) {
+        Collections.rotate(rotation, -Math.max(rotation.indexOf(server), 0));
+    }
+
+    /** Moves on to the next server if {@code server} is the preferred one. */
+    void avoid(Server server) {
+        if (server == preferred()) {
+            Collections.rotate(rotation, -1);
+        }
+    }
+
+    /** Returns the latest time since which every address has failed and every name has been resolved again. */
+    double roundBegan() {
+        double began = resolvedAt.values().stream().min(Double::compare).orElse(Limits.NEVER);
+        for (Server server : rotation) {
+            began = Math.min(began, server.failedAt);
+        }
+        return began;
+    }
+
+    /**
+     * Returns whether TLS has failed with every endpoint since the given time, or shortly before it.
+     *
+     * <p>An endpoint counts if TLS failed on one of its addresses and the others are unreachable, as is common for localhost. The result
+     * is false if some server merely has no leader, because that server is worth waiting for.
+     */
+    boolean allDeny(double since) {
+        Set<Endpoint> denying = new HashSet<>();
+        for (Server server : rotation) {
+            if (server.failure == null || !server.isDenied() && server.failure.reached()) {
+                return false;
+            }
+            if (server.isDenied() && since < server.notBefore) {
+                denying.add(server.endpoint);
+            }
+        }
+        return rotation.stream().allMatch(server -> denying.contains(server.endpoint));
+    }
+
+    /** Explains why no request could be sent. */
+    Failure explain() {
+        String text = rotation.stream()
+                .filter(server -> server.failure != null || server.dials > 0)
+                .map(server -> server.failure != null ? server.failure
+                        : Failure.of(Failure.Kind.UNAVAILABLE, server.endpoint + " did not respond in time"))
+                .sorted(Comparator.comparing(failure -> !failure.reached()))
+                .map(Failure::text)
+                .distinct()
+                .collect(Collectors.joining("; "));
+        return Failure.of(allDeny(Limits.LONG_AGO) ? Failure.Kind.TLS : Failure.Kind.UNAVAILABLE,
+                text.isEmpty() ? "timed out before any server responded" : text);
+    }
+
+    /** Replaces the addresses of a host name, and keeps the state of those that have not changed. */
+    void replace(Endpoint endpoint, List<InetAddress> addresses) {
+        List<Server> old = rotation.stream().filter(server -> server.endpoint.equals(endpoint)).toList();
+        int at = rotation.indexOf(old.get(0));
+        int added = 0;
+        for (InetAddress address : addresses) {
+            if (old.stream().noneMatch(server -> address.equals(server.address))) {
+                added++;
+                rotation.add(at + random.nextInt(added), new Server(endpoint, address));
+            }
+        }
+        rotation.removeIf(server -> old.contains(server) && (server.address == null || !addresses.contains(server.address)));
+    }
+}

@@ -1,0 +1,82 @@
+package loquet.internal.core;
+
+import loquet.internal.wire.Frame;
+
+/** A watch that is started again after every outage (the "resume watches" rule). It ends only with a failure. */
+abstract class Watch extends Operation<Void> {
+    private final int mode;
+    private final Backoff backoff = new Backoff();
+    /** Null between attempts. */
+    private Request request;
+    private boolean awaitsFirst;
+    private double resumeAt;
+
+    Watch(Core core, String key, int mode) {
+        super(core, key);
+        this.mode = mode;
+    }
+
+    /** Sets the parameters of a request that is about to be submitted. */
+    abstract void prepare(Request next);
+
+    /** {@code isFirst} says whether this is the first event since the watch was started or resumed. */
+    abstract void onEvent(Frame event, boolean isFirst);
+
+    @Override
+    final void begin() {
+        if (core.closing) {
+            fail(Failure.CLOSED);
+            return;
+        }
+        Request next = new Request(this, 'O', core.nextId(), Limits.NEVER);
+        next.mode = mode;
+        next.onEvent = event -> {
+            if (request == next) {
+                boolean isFirst = awaitsFirst;
+                awaitsFirst = false;
+                onEvent(event, isFirst);
+            }
+        };
+        prepare(next);
+        request = next;
+        awaitsFirst = true;
+        await(Limits.NEVER, this::poll);
+        core.pool.submit(next);
+    }
+
+    @Override
+    final void cleanUp() {
+        suspend();
+    }
+
+    /** Ends the current request, and ignores its remaining events. */
+    final void suspend() {
+        if (request != null) {
+            core.pool.withdraw(request);
+            request = null;
+        }
+    }
+
+    final void resumeLater() {
+        resumeAt = scheduler.now + backoff.next(core.random);
+        poll();
+    }
+
+    private void poll() {
+        if (request == null) {
+            if (scheduler.now < resumeAt) {
+                await(resumeAt, this::poll);
+            } else {
+                begin();
+            }
+        } else if (request.failure != null && (request.failure.isFinal() || request.failure.kind() == Failure.Kind.BUSY)) {
+            fail(request.failure);
+        } else if (request.failure != null) {
+            if (scheduler.now - request.sentAt > Limits.BACKOFF_MAX) {
+                backoff.reset();
+            }
+            request = null;
+            resumeLater();
+        }
+    }
+}

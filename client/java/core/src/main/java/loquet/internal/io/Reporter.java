@@ -1,0 +1,116 @@
+package loquet.internal.io;
+
+import java.lang.System.Logger.Level;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import loquet.Event;
+import loquet.internal.core.Report;
+import loquet.internal.wire.Text;
+
+/** Passes events to the application's hook and to the logger "loquet", never in the selector thread. It is thread-safe. */
+public final class Reporter {
+    /** If the hook falls this far behind, the oldest events are dropped. */
+    private static final int BACKLOG_MAX = 10_000;
+    /** Each kind of message is logged at most BURST times in PERIOD seconds. */
+    private static final int BURST = 10;
+    private static final double PERIOD = 60;
+    private static final ThreadLocal<Boolean> IN_HOOK = new ThreadLocal<>();
+
+    private record Period(double began, int count) {
+    }
+
+    private final System.Logger logger = System.getLogger("loquet");
+    private final Consumer<? super Event> hook;
+    private final Executor workers;
+    private final ArrayBlockingQueue<Report> backlog = new ArrayBlockingQueue<>(BACKLOG_MAX);
+    private final AtomicBoolean draining = new AtomicBoolean();
+    private final Map<String, Period> periods = new HashMap<>();
+    private volatile boolean wasDisconnected;
+
+    Reporter(Consumer<? super Event> hook, Executor workers) {
+        this.hook = hook;
+        this.workers = workers;
+    }
+
+    public boolean hasHook() {
+        return hook != null;
+    }
+
+    /** Calls the hook in this thread. The hook is not told about the locks that it acquires itself, which would recurse without end. */
+    public void callHook(Report report) {
+        if (hook == null || IN_HOOK.get() != null) {
+            return;
+        }
+        IN_HOOK.set(true);
+        try {
+            hook.accept(report.toEvent());
+        } catch (RuntimeException e) {
+            log(Level.WARNING, "the event hook failed for ", report.kind().toString(), e);
+        } finally {
+            IN_HOOK.remove();
+        }
+    }
+
+    /** Logs {@code prefix + detail} in this thread. The prefix is the kind of message for the rate limit. {@code error} may be null. */
+    public void log(Level level, String prefix, String detail, Throwable error) {
+        int count = logger.isLoggable(level) ? count(prefix) : Integer.MAX_VALUE;
+        if (count <= BURST) {
+            String suffix = count == BURST ? " (further messages of this kind are suppressed for up to a minute)" : "";
+            logger.log(level, prefix + detail + suffix, error);
+        }
+    }
+
+    /** Has a worker thread deliver an event of the core. Events keep their order. */
+    void submit(Report report) {
+        wasDisconnected |= report.kind() == Event.Kind.DISCONNECTED;
+        if (hook == null && (report.kind() == Event.Kind.RENEWED || report.kind() == Event.Kind.CONNECTED && !wasDisconnected)) {
+            return;
+        }
+        while (!backlog.offer(report)) {
+            backlog.poll();
+        }
+        drainSoon();
+    }
+
+    void submitDefect(Throwable error) {
+        workers.execute(() -> log(Level.ERROR, "the client has stopped after an unexpected error", "", error));
+    }
+
+    private void drainSoon() {
+        if (!backlog.isEmpty() && draining.compareAndSet(false, true)) {
+            workers.execute(this::drain);
+        }
+    }
+
+    private void drain() {
+        try {
+            for (Report report = backlog.poll(); report != null; report = backlog.poll()) {
+                log(report);
+                callHook(report);
+            }
+        } finally {
+            draining.set(false);
+            drainSoon();
+        }
+    }
+
+    private void log(Report report) {
+        switch (report.kind()) {
+            case CONNECTED -> log(wasDisconnected ? Level.INFO : Level.DEBUG, "connected to ", report.server().toString(), null);
+            case DISCONNECTED -> log(Level.INFO, "disconnected: ", report.failure().text(), null);
+            case RENEW_FAILED -> log(Level.WARNING, "cannot renew ", Text.quoted(report.key()) + ": " + report.failure().text(), null);
+            case LOST -> log(Level.ERROR, "", report.failure().text(), null);
+            case ACQUIRED, ACQUIRE_FAILED, RENEWED, RELEASED -> { }
+        }
+    }
+
+    private synchronized int count(String prefix) {
+        double now = Clock.now();
+        return periods.compute(prefix, (unused, period) -> period == null || now >= period.began + PERIOD
+                ? new Period(now, 1) : new Period(period.began, Math.min(period.count, BURST) + 1)).count;
+    }
+}

@@ -1,0 +1,52 @@
+package loquet.internal.io;
+
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The daemon threads for everything that may block: callbacks, continuations of futures, name lookups and TLS handshakes.
+ *
+ * <p>A task never waits for another, so there are as many threads as tasks that run at once.
+ */
+final class Workers {
+    private static final int IDLE_SECONDS = 10;
+
+    private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
+    private final ThreadPoolExecutor pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
+            new SynchronousQueue<>(), task -> newThread("loquet-worker", task));
+    private final Queue<Runnable> backlog = new ConcurrentLinkedQueue<>();
+
+    /** Returns a daemon thread that inherits nothing from whichever thread happens to create it. */
+    Thread newThread(String name, Runnable task) {
+        Thread thread = new Thread(null, task, name, 0, false);
+        thread.setDaemon(true);
+        thread.setContextClassLoader(loader);
+        return thread;
+    }
+
+    /** Queues a task for {@link #startQueued}. */
+    void add(Runnable task) {
+        backlog.add(task);
+    }
+
+    /** Starts the queued tasks. Returns false if the process is out of threads, so that the caller must try again later. */
+    boolean startQueued() {
+        for (Runnable task = backlog.poll(); task != null; task = backlog.poll()) {
+            try {
+                pool.execute(task);
+            } catch (OutOfMemoryError e) {
+                backlog.add(task);
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Lets threads end as soon as they are idle. Tasks are still accepted, because closed clients still complete futures. */
+    void close() {
+        pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+    }
+}

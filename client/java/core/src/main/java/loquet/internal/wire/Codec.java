@@ -1,0 +1,176 @@
+package loquet.internal.wire;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.util.Arrays;
+
+/** Encodes and decodes the frames of one direction. Performs no I/O. */
+public enum Codec {
+    REQUESTS(
+            new Layout('A', Body.KEY, 1, 1, 8),
+            new Layout('R', Body.KEY, 8),
+            new Layout('K', Body.KEY, 1, 8),
+            new Layout('C', Body.KEY, 8),
+            new Layout('P', Body.NONE, 8),
+            new Layout('I', Body.TEXT),
+            new Layout('S', Body.KEY, 4, 4, 2, 8),
+            new Layout('L', Body.KEY, 4, 8),
+            new Layout('X', Body.KEY, 4, 8),
+            new Layout('W', Body.KEY, 2),
+            new Layout('V', Body.VALUE_KEY, 4, 4, 2, 8),
+            new Layout('O', Body.KEY, 1, 8),
+            new Layout('U', Body.KEY, 8)),
+    RESPONSES(
+            new Layout('A', Body.KEY, 8, 8),
+            new Layout('T', Body.KEY, 8),
+            new Layout('B', Body.KEY, 8),
+            new Layout('R', Body.KEY, 8),
+            new Layout('N', Body.KEY, 8),
+            new Layout('K', Body.KEY, 8),
+            new Layout('X', Body.KEY, 8),
+            new Layout('P', Body.NONE, 8),
+            new Layout('E', Body.TEXT, 1),
+            new Layout('I', Body.TEXT, 1, 1),
+            new Layout('D', Body.NONE, 8),
+            new Layout('F', Body.KEY, 1, 1, 8),
+            new Layout('W', Body.NAME_KEY, 2, 2, 2, 4, 8, 4),
+            new Layout('O', Body.NAME_VALUE_KEY, 8, 8, 8, 2));
+
+    /** An upper bound on the size of a frame. */
+    public static final int FRAME_MAX = 32 + Protocol.NAME_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;
+
+    private static final byte[] EMPTY = {};
+
+    /** What follows the integers of the header. A width is that of the length field, or 0 if the frame lacks that part. */
+    private enum Body {
+        NONE(0, 0), TEXT(0, 0), KEY(0, 0), NAME_KEY(1, 0), VALUE_KEY(0, 2), NAME_VALUE_KEY(1, 2);
+
+        private final int nameWidth;
+        private final int valueWidth;
+
+        Body(int nameWidth, int valueWidth) {
+            this.nameWidth = nameWidth;
+            this.valueWidth = valueWidth;
+        }
+    }
+
+    private record Layout(char op, Body body, int... widths) {
+        int headerSize() {
+            int size = 1 + body.nameWidth + body.valueWidth;
+            for (int width : widths) {
+                size += width;
+            }
+            return size;
+        }
+    }
+
+    private final Layout[] layouts = new Layout[256];
+
+    Codec(Layout... all) {
+        for (Layout layout : all) {
+            layouts[layout.op] = layout;
+        }
+    }
+
+    /** Appends a valid frame to {@code output}, or to a larger copy if it might not fit. Returns the buffer that has the frame. */
+    public ByteBuffer encode(Frame frame, ByteBuffer output) {
+        ByteBuffer target = output.remaining() >= FRAME_MAX ? output
+                : ByteBuffer.allocate(2 * output.capacity() + FRAME_MAX).put(output.flip());
+        Layout layout = layouts[frame.op()];
+        byte[] name = frame.name().isEmpty() ? EMPTY : frame.name().getBytes(UTF_8);
+        target.put((byte) frame.op());
+        for (int i = 0; i < layout.widths.length; i++) {
+            put(target, frame.field(i), layout.widths[i]);
+        }
+        put(target, name.length, layout.body.nameWidth);
+        put(target, frame.value().length, layout.body.valueWidth);
+        return target.put(name).put(frame.value()).put(frame.key().getBytes(UTF_8)).put((byte) '\n');
+    }
+
+    /** Consumes and returns the next frame of a heap buffer. Returns null, and consumes nothing, if the frame is incomplete. */
+    public Frame decode(ByteBuffer input) throws ProtocolException {
+        if (!input.hasRemaining()) {
+            return null;
+        }
+        byte[] data = input.array();
+        int at = input.position();
+        Layout layout = layouts[data[at] & 0xff];
+        if (layout == null) {
+            throw new ProtocolException("an unknown opcode");
+        }
+        int nameAt = at + layout.headerSize();
+        if (nameAt > input.limit()) {
+            return null;
+        }
+        Body body = layout.body;
+        int nameLength = (int) get(data, nameAt - body.valueWidth - body.nameWidth, body.nameWidth);
+        int valueLength = (int) get(data, nameAt - body.valueWidth, body.valueWidth);
+        if (nameLength > Protocol.NAME_MAX || valueLength > Protocol.VALUE_MAX) {
+            throw new ProtocolException("a name or value that is too long");
+        }
+        int keyAt = nameAt + nameLength + valueLength;
+        int end = findEnd(data, keyAt, input.limit(), body);
+        if (end < 0) {
+            return null;
+        }
+        byte[] value = valueLength == 0 ? EMPTY : Arrays.copyOfRange(data, keyAt - valueLength, keyAt);
+        input.position(end + 1);
+        return new Frame(layout.op, fields(data, at + 1, layout), text(data, keyAt, end - keyAt), text(data, nameAt, nameLength), value);
+    }
+
+    /** Returns the index of the line feed that ends the key, or -1 if it has not arrived. */
+    private static int findEnd(byte[] data, int keyAt, int limit, Body body) throws ProtocolException {
+        int last = keyAt + (body == Body.NONE ? 0 : Protocol.KEY_MAX);
+        for (int at = keyAt; at < limit; at++) {
+            if (data[at] == '\n') {
+                if (at == keyAt && body != Body.NONE && body != Body.TEXT) {
+                    throw new ProtocolException("an empty key");
+                }
+                return at;
+            }
+            if (at == last) {
+                throw new ProtocolException("a frame that is too long");
+            }
+        }
+        return -1;
+    }
+
+    private static long[] fields(byte[] data, int start, Layout layout) {
+        long[] fields = new long[layout.widths.length];
+        int at = start;
+        for (int i = 0; i < fields.length; i++) {
+            fields[i] = get(data, at, layout.widths[i]);
+            at += layout.widths[i];
+        }
+        return fields;
+    }
+
+    private static String text(byte[] data, int at, int length) throws ProtocolException {
+        String text = length == 0 ? "" : new String(data, at, length, UTF_8);
+        if (text.indexOf(0xfffd) >= 0) { // The fast decoder substitutes U+FFFD for invalid input, but that is also a valid character.
+            try {
+                UTF_8.newDecoder().decode(ByteBuffer.wrap(data, at, length));
+            } catch (CharacterCodingException e) {
+                throw new ProtocolException("text that is not UTF-8");
+            }
+        }
+        return text;
+    }
+
+    private static long get(byte[] data, int at, int width) {
+        long number = 0;
+        for (int i = 0; i < width; i++) {
+            number = number << 8 | data[at + i] & 0xff;
+        }
+        return number;
+    }
+
+    private static void put(ByteBuffer output, long number, int width) {
+        for (int shift = 8 * (width - 1); shift >= 0; shift -= 8) {
+            output.put((byte) (number >>> shift));
+        }
+    }
+}

@@ -1,0 +1,30 @@
+package loquet.internal.wire;
+
+/**
+ * A request or response of docs/protocol.md. The arrays are shared, so nobody may change them.
+ *
+ * @param op the opcode
+ * @param fields the integers of the header in wire order, without the lengths of the name and value
+ * @param key the key, or the text of an E or I frame
+ * @param name the holder's name in the response to W or O, and otherwise empty
+ * @param value the value of a V request or an event, and otherwise empty
+ */
+public record Frame(char op, long[] fields, String key, String name, byte[] value) {
+    private static final byte[] NO_VALUE = {};
+
+    public static Frame of(char op, String key, long... fields) {
+        return new Frame(op, fields, key, "", NO_VALUE);
+    }
+
+    public Frame with(String newName, byte[] newValue) {
+        return new Frame(op, fields, key, newName, newValue);
+    }
+
+    public long field(int index) {
+        return fields[index];
+    }
+
+    public long lastField() {
+        return fields[fields.length - 1];
+    }
+}

@@ -1,0 +1,171 @@
+package conformance;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Collectors;
+import loquet.ClientBuilder;
+import loquet.KeyState;
+import loquet.KeyStatus;
+import loquet.LockHandle;
+import loquet.LockOptions;
+import loquet.LockSet;
+import loquet.LoquetClient;
+import loquet.LoquetLock;
+import loquet.Observation;
+
+/** Maps each command to the client's public API. */
+final class Commands {
+    private final Map<String, LoquetClient> clients = new ConcurrentHashMap<>();
+    private final Map<String, LockHandle> locks = new ConcurrentHashMap<>();
+
+    /** Returns the fields of "ok", or null for "none". */
+    Map<String, ?> run(Line line) throws InterruptedException, ExecutionException {
+        LoquetClient client = clients.get(line.fields().getOrDefault("client", ""));
+        String key = line.text("key");
+        return switch (line.word()) {
+            case "acquire" -> keep(line, client.lock(key, options(line)));
+            case "try" -> client.tryLock(key, options(line)).map(lock -> keep(line, lock)).orElse(null);
+            case "adopt" -> keep(line, client.adopt(key, Long.parseUnsignedLong(line.text("token")), options(line)));
+            case "acquire_all" -> acquireAll(client, line);
+            case "campaign" -> keep(line, client.election(key, line.time("lease")).campaign(line.value()));
+            case "lead" -> lead(client, line);
+            case "leader" -> describe(client.election(key).leader());
+            case "observe" -> observe(client, line);
+            case "who" -> describe(client.status(key, 0));
+            case "check" -> check(locks.get(line.text("lock")));
+            case "pairs" -> pairs(client, line);
+            default -> {
+                runWithoutResult(client, line);
+                yield Map.of();
+            }
+        };
+    }
+
+    private void runWithoutResult(LoquetClient client, Line line) {
+        switch (line.word()) {
+            case "open" -> clients.put(line.text("client"), open(line));
+            case "close" -> client.close();
+            case "release" -> locks.get(line.text("lock")).release();
+            case "renew" -> ((LoquetLock) locks.get(line.text("lock"))).renew(line.time("lease"));
+            default -> throw new IllegalArgumentException("unknown command " + line.word());
+        }
+    }
+
+    private static LoquetClient open(Line line) {
+        ClientBuilder builder = LoquetClient.builder().endpoints(line.text("endpoints"));
+        Optional.ofNullable(line.text("name")).ifPresent(builder::name);
+        Optional.ofNullable(line.text("cert")).map(Path::of).ifPresent(builder::certFile);
+        Optional.ofNullable(line.text("key")).map(Path::of).ifPresent(builder::keyFile);
+        Optional.ofNullable(line.text("ca")).map(Path::of).ifPresent(builder::caFile);
+        Optional.ofNullable(line.text("tls")).map("1"::equals).ifPresent(builder::tls);
+        return builder.build();
+    }
+
+    private static boolean isKept(Line line) {
+        return !"0".equals(line.text("keep"));
+    }
+
+    private static LockOptions options(Line line) {
+        return LockOptions.defaults().withWait(line.time("wait")).withLease(line.time("lease")).withAutoRenew(isKept(line))
+                .withLimit(Integer.parseInt(line.fields().getOrDefault("limit", "1"))).withValue(line.value());
+    }
+
+    private void register(Line line, LockHandle lock) {
+        locks.put(line.text("lock"), lock);
+        if (isKept(line)) {
+            lock.onLost(loss -> Line.write("*", "lost", Map.of("lock", line.text("lock"), "text", loss.getMessage())));
+        }
+    }
+
+    private Map<String, ?> keep(Line line, LoquetLock lock) {
+        register(line, lock);
+        return Map.of("token", Long.toUnsignedString(lock.token()));
+    }
+
+    private Map<String, ?> acquireAll(LoquetClient client, Line line) throws InterruptedException {
+        List<String> keys = line.text("keys").isEmpty() ? List.of() : List.of(line.text("keys").split("\n", -1));
+        LockSet set = client.lockAll(keys, options(line));
+        register(line, set);
+        return Map.of("tokens", keys.stream().map(key -> Long.toUnsignedString(set.token(key))).collect(Collectors.joining(",")));
+    }
+
+    private static Map<String, ?> lead(LoquetClient client, Line line) throws InterruptedException, ExecutionException {
+        client.election(line.text("key"), line.time("lease")).run(line.value(), leadership -> {
+            Line.write("*", "elected", Map.of("call", line.number(), "token", Long.toUnsignedString(leadership.token())));
+            try {
+                Thread.sleep(Long.MAX_VALUE);
+            } finally {
+                Line.write("*", "deposed", Map.of("call", line.number()));
+            }
+        });
+        return Map.of();
+    }
+
+    private static Map<String, ?> observe(LoquetClient client, Line line) throws InterruptedException {
+        try (Observation observation = client.election(line.text("key")).observe()) {
+            while (true) {
+                KeyState state = observation.next();
+                Map<String, Object> fields = describe(state);
+                fields.putAll(Map.of("call", line.number(), "reset", state.reset() ? 1 : 0));
+                Line.write("*", "event", fields);
+            }
+        }
+    }
+
+    private static Map<String, Object> describe(KeyState state) {
+        Map<String, Object> fields = new HashMap<>(Map.of("holders", state.holders(),
+                "instance", Long.toUnsignedString(state.instance()), "revision", Long.toUnsignedString(state.revision())));
+        state.leader().ifPresent(leader -> fields.putAll(Map.of("name", leader.name(), "value", HexFormat.of().formatHex(leader.value()))));
+        return fields;
+    }
+
+    private static Map<String, Object> describe(KeyStatus status) {
+        Map<String, Object> fields = new HashMap<>(Map.of("holders", status.holders(), "waiters", status.waiters()));
+        status.holder().ifPresent(holder -> fields.putAll(Map.of("limit", holder.limit(), "name", holder.name())));
+        return fields;
+    }
+
+    private static Map<String, ?> check(LockHandle lock) {
+        Duration left = lock.remaining();
+        lock.check();
+        return Map.of("left", left.toMillis());
+    }
+
+    private static Map<String, ?> pairs(LoquetClient client, Line line) throws InterruptedException, ExecutionException {
+        long end = System.nanoTime() + line.time("time").toNanos();
+        List<Callable<Long>> callers = new ArrayList<>();
+        for (int i = 0; i < Integer.parseInt(line.text("callers")); i++) {
+            String key = line.text("key") + i;
+            callers.add(() -> {
+                long count = 0;
+                while (System.nanoTime() - end < 0) {
+                    client.lock(key).release();
+                    count++;
+                }
+                return count;
+            });
+        }
+        ExecutorService threads = Executors.newCachedThreadPool();
+        try {
+            long total = 0;
+            for (Future<Long> count : threads.invokeAll(callers)) {
+                total += count.get();
+            }
+            return Map.of("pairs", total);
+        } finally {
+            threads.shutdown();
+        }
+    }
+}
