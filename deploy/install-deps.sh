@@ -29,10 +29,10 @@ command -v java >/dev/null || zookeeper+=(default-jre-headless)
 # For testing the web UI, the metrics and TLS, and for linting JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus prometheus-alertmanager python3-yaml eslint
     node-typescript flake8 mypy nginx libnss3-tools golang-cfssl jq)
-# For testing the Python, Node.js and Go clients. Go's race detector needs gcc. golang-src is listed explicitly because
-# apt does not take dependencies from backports by itself.
+# For testing the Python, Node.js, Go and Java clients. Go's race detector needs gcc. golang-src is listed explicitly
+# because apt does not take dependencies from backports by itself.
 clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
-    python3-setuptools python3-wheel python3-venv python3-pip postgresql sqlite3)
+    python3-setuptools python3-wheel python3-venv python3-pip postgresql sqlite3 default-jdk-headless maven)
 # A Node.js installed from another source includes npm and conflicts with Debian's packages.
 command -v node >/dev/null || clients+=(nodejs)
 command -v npm >/dev/null || clients+=(npm)

@@ -52,6 +52,7 @@ nav:
       - python.md
       - node.md
       - go.md
+      - java.md
       - http-api.md
       - protocol.md
       - locks-api.md

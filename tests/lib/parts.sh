@@ -441,7 +441,7 @@ tls_library() {
 
 client_check() {
     environment
-    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "client/$1/check.sh"
+    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "client/$1/check.sh" "${@:2}"
 }
 
 conformance() {

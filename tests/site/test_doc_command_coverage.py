@@ -20,6 +20,7 @@ ELSEWHERE = {
     "docs/go.md": "client/go/doc_examples_test.go",
     "docs/http-api.md": "tests/http/test_http_locks.py",
     "docs/install.md": "tests/packages/manual.py",
+    "docs/java.md": "client/java/check.sh",
     "docs/node.md": "client/node/test/package.test.js",
     "docs/python.md": "client/python/tests/test_doc_examples.py",
     "docs/security.md": "tests/security/test_manual_examples.py",

@@ -37,7 +37,7 @@ public final class ClientBuilder {
         this.environment = environment;
     }
 
-    /** Sets up to 16 servers as {@code HOST[:PORT]}, separately or comma-separated. Default: {@code LOQUET_ENDPOINTS}, or 127.0.0.1:7311. */
+    /** Sets up to 16 servers as {@code HOST[:PORT]}, also comma-separated. Default: {@code LOQUET_ENDPOINTS}, or 127.0.0.1:7311. */
     public ClientBuilder endpoints(String... servers) {
         return endpoints(List.of(servers));
     }

@@ -57,8 +57,8 @@ final class Endpoints {
         }
         String host = match.group(1) != null ? match.group(1) : match.group(2);
         try {
-            boolean isIpv6 = host.contains(":");
-            return new Endpoint(host, port, isIpv6 || IPV4.matcher(host).matches() ? InetAddress.getByName(isIpv6 ? "[" + host + "]" : host) : null);
+            String literal = host.contains(":") ? "[" + host + "]" : IPV4.matcher(host).matches() ? host : null;
+            return new Endpoint(host, port, literal == null ? null : InetAddress.getByName(literal));
         } catch (UnknownHostException e) {
             throw invalid(given, "invalid IPv6 address");
         }

@@ -128,7 +128,8 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         } catch (LockLostException e) {
             throw e;
         } catch (LoquetException e) {
-            driver.reporter().log(Level.WARNING, "a key may stay locked until its lease expires: ", keyList() + ": " + e.getMessage(), null);
+            driver.reporter().log(Level.WARNING, "a key may stay locked until its lease expires: ",
+                    keyList() + ": " + e.getMessage(), null);
         }
     }
 

@@ -5,9 +5,9 @@ import static java.util.Objects.requireNonNull;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import loquet.internal.core.Observe;
 import loquet.internal.io.Driver;
@@ -21,11 +21,9 @@ import loquet.internal.io.Driver;
 public final class Observation implements AutoCloseable {
     private final Driver driver;
     private final Observe operation;
-    private final ReentrantLock mutex = new ReentrantLock();
-    private final Condition changed = mutex.newCondition();
-    private KeyState latest;
-    private boolean ended;
-    private boolean closed;
+    private final AtomicReference<KeyState> latest = new AtomicReference<>();
+    private final Semaphore changed = new Semaphore(0);
+    private volatile boolean closed;
 
     private Observation(Driver driver, String key) {
         this.driver = driver;
@@ -34,7 +32,7 @@ public final class Observation implements AutoCloseable {
 
     static Observation start(Driver driver, String key) {
         Observation observation = new Observation(driver, key);
-        driver.run(() -> observation.operation.start(() -> observation.update(() -> observation.ended = true)));
+        driver.run(() -> observation.operation.start(observation::signal));
         return observation;
     }
 
@@ -71,7 +69,7 @@ public final class Observation implements AutoCloseable {
                     listener.accept(next());
                 }
             } catch (InterruptedException | RuntimeException | Error e) {
-                if (e instanceof ClientClosedException && isClosed()) {
+                if (e instanceof ClientClosedException && closed) {
                     future.complete(null);
                 } else {
                     future.completeExceptionally(e);
@@ -84,54 +82,42 @@ public final class Observation implements AutoCloseable {
     /** Ends the observation, and the calls that are waiting for a state. It is idempotent. */
     @Override
     public void close() {
-        update(() -> closed = true);
+        closed = true;
+        signal();
         driver.run(operation::abandon);
     }
 
-    private boolean isClosed() {
-        mutex.lock();
-        try {
-            return closed;
-        } finally {
-            mutex.unlock();
-        }
-    }
-
     /** A reset that the reader has not seen carries over to the state that replaces it. */
-    private void offer(KeyState state) {
-        update(() -> latest = latest == null || !latest.reset() ? state
+    void offer(KeyState state) {
+        latest.updateAndGet(skipped -> skipped == null || !skipped.reset() ? state
                 : new KeyState(state.holders(), state.leader(), state.instance(), state.revision(), true));
+        signal();
     }
 
-    private void update(Runnable change) {
-        mutex.lock();
-        try {
-            change.run();
-            changed.signalAll();
-        } finally {
-            mutex.unlock();
+    /** Wakes one reader. It takes no lock, because the selector thread calls it. */
+    private void signal() {
+        if (changed.availablePermits() == 0) {
+            changed.release();
         }
     }
 
     /** Returns null after the timeout. */
     private KeyState take(long timeoutNanos) throws InterruptedException {
-        mutex.lockInterruptibly();
-        try {
-            long left = timeoutNanos;
-            while (latest == null && !ended && !closed && left > 0) {
-                left = changed.awaitNanos(left);
-            }
-            if (closed) {
-                throw new ClientClosedException("the observation is closed", null);
-            }
-            if (latest == null && ended) {
-                throw operation.failure().toException();
-            }
-            KeyState state = latest;
-            latest = null;
-            return state;
-        } finally {
-            mutex.unlock();
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
         }
+        long began = System.nanoTime();
+        do {
+            boolean hasEnded = operation.isDone();
+            KeyState state = closed ? null : latest.getAndSet(null);
+            if (state != null) {
+                return state;
+            }
+            if (closed || hasEnded) {
+                signal(); // Other readers must end too.
+                throw closed ? new ClientClosedException("the observation is closed", null) : operation.failure().toException();
+            }
+        } while (changed.tryAcquire(Math.max(timeoutNanos, 0) - (System.nanoTime() - began), TimeUnit.NANOSECONDS));
+        return null;
     }
 }

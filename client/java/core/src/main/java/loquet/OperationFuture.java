@@ -28,7 +28,7 @@ final class OperationFuture<T> extends CompletableFuture<T> {
         return start(driver, operation, () -> outcome(operation), () -> { });
     }
 
-    /** Starts an operation. {@code outcome} returns the future's value or throws, and {@code onUndelivered} runs if nobody gets the value. */
+    /** Starts an operation. {@code outcome} returns the future's value or throws, and {@code onUndelivered} runs if nobody gets it. */
     static <T> CompletableFuture<T> start(Driver driver, Operation<?> operation, Supplier<T> outcome, Runnable onUndelivered) {
         OperationFuture<T> future = new OperationFuture<>(driver, operation);
         driver.submit(operation, () -> future.deliver(outcome, onUndelivered));

@@ -174,7 +174,8 @@ final class Session {
         Claim claim = entry.holders().get(index);
         long heldMs = (long) ((table.now() - claim.grantedAt) * 1000);
         long leftMs = Math.min((long) ((claim.expiresAt - table.now()) * 1000), service.maxLeaseMs);
-        output.accept(Frame.of('W', key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs).with(nameOf(claim), new byte[0]));
+        Frame response = Frame.of('W', key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs);
+        output.accept(response.with(nameOf(claim), new byte[0]));
     }
 
     private void sendEvent(Id id) {

@@ -123,7 +123,8 @@ public final class Acquire extends Operation<Lease> {
             queryHolder();
         } else {
             String limit = request.response.op() == 'F' ? ": " + Refusals.limit((int) request.response.field(1)) : "";
-            fail(Failure.of(Kind.BUSY, request.connection.describe("is at a resource limit and cannot accept " + Text.quoted(key) + limit)));
+            fail(Failure.of(Kind.BUSY,
+                    request.connection.describe("is at a resource limit and cannot accept " + Text.quoted(key) + limit)));
         }
     }
 

@@ -1,6 +1,7 @@
 package loquet.internal.core;
 
 import java.util.function.Consumer;
+import loquet.internal.wire.Protocol;
 
 /** Acquires a key with a value, however long that takes (the "campaign until canceled" rule). */
 public final class Campaign extends Operation<Lease> {
@@ -11,7 +12,9 @@ public final class Campaign extends Operation<Lease> {
 
     public Campaign(Core core, String key, long leaseMs, byte[] value, Consumer<Failure> onLoss) {
         super(core, key);
-        this.terms = new Terms(Limits.CAMPAIGN_WAIT_MS, leaseMs, 1, true, value, false);
+        // Without a value, a campaign also works on servers that know only the A frame.
+        long waitMs = value.length == 0 && Lease.fitsBasicFrame(leaseMs) ? Protocol.BASIC_MAX_MS : Limits.CAMPAIGN_WAIT_MS;
+        this.terms = new Terms(waitMs, leaseMs, 1, true, value, false);
         this.onLoss = onLoss;
     }
 

@@ -91,7 +91,7 @@ public final class Connection {
 
     /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */
     public void opened(String certificateName) {
-        identity = certificateName;
+        identity = Objects.requireNonNullElse(certificateName, "this client");
         pingedAt = scheduler.running;
         write(Frame.of('P', "", Protocol.PROBE_3));
         write(Frame.of('P', "", Protocol.PROBE));
@@ -437,8 +437,7 @@ public final class Connection {
     private void handleFailed(Request request, int reason) {
         String right = request.op == 'W' || request.op == 'O' ? "see" : "lock";
         Failure failure = switch (reason) {
-            case Protocol.F_DENIED -> Failure.of(Kind.DENIED,
-                    Objects.requireNonNullElse(identity, "this client") + " lacks the right '" + right + "' on " + Text.quoted(request.key));
+            case Protocol.F_DENIED -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
             case Protocol.F_RANGE -> Failure.of(Kind.INVALID, describe(request.op == 'O' ? "does not support this kind of watch"
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
             case Protocol.F_LEVEL -> Failure.of(Kind.INVALID, Refusals.LEVEL_TOO_LOW);

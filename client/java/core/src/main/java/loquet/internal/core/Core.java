@@ -130,7 +130,8 @@ public final class Core {
 
     /** Starts a release that nobody needs to wait for. If it fails, the lock is freed when its lease expires. */
     Operation<?> releaseInBackground(String key, long token, long leaseMs) {
-        double seconds = leaseMs > Protocol.BASIC_MAX_MS ? Limits.FIRST_LEASE_MS / 1000.0 : Math.min(leaseMs / 1000.0, Limits.REQUEST_TIMEOUT);
+        boolean isLong = leaseMs > Protocol.BASIC_MAX_MS;
+        double seconds = isLong ? Limits.FIRST_LEASE_MS / 1000.0 : Math.min(leaseMs / 1000.0, Limits.REQUEST_TIMEOUT);
         IdempotentCall call = new IdempotentCall(this, 'R', token, key, seconds);
         call.detach();
         return call;

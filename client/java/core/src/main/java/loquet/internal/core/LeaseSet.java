@@ -68,7 +68,8 @@ public final class LeaseSet implements Holding {
         void begin() {
             check();
             if (loss != null) {
-                members.stream().filter(each -> each.loss == null || each.loss.kind() != Failure.Kind.LOST).forEach(Lease::releaseInBackground);
+                members.stream().filter(each -> each.loss == null || each.loss.kind() != Failure.Kind.LOST)
+                        .forEach(Lease::releaseInBackground);
                 fail(loss);
                 return;
             }

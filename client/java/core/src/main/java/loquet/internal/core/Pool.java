@@ -197,7 +197,8 @@ final class Pool {
 
     /** Returns how many more connections may be opened for waits. */
     int roomForWaits() {
-        return Limits.WAIT_CONNECTIONS - (int) connections.stream().filter(each -> (each.isUsable() || each.suspect) && each != shared).count();
+        long inUse = connections.stream().filter(each -> (each.isUsable() || each.suspect) && each != shared).count();
+        return Limits.WAIT_CONNECTIONS - (int) inUse;
     }
 
     /** Reports that no further connection can be opened. For a while, all requests use the existing ones. */
@@ -309,7 +310,8 @@ final class Pool {
     private void reportDisconnect(Server server, String text) {
         if (server.announced) {
             server.announced = false;
-            core.report(new Report(Event.Kind.DISCONNECTED, null, 0, server.endpoint, Double.NaN, Failure.of(Failure.Kind.UNAVAILABLE, text)));
+            Failure failure = Failure.of(Failure.Kind.UNAVAILABLE, text);
+            core.report(new Report(Event.Kind.DISCONNECTED, null, 0, server.endpoint, Double.NaN, failure));
         }
     }
 

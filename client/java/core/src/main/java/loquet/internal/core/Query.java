@@ -56,7 +56,8 @@ public final class Query<T> extends Operation<T> {
     static KeyState parseState(Frame event, boolean reset) {
         int holders = (int) event.field(3);
         Name name = Name.parse(event.name());
-        Optional<Leader> leader = holders == 0 ? Optional.empty() : Optional.of(new Leader(name.text, name.identity, name.address, event.value()));
+        Optional<Leader> leader = holders == 0 ? Optional.empty()
+                : Optional.of(new Leader(name.text, name.identity, name.address, event.value()));
         return new KeyState(holders, leader, event.field(1), event.field(2), reset);
     }
 

@@ -66,7 +66,8 @@ public final class Credentials {
         engine.setUseClientMode(true);
         SSLParameters parameters = engine.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        parameters.setProtocols(Arrays.stream(parameters.getProtocols()).filter(each -> each.matches("TLSv1\\.[23]")).toArray(String[]::new));
+        parameters.setProtocols(Arrays.stream(parameters.getProtocols())
+                .filter(each -> each.matches("TLSv1\\.[23]")).toArray(String[]::new));
         parameters.setCipherSuites(Arrays.stream(parameters.getCipherSuites())
                 .filter(each -> each.matches("TLS_(ECDHE_\\w+_WITH_)?(AES_\\d+_GCM|CHACHA20_POLY1305)_SHA\\d+")).toArray(String[]::new));
         engine.setSSLParameters(parameters);

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -46,7 +47,8 @@ public final class Driver implements Executor {
     private Driver(List<Endpoint> endpoints, String name, Credentials credentials, Consumer<? super Event> hook) throws IOException {
         this.endpoints = List.copyOf(endpoints);
         reporter = new Reporter(hook, this);
-        core = new Core(new Core.Config(this.endpoints, name, credentials != null, reporter::submit), ThreadLocalRandom.current().nextLong());
+        Core.Config config = new Core.Config(this.endpoints, name, credentials != null, reporter::submit);
+        core = new Core(config, ThreadLocalRandom.current().nextLong());
         network = new Network(this, core, credentials);
         selectorThread = workers.newThread("loquet-selector", this::loop);
     }
@@ -179,7 +181,7 @@ public final class Driver implements Executor {
 
     /** Returns when the next iteration is due. */
     private double iterate() throws IOException {
-        mutex.lock();
+        lockAheadOfQueue();
         try {
             double now = Clock.now();
             core.advance(now);
@@ -194,6 +196,21 @@ public final class Driver implements Executor {
             return sleepsUntil;
         } finally {
             mutex.unlock();
+        }
+    }
+
+    /**
+     * Takes the mutex without depending on its queue. The thread at the head may be a virtual thread that gets no carrier for a long time,
+     * and those behind it are not woken meanwhile. Each new attempt takes a free mutex at once.
+     */
+    private void lockAheadOfQueue() {
+        boolean isLocked = false;
+        while (!isLocked) {
+            try {
+                isLocked = mutex.tryLock(1, TimeUnit.MILLISECONDS);
+            } catch (InterruptedException ignored) {
+                // Only closing the client ends this thread.
+            }
         }
     }
 

@@ -3,9 +3,11 @@ package loquet.internal.io;
 import java.lang.System.Logger.Level;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import loquet.Event;
 import loquet.internal.core.Report;
@@ -26,7 +28,8 @@ public final class Reporter {
     private final System.Logger logger = System.getLogger("loquet");
     private final Consumer<? super Event> hook;
     private final Executor workers;
-    private final ArrayBlockingQueue<Report> backlog = new ArrayBlockingQueue<>(BACKLOG_MAX);
+    private final Queue<Report> backlog = new ConcurrentLinkedQueue<>();
+    private final AtomicInteger backlogSize = new AtomicInteger();
     private final AtomicBoolean draining = new AtomicBoolean();
     private final Map<String, Period> periods = new HashMap<>();
     private volatile boolean wasDisconnected;
@@ -70,14 +73,23 @@ public final class Reporter {
         if (hook == null && (report.kind() == Event.Kind.RENEWED || report.kind() == Event.Kind.CONNECTED && !wasDisconnected)) {
             return;
         }
-        while (!backlog.offer(report)) {
-            backlog.poll();
+        backlog.add(report);
+        if (backlogSize.incrementAndGet() > BACKLOG_MAX) {
+            takeOldest();
         }
         drainSoon();
     }
 
     void submitDefect(Throwable error) {
         workers.execute(() -> log(Level.ERROR, "the client has stopped after an unexpected error", "", error));
+    }
+
+    private Report takeOldest() {
+        Report report = backlog.poll();
+        if (report != null) {
+            backlogSize.decrementAndGet();
+        }
+        return report;
     }
 
     private void drainSoon() {
@@ -88,7 +100,7 @@ public final class Reporter {
 
     private void drain() {
         try {
-            for (Report report = backlog.poll(); report != null; report = backlog.poll()) {
+            for (Report report = takeOldest(); report != null; report = takeOldest()) {
                 log(report);
                 callHook(report);
             }

@@ -1,0 +1,53 @@
+#!/bin/bash
+# Builds and checks the Java libraries.
+#
+# usage: client/java/check.sh [build|lint|test]...     (default: all three)
+#   build   runs the install command of docs/java.md, with compiler warnings as errors
+#   lint    runs Checkstyle and SpotBugs on that build
+#   test    runs the tests, including those against a real server (*IT) and the examples of docs/java.md
+#
+# The server is $LOQUETD, or the release build in $LQ_BUILD. Maven's local repository is in $LQ_BUILD, and the first run
+# fills it from Maven Central. Requires the packages from `deploy/install-deps.sh build clients`.
+set -uo pipefail
+
+root=$(cd "$(dirname "$0")/../.." && pwd)
+out=$(realpath -m "${LQ_BUILD:-$root/build}")
+LOQUETD=$(realpath -m "${LOQUETD:-$out/release/server/loquetd}")
+export LOQUETD
+options=(--batch-mode --quiet -Plint "-Dmaven.repo.local=$out/maven")
+
+give_up() {
+    echo "check: $*" >&2
+    exit 1
+}
+
+step_build() {
+    local command
+    read -ra command < <(grep -m1 '^mvn ' docs/java.md) || give_up "docs/java.md has no install command"
+    "${command[@]}" "${options[@]}"
+}
+
+step_lint() {
+    mvn -f client/java "${options[@]}" checkstyle:check spotbugs:check || return
+    echo "$(find client/java -name '*.java' -not -path '*/target/*' | wc -l) passed, 0 failed"
+}
+
+step_test() {
+    local status=0
+    [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
+    rm -rf client/java/*/target/surefire-reports
+    mvn -f client/java "${options[@]}" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
+    client/java/count_tests.py client/java/*/target/surefire-reports/TEST-*.xml && return "$status"
+}
+
+command -v mvn >/dev/null || give_up "mvn is not in PATH: run deploy/install-deps.sh clients"
+cd "$root" || exit 1
+[ $# -gt 0 ] || set -- build lint test
+for step; do
+    case $step in
+    build) step_build ;;
+    lint) step_lint ;;
+    test) step_test ;;
+    *) give_up "unknown step '$step': expected build, lint or test" ;;
+    esac || exit
+done

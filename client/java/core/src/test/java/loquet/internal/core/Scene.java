@@ -1,0 +1,134 @@
+package loquet.internal.core;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+
+import java.net.InetAddress;
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import loquet.internal.wire.Codec;
+import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
+
+/** Drives a core with a fake clock and a scripted server, which handles the handshake and pings by itself. */
+final class Scene {
+    /** A request that the server has received. */
+    record Sent(Connection connection, Frame frame) {
+    }
+
+    final Core core = new Core(new Core.Config(List.of(new Endpoint("server", 1, InetAddress.getLoopbackAddress())), "", false,
+            report -> { }), 1);
+    final List<Sent> inbox = new ArrayList<>();
+    final List<Failure> losses = new ArrayList<>();
+    int level = 3;
+    double now = 100;
+
+    private final Set<Connection> opened = new HashSet<>();
+    private long lastToken;
+
+    static Terms terms(long waitMs, long leaseMs, boolean renews) {
+        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false);
+    }
+
+    void run(Runnable action) {
+        core.advance(now);
+        action.run();
+        core.runReady();
+        for (Connection connection = core.nextChanged(); connection != null; connection = core.nextChanged()) {
+            if (opened.add(connection)) {
+                connection.opened(null);
+            }
+            serve(connection);
+            core.runReady();
+        }
+    }
+
+    <T extends Operation<?>> T start(T operation) {
+        run(operation::detach);
+        return operation;
+    }
+
+    /** Lets time pass while the process is running. */
+    void pass(double seconds) {
+        double end = now + seconds;
+        while (core.due() <= end) {
+            now = Math.max(now, core.due());
+            run(core::runTimers);
+        }
+        now = end;
+        run(core::runTimers);
+    }
+
+    /** Lets time pass while the process is stopped. */
+    void stall(double seconds) {
+        now += seconds;
+        run(core::runTimers);
+    }
+
+    /** Returns the opcodes of the requests that the test has not taken. */
+    String ops() {
+        return inbox.stream().map(sent -> String.valueOf(sent.frame.op())).collect(Collectors.joining());
+    }
+
+    Sent take(char op) {
+        assertEquals(String.valueOf(op), ops().substring(0, Math.min(1, inbox.size())), ops());
+        return inbox.remove(0);
+    }
+
+    void send(Connection connection, Frame response) {
+        run(() -> deliver(connection, response));
+    }
+
+    void respond(Sent request, char op) {
+        send(request.connection, Frame.of(op, request.frame.key(), request.frame.lastField()));
+    }
+
+    void refuse(Sent request, int reason) {
+        send(request.connection, Frame.of('F', request.frame.key(), request.frame.op(), reason, request.frame.lastField()));
+    }
+
+    void grant(Sent request) {
+        send(request.connection, Frame.of('A', request.frame.key(), ++lastToken, request.frame.lastField()));
+    }
+
+    void event(Sent watch, long instance, long revision, int holders) {
+        send(watch.connection, Frame.of('O', watch.frame.key(), watch.frame.lastField(), instance, revision, holders));
+    }
+
+    Lease hold(long leaseMs, boolean renews) {
+        Acquire acquire = start(new Acquire(core, "job", terms(0, leaseMs, renews), losses::add));
+        grant(take('A'));
+        assertNull(acquire.failure());
+        return acquire.result();
+    }
+
+    private static void deliver(Connection connection, Frame response) {
+        connection.receive(Codec.RESPONSES.encode(response, ByteBuffer.allocate(0)).flip());
+    }
+
+    private void serve(Connection connection) {
+        ByteBuffer output = connection.output().flip();
+        ByteBuffer input = ByteBuffer.allocate(output.remaining()).put(output).flip();
+        output.clear();
+        try {
+            while (input.hasRemaining() && !connection.isClosed()) {
+                Frame request = Codec.REQUESTS.decode(input);
+                if (request.op() != 'P') {
+                    inbox.add(new Sent(connection, request));
+                    continue;
+                }
+                if (request.field(0) == Protocol.PROBE) {
+                    deliver(connection, Frame.of('I', "", level, 1));
+                }
+                deliver(connection, request);
+            }
+        } catch (ProtocolException e) {
+            throw new AssertionError(e);
+        }
+    }
+}

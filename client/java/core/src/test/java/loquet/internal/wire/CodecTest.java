@@ -1,0 +1,127 @@
+package loquet.internal.wire;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import loquet.Support;
+import org.json.JSONObject;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests the codec against the golden vectors, and against damaged copies of them. */
+class CodecTest {
+    private static final HexFormat HEX = HexFormat.of();
+    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode id "
+            + "instance revision index holders limit waiters held left token owner nonce").split(" "));
+
+    private static JSONObject load(String name) throws IOException {
+        return new JSONObject(Files.readString(Support.ROOT.resolve("tests/golden/" + name + ".json")));
+    }
+
+    private static Map<String, JSONObject> vectors(JSONObject file) {
+        Map<String, JSONObject> vectors = new LinkedHashMap<>();
+        file.getJSONArray("vectors").forEach(each -> vectors.put(((JSONObject) each).getString("name"), (JSONObject) each));
+        assertTrue(vectors.size() > 3);
+        return vectors;
+    }
+
+    private static Frame frameOf(JSONObject json) {
+        long[] fields = WIRE_ORDER.stream().filter(json::has).mapToLong(name -> name.equals("failed") ? json.getString(name).charAt(0)
+                : json.get(name) instanceof String hex ? Long.parseUnsignedLong(hex, 16) : json.getLong(name)).toArray();
+        return Frame.of(json.getString("op").charAt(0), json.optString("key", json.optString("text")), fields)
+                .with(json.optString("name"), HEX.parseHex(json.optString("value")));
+    }
+
+    private static String describe(Frame frame) {
+        return List.of(frame.op(), Arrays.toString(frame.fields()), frame.key(), frame.name(), HEX.formatHex(frame.value())).toString();
+    }
+
+    private static String encode(Codec codec, Frame frame) {
+        ByteBuffer output = codec.encode(frame, ByteBuffer.allocate(0));
+        return HEX.formatHex(output.array(), 0, output.position());
+    }
+
+    /** Checks a stream of vectors, whole and cut at every byte. */
+    private static void check(Codec codec, List<JSONObject> stream) throws ProtocolException {
+        ByteBuffer input = ByteBuffer.wrap(HEX.parseHex(stream.stream().map(each -> each.getString("hex")).collect(Collectors.joining())));
+        for (JSONObject vector : stream) {
+            String name = vector.getString("name");
+            if (vector.has("error")) {
+                assertThrows(ProtocolException.class, () -> codec.decode(input), name);
+                return;
+            }
+            if (vector.has("more")) {
+                assertNull(codec.decode(input), name);
+                return;
+            }
+            int end = input.position() + vector.getString("hex").length() / 2;
+            for (int cut = input.position(); cut < end; cut++) {
+                assertNull(codec.decode(input.duplicate().limit(cut)), name);
+            }
+            Frame expected = frameOf(vector.getJSONObject("frame"));
+            assertEquals(describe(expected), describe(codec.decode(input)), name);
+            assertEquals(end, input.position(), name);
+            assertEquals(vector.getString("hex"), encode(codec, expected), name);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch"})
+    void requests(String suffix) throws IOException {
+        for (JSONObject vector : vectors(load("requests" + suffix)).values()) {
+            if (vector.has("frame")) {
+                check(Codec.REQUESTS, List.of(vector));
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch"})
+    void responses(String suffix) throws IOException {
+        JSONObject file = load("answers" + suffix);
+        Map<String, JSONObject> vectors = vectors(file);
+        for (JSONObject vector : vectors.values()) {
+            check(Codec.RESPONSES, List.of(vector));
+        }
+        for (Object stream : file.getJSONArray("streams")) {
+            check(Codec.RESPONSES, ((JSONObject) stream).getJSONArray("of").toList().stream().map(vectors::get).toList());
+        }
+    }
+
+    @Test
+    void damagedResponsesAreRejectedOrSurviveARoundTrip() throws IOException {
+        Random random = Support.random();
+        List<byte[]> samples = new ArrayList<>();
+        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"))
+                .forEach(file -> vectors(file).values().forEach(each -> samples.add(HEX.parseHex(each.getString("hex") + "0a"))));
+        int rejected = 0;
+        for (int round = 0; round < 20_000; round++) {
+            byte[] data = samples.get(random.nextInt(samples.size())).clone();
+            data[random.nextInt(Math.min(data.length, 64))] = (byte) random.nextInt();
+            ByteBuffer input = ByteBuffer.wrap(data);
+            try {
+                Frame frame = Codec.RESPONSES.decode(input);
+                assertEquals(HEX.formatHex(data, 0, input.position()), frame == null ? "" : encode(Codec.RESPONSES, frame));
+            } catch (ProtocolException e) {
+                rejected++;
+            }
+        }
+        assertTrue(rejected > 1000 && rejected < 19_000, "rejected " + rejected);
+    }
+}

@@ -1,0 +1,99 @@
+package loquet.testing;
+
+import static loquet.Support.PATIENT;
+import static loquet.Support.assertContains;
+import static loquet.Support.eventually;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import loquet.InvalidRequestException;
+import loquet.LockHeldException;
+import loquet.LockOptions;
+import loquet.LoquetClient;
+import loquet.LoquetLock;
+import loquet.Observation;
+import loquet.ServerBusyException;
+import loquet.UnavailableException;
+import loquet.UnknownOutcomeException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests the controls that a real server lacks. */
+class FakeServerTest {
+    private final FakeServer server = FakeServer.start(Duration.ofMinutes(10));
+    private final LoquetClient client = server.client();
+
+    @AfterEach
+    void stop() {
+        server.close();
+    }
+
+    @Test
+    void aHoldBlocksTheKeyUntilItIsClosed() throws Exception {
+        FakeServer.Hold hold = server.hold("job", "cron", 1, "v");
+        assertEquals(List.of(new FakeServer.Grant("cron", hold.token(), 1, "v")), server.holders("job"));
+        assertThrows(LockHeldException.class, () -> server.hold("job"));
+        CompletableFuture<LoquetLock> waiter = client.lockAsync("job", PATIENT);
+        eventually("the waiter", () -> server.waiters("job") == 1);
+        hold.close();
+        assertTrue(waiter.get().token() > hold.token());
+    }
+
+    @Test
+    void holdersKnowOfAForcedReleaseAtOnce() throws Exception {
+        LockOptions shared = LockOptions.defaults().withLimit(2);
+        LoquetLock first = client.lock("job", shared);
+        LoquetLock second = server.client().lock("job", shared.withAutoRenew(false));
+        assertEquals(2, server.forceRelease("job"));
+        assertTrue(first.awaitLoss(Duration.ZERO));
+        assertFalse(second.isHeld());
+        assertEquals(0, server.expire("job"));
+    }
+
+    @Test
+    void leasesAndWaitsEndInRealTime() throws Exception {
+        client.lock("job", LockOptions.defaults().withLease(Duration.ofSeconds(2)).withAutoRenew(false));
+        assertTrue(client.tryLock("job", PATIENT.withWait(Duration.ofMillis(300))).isEmpty());
+        client.lock("job", PATIENT);
+    }
+
+    @Test
+    void anOutageIsUnavailableAndLocksWaitsAndObserversOutlastIt() throws Exception {
+        LoquetLock lock = client.lock("job");
+        CompletableFuture<LoquetLock> waiter = client.lockAsync("job", PATIENT.withValue("next"));
+        Observation observation = client.election("job").observe();
+        observation.next();
+        server.setAvailable(false);
+        assertThrows(UnavailableException.class, () -> client.tryLock("other"));
+        server.setAvailable(true);
+        client.lock("other");
+        eventually("the waiter", () -> server.waiters("job") == 1);
+        lock.release();
+        waiter.get();
+        assertEquals("next", observation.next().leader().orElseThrow().valueAsString());
+    }
+
+    @Test
+    void injectedFaultsGrantNothing() throws Exception {
+        server.failNextAcquire(FakeServer.Fault.BUSY);
+        server.failNextAcquire(FakeServer.Fault.UNKNOWN);
+        assertThrows(ServerBusyException.class, () -> client.lock("job"));
+        assertThrows(UnknownOutcomeException.class, () -> client.lock("job"));
+        client.lock("job");
+    }
+
+    @Test
+    void aLeaseBeyondTheMaximumIsRefusedAndNeverShortened() throws Exception {
+        Duration tooLong = Duration.ofMinutes(11);
+        assertContains("max_lease",
+                assertThrows(InvalidRequestException.class, () -> client.lock("job", PATIENT.withLease(tooLong))).getMessage());
+        LoquetLock lock = client.lock("job");
+        assertContains("max_lease", assertThrows(InvalidRequestException.class, () -> lock.renew(tooLong)).getMessage());
+        assertTrue(lock.isHeld() && lock.remaining().toSeconds() < 30);
+    }
+}
