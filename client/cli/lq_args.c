@@ -175,7 +175,6 @@ static bool check_arguments(struct lq_cli *cli)
 {
     int n = cli->n_arguments, wanted = cli->command->n_arguments;
     bool is_too_many = n > wanted + cli->command->n_optional && !cli->command->runs_command;
-    const char *key = n > 0 ? cli->arguments[0] : "";
 
     if ((cli->command->options & LQ_CLI_FORCE) != 0 && (lq_cli_is_bulk(cli) || cli->up_to != 0)) {
         return check_bulk(cli);
@@ -183,8 +182,11 @@ static bool check_arguments(struct lq_cli *cli)
     if (n < wanted || is_too_many) {
         return reject_count(cli, is_too_many);
     }
-    if (cli->command->has_key && !lq_key_is_valid((const uint8_t *)key, strlen(key))) {
-        return reject_key(cli, key);
+    for (size_t i = 0; cli->command->has_key && i <= cli->n_also; i++) {
+        const char *key = lq_cli_key(cli, i);
+        if (!lq_key_is_valid((const uint8_t *)key, strlen(key))) {
+            return reject_key(cli, key);
+        }
     }
     return true;
 }
@@ -204,6 +206,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     *cli = (struct lq_cli){.began_ms = lq_time_now_ms(),
                            .wait_ms = LQ_CLI_WAIT_MS,
                            .lease_ms = LQ_CLI_LEASE_MS,
+                           .value = "",
                            .seconds = LQ_CLI_BENCH_S,
                            .connections = 1,
                            .interval_ms = LQ_CLI_INTERVAL_MS,
@@ -240,6 +243,9 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
         return usage_error(
             cli,
             "--shared and --limit are mutually exclusive: --shared allows any number of holders");
+    }
+    if (cli->is_wait_endless && (cli->command->options & LQ_CLI_VALUE) == 0) {
+        return usage_error(cli, "only acquire and run support --wait forever");
     }
     return check_arguments(cli);
 }

@@ -1,23 +1,17 @@
-/* Blocking wrappers around the client driver: an acquire that signals can interrupt, and simple
- * request/response calls. */
+/* Blocking wrappers around the client driver, for simple request/response calls. */
 #ifndef LQ_BLOCKING_REQUEST_H
 #define LQ_BLOCKING_REQUEST_H
 
 #include "lq_cli.h"
 #include "lq_held_lock.h"
 #include "lq_poll_driver.h"
-#include "lq_signals.h"
 
 /* Sets the driver's endpoints from the options and the environment. May block on DNS. Returns
  * LQ_EXIT_OK, or prints the error and returns its exit code. */
 enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver);
 
-/* Acquires the key given as the first command-line argument, with the options in `cli`. Returns
- * LQ_EXIT_OK and fills `ret_held`, or prints the error and returns its exit code. If a signal
- * interrupts the wait, returns LQ_EXIT_SIGNAL plus the signal number, and leaves no lock or queue
- * entry behind. */
-enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *driver,
-                                 const struct lq_signals *signals, struct lq_held_lock *ret_held);
+/* Waits until the driver has work, or `signal_fd` is readable. `signal_fd` may be -1. */
+void lq_blocking_await(struct lq_driver *driver, int signal_fd, int alarm_fd);
 
 /* Builds the parameters for a release, a renewal or a ping, with the deadline `by_ms`. For a ping,
  * `held` is NULL. */
@@ -29,8 +23,15 @@ struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_h
 bool lq_blocking_run(struct lq_driver *driver, struct lq_request_params *params,
                      struct lq_operation_outcome *ret_outcome);
 
+/* Like lq_blocking_run, for `n` concurrent requests. */
+bool lq_blocking_run_all(struct lq_driver *driver, struct lq_request_params *params, size_t n,
+                         struct lq_operation_outcome *ret_outcomes);
+
 /* Releases a lock, waiting at most `limit_ms` for the response. */
 struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
                                                 const struct lq_held_lock *held, uint64_t limit_ms);
+
+/* Releases locks that will not be used, waiting at most LQ_CLEANUP_RELEASE_MS. */
+void lq_blocking_release_all(struct lq_driver *driver, const struct lq_held_locks *locks);
 
 #endif

@@ -59,6 +59,10 @@ struct lq_cli {
     enum lq_cli_on_lost on_lost;
     uint64_t began_ms; /* program start time */
     uint32_t wait_ms, lease_ms;
+    bool is_wait_endless; /* --wait forever; `wait_ms` is then the wait of one attempt */
+    const char *value;    /* --value, or "" */
+    const char *also[LOQUET_KEYS_MAX - 1]; /* the keys of --also */
+    size_t n_also;
     uint32_t keep_ms;              /* --keep-at-least, or 0 if not given */
     uint16_t limit;                /* --limit, or 0 if not given */
     bool is_shared;                /* --shared */
@@ -90,6 +94,18 @@ static inline bool lq_cli_is_bulk(const struct lq_cli *cli)
     return cli->prefix != NULL || cli->holder != NULL || cli->is_all_keys;
 }
 
+/* Returns key number `i`, from 0 to `n_also`: the argument KEY, then those of --also. */
+static inline const char *lq_cli_key(const struct lq_cli *cli, size_t i)
+{
+    return i == 0 ? cli->arguments[0] : cli->also[i - 1];
+}
+
+/* Returns the maximum number of holders that the options allow; 0 means 1. */
+static inline uint16_t lq_cli_limit(const struct lq_cli *cli)
+{
+    return cli->is_shared ? UINT16_MAX : cli->limit;
+}
+
 /* Option groups. Each command lists the groups that it accepts. */
 enum lq_cli_option_set {
     LQ_CLI_COMMON = 1, /* --json, --verbose, --help; accepted by every command */
@@ -98,7 +114,7 @@ enum lq_cli_option_set {
     LQ_CLI_LEASE = 8,
     LQ_CLI_ADMIN = 16, /* --admin */
     LQ_CLI_NO_WAIT = 32,
-    LQ_CLI_RUN = 64,          /* --no-renew, --on-lost, --keep-at-least */
+    LQ_CLI_RUN = 64,          /* --also, --no-renew, --on-lost, --keep-at-least */
     LQ_CLI_CONFIG = 128,      /* --config, --no-json and the TLS options; for network commands */
     LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
     LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */
@@ -114,6 +130,7 @@ enum lq_cli_option_set {
     LQ_CLI_QUARANTINE = 524288,
     LQ_CLI_END_QUARANTINE = 1048576, /* --force */
     LQ_CLI_HOLDER = 2097152,
+    LQ_CLI_VALUE = 4194304,
 };
 
 struct lq_cli_command {
@@ -142,6 +159,8 @@ enum lq_exit lq_cmd_release(const struct lq_cli *cli);
 enum lq_exit lq_cmd_renew(const struct lq_cli *cli);
 enum lq_exit lq_cmd_run(const struct lq_cli *cli);
 enum lq_exit lq_cmd_who(const struct lq_cli *cli);
+enum lq_exit lq_cmd_watch(const struct lq_cli *cli);
+enum lq_exit lq_cmd_leader(const struct lq_cli *cli);
 enum lq_exit lq_cmd_locks(const struct lq_cli *cli);
 enum lq_exit lq_cmd_show(const struct lq_cli *cli);
 enum lq_exit lq_cmd_why(const struct lq_cli *cli);

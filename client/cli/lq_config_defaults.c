@@ -451,6 +451,7 @@ enum lq_exit lq_settings_fill(struct lq_cli *cli)
     }
     if (settings.has_wait && (cli->used & LQ_CLI_WAIT) == 0) {
         cli->wait_ms = settings.numbers.wait_ms;
+        cli->is_wait_endless = settings.numbers.is_wait_endless;
     }
     return fill_name(cli, settings.name);
 }

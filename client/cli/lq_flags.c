@@ -37,7 +37,24 @@ static const char *parse_time(const char *value, uint32_t *ret_ms)
 
 static const char *parse_wait(struct lq_cli *cli, const char *value)
 {
-    return parse_time(value, &cli->wait_ms);
+    cli->is_wait_endless = lq_number_is_forever(value);
+    cli->wait_ms = DAY_MS;
+    return cli->is_wait_endless ? NULL : parse_time(value, &cli->wait_ms);
+}
+
+static const char *parse_value(struct lq_cli *cli, const char *value)
+{
+    cli->value = value;
+    return strlen(value) <= LOQUET_VALUE_MAX ? NULL : "expected at most 1024 bytes";
+}
+
+static const char *parse_also(struct lq_cli *cli, const char *value)
+{
+    if (cli->n_also == LOQUET_KEYS_MAX - 1) {
+        return "the maximum is 64 keys in all";
+    }
+    cli->also[cli->n_also++] = value;
+    return NULL;
 }
 
 static const char *parse_lease_time(const char *value, uint32_t *ret_ms)
@@ -376,7 +393,8 @@ static const char *parse_help(struct lq_cli *cli, const char *value)
 
 const struct lq_cli_option lq_cli_options[] = {
     {"wait", "TIME",
-     "how long to wait, in seconds or as 30s, 10m, 2h: for a lock (default: one attempt), for a "
+     "how long to wait, in seconds or as 30s, 10m, 2h: for a lock (default: one attempt; forever "
+     "also retries through outages), for a "
      "cluster change or a snapshot (default 60), or for the fence state file (default: no limit)",
      LQ_CLI_WAIT, parse_wait},
     {"no-wait", NULL, "do not wait for the change to take effect", LQ_CLI_NO_WAIT, parse_no_wait},
@@ -388,6 +406,10 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_SHARED, parse_shared},
     {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
      LQ_CLI_LIMIT_QUIET, parse_limit},
+    {"value", "TEXT", "publish up to 1024 bytes with the lock, such as the leader's address",
+     LQ_CLI_VALUE, parse_value},
+    {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,
+     parse_also},
     {"keep-at-least", "TIME",
      "hold the lock for at least this long after the grant, even if the command exits sooner",
      LQ_CLI_RUN, parse_keep},

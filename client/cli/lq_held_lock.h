@@ -14,4 +14,11 @@ struct lq_held_lock {
     char key[LOQUET_KEY_MAX + 1]; /* NUL-terminated */
 };
 
+/* The locks that one command line acquired. */
+struct lq_held_locks {
+    size_t n;
+    struct lq_held_lock items[LOQUET_KEYS_MAX]; /* distinct, in the order of their grants */
+    uint8_t index_of[LOQUET_KEYS_MAX];          /* for each lq_cli_key, its index in `items` */
+};
+
 #endif

@@ -65,3 +65,11 @@ const char *lq_number_token(const char *text, uint64_t *ret_token)
     *ret_token = token;
     return NULL;
 }
+
+bool lq_number_is_forever(const char *text)
+{
+    static const char word[] = "forever";
+
+    text += strspn(text, BLANKS);
+    return strncasecmp(text, word, sizeof word - 1) == 0 && is_end(text + sizeof word - 1);
+}

@@ -13,4 +13,7 @@ bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value);
  * or an error message. */
 const char *lq_number_token(const char *text, uint64_t *ret_token);
 
+/* Returns true if `text` is the word "forever", in any case and with any whitespace around it. */
+bool lq_number_is_forever(const char *text);
+
 #endif

@@ -86,8 +86,9 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
         return lq_out_fail(cli, "invalid", LQ_EXIT_UNAVAILABLE, "%s was refused: %s", name,
                            response->why.text);
     }
-    (void)snprintf(what, sizeof what, "%s was not performed", name);
-    if (result == LOQUET_INVALID) {
+    (void)snprintf(what, sizeof what, "%s was not performed",
+                   cli->command->run == lq_cmd_leader ? "the query" : name);
+    if (result == LOQUET_INVALID || response->outcome.why == LQ_WHY_MAX_WATCHES) {
         return lq_error_exit_unsupported(cli, driver, &response->outcome, what);
     }
     return lq_error_exit_outage(cli, driver, &response->outcome, what);
@@ -112,6 +113,19 @@ bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *
     ret_response->round_trip_us = lq_time_now_us() - began_us;
     lq_server_set_explain(&driver->cluster, &ret_response->outcome, &ret_response->why);
     return true;
+}
+
+bool lq_single_request_read_state(struct lq_driver *driver, const char *key,
+                                  struct lq_key_state *ret_state,
+                                  struct lq_single_request_response *ret_response)
+{
+    struct lq_request_params params = {.goal = LQ_GOAL_WATCH,
+                                       .key = key,
+                                       .key_len = strlen(key),
+                                       .state = ret_state,
+                                       .deadline_ms = lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS};
+
+    return lq_single_request_send(driver, &params, ret_response);
 }
 
 enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver, bool is_sent,

@@ -37,4 +37,9 @@ bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *
 enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver, bool is_sent,
                                    const struct lq_single_request_response *response);
 
+/* Like lq_single_request_send, for one linearizable read of the state of `key`. */
+bool lq_single_request_read_state(struct lq_driver *driver, const char *key,
+                                  struct lq_key_state *ret_state,
+                                  struct lq_single_request_response *ret_response);
+
 #endif

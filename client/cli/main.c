@@ -3,6 +3,7 @@
 #include "lq_config_defaults.h"
 #include "lq_help.h"
 #include "lq_output.h"
+#include "lq_safe_text.h"
 #include "lq_signals.h"
 
 #include <fcntl.h>
@@ -14,7 +15,8 @@
 #define ADMIN     (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_ADMIN)
 #define INSPECTOR (SERVER | LQ_CLI_ADMIN)
 #define HOLDER    (SERVER | LQ_CLI_NAME)
-#define ACQUIRER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT_QUIET | LQ_CLI_SHARED)
+#define ACQUIRER                                                                                   \
+    (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT_QUIET | LQ_CLI_SHARED | LQ_CLI_VALUE)
 
 #define MEMBER_DETAILS                                                                             \
     "Actions:\n"                                                                                   \
@@ -72,7 +74,16 @@ const struct lq_cli_command lq_cli_commands[] = {
          "The lease is renewed after a third of its length, and at least once a minute. If\n"
          "renewal fails, the command gets TERM and then KILL before the lease can expire,\n"
          "and the exit code is 76. --on-lost changes this. With --no-renew, the command\n"
-         "must finish within one lease.\n"
+         "must finish within one lease. A forced release is noticed at once if the lock\n"
+         "has been held for a second and the servers have feature level 3.\n"
+         "\n"
+         "To run for leader, pass --wait forever, and the address of this host as --value.\n"
+         "Others find it with loquet leader and loquet watch.\n"
+         "\n"
+         "With --also, the command runs once all keys are held, and the loss of any key\n"
+         "ends it. Keys are acquired in sorted order, so that callers cannot deadlock.\n"
+         "LOQUET_KEY_1 and LOQUET_TOKEN_1 describe KEY, LOQUET_KEY_2 and LOQUET_TOKEN_2\n"
+         "the first --also, and so on up to LOQUET_KEY_COUNT.\n"
          "\n"
          "--keep-at-least is for a job that several hosts start at the same time. The lock\n"
          "is held for at least that long after the grant, even if the job finishes sooner,\n"
@@ -107,11 +118,32 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "who",
      .usage = "KEY",
      .summary = "Show who holds a lock, without trying to acquire it",
-     .details = "Shows up to 20 holders, oldest first. Exits with 76 if the lock is free.\n",
+     .details = "Shows up to 20 holders, oldest first, and the value of the oldest. Exits with 76\n"
+                "if the lock is free.\n",
      .options = SERVER,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_who},
+    {.name = "leader",
+     .usage = "KEY",
+     .summary = "Print the value of the leader elected on a key",
+     .details = "The leader is the oldest holder of the lock. Control characters in its value are\n"
+                "escaped; --json has the exact bytes. Exits with 76 if there is no leader.\n",
+     .options = SERVER,
+     .n_arguments = 1,
+     .has_key = true,
+     .run = lq_cmd_leader},
+    {.name = "watch",
+     .usage = "KEY",
+     .summary = "Print a line whenever the holders of a lock change",
+     .details = "The first line is the current state. Each line has the number of holders and the\n"
+                "name and value of the oldest; with --json, it is one object. States that pass\n"
+                "quickly may be skipped. The watch resumes after an outage, which it reports on\n"
+                "standard error. It runs until it is interrupted or its output is closed.\n",
+     .options = SERVER,
+     .n_arguments = 1,
+     .has_key = true,
+     .run = lq_cmd_watch},
     {.name = "locks",
      .usage = "[PREFIX]",
      .summary = "List held locks with their holders and number of waiters",
@@ -160,8 +192,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "Waiters stay queued, even those of the same holder, so stop that client first.\n"
                 "Exits with 76 if nothing matches.\n"
                 "\n"
-                "The holder is not stopped and may keep working until its next renewal. Until\n"
-                "then, only a resource that checks fencing tokens is protected from it.\n"
+                "The holder is not stopped and may keep working until it notices. Until then,\n"
+                "only a resource that checks fencing tokens is protected from it.\n"
                 "\n"
                 "The command refuses if the server at the admin address is not one of the\n"
                 "endpoints.\n",
@@ -318,15 +350,17 @@ static void open_output(void)
 static enum lq_exit run(struct lq_cli *cli)
 {
     enum lq_exit code = LQ_EXIT_OK;
-    const char *warning = lq_out_key_warning(cli);
     if ((cli->command->options & LQ_CLI_CONFIG) != 0) {
         code = lq_settings_fill(cli);
     }
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    if (warning != NULL) {
-        lq_out_note(cli, "loquet: the key '%s' %s", cli->arguments[0], warning);
+    for (size_t i = 0; cli->command->has_key && cli->n_arguments > 0 && i <= cli->n_also; i++) {
+        const char *key = lq_cli_key(cli, i), *warning = lq_text_key_warning(key);
+        if (warning != NULL) {
+            lq_out_note(cli, "loquet: the key '%s' %s", key, warning);
+        }
     }
     return cli->command->run(cli);
 }

@@ -24,6 +24,7 @@ RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 TRANSPORT_COMMANDS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
 OTHERS = (
     ("acquire", "--wait", 60, "k"), ("run", "k", "true"), ("release", "k", 1), ("renew", "k", 1), ("who", "k"), ("bench",), ("locks",),
+    ("run", "--wait=forever", "k", "true"), ("leader", "k"), ("watch", "k"),
     ("why", "k"), ("top",), ("status",), ("member", "list"), ("member", "remove", 2), ("transfer",), ("cluster", "raise"),
     ("snapshot", "save", "backup"),
 )  # fmt: skip

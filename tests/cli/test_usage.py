@@ -7,7 +7,8 @@ import re
 from clicase import CliCase
 
 COMMANDS = ("acquire", "release", "renew", "run", "who", "ping", "status", "member", "transfer", "cluster",
-            "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence")  # fmt: skip
+            "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence", "leader",
+            "watch")  # fmt: skip
 
 
 class Usage(CliCase):
@@ -57,6 +58,15 @@ class Usage(CliCase):
             (("acquire", "k", "--wait", "1e1"), "'1e1'"),
             (("acquire", "k", "--wait", "99999999999999999999"), "maximum is one day"),
             (("acquire", "k", "--wait=soon"), "such as 90, 0.5, 30s, 10m or 2h"),
+            (("acquire", "k", "--wait=forever and ever"), "such as 90"),
+            (("member", "list", "--wait=forever"), "only acquire and run support --wait forever"),
+            (("acquire", "k", "--value", "é" * 513), "at most 1024 bytes"),
+            (("acquire", "k", "--also", "b"), "not supported by this command"),
+            (("run", "k", "--also", "", "true"), "invalid key '': it is empty"),
+            (("run", "k", "--also", "a\nb", "true"), "line feed"),
+            (("run", "k", *["--also=b"] * 64, "true"), "64 keys in all"),
+            (("watch",), "KEY"),
+            (("leader", "a", "b"), "KEY"),
             (("acquire", "k", "--lease", "0"), "at least 1 second"),
             (("acquire", "k", "--lease", "0.999"), "at least 1 second"),
             (("acquire", "k", "--lease", "86401"), "maximum is one day"),

@@ -40,7 +40,8 @@ class CommandLine(Case):
         typed[line] += 1
         command = re.sub(r"  .*|\[[A-Z]+\.\.\.\]|\|\S*|\.\.\.|[][]", "", line)
         command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)
-        return self.shell.type(command + {"top": " --count 1", "force-release": " --yes"}.get(command.split()[1], ""), status)
+        more = {"top": " --count 1", "force-release": " --yes", "watch": " | head -n 1 || [ $? = 74 ]"}
+        return self.shell.type(command + more.get(command.split()[1], ""), status)
 
     @covers(PAGE, "Command line")
     @isolated
@@ -128,6 +129,26 @@ class CommandLine(Case):
         shell.filled = {"0 2 * * *": "", "/usr/local/bin/": "./"}
         (line,) = doc_blocks.commands_under(PAGE, "A cron job on several hosts")
         self.assertEqual([shell.attempt(line), shell.attempt(line)], [(0, "ran\n"), (75, "")])
+
+    @covers(PAGE, "Several keys")
+    @isolated
+    def test_several_keys(self):
+        shell = single_server(PAGE)
+        script("transfer", 'test "$1" -gt "$2" && echo sorted')
+        self.assertEqual(shell.section("Several keys"), "sorted\n")
+
+    @covers(PAGE, "Leader election")
+    @isolated
+    def test_election(self):
+        shell = single_server(PAGE)
+        script("scheduler", "exec sleep 60")
+        run, leader, watch = doc_blocks.commands_under(PAGE, "Leader election")
+        shell.type(run + " &")
+        shell.until(leader)
+        self.assertEqual(shell.type(leader), "web-3:8080\n")
+        said = shell.type(watch + " | head -n 1 || [ $? = 74 ]")
+        self.assertIn(said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(PAGE, "$ loquet leader").text)
+        shell.type("kill $!")
 
     @covers(PAGE, "loquet bench")
     @isolated

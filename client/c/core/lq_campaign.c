@@ -11,7 +11,7 @@ void lq_campaign_prepare(struct lq_request_params *acquire, uint64_t now_ms)
     acquire->is_campaign = true;
 }
 
-static bool is_final(const struct lq_operation_outcome *outcome)
+bool lq_campaign_is_final(const struct lq_operation_outcome *outcome)
 {
     return outcome->result == LOQUET_ACQUIRED || outcome->result == LOQUET_INVALID ||
            (outcome->result == LOQUET_CLOSED && lq_tls_backoff_is_refusal(outcome->why));
@@ -21,7 +21,7 @@ bool lq_campaign_continues(struct lq_core *core, struct lq_operation *request, u
 {
     struct lq_operation_outcome *outcome = &request->outcome;
 
-    if (is_final(outcome)) {
+    if (lq_campaign_is_final(outcome)) {
         return false;
     }
     if (request->is_given_up || core->is_shut) {

@@ -18,6 +18,9 @@
 /* Turns an acquire into a campaign, and sets its wait. */
 void lq_campaign_prepare(struct lq_request_params *acquire, uint64_t now_ms);
 
+/* Returns true if an attempt with this outcome ends a campaign. */
+bool lq_campaign_is_final(const struct lq_operation_outcome *outcome);
+
 /* For the core: handles the outcome of an attempt. Returns true if the campaign continues. */
 bool lq_campaign_continues(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 

@@ -42,7 +42,7 @@ enum lq_client_watch_phase {
     LQ_CLIENT_WATCH_ENDED,
 };
 
-/* Drivers may read `user`, `phase` and `outcome`. */
+/* Drivers may read `user`, `phase` and `outcome`, and pass `request` to lq_core_last_error. */
 struct lq_client_watch {
     void *user;
     enum lq_client_watch_phase phase;

@@ -1,4 +1,5 @@
 /* `loquet acquire` acquires a lock and prints its token. The lock stays held after exit. */
+#include "lq_acquisition.h"
 #include "lq_blocking_request.h"
 #include "lq_duration.h"
 #include "lq_output.h"
@@ -73,8 +74,8 @@ static enum lq_exit deliver_token(const struct lq_cli *cli, struct lq_driver *dr
 enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
 {
     static struct lq_driver driver;
+    static struct lq_held_locks locks;
     struct lq_signals signals;
-    struct lq_held_lock held;
     enum lq_exit code;
 
     lq_driver_init(&driver);
@@ -85,9 +86,9 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
     if (!lq_signals_init(&signals)) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
-    code = lq_blocking_acquire(cli, &driver, &signals, &held);
+    code = lq_acquisition_run(cli, &driver, &signals, &locks);
     if (code == LQ_EXIT_OK) {
-        code = deliver_token(cli, &driver, &signals, &held);
+        code = deliver_token(cli, &driver, &signals, &locks.items[0]);
     }
     lq_driver_done(&driver);
     (void)close(signals.fd);

@@ -140,8 +140,7 @@ static void print_plan(FILE *stream, const struct job *job, const char *verb)
     } else {
         (void)fprintf(stream, "It has no waiters.\n");
     }
-    (void)fprintf(stream,
-                  "The holder is not stopped and may keep working until its next renewal.\n");
+    (void)fprintf(stream, "The holder is not stopped and may keep working until it notices.\n");
 }
 
 static enum lq_exit report_dry_run(const struct job *job)

@@ -2,11 +2,13 @@
 #include "lq_blocking_request.h"
 #include "lq_columns.h"
 #include "lq_duration.h"
+#include "lq_error_exit.h"
 #include "lq_frame.h"
 #include "lq_holder_description.h"
 #include "lq_holder_format.h"
 #include "lq_output.h"
 #include "lq_single_request.h"
+#include "lq_state_format.h"
 #include "lq_time.h"
 
 #include <inttypes.h>
@@ -18,6 +20,7 @@
 struct holders {
     struct lq_holder items[HOLDERS_MAX]; /* oldest first */
     size_t n;
+    struct lq_key_state oldest; /* only its value is used, which is empty if unknown */
 };
 
 /* ---- Output. */
@@ -53,6 +56,11 @@ static void print_table(const struct holders *holders)
     if (first->holders > holders->n) {
         lq_out_line("and %zu more", first->holders - holders->n);
     }
+    if (holders->oldest.value_len > 0) {
+        char value[LQ_TEXT_QUOTED_MAX];
+        lq_text_quote(value, (const char *)holders->oldest.value, holders->oldest.value_len);
+        (void)printf("value%s: %s\n", first->holders > 1 ? " of the oldest" : "", value);
+    }
     if (first->waiters > 0) {
         lq_out_line("%" PRIu32 " %s", first->waiters, first->waiters == 1 ? "waits" : "wait");
     }
@@ -71,6 +79,7 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
     for (size_t i = 0; i < holders->n; i++) {
         (void)json_array_append_new(list, lq_holder_format_object(&holders->items[i]));
     }
+    lq_state_format_set_value(json_array_get(list, 0), &holders->oldest);
     lq_out_set_text(object, "key", cli->arguments[0]);
     lq_holder_format_count(object, &holders->items[0]);
     (void)json_object_set_new(object, "held_by", list);
@@ -78,6 +87,23 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
 }
 
 /* ---- Querying. */
+
+/* Fetches the value of the oldest holder, unless the servers have no values. */
+static void query_value(const struct lq_cli *cli, struct lq_driver *driver, struct holders *holders)
+{
+    struct lq_single_request_response response;
+    struct lq_key_state state = {0};
+
+    if (!lq_single_request_read_state(driver, cli->arguments[0], &state, &response) ||
+        lq_error_exit_needs_upgrade(&response.outcome)) {
+        return;
+    }
+    if (response.outcome.result != LOQUET_ALIVE) {
+        lq_out_warn("the holder's value is unknown: %s", response.why.text);
+    } else if (strcmp(state.holder.name, holders->items[0].name) == 0) {
+        holders->oldest = state; /* otherwise the lock has just changed hands */
+    }
+}
 
 /* Fetches the holders one at a time. Returns false if out of file descriptors. */
 static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
@@ -99,6 +125,9 @@ static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
         }
         holders = ret_response->outcome.result == LOQUET_ALIVE ? holder->holders : 0;
         ret_holders->n += i < holders;
+    }
+    if (ret_holders->n > 0 && ret_response->outcome.result == LOQUET_ALIVE) {
+        query_value(cli, driver, ret_holders);
     }
     return true;
 }

@@ -91,16 +91,23 @@ enum lq_exit lq_error_exit_outage(const struct lq_cli *cli, const struct lq_driv
         why.text);
 }
 
+bool lq_error_exit_needs_upgrade(const struct lq_operation_outcome *outcome)
+{
+    return outcome->why == LQ_WHY_FEATURE_LEVEL || outcome->why == LQ_WHY_SERVER_TOO_OLD;
+}
+
 enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
                                        const struct lq_operation_outcome *outcome, const char *what)
 {
-    bool needs_upgrade =
-        outcome->why == LQ_WHY_FEATURE_LEVEL || outcome->why == LQ_WHY_SERVER_TOO_OLD;
+    bool needs_upgrade = lq_error_exit_needs_upgrade(outcome);
     struct loquet_why why;
 
     lq_server_set_explain(&driver->cluster, outcome, &why);
     if (outcome->why == LQ_WHY_NO_PERMISSION) {
         return lq_cli_tls_deny(cli, what, why.text);
+    }
+    if (outcome->why == LQ_WHY_MAX_WATCHES) {
+        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", what, why.text);
     }
     return lq_out_fail(cli, needs_upgrade ? "unsupported" : "invalid",
                        needs_upgrade ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_USAGE, "%s: %s", what,
@@ -193,6 +200,19 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
         cli->arguments[0], why.text, lease);
 }
 
+/* Reports that one of several keys was lost while the next one was being acquired. */
+static enum lq_exit report_lost(const struct lq_cli *cli,
+                                const struct lq_operation_outcome *outcome)
+{
+    return lq_out_fail(cli, "lost", LQ_EXIT_NOT_HELD,
+                       "the lock '%s' was lost during the wait for another key: %s. The command "
+                       "was not started",
+                       cli->arguments[0],
+                       outcome->why == LQ_WHY_NOT_HELD
+                           ? "the server reports that this client no longer holds it"
+                           : "no renewal was confirmed in time");
+}
+
 /* Returns true if even the oldest release's protocol can express the duration. That protocol
  * requires a whole number of seconds that fits in one byte. */
 static bool fits_original_protocol(uint32_t time_ms)
@@ -210,7 +230,8 @@ static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
     if (why == LQ_WHY_RANGE) {
         return cli->keep_ms > cli->lease_ms ? " with this --keep-at-least" : " with this --lease";
     }
-    return cli->is_shared                           ? " with --shared"
+    return cli->value[0] != '\0'                    ? " with --value"
+           : cli->is_shared                         ? " with --shared"
            : cli->limit > 1                         ? " with --limit"
            : !fits_original_protocol(cli->keep_ms)  ? " with this --keep-at-least"
            : !fits_original_protocol(cli->lease_ms) ? " with this --lease"
@@ -231,6 +252,9 @@ enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_dri
         (void)snprintf(what, sizeof what, "'%s' was not acquired%s", cli->arguments[0],
                        cause_of(cli, clear.why));
         return lq_error_exit_unsupported(cli, driver, &clear, what);
+    }
+    if (clear.result == LOQUET_NOT_HELD) {
+        return report_lost(cli, &clear);
     }
     if (clear.result != LOQUET_TIMEOUT && clear.result != LOQUET_BUSY &&
         clear.result != LOQUET_CLOSED) {

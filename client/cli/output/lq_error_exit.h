@@ -16,6 +16,9 @@ enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_dri
                                    const struct lq_operation_outcome *outcome,
                                    const struct lq_holder *holder);
 
+/* Returns true if the request failed because the servers' release or feature level is too low. */
+bool lq_error_exit_needs_upgrade(const struct lq_operation_outcome *outcome);
+
 /* Reports that the servers do not support or allow the request. `what` starts the message. */
 enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
                                        const struct lq_operation_outcome *outcome,

@@ -178,7 +178,7 @@ const char *lq_out_key_warning(const struct lq_cli *cli)
 
 /* ---- Finishing the output. */
 
-static bool has_reader_left(void)
+bool lq_out_has_reader_left(void)
 {
     struct pollfd output = {.fd = STDOUT_FILENO};
     return poll(&output, 1, 0) == 1 && (output.revents & (POLLERR | POLLHUP)) != 0;
@@ -187,10 +187,10 @@ static bool has_reader_left(void)
 enum lq_exit lq_out_end(void)
 {
     /* If an earlier write failed, its errno is no longer available. */
-    int error = fflush(stdout) != 0   ? errno
-                : ferror(stdout) == 0 ? 0
-                : has_reader_left()   ? EPIPE
-                                      : EIO;
+    int error = fflush(stdout) != 0        ? errno
+                : ferror(stdout) == 0      ? 0
+                : lq_out_has_reader_left() ? EPIPE
+                                           : EIO;
     if (error == 0) {
         return LQ_EXIT_OK;
     }

@@ -50,6 +50,9 @@ void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
  * no key. */
 const char *lq_out_key_warning(const struct lq_cli *cli);
 
+/* Returns true if standard output is a pipe, socket or terminal whose other end is closed. */
+bool lq_out_has_reader_left(void);
+
 /* Both functions flush standard output. lq_out_end_json prints and frees `object` before it
  * flushes. Both return LQ_EXIT_OK, or LQ_EXIT_OUTPUT after a write error. They print a message for
  * any write error except a broken pipe. */

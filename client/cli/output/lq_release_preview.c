@@ -115,6 +115,6 @@ void lq_release_preview_print(FILE *stream, const struct lq_release_preview *pre
                       lq_format_count(preview->waiters, "waiter").text);
     }
     (void)fputs("Later grants are kept. The holders are not stopped: they may keep working\n"
-                "until their next renewal, and may acquire again.\n",
+                "until they notice, and may acquire again.\n",
                 stream);
 }

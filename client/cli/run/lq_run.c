@@ -9,6 +9,17 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+struct lq_run_report lq_run_new_report(const struct lq_run *run)
+{
+    struct lq_run_report report = {.subject = run->locks.index_of[0]};
+
+    for (size_t i = 0; i < run->locks.n; i++) {
+        report.releases[i] = LOQUET_CLOSED;
+        report.has_stray |= run->locks.items[i].has_stray;
+    }
+    return report;
+}
+
 void lq_run_detach_stdio(void)
 {
     int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
@@ -26,13 +37,14 @@ void lq_run_set_title(const struct lq_run *run)
 
     (void)prctl(PR_SET_NAME, "lq-keeper");
     memset(title, 0, cap);
-    (void)snprintf(title, cap, "lq-keeper %s", run->held.key);
+    (void)snprintf(title, cap, "lq-keeper %s", run->locks.items[run->locks.index_of[0]].key);
 }
 
 void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report)
 {
     if (!run->cli->json) {
-        lq_out_warn("the lock '%s' was lost: %s. The command %s", run->held.key, report->why,
+        lq_out_warn("the lock '%s' was lost: %s. The command %s",
+                    run->locks.items[report->subject].key, report->why,
                     run->cli->on_lost == LQ_CLI_SIGNAL ? "was sent TERM" : "keeps running");
     }
 }

@@ -15,6 +15,8 @@
  * the frontend kills the rest of its group. Stopping the frontend (Ctrl-Z) does not stop the
  * renewals.
  *
+ * With --also there are several locks. Each has its own lease, and the loss of one ends the run.
+ *
  * This header defines the state and the messages that the two processes share. */
 #ifndef LQ_RUN_H
 #define LQ_RUN_H
@@ -34,7 +36,7 @@ struct lq_run {
      * its connections belong to the supervisor. */
     struct lq_driver *driver;
     struct lq_signals *signals;
-    struct lq_held_lock held;    /* the acquired lock; `held.lease_ms` is the value of --lease */
+    struct lq_held_locks locks;  /* each `lease_ms` is the value of --lease */
     struct lq_min_hold min_hold; /* --keep-at-least */
     char **argv;                 /* the command, NULL-terminated */
     int tty_fd;                  /* controlling terminal, or -1 */
@@ -63,9 +65,11 @@ struct lq_run_report {
     bool continued_unlocked; /* the command kept running after the loss (--on-lost) */
     bool has_stray;          /* an unacknowledged renewal may still shorten the lease */
     uint64_t held_until_ms;  /* when --keep-at-least ends; 0 if the lock was not left held */
-    /* result of releasing the lock; LOQUET_RENEWED if the lock was left held instead */
-    enum loquet_result release;
-    char why[256]; /* why the lock was lost or not released */
+    /* result of releasing each lock; LOQUET_RENEWED if the lock was left held instead */
+    enum loquet_result releases[LOQUET_KEYS_MAX];
+    /* index of the lock that was lost, or else of the first that was not released, or else of KEY */
+    size_t subject;
+    char why[256]; /* why that lock was lost or not released */
 };
 
 enum lq_run_kind {
@@ -81,6 +85,9 @@ struct lq_run_message {
     int number;
     struct lq_run_report report; /* set only for LQ_RUN_LOST and LQ_RUN_REPORT */
 };
+
+/* Returns a report in which nothing has happened to the locks yet. */
+struct lq_run_report lq_run_new_report(const struct lq_run *run);
 
 /* Redirects this process's standard input and output to /dev/null. If they are pipes, this process
  * would otherwise keep them open, and the other end would not notice when the command closes them.

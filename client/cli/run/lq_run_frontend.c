@@ -134,33 +134,39 @@ static bool kill_rest(const struct lq_run_frontend *frontend)
     return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
 }
 
-/* Releases the lock. If the --keep-at-least period has not ended, renews the lock for the remaining
+/* Releases the locks. If the --keep-at-least period has not ended, renews them for the remaining
  * time instead. */
-static void give_up_lock(struct lq_run_frontend *frontend)
+static void give_up_locks(struct lq_run_frontend *frontend)
 {
     struct lq_run *run = frontend->run;
     uint64_t now_ms = lq_time_now_ms();
     uint32_t hold_ms = frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, now_ms);
-    struct lq_request_params params =
-        lq_blocking_params(LQ_GOAL_RENEW, &run->held, now_ms + LQ_CLEANUP_RELEASE_MS);
-    struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE};
+    struct lq_request_params params[LOQUET_KEYS_MAX];
+    struct lq_operation_outcome outcomes[LOQUET_KEYS_MAX];
 
-    if (hold_ms == 0) {
-        frontend->report.release =
-            lq_blocking_release(run->driver, &run->held, LQ_CLEANUP_RELEASE_MS).result;
-        return;
+    for (size_t i = 0; i < run->locks.n; i++) {
+        params[i] = lq_blocking_params(hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE,
+                                       &run->locks.items[i], now_ms + LQ_CLEANUP_RELEASE_MS);
+        if (hold_ms > 0) {
+            params[i].lease_ms = hold_ms;
+        } else {
+            params[i].redial_until_ms = params[i].deadline_ms;
+        }
+        outcomes[i] = (struct lq_operation_outcome){.result = LOQUET_INDETERMINATE};
     }
-    params.lease_ms = hold_ms;
-    (void)lq_blocking_run(run->driver, &params, &outcome);
-    frontend->report.held_until_ms = run->min_hold.until_ms;
-    frontend->report.release = outcome.result;
-    frontend->report.has_stray = outcome.n_stray > 0;
+    (void)lq_blocking_run_all(run->driver, params, run->locks.n, outcomes);
+    frontend->report.held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
+    for (size_t i = 0; i < run->locks.n; i++) {
+        frontend->report.releases[i] = outcomes[i].result;
+        frontend->report.has_stray |= outcomes[i].n_stray > 0;
+    }
 }
 
 /* Cleans up after the supervisor was killed without sending a report. The kernel kills the group
  * leader, and this function kills the remaining processes. */
 static void recover_from_supervisor_death(struct lq_run_frontend *frontend)
 {
+    struct lq_run_report *report = &frontend->report;
     uint64_t limit_ms = lq_time_now_ms() + GONE_LIMIT_MS;
     bool all_exited = kill_rest(frontend);
 
@@ -168,15 +174,14 @@ static void recover_from_supervisor_death(struct lq_run_frontend *frontend)
         (void)poll(NULL, 0, GONE_POLL_MS);
         all_exited = kill_rest(frontend);
     }
-    frontend->report =
-        (struct lq_run_report){.end = LQ_RUN_KILLED,
-                               .number = SIGKILL,
-                               .lost = true,
-                               .killed = true,
-                               .release = LOQUET_CLOSED,
-                               .why = "loquet's supervisor process (lq-keeper) was killed"};
+    *report = lq_run_new_report(frontend->run);
+    report->end = LQ_RUN_KILLED;
+    report->number = SIGKILL;
+    report->lost = report->killed = true;
+    (void)snprintf(report->why, sizeof report->why,
+                   "loquet's supervisor process (lq-keeper) was killed");
     if (all_exited) {
-        give_up_lock(frontend);
+        give_up_locks(frontend);
     }
 }
 

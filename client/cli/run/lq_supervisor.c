@@ -3,7 +3,8 @@
  * gone. Its event loop polls the frontend socket, SIGCHLD, the exec result pipe, the server
  * connection and a timer.
  *
- * Normally it starts the command and renews the lease whenever a third of the lease has passed.
+ * Normally it starts the command and renews the lease whenever a third of the lease has passed, and
+ * whenever a watch hints that the lock may be gone.
  * When the command's main process exits, the supervisor terminates any leftover processes, releases
  * the lock, reports to the frontend and exits.
  *
@@ -114,7 +115,7 @@ static void start(struct lq_supervisor *supervisor)
     }
     if (lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms())) {
         supervisor->report.end = LQ_RUN_NOT_STARTED;
-        lq_supervisor_mark_lost(supervisor,
+        lq_supervisor_mark_lost(supervisor, supervisor->weakest,
                                 "its lease expired before the command could be started");
     } else if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
         supervisor->report.end = LQ_RUN_FORK_FAILED;
@@ -173,7 +174,8 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
     enum lq_renewal_plan_act act;
 
     if (lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms)) {
-        lq_supervisor_mark_lost(supervisor, lq_supervisor_renewal_error(supervisor));
+        lq_supervisor_mark_lost(supervisor, supervisor->weakest,
+                                lq_supervisor_renewal_error(supervisor));
         if (supervisor->run->cli->on_lost != LQ_CLI_KILL) {
             lq_supervisor_continue_unlocked(supervisor);
         }
@@ -200,7 +202,7 @@ static uint64_t due_ms(const struct lq_supervisor *supervisor)
     } else {
         due = lq_earlier(due, lq_renewal_plan_due_ms(&supervisor->plan));
     }
-    return lq_earlier(due, supervisor->plan.renew_ms);
+    return lq_earlier(due, lq_supervisor_renew_ms(supervisor));
 }
 
 static void await_events(struct lq_supervisor *supervisor)
@@ -236,10 +238,7 @@ static void run_iteration(struct lq_supervisor *supervisor)
         return;
     }
     enforce_deadlines(supervisor);
-    if (supervisor->renewal == NULL && !supervisor->report.lost &&
-        lq_time_now_ms() >= supervisor->plan.renew_ms) {
-        lq_supervisor_renew(supervisor);
-    }
+    lq_supervisor_renew(supervisor);
 }
 
 void lq_supervisor_main(struct lq_run *run, int link_fd)
@@ -248,20 +247,13 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
     sigset_t all, child;
 
     supervisor = (struct lq_supervisor){
-        .run = run,
-        .link_fd = link_fd,
-        .group.exec_fd = -1,
-        .report = {.release = LOQUET_CLOSED, .has_stray = run->held.has_stray}};
+        .run = run, .link_fd = link_fd, .group.exec_fd = -1, .report = lq_run_new_report(run)};
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* orphaned descendants become our children */
     LQ_CHECK(sigfillset(&all) == 0 && sigprocmask(SIG_SETMASK, &all, NULL) == 0);
     LQ_CHECK(sigemptyset(&child) == 0 && sigaddset(&child, SIGCHLD) == 0);
     supervisor.signal_fd = signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC);
     supervisor.alarm_fd = lq_alarm_open();
-    lq_renewal_plan_init(&supervisor.plan, run->held.lease_ms, run->held.sent_ms,
-                         run->held.ends_ms);
-    if (run->cli->no_renew) {
-        supervisor.plan.renew_ms = LQ_NEVER;
-    }
+    lq_supervisor_hold(&supervisor);
     if (supervisor.signal_fd < 0 || supervisor.alarm_fd < 0) {
         _exit(LQ_EXIT_SYSTEM); /* the frontend detects the closed socket */
     }

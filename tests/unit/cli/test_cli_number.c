@@ -87,6 +87,14 @@ START_TEST(greatest_token)
 }
 END_TEST
 
+START_TEST(forever)
+{
+    ck_assert(lq_number_is_forever("forever") && lq_number_is_forever(" FOREVER\r\n"));
+    ck_assert(!lq_number_is_forever("") && !lq_number_is_forever("for"));
+    ck_assert(!lq_number_is_forever("forever1") && !lq_number_is_forever("forever 1"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli number");
@@ -95,6 +103,7 @@ int main(void)
     tcase_add_loop_test(tcase, numbers_are_read, 0, (int)(sizeof numbers / sizeof *numbers));
     tcase_add_loop_test(tcase, tokens_are_read, 0, (int)(sizeof tokens / sizeof *tokens));
     tcase_add_test(tcase, greatest_token);
+    tcase_add_test(tcase, forever);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

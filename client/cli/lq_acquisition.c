@@ -1,0 +1,328 @@
+#include "lq_acquisition.h"
+
+#include "lq_blocking_request.h"
+#include "lq_campaign.h"
+#include "lq_check.h"
+#include "lq_error_exit.h"
+#include "lq_key_set.h"
+#include "lq_limits.h"
+#include "lq_output.h"
+#include "lq_time.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* The state of an acquire across all of its attempts, and the signals that can interrupt it. */
+struct acquisition {
+    const struct lq_cli *cli;
+    struct lq_driver *driver;
+    const struct lq_signals *signals;
+    int alarm_fd;
+    int signal;                  /* the first signal received, or 0 */
+    uint64_t end_ms;             /* exit deadline; LQ_NEVER until a signal arrives */
+    bool noted;                  /* note_retry has printed its note */
+    struct lq_holder holder;     /* the current holder, if the lock was not granted */
+    struct lq_held_locks *locks; /* the keys; their grants are valid once all are acquired */
+    size_t failed;               /* index in `locks` of the key that was not acquired */
+};
+
+/* ---- One attempt. */
+
+/* Tells an interactive user, once, that the acquire has failed and is being retried. */
+static void note_retry(struct acquisition *acquisition, const struct lq_operation_outcome *trouble)
+{
+    const struct lq_cli *cli = acquisition->cli;
+    struct loquet_why why;
+
+    if (!acquisition->noted && cli->wait_ms > 0) {
+        lq_server_set_explain(&acquisition->driver->cluster, trouble, &why);
+        lq_out_note(cli, "loquet: %s; retrying%s", why.text,
+                    cli->is_wait_endless ? "" : " until the wait times out");
+        acquisition->noted = true;
+    }
+}
+
+static void note_connect_failure(struct acquisition *acquisition,
+                                 const struct lq_operation *request)
+{
+    struct lq_operation_outcome trouble = {.result = LOQUET_CLOSED};
+
+    lq_core_last_error(request, &trouble);
+    if (trouble.why == LQ_WHY_DIAL) {
+        note_retry(acquisition, &trouble);
+    }
+}
+
+/* Cancels the acquire on the first signal, and ignores later signals. The lock may have been
+ * granted just before the cancel. In that case it must be released before the program exits, so a
+ * later signal must not end the program. That release times out quickly if no server responds. */
+static void handle_signals(struct acquisition *acquisition, struct lq_operation *request)
+{
+    int number;
+
+    while ((number = lq_signals_read(acquisition->signals)) != 0) {
+        uint64_t now_ms = lq_time_now_ms();
+        if (acquisition->signal != 0) {
+            continue;
+        }
+        acquisition->signal = number;
+        acquisition->end_ms = now_ms + LQ_CLOSE_MS;
+        if (request != NULL) {
+            lq_core_cancel_by(acquisition->driver->cluster.core, request, now_ms,
+                              now_ms + LQ_RESPONSE_MARGIN_MS);
+        }
+    }
+}
+
+static struct lq_key_set *new_key_set(const struct lq_cli *cli)
+{
+    struct lq_key_set_key keys[LOQUET_KEYS_MAX];
+
+    for (size_t i = 0; i <= cli->n_also; i++) {
+        const char *key = lq_cli_key(cli, i);
+        keys[i] = (struct lq_key_set_key){.key = key, .key_len = strlen(key)};
+    }
+    return lq_key_set_new(keys, cli->n_also + 1);
+}
+
+static void store_locks(struct lq_held_locks *ret_locks, const struct lq_key_set *set,
+                        uint32_t lease_ms)
+{
+    ret_locks->n = set->n_members;
+    memcpy(ret_locks->index_of, set->member_of, sizeof ret_locks->index_of);
+    for (size_t i = 0; i < set->n_members; i++) {
+        const struct lq_key_set_member *member = &set->members[i];
+        ret_locks->items[i] = (struct lq_held_lock){.token = member->grant.token,
+                                                    .sent_ms = member->grant.sent_ms,
+                                                    .ends_ms = member->grant.ends_ms,
+                                                    .lease_ms = lease_ms,
+                                                    .has_stray = member->grant.n_stray > 0,
+                                                    .key_len = (uint32_t)member->key_len};
+        memcpy(ret_locks->items[i].key, member->key, member->key_len);
+    }
+}
+
+/* Tries once to acquire all keys, starting at `now_ms`. Returns the outcome. */
+static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint32_t wait_ms,
+                                           uint64_t now_ms)
+{
+    const struct lq_cli *cli = acquisition->cli;
+    struct lq_driver *driver = acquisition->driver;
+    struct lq_key_set *set = new_key_set(cli);
+    struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
+                                       .lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms
+                                                                                : cli->lease_ms,
+                                       .wait_ms = wait_ms,
+                                       .redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms,
+                                       .limit = lq_cli_limit(cli),
+                                       .value = cli->value,
+                                       .value_len = strlen(cli->value),
+                                       .holder = &acquisition->holder};
+    struct lq_operation_outcome outcome;
+    struct lq_operation *request;
+    struct loquet_why unused;
+
+    lq_key_set_prepare(set, &params);
+    request = lq_driver_submit(driver, &params, &unused);
+    LQ_CHECK(request != NULL); /* the arguments were validated */
+    while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
+        handle_signals(acquisition, request);
+        note_connect_failure(acquisition, request);
+        lq_blocking_await(driver, acquisition->signals->fd, acquisition->alarm_fd);
+    }
+    handle_signals(acquisition, NULL);
+    store_locks(acquisition->locks, set, params.lease_ms);
+    acquisition->failed = set->failed;
+    lq_key_set_free(set);
+    return outcome;
+}
+
+/* Waits until the grants of a failed attempt have been released. */
+static void release_late_grants(struct acquisition *acquisition)
+{
+    struct lq_driver *driver = acquisition->driver;
+    uint64_t by_ms = lq_earlier(lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS, acquisition->end_ms);
+    struct pollfd alarm = {.fd = acquisition->alarm_fd, .events = POLLIN};
+
+    while (lq_driver_step(driver),
+           !lq_core_is_idle(driver->cluster.core) && lq_time_now_ms() < by_ms) {
+        lq_alarm_set(acquisition->alarm_fd, lq_earlier(by_ms, lq_driver_due_ms(driver)));
+        lq_driver_poll(driver, &alarm, 1);
+    }
+}
+
+/* ---- Retrying. */
+
+/* Returns true if the outcome is unknown only because a server went away or the grant arrived too
+ * late to use. A retry can succeed in these cases, unlike after a protocol error. */
+static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
+{
+    enum lq_why why = outcome->why;
+
+    return outcome->result == LOQUET_INDETERMINATE &&
+           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_PING_TIMEOUT ||
+            why == LQ_WHY_STOPPING || why == LQ_WHY_LATE_GRANT || why == LQ_WHY_LEASE_OVER);
+}
+
+/* Returns true if the request had no effect and is worth retrying. There are two such cases:
+ * - The server is shutting down.
+ * - The server has no leader yet, and an earlier attempt had an unknown outcome. */
+static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcome,
+                                       bool after_unknown)
+{
+    bool has_leader = outcome->why != LQ_WHY_NO_LEADER && !outcome->may_lack_leader;
+
+    return outcome->result == LOQUET_BUSY &&
+           (outcome->why == LQ_WHY_STOPPING || (after_unknown && !has_leader));
+}
+
+/* Returns true if the connection closed before the request was written. This happens when an
+ * immediate retry reuses the connection to a server that is shutting down. */
+static bool is_closed_before_send(const struct lq_operation_outcome *outcome)
+{
+    return outcome->result == LOQUET_CLOSED &&
+           (outcome->why == LQ_WHY_EOF || outcome->why == LQ_WHY_BROKEN);
+}
+
+/* Sleeps before the next attempt, or until a signal arrives. Returns the next backoff delay. */
+static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
+{
+    struct pollfd signals = {.fd = acquisition->signals->fd, .events = POLLIN};
+
+    (void)poll(&signals, 1, (int)pause_ms);
+    handle_signals(acquisition, NULL);
+    return pause_ms == 0 ? LQ_BACKOFF_MIN_MS : lq_earlier(2 * pause_ms, LQ_BACKOFF_MAX_MS);
+}
+
+/* Retries the acquire until it has a definite outcome or the wait times out.
+ *
+ * Only `loquet run` retries. It can safely do so after an unknown outcome, because it has not
+ * started its command yet. It tries again with a new owner ID and the remaining wait time. If the
+ * earlier attempt did get the lock, the new attempt waits for that lease to expire.
+ *
+ * If one attempt had an unknown outcome and no later attempt succeeds, the overall outcome is
+ * unknown, whatever the last response was. */
+static struct lq_operation_outcome acquire_with_retries(struct acquisition *acquisition)
+{
+    const struct lq_cli *cli = acquisition->cli;
+    uint64_t now_ms = lq_time_now_ms();
+    uint64_t by_ms = now_ms + (cli->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : cli->wait_ms);
+    struct lq_operation_outcome outcome, unknown = {.result = LOQUET_TIMEOUT};
+    uint64_t pause_ms = 0;
+    size_t unknown_key = 0;
+    bool again = true;
+
+    while (again) {
+        outcome = attempt(acquisition, cli->wait_ms == 0 ? 0 : (uint32_t)(by_ms - now_ms), now_ms);
+        if (outcome.result == LOQUET_ACQUIRED) {
+            return outcome;
+        }
+        release_late_grants(acquisition);
+        if (outcome.result == LOQUET_INDETERMINATE) {
+            unknown = outcome;
+            unknown_key = acquisition->failed;
+        }
+        again =
+            cli->command->runs_command &&
+            (is_retryable_unknown(&outcome) || (pause_ms > 0 && is_closed_before_send(&outcome)) ||
+             is_temporarily_unavailable(&outcome, unknown.result == LOQUET_INDETERMINATE));
+        if (again) {
+            pause_ms = back_off(acquisition, pause_ms);
+            now_ms = lq_time_now_ms();
+            again = acquisition->signal == 0 && now_ms < by_ms;
+        }
+    }
+    if (unknown.result != LOQUET_INDETERMINATE) {
+        return outcome;
+    }
+    acquisition->failed = unknown_key;
+    return unknown;
+}
+
+/* Implements --wait forever (the "campaign until canceled" rule in docs/protocol.md). Each attempt
+ * waits as long as the servers allow, because the next one starts at the end of the queue. */
+static struct lq_operation_outcome campaign(struct acquisition *acquisition)
+{
+    uint32_t wait_ms = acquisition->cli->wait_ms;
+    struct lq_operation_outcome outcome;
+    uint64_t pause_ms = 0;
+
+    do {
+        uint64_t began_ms = lq_time_now_ms();
+        outcome = attempt(acquisition, wait_ms, began_ms);
+        if (outcome.result == LOQUET_ACQUIRED) {
+            break;
+        }
+        release_late_grants(acquisition);
+        if (wait_ms > LOQUET_WAIT_MAX && lq_error_exit_needs_upgrade(&outcome)) {
+            wait_ms = LOQUET_WAIT_MAX; /* every server supports this wait */
+            continue;
+        }
+        if (acquisition->signal != 0 || lq_campaign_is_final(&outcome)) {
+            break;
+        }
+        if (outcome.why != LQ_WHY_HELD) {
+            note_retry(acquisition, &outcome);
+        }
+        pause_ms = back_off(acquisition,
+                            lq_time_now_ms() - began_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms);
+    } while (acquisition->signal == 0);
+    return outcome;
+}
+
+/* ---- The result. */
+
+/* Reports why the lock was not acquired. If a signal interrupted the acquire and printing would
+ * block, nothing is printed. */
+static enum lq_exit report_failure(const struct acquisition *acquisition,
+                                   const struct lq_operation_outcome *outcome)
+{
+    char *arguments[] = {acquisition->locks->items[acquisition->failed].key, NULL};
+    struct lq_cli narrowed = *acquisition->cli; /* as if the failed key were the only one */
+    const struct lq_cli *cli = &narrowed;
+    bool is_output = cli->json && !cli->command->runs_command;
+    struct pollfd pollfd = {.fd = is_output ? STDOUT_FILENO : STDERR_FILENO, .events = POLLOUT};
+    enum lq_exit code = LQ_EXIT_SIGNAL + (enum lq_exit)acquisition->signal;
+
+    narrowed.arguments = arguments;
+    narrowed.n_arguments = 1;
+    if (acquisition->signal == 0) {
+        return lq_error_exit_acquire(cli, acquisition->driver, outcome, &acquisition->holder);
+    }
+    if (poll(&pollfd, 1, 0) == 0) {
+        return code;
+    }
+    return lq_out_fail(cli, "interrupted", code,
+                       "stopped waiting for '%s': interrupted by signal %s", cli->arguments[0],
+                       lq_signals_name(acquisition->signal));
+}
+
+enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
+                                const struct lq_signals *signals, struct lq_held_locks *ret_locks)
+{
+    struct acquisition acquisition = {.cli = cli,
+                                      .driver = driver,
+                                      .signals = signals,
+                                      .alarm_fd = lq_alarm_open(),
+                                      .end_ms = LQ_NEVER,
+                                      .locks = ret_locks};
+    struct lq_operation_outcome outcome;
+
+    if (acquisition.alarm_fd < 0) {
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+    }
+    outcome = cli->is_wait_endless ? campaign(&acquisition) : acquire_with_retries(&acquisition);
+    (void)close(acquisition.alarm_fd);
+    if (outcome.result == LOQUET_ACQUIRED) {
+        if (ret_locks->items[0].has_stray && !cli->command->runs_command) {
+            /* An unanswered renewal may still reach a server and shorten the lease. The script that
+             * receives the token could not know about this risk, so do not report success. */
+            outcome.result = LOQUET_INDETERMINATE;
+            outcome.why = LQ_WHY_STRAY_RENEWAL;
+        } else if (acquisition.signal == 0) {
+            return LQ_EXIT_OK;
+        }
+        lq_blocking_release_all(driver, ret_locks);
+    }
+    return report_failure(&acquisition, &outcome);
+}

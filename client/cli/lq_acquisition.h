@@ -1,0 +1,17 @@
+/* The blocking acquire of `loquet acquire` and `loquet run`, which signals can interrupt. */
+#ifndef LQ_ACQUISITION_H
+#define LQ_ACQUISITION_H
+
+#include "lq_cli.h"
+#include "lq_held_lock.h"
+#include "lq_poll_driver.h"
+#include "lq_signals.h"
+
+/* Acquires all keys of the command line, with the options in `cli`. Returns LQ_EXIT_OK and fills
+ * `ret_locks`, or releases the keys that it got, prints the error and returns its exit code. If a
+ * signal interrupts the wait, returns LQ_EXIT_SIGNAL plus the signal number, and leaves no lock or
+ * queue entry behind. */
+enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
+                                const struct lq_signals *signals, struct lq_held_locks *ret_locks);
+
+#endif

@@ -1,0 +1,232 @@
+#include "lq_run_output.h"
+
+#include "lq_duration.h"
+#include "lq_output.h"
+#include "lq_time.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MESSAGE_MAX 1600
+
+/* Returns the JSON result code for the run. */
+static const char *result_code(const struct lq_run_report *report)
+{
+    if (report->lost) {
+        return "lost";
+    }
+    switch (report->end) {
+    case LQ_RUN_EXITED:
+        return "exited";
+    case LQ_RUN_KILLED:
+        return "killed";
+    case LQ_RUN_NOT_FOUND:
+        return "not_found";
+    case LQ_RUN_EXEC_FAILED:
+        return "not_executable";
+    case LQ_RUN_FORK_FAILED:
+        return "system";
+    case LQ_RUN_INTERRUPTED:
+        return "interrupted";
+    case LQ_RUN_NOT_STARTED:
+        return "lost";
+    }
+    return "system";
+}
+
+/* Formats the message for an abnormal end of the run, or "" if the command ran normally. */
+static void describe_end(const struct lq_run *run, const struct lq_run_report *report,
+                         char *ret_text, size_t cap)
+{
+    const char *key = run->locks.items[report->subject].key, *command = run->argv[0];
+
+    ret_text[0] = '\0';
+    if (report->lost) {
+        const char *then = report->end == LQ_RUN_NOT_STARTED ? "The command was not started"
+                           : report->killed                  ? "The command was terminated"
+                           : report->continued_unlocked      ? "The command kept running without it"
+                                                             : "The command exited on its own";
+        (void)snprintf(ret_text, cap, "the lock '%s' was lost: %s. %s", key, report->why, then);
+        return;
+    }
+    switch (report->end) {
+    case LQ_RUN_NOT_FOUND:
+        (void)snprintf(ret_text, cap, "'%s' was not found: check its name and PATH", command);
+        break;
+    case LQ_RUN_EXEC_FAILED:
+        (void)snprintf(ret_text, cap, "'%s' cannot be executed: %s", command,
+                       strerrordesc_np(report->number));
+        break;
+    case LQ_RUN_FORK_FAILED:
+        (void)snprintf(ret_text, cap, "'%s' was not started: cannot create a process: %s", command,
+                       strerrordesc_np(report->number));
+        break;
+    case LQ_RUN_INTERRUPTED:
+        (void)snprintf(ret_text, cap, "'%s' was not started: interrupted by signal %s", command,
+                       lq_signals_name(report->number));
+        break;
+    case LQ_RUN_EXITED:
+    case LQ_RUN_KILLED:
+    case LQ_RUN_NOT_STARTED:
+        break;
+    }
+}
+
+/* Returns true if both of these hold:
+ * - The lock stays held because of --keep-at-least.
+ * - Its expiry time is unknown, because a renewal went unanswered.
+ *
+ * A server may still execute the unanswered renewal, which could override a later `loquet renew`
+ * with the same token. The lock lasts until the --keep-at-least time regardless, because `loquet
+ * run` never requests a lease that ends earlier. */
+static bool is_kept_with_unknown_expiry(const struct lq_run_report *report, size_t index)
+{
+    return report->held_until_ms > 0 && report->releases[index] == LOQUET_RENEWED &&
+           report->has_stray;
+}
+
+/* Formats the message for an unconfirmed release of a lock. Writes "" if the release succeeded or
+ * the lock was already lost. */
+static void describe_release(const struct lq_run *run, const struct lq_run_report *report,
+                             size_t index, char ret_text[MESSAGE_MAX])
+{
+    const char *key = run->locks.items[index].key;
+    bool is_kept = report->held_until_ms > 0, is_subject = index == report->subject;
+    enum loquet_result release = report->releases[index];
+    char lease[LQ_DURATION_TEXT_MAX];
+
+    ret_text[0] = '\0';
+    if (is_kept_with_unknown_expiry(report, index)) {
+        (void)snprintf(ret_text, MESSAGE_MAX,
+                       "'%s' stays held for --keep-at-least, but its expiry time is unknown: an "
+                       "unacknowledged renewal may still arrive and override a later, longer one",
+                       key);
+    } else if (release != (is_kept ? LOQUET_RENEWED : LOQUET_RELEASED) &&
+               release != LOQUET_NOT_HELD && !(report->lost && is_subject)) {
+        lq_duration_text(lease, sizeof lease, run->cli->lease_ms);
+        (void)snprintf(ret_text, MESSAGE_MAX,
+                       "the %s of '%s' is not confirmed%s%s. The lock will be free again within %s",
+                       is_kept ? "shorter lease" : "release", key, is_subject ? ": " : "",
+                       is_subject ? report->why : "", lease);
+    }
+}
+
+#define QUOTED_MAX (4 * LOQUET_KEY_MAX + 1)
+
+/* Escapes a key for use between single quotes in a shell. */
+static void quote(const char *key, char ret_text[QUOTED_MAX])
+{
+    for (; *key != '\0'; key++) {
+        ret_text = *key == '\'' ? mempcpy(ret_text, "'\\''", 4) : mempcpy(ret_text, key, 1);
+    }
+    *ret_text = '\0';
+}
+
+/* Prints a note that the lock stays held, with the command that releases it early. */
+static void note_min_hold(const struct lq_run *run, const struct lq_run_report *report,
+                          size_t index)
+{
+    const struct lq_held_lock *held = &run->locks.items[index];
+    uint64_t now_ms = lq_time_now_ms();
+    char left[LQ_DURATION_TEXT_MAX], key[QUOTED_MAX];
+
+    if (report->held_until_ms > now_ms && !report->lost) {
+        lq_duration_approx(left, sizeof left, report->held_until_ms - now_ms);
+        quote(held->key, key);
+        lq_out_note(run->cli,
+                    "loquet: '%s' stays held for another %s (--keep-at-least). To release it "
+                    "sooner: loquet release %s'%s' %" PRIu64,
+                    held->key, left, key[0] == '-' ? "-- " : "", key, held->token);
+    }
+}
+
+static void print_text(const struct lq_run *run, const struct lq_run_report *report,
+                       const char *end)
+{
+    const struct lq_held_lock *subject = &run->locks.items[report->subject];
+    char release[MESSAGE_MAX];
+
+    if (end[0] != '\0' && !report->continued_unlocked) {
+        lq_out_warn("%s", end);
+    }
+    for (size_t i = 0; i < run->locks.n; i++) {
+        describe_release(run, report, i, release);
+        if (release[0] != '\0') {
+            lq_out_warn("%s", release);
+        }
+        note_min_hold(run, report, i);
+    }
+    if (report->lost) {
+        lq_out_note_why(run->cli, subject->key, subject->token);
+    }
+}
+
+/* Adds the "key", "token" and "release" of a lock. */
+static void set_lock(json_t *object, const struct lq_run *run, const struct lq_run_report *report,
+                     size_t index)
+{
+    enum loquet_result release =
+        is_kept_with_unknown_expiry(report, index) ? LOQUET_INDETERMINATE : report->releases[index];
+
+    lq_out_set_text(object, "key", run->locks.items[index].key);
+    lq_out_set_token(object, run->locks.items[index].token);
+    lq_out_set_text(object, "release",
+                    report->held_until_ms > 0 && release == LOQUET_RENEWED
+                        ? "kept"
+                        : loquet_result_text(release));
+}
+
+static json_t *list_locks(const struct lq_run *run, const struct lq_run_report *report)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i <= run->cli->n_also; i++) {
+        json_t *lock = json_object();
+        set_lock(lock, run, report, run->locks.index_of[i]);
+        (void)json_array_append_new(list, lock);
+    }
+    return list;
+}
+
+static void print_json(const struct lq_run *run, const struct lq_run_report *report,
+                       const char *message)
+{
+    json_t *object = lq_out_object(run->cli, result_code(report));
+
+    set_lock(object, run, report, report->subject);
+    if (run->cli->n_also > 0) {
+        (void)json_object_set_new(object, "locks", list_locks(run, report));
+    }
+    if (report->end == LQ_RUN_EXITED) {
+        lq_out_set_number(object, "status", (uint64_t)report->number);
+    } else if (report->end == LQ_RUN_KILLED || report->end == LQ_RUN_INTERRUPTED) {
+        lq_out_set_text(object, "signal", lq_signals_name(report->number));
+    }
+    if (report->held_until_ms > 0) {
+        lq_out_set_end(object, report->held_until_ms);
+    }
+    if (message[0] != '\0') {
+        lq_out_set_text(object, "message", message);
+    }
+    lq_out_set_number(object, "exit", (uint64_t)lq_run_exit_code(report));
+    (void)lq_out_print(stderr, object);
+}
+
+enum lq_exit lq_run_output_report(const struct lq_run *run, const struct lq_run_report *report)
+{
+    char end[MESSAGE_MAX], release[MESSAGE_MAX];
+
+    describe_end(run, report, end, sizeof end);
+    describe_release(run, report, report->subject, release);
+    if ((end[0] != '\0' || release[0] != '\0' || run->cli->json) &&
+        lq_signals_await_output(run->signals, STDERR_FILENO) != 0) {
+        return lq_run_exit_code(report);
+    }
+    if (run->cli->json) {
+        print_json(run, report, end[0] != '\0' ? end : release);
+    } else {
+        print_text(run, report, end);
+    }
+    return lq_run_exit_code(report);
+}

@@ -1,0 +1,106 @@
+/* Releases the locks of `loquet run` in the supervisor process, all at the same time. */
+#include "lq_blocking_request.h"
+#include "lq_supervisor_impl.h"
+#include "lq_time.h"
+
+#include <stdio.h>
+
+/* Timeout for releasing a lock that was lost. It can be short because the response is not needed.
+ * It only has to be long enough for the request to reach a live server. */
+#define LOST_RELEASE_MS 200
+
+/* Returns the deadline for the final release or renewal of a lock. */
+static uint64_t last_by_ms(const struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
+{
+    const struct lq_run_report *report = &supervisor->report;
+    uint64_t by_ms = now_ms + LQ_REQUEST_TIMEOUT_MS;
+    uint64_t ends_ms = supervisor->locks[index].plan.ends_ms;
+
+    if (report->lost && index == report->subject) {
+        return now_ms + LOST_RELEASE_MS;
+    }
+    /* Use a short timeout, because whoever sent the signal is waiting for loquet to exit. */
+    if (report->end == LQ_RUN_INTERRUPTED) {
+        return now_ms + LQ_CLEANUP_RELEASE_MS;
+    }
+    /* a release is of little use after the lease expires */
+    return lq_earlier(by_ms, lq_later(ends_ms, now_ms + LQ_CLEANUP_RELEASE_MS));
+}
+
+/* Returns true if the user's command actually ran. If it did not, the lock should be released at
+ * once, so that another host can do the job. */
+static bool has_run(const struct lq_supervisor *supervisor)
+{
+    enum lq_run_end end = supervisor->report.end;
+    return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
+}
+
+/* Finishes the run once no release is in flight. If a renewal still is, its response will never be
+ * read, but a server may still execute it. Records that in `supervisor->report.has_stray`. */
+static void end_if_released(struct lq_supervisor *supervisor)
+{
+    bool has_stray = false;
+
+    for (size_t i = 0; i < supervisor->run->locks.n; i++) {
+        const struct lq_supervisor_lock *lock = &supervisor->locks[i];
+        struct lq_operation_outcome open = {.n_stray = 0};
+        if (lock->release.operation != NULL) {
+            return;
+        }
+        if (lock->renewal.operation != NULL) {
+            lq_core_last_error(lock->renewal.operation, &open);
+        }
+        has_stray |= open.n_stray > 0;
+    }
+    supervisor->report.has_stray |= has_stray;
+    supervisor->state = LQ_SUPERVISOR_DONE;
+}
+
+void lq_supervisor_release(struct lq_supervisor *supervisor)
+{
+    struct lq_run *run = supervisor->run;
+    uint64_t now_ms = lq_time_now_ms();
+    uint32_t hold_ms = has_run(supervisor) && !supervisor->report.lost
+                           ? lq_min_hold_left_ms(&run->min_hold, now_ms)
+                           : 0;
+
+    supervisor->state = LQ_SUPERVISOR_RELEASING;
+    supervisor->report.held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
+    lq_supervisor_unwatch(supervisor);
+    for (size_t i = 0; i < run->locks.n; i++) {
+        struct lq_request_params params = lq_blocking_params(
+            hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &run->locks.items[i], 0);
+        /* The minimum hold counts from the last grant, so the other leases may be too short. */
+        if (hold_ms > 0 && i + 1 == run->locks.n && lq_min_hold_expires_on_time(&run->min_hold)) {
+            supervisor->report.releases[i] = LOQUET_RENEWED;
+            break;
+        }
+        params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
+        lq_supervisor_submit(supervisor, &supervisor->locks[i].release, &params,
+                             last_by_ms(supervisor, i, now_ms));
+    }
+    end_if_released(supervisor);
+}
+
+void lq_supervisor_released(struct lq_supervisor *supervisor, size_t index,
+                            const struct lq_operation_outcome *outcome)
+{
+    struct lq_run_report *report = &supervisor->report;
+    bool not_held = outcome->result == LOQUET_NOT_HELD;
+
+    report->releases[index] = outcome->result;
+    if (not_held && outcome->repeated && report->held_until_ms == 0) {
+        /* The first attempt released the lock, but its response was lost. */
+        report->releases[index] = LOQUET_RELEASED;
+    } else if (not_held) {
+        lq_supervisor_mark_lost(
+            supervisor, index,
+            "on release, the server reported that this client no longer held it");
+    } else if (outcome->why != LQ_WHY_NOTHING && report->why[0] == '\0') {
+        struct loquet_why why;
+        lq_server_set_explain(&supervisor->run->driver->cluster, outcome, &why);
+        (void)snprintf(report->why, sizeof report->why, "%s", why.text);
+        report->subject = index;
+    }
+    end_if_released(supervisor);
+}
