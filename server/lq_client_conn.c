@@ -129,6 +129,10 @@ static void linger(struct lq_client_conn *conn)
     conn->protocol->closed(conn);
     conn->protocol = NULL;
     conn->stream.ops->shutdown(&conn->stream);
+    if (conn->is_eof) { /* no input is left that could cause a reset */
+        lq_client_conn_close(conn);
+        return;
+    }
     if (!conn->is_excess) {
         conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
         lq_list_append(&conn->server->lingering, &conn->in_lingering);
@@ -202,6 +206,7 @@ static bool read_once(struct lq_client_conn *conn)
     case LQ_STREAM_BLOCKED:
         return false;
     case LQ_STREAM_EOF:
+        conn->is_eof = conn->is_half_closed = true;
         conn->protocol->on_end(conn, LQ_INPUT_EOF);
         break;
     case LQ_STREAM_BROKEN:

@@ -149,8 +149,9 @@ struct lq_client_conn {
         struct lq_http_conn *http;
     };
     int interest; /* the events that `poll` waits for */
-    /* the client has shut down its sending side, but we have not read the EOF yet */
+    /* the client has shut down its sending side, but input may be left to read */
     bool is_half_closed;
+    bool is_eof;    /* all input has been read */
     bool is_excess; /* over the connection quota; in `server->lingering` from the start */
     uint64_t linger_until_ms;
     struct lq_list in_conns;
