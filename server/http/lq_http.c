@@ -6,16 +6,20 @@
 
 #include <string.h>
 
-/* The served description has this server's version and max_lease. */
-static void describe(struct lq_http *http)
+const struct lq_buffer *lq_http_description(struct lq_http *http)
 {
-    json_t *document = json_loads(lq_openapi, 0, NULL), *info = NULL, *lease = NULL;
+    json_t *document, *info = NULL, *lease = NULL;
+    if (http->openapi.len > 0) {
+        return &http->openapi;
+    }
+    document = json_loads(lq_openapi, 0, NULL);
     LQ_CHECK(json_unpack(document, "{s:o, s:{s:{s:o}}}", "info", &info, "components", "schemas",
                          "Lease", &lease) == 0);
     lq_http_json_set(info, "version", json_string(LOQUET_VERSION));
     lq_http_json_set(lease, "maximum", json_integer((json_int_t)http->options.max_lease_ms));
     lq_http_json_dump(document, &http->openapi);
     lq_buffer_add(&http->openapi, "\n", 1);
+    return &http->openapi;
 }
 
 struct lq_http *lq_http_new(const struct lq_http_options *options, struct lq_hub *hub,
@@ -28,7 +32,6 @@ struct lq_http *lq_http_new(const struct lq_http_options *options, struct lq_hub
     lq_list_init(&http->conns);
     lq_list_init(&http->touched);
     lq_heap_init(&http->timers);
-    describe(http);
     return http;
 }
 

@@ -24,7 +24,7 @@ struct lq_http {
     struct lq_list conns, touched;
     struct lq_heap timers;
     struct lq_http_counters counters;
-    struct lq_buffer openapi;
+    struct lq_buffer openapi; /* empty until it is first requested */
     struct lq_buffer scratch; /* the body or event that is being built */
 };
 
@@ -93,6 +93,9 @@ struct lq_http_conn {
 
 /* ---- lq_http.c */
 
+/* Returns the OpenAPI description with this server's version and max_lease. */
+const struct lq_buffer *lq_http_description(struct lq_http *http);
+
 /* Makes lq_http_take_touched return the connection. */
 void lq_http_touch(struct lq_http_conn *conn);
 
@@ -136,6 +139,7 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
 void lq_http_respond(struct lq_http_conn *conn, enum lq_http_code code, json_t *body);
 void lq_http_respond_error(struct lq_http_conn *conn, const struct lq_http_error *error);
 void lq_http_respond_openapi(struct lq_http_conn *conn);
+void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *frame);
 
 /* Queues the state in a WATCH response, unless the client already has it. Starts the event stream
  * if necessary. */

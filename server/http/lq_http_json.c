@@ -6,18 +6,10 @@
 
 #include <inttypes.h>
 #include <sodium/utils.h>
-#include <stdio.h>
 
 void lq_http_json_set(json_t *object, const char *name, json_t *value)
 {
     LQ_CHECK(json_object_set_new_nocheck(object, name, value) == 0);
-}
-
-json_t *lq_http_json_u64(uint64_t number)
-{
-    char text[sizeof "18446744073709551615"];
-    (void)snprintf(text, sizeof text, "%" PRIu64, number);
-    return json_string_nocheck(text);
 }
 
 /* Returns the empty string for bytes that are not UTF-8. */
@@ -27,9 +19,9 @@ static json_t *text_of(const uint8_t *bytes, size_t len)
                                                  : json_string_nocheck("");
 }
 
-void lq_http_json_set_key(json_t *object, const struct lq_frame *frame)
+json_t *lq_http_json_key(const struct lq_frame *frame)
 {
-    lq_http_json_set(object, "key", text_of(frame->key, frame->key_len));
+    return text_of(frame->key, frame->key_len);
 }
 
 static void set_value(json_t *holder, const struct lq_frame *event)
@@ -59,10 +51,10 @@ void lq_http_json_set_holder(json_t *object, const struct lq_frame *frame)
 json_t *lq_http_json_state(const struct lq_frame *event)
 {
     json_t *state = json_object();
-    lq_http_json_set_key(state, event);
+    lq_http_json_set(state, "key", lq_http_json_key(event));
     lq_http_json_set_holder(state, event);
     lq_http_json_set(state, "instance", json_sprintf("%016" PRIx64, event->instance));
-    lq_http_json_set(state, "revision", lq_http_json_u64(event->revision));
+    lq_http_json_set(state, "revision", json_sprintf("%" PRIu64, event->revision));
     return state;
 }
 
@@ -74,6 +66,7 @@ static int append(const char *bytes, size_t len, void *out)
 
 void lq_http_json_dump(json_t *json, struct lq_buffer *out)
 {
-    LQ_CHECK(json_dump_callback(json, append, out, JSON_COMPACT | JSON_ENSURE_ASCII) == 0);
+    LQ_CHECK(json_dump_callback(json, append, out,
+                                JSON_COMPACT | JSON_ENCODE_ANY | JSON_ENSURE_ASCII) == 0);
     json_decref(json);
 }

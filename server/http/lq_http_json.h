@@ -10,11 +10,8 @@
 /* Sets a member, and takes ownership of `value`. */
 void lq_http_json_set(json_t *object, const char *name, json_t *value);
 
-/* Returns a decimal string, because many JSON parsers round numbers above 2^53. */
-json_t *lq_http_json_u64(uint64_t number);
-
-/* Sets `key` to the key of a frame. */
-void lq_http_json_set_key(json_t *object, const struct lq_frame *frame);
+/* Returns the key of a frame. The caller owns the result. */
+json_t *lq_http_json_key(const struct lq_frame *frame);
 
 /* Sets `holders` and `holder` from a WATCH or WHO response. */
 void lq_http_json_set_holder(json_t *object, const struct lq_frame *frame);

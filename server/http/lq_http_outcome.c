@@ -96,17 +96,6 @@ void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *hold
     lq_http_respond(conn, LQ_HTTP_HELD, body);
 }
 
-static void respond_done(struct lq_http_conn *conn, const struct lq_frame *frame)
-{
-    json_t *body = json_object();
-    lq_http_json_set(body, "token", lq_http_json_u64(frame->token));
-    lq_http_json_set_key(body, frame);
-    if (conn->exchange.lease_ms > 0) {
-        lq_http_json_set(body, "lease_ms", json_integer(conn->exchange.lease_ms));
-    }
-    lq_http_respond(conn, LQ_HTTP_OK, body);
-}
-
 static void respond_not_held(struct lq_http_conn *conn)
 {
     struct lq_http_error error;
@@ -154,7 +143,7 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND_ONLY:
-        respond_done(conn, frame);
+        lq_http_respond_done(conn, frame);
         break;
     case LQ_OP_NOT_HELD:
         respond_not_held(conn);

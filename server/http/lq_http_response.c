@@ -3,9 +3,6 @@
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
 
-#include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #define TO_TEXT(x) #x
@@ -19,17 +16,16 @@ static void add(struct lq_buffer *out, const char *text)
     lq_buffer_add(out, text, strlen(text));
 }
 
-__attribute__((format(printf, 2, 3))) static void add_format(struct lq_buffer *out,
-                                                             const char *format, ...)
+/* Appends at least `width` digits. This takes a fraction of the time of snprintf. */
+static void add_number(struct lq_buffer *out, uint64_t number, unsigned base, size_t width)
 {
-    char text[HEAD_BYTES];
-    va_list arguments;
-    int len;
-    va_start(arguments, format);
-    len = vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    LQ_CHECK(len >= 0 && (size_t)len < sizeof text);
-    lq_buffer_add(out, text, (size_t)len);
+    char digits[sizeof "18446744073709551615"];
+    size_t len = 0;
+    do {
+        digits[sizeof digits - ++len] = "0123456789abcdef"[number % base];
+        number /= base;
+    } while (number > 0 || len < width);
+    lq_buffer_add(out, digits + sizeof digits - len, len);
 }
 
 /* Starts a head that `body_len` bytes will follow. */
@@ -40,8 +36,11 @@ static void begin_head(struct lq_http_conn *conn, enum lq_http_code code, size_t
     (void)lq_buffer_extend(&conn->out, HEAD_BYTES + body_len);
     conn->out.len = 0;
     conn->http->counters.responses[code]++;
-    add_format(&conn->out, "HTTP/1.1 %u %s\r\n", status->number, status->phrase);
-    add(&conn->out, "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+    add(&conn->out, "HTTP/1.1 ");
+    add_number(&conn->out, status->number, 10, 1);
+    add(&conn->out, " ");
+    add(&conn->out, status->phrase);
+    add(&conn->out, "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
 }
 
 /* ---- Responses with a JSON body. */
@@ -52,13 +51,17 @@ static void send_response(struct lq_http_conn *conn, enum lq_http_code code, con
     bool keeps_alive = conn->exchange.keeps_alive && !conn->is_last;
     struct lq_buffer *out = &conn->out;
     begin_head(conn, code, body->len);
-    add_format(out, "Content-Type: application/json\r\nContent-Length: %zu\r\n", body->len);
+    add(out, "Content-Type: application/json\r\nContent-Length: ");
+    add_number(out, body->len, 10, 1);
+    add(out, "\r\n");
     if (code == LQ_HTTP_BUSY || code == LQ_HTTP_UNAVAILABLE) {
         add(out, "Retry-After: " TEXT_OF(LQ_HTTP_RETRY_S) "\r\n");
     } else if (code == LQ_HTTP_UNAUTHENTICATED) {
         add(out, "WWW-Authenticate: Bearer realm=\"loquet\"\r\n");
     } else if (allow != NULL) {
-        add_format(out, "Allow: %s\r\n", allow);
+        add(out, "Allow: ");
+        add(out, allow);
+        add(out, "\r\n");
     }
     add(out, !keeps_alive                 ? "Connection: close\r\n\r\n"
              : conn->exchange.is_http_1_0 ? "Connection: keep-alive\r\n\r\n"
@@ -82,9 +85,26 @@ void lq_http_respond(struct lq_http_conn *conn, enum lq_http_code code, json_t *
     send_json(conn, code, NULL, body);
 }
 
+/* This is by far the most frequent response, so it is written without building a JSON object. */
+void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *frame)
+{
+    struct lq_buffer *body = &conn->http->scratch;
+    body->len = 0;
+    add(body, "{\"token\":\"");
+    add_number(body, frame->token, 10, 1);
+    add(body, "\",\"key\":");
+    lq_http_json_dump(lq_http_json_key(frame), body);
+    if (conn->exchange.lease_ms > 0) {
+        add(body, ",\"lease_ms\":");
+        add_number(body, conn->exchange.lease_ms, 10, 1);
+    }
+    add(body, "}\n");
+    send_response(conn, LQ_HTTP_OK, NULL, body);
+}
+
 void lq_http_respond_openapi(struct lq_http_conn *conn)
 {
-    send_response(conn, LQ_HTTP_OK, NULL, &conn->http->openapi);
+    send_response(conn, LQ_HTTP_OK, NULL, lq_http_description(conn->http));
 }
 
 /* EventSource reconnects when a stream ends, but gives up for good after a status other than 200.
@@ -126,7 +146,8 @@ static void end_chunk(struct lq_http_conn *conn)
         return;
     }
     if (!conn->exchange.is_http_1_0) {
-        add_format(&conn->out, "%zx\r\n", text->len);
+        add_number(&conn->out, text->len, 16, 1);
+        add(&conn->out, "\r\n");
     }
     lq_buffer_add(&conn->out, text->bytes, text->len);
     add(&conn->out, conn->exchange.is_http_1_0 ? "" : "\r\n");
@@ -141,7 +162,11 @@ static void add_data(struct lq_buffer *text, json_t *json)
 
 static void add_id(struct lq_buffer *text, const struct lq_http_event_id *id)
 {
-    add_format(text, "id: %016" PRIx64 "-%" PRIu64 "\n", id->instance, id->revision);
+    add(text, "id: ");
+    add_number(text, id->instance, 16, 16);
+    add(text, "-");
+    add_number(text, id->revision, 10, 1);
+    add(text, "\n");
 }
 
 void lq_http_stream_state(struct lq_http_conn *conn, const struct lq_frame *event)

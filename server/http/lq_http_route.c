@@ -1,6 +1,5 @@
 /* Decides whether a request may be served and what it asks for, and submits it to the session. */
 #include "lq_http_impl.h"
-#include "lq_http_json.h"
 #include "lq_web_guard.h"
 
 #include <stdio.h>
