@@ -34,8 +34,9 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     private final CompletableFuture<Failure> loss;
     private final AtomicBoolean releaseReported = new AtomicBoolean();
     private volatile double acquiredAt;
-    /** Whether a release has succeeded or thrown the loss, so that closing has nothing left to do. */
-    private volatile boolean concluded;
+    // After either, closing has nothing left to do.
+    private volatile boolean releaseConfirmed;
+    private volatile boolean releaseThrewLoss;
 
     LockHandle(Acquisition<?, ?> acquisition, Holding holding) {
         this.driver = acquisition.driver;
@@ -122,7 +123,7 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     @Override
     public final void close() {
         try {
-            if (!concluded) {
+            if (!releaseConfirmed && !releaseThrewLoss) {
                 release();
             }
         } catch (LockLostException e) {
@@ -136,11 +137,11 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     /** Returns the keys and the state. It omits tokens, because a token authorizes a release. */
     @Override
     public final String toString() {
-        return getClass().getSimpleName() + "[" + keyList() + (isHeld() ? " held]" : loss.isDone() ? " lost]" : " released]");
+        return getClass().getSimpleName() + "[" + keyList() + (isHeld() ? " held]" : isLost() ? " lost]" : " released]");
     }
 
     final boolean isLost() {
-        return !isHeld() && loss.isDone();
+        return !isHeld() && (loss.isDone() || releaseThrewLoss);
     }
 
     final void reportAcquire(double began) {
@@ -164,8 +165,10 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
 
     private Void conclude(Operation<Void> release) {
         Failure failure = release.failure();
-        if (failure == null || failure.kind() == Failure.Kind.LOST || failure.kind() == Failure.Kind.MAYBE_LOST) {
-            concluded = true;
+        if (failure == null) {
+            releaseConfirmed = true;
+        } else if (failure.kind() == Failure.Kind.LOST || failure.kind() == Failure.Kind.MAYBE_LOST) {
+            releaseThrewLoss = true;
         }
         reportRelease(failure);
         return OperationFuture.outcome(release);

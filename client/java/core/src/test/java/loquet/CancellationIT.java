@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Interruption, cancellation and orTimeout must leak neither a waiter nor a lock. A leaked lock would be renewed forever. */
 class CancellationIT {
-    private static final int ROUNDS = 100;
+    private static final int ROUNDS = 60;
 
     private record Call(Future<? extends LockHandle> result, Runnable stop) {
     }

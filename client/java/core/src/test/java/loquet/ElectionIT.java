@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import loquet.Support.Background;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -70,6 +71,14 @@ class ElectionIT {
     void runResignsWhenTheTaskEnds() throws Exception {
         election.run("me", leadership -> assertEquals("me", election.leader().leader().orElseThrow().valueAsString()));
         election.run("me", Leadership::resign);
+        AtomicInteger terms = new AtomicInteger();
+        election.run("me", leadership -> {
+            if (terms.incrementAndGet() == 1) {
+                other.adopt("job", leadership.token(), LockOptions.defaults()).release();
+                leadership.resign();
+            }
+        });
+        assertEquals(2, terms.get(), "a loss that only the release finds is still a lost term");
         IOException failure = new IOException();
         assertSame(failure, assertThrows(ExecutionException.class, () -> election.run("me", leadership -> {
             throw failure;

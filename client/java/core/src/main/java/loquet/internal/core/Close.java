@@ -23,7 +23,6 @@ public final class Close extends Operation<Void> {
             await(scheduler.now + Limits.RECHECK, this::drain);
         } else {
             core.abort(WHY);
-            succeed(null);
         }
     }
 }

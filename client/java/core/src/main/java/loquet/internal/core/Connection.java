@@ -198,16 +198,38 @@ public final class Connection {
 
     void retire() {
         retired = true;
-        if (watches > 0 && !closed) { // A watch has no last response, so it must move.
-            for (Request request : pending.snapshot()) {
-                if (request.isWatch()) {
-                    forget(request);
-                    request.fail(Failure.of(Kind.UNAVAILABLE, describe("is no longer used")));
-                }
-            }
-        }
+        moveWatches(); // A watch has no last response.
         if (load == 0) {
             close();
+        }
+    }
+
+    /** Prepares for other uses once this is no longer the shared connection. Waiting acquires must not join its pending requests. */
+    void stopSharing() {
+        if (load > watches) {
+            retire();
+        } else {
+            moveWatches();
+        }
+    }
+
+    /** Fails the watches, so that they resume on another connection. */
+    private void moveWatches() {
+        if (watches == 0) {
+            return;
+        }
+        for (Request request : pending.snapshot()) {
+            if (request.isWatch()) {
+                endWatch(request);
+                request.fail(Failure.of(Kind.UNAVAILABLE, describe("is no longer used")));
+            }
+        }
+    }
+
+    private void endWatch(Request request) {
+        forget(request);
+        if (!expired) {
+            write(Frame.of('U', request.key, request.number));
         }
     }
 
@@ -290,10 +312,7 @@ public final class Connection {
             return;
         }
         if (request.isWatch()) {
-            forget(request);
-            if (!expired) {
-                write(Frame.of('U', request.key, request.number));
-            }
+            endWatch(request);
         } else {
             count(request, -1);
         }

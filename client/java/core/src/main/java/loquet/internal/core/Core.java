@@ -94,10 +94,11 @@ public final class Core {
         pool.dialer.resolved(endpoint, addresses, problem);
     }
 
-    /** Ends all operations, locks and connections at once. */
+    /** Ends all operations, locks and connections at once. Afterwards, no operation needs a timer to finish. */
     public void abort(String why) {
         beginClosing(why);
         pool.close();
+        operations.stream().filter(Close.class::isInstance).toList().forEach(close -> close.succeed(null));
     }
 
     /** For the test double: loses the locks with these tokens, as if a renewal had received N. */

@@ -52,7 +52,7 @@ final class Extension extends Operation<Void> {
             lease.unansweredMs = Math.min(lease.unansweredMs, leaseMs);
         }
         if (failure() == null) {
-            lease.capped &= leaseMs == lease.leaseMs;
+            lease.capped = lease.capped && leaseMs == lease.leaseMs;
             lease.leaseMs = leaseMs;
             lease.lastError = null;
             lease.countFrom(call.result());

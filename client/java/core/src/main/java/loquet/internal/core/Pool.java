@@ -156,8 +156,8 @@ final class Pool {
         if (shared != null && shared.isUsable()) {
             return shared;
         }
-        if (shared != null && shared.load > 0) {
-            shared.retire(); // Otherwise waiting acquires could be put on it while its earlier requests are still pending.
+        if (shared != null) {
+            shared.stopSharing();
         }
         shared = null;
         for (Connection each : connections) {

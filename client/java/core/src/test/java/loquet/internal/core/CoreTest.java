@@ -165,12 +165,36 @@ class CoreTest {
         AcquireAll all = scene.start(new AcquireAll(core, List.of("b", "a"), Scene.terms(60_000, 10_000, true), scene.losses::add));
         scene.grant(scene.take('A'));
         Sent second = scene.take('A');
-        scene.now += 4.5;
+        scene.now += 1;
         core.leases.get("a").forEach(lease -> lease.until = scene.now);
         scene.grant(second);
         assertEquals("a", all.failure().key());
         assertEquals("RR", scene.ops());
         assertEquals(List.of(), scene.losses);
+    }
+
+    @Test
+    void concurrentClosesEndTogetherBecauseTheFirstStopsTheTimers() {
+        scene.start(scene.hold(30_000, false).release());
+        Close first = scene.start(new Close(core));
+        scene.pass(0.002);
+        Close second = scene.start(new Close(core));
+        scene.respond(scene.take('R'), 'R');
+        while (!first.isDone() && !second.isDone()) {
+            scene.pass(0.0001);
+        }
+        assertTrue(first.isDone() && second.isDone());
+    }
+
+    @Test
+    void aWatchDoesNotCostAConnectionThatIsBrieflyNotReady() {
+        scene.hold(30_000, true);
+        scene.pass(1.1);
+        Connection connection = scene.take('O').connection();
+        scene.send(connection, Frame.of('I', "", 3, 0));
+        scene.pass(0.3);
+        assertFalse(connection.isClosed());
+        assertEquals("UO", scene.ops());
     }
 
     @Test
