@@ -1,8 +1,8 @@
 #!/bin/bash
-# Installs the pinned frameworks of the application tests under LQ_BUILD/apps (default: build/apps). Does nothing, and
-# needs no network, if they are up to date.
+# Installs the pinned frameworks of the application tests, and schemathesis for tests/http, under LQ_BUILD/apps (default:
+# build/apps). Does nothing, and needs no network, if they are up to date.
 #
-# usage: tests/apps/install_frameworks.sh
+# usage: tests/apps/install_frameworks.sh [python|node|schemathesis]...   default: all
 #
 # Requires the packages from `deploy/install-deps.sh apps`. LQ_PYTHON is the interpreter to test with.
 set -euo pipefail
@@ -10,11 +10,12 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 out=$(realpath -m "${LQ_BUILD:-$here/../../build}")/apps
 python=${LQ_PYTHON:-/usr/bin/python3}
+wanted=${*:-python node schemathesis}
 mkdir -p "$out"
 
 # update NAME STAMP: runs install_NAME in a new directory, unless that directory was installed with the same STAMP.
 update() {
-    if [ "$(cat "$out/$1/stamp" 2>/dev/null)" != "$2" ]; then
+    if [[ " $wanted " == *" $1 "* ]] && [ "$(cat "$out/$1/stamp" 2>/dev/null)" != "$2" ]; then
         rm -rf "${out:?}/$1"
         mkdir "$out/$1"
         cd "$out/$1"
@@ -39,6 +40,14 @@ install_node() {
     npm ci --include=dev --ignore-scripts --prefer-offline --no-audit --no-fund --no-update-notifier --loglevel=error
 }
 
+install_schemathesis() {
+    local pip=(bin/python -m pip --quiet --disable-pip-version-check)
+    "$python" -m venv .
+    "${pip[@]}" install --no-deps --no-compile --requirement "$here/../http/requirements.txt"
+    "${pip[@]}" check
+}
+
 # A virtual environment cannot be moved, so its path is part of the stamp.
 update python "$out $("$python" -VV) $(cat "$here/requirements.txt" "$here/install_frameworks.sh" | sha256sum)"
 update node "$(sha256sum <"$here/package-lock.json")"
+update schemathesis "$out $("$python" -VV) $(sha256sum <"$here/../http/requirements.txt")"

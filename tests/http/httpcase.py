@@ -1,4 +1,5 @@
 """A client of the HTTP lock API that controls every byte, and the base class of its tests."""
+import hashlib
 import http.client
 import json
 import os
@@ -33,6 +34,15 @@ class Response(NamedTuple):
 
 def http_address(server):
     return lqserver.parse_address(server.logged("serving the HTTP lock API")["address"])
+
+
+def token_line(name, token=None):
+    """Returns a line of a token file, by default for the token that `bearer` sends."""
+    return f"{name} sha256:{hashlib.sha256((f'secret-of-{name}' if token is None else token).encode()).hexdigest()}\n"
+
+
+def bearer(name):
+    return {"Authorization": f"Bearer secret-of-{name}"}
 
 
 def request(method, path, body=None, version="1.1", **headers):
@@ -77,7 +87,7 @@ class Client:
         self.is_chunked = headers["Transfer-Encoding"] == "chunked"
         data = self.file.read(int(headers["Content-Length"] or 0)) if has_body else b""
         assert data.isascii(), data
-        return Response(int(status), headers, json.loads(data or "{}"))
+        return Response(int(status), headers, json.loads(data) if data and headers["Content-Type"] == "application/json" else {})
 
     def ask(self, data):
         self.send(data)
@@ -100,10 +110,13 @@ class Client:
     def get(self, path, key, **headers):
         return self.ask(request("GET", query(path, key), **self.headers, **headers))
 
+    def chunk(self):
+        return self.file.read(int(self.file.readline(), 16) + 2)[:-2] if self.is_chunked else self.file.read1()
+
     def event(self):
         """Returns the fields of the next event with its data parsed, or None at the orderly end of the stream."""
         while b"\n\n" not in self.text:
-            more = self.file.read(int(self.file.readline(), 16) + 2)[:-2] if self.is_chunked else self.file.read1()
+            more = self.chunk()
             if not more:
                 return None
             self.text += more

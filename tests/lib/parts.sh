@@ -416,7 +416,7 @@ security() {
 
 http() {
     environment
-    export LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
+    export LQ_BUILD=$out LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-4}"
     LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/http "${@:2}"
 }
 
