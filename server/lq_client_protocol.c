@@ -151,9 +151,9 @@ static void http_input(struct lq_client_conn *conn, const uint8_t *bytes, size_t
 static void http_on_end(struct lq_client_conn *conn, enum lq_input_end end)
 {
     if (end == LQ_INPUT_EOF) {
-        lq_http_conn_eof(conn->http);
+        lq_http_conn_eof(conn->http, lq_clock_ms());
     } else {
-        lq_http_conn_hangup(conn->http);
+        lq_http_conn_hangup(conn->http, lq_clock_ms());
     }
 }
 

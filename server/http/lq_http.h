@@ -88,10 +88,11 @@ void lq_http_conn_input(struct lq_http_conn *conn, const uint8_t *bytes, size_t 
                         uint64_t now_ms);
 bool lq_http_conn_wants_input(const struct lq_http_conn *conn);
 
-/* Reports that the client has closed its sending side, which ends waits and watches. Input may
+/* Reports that the client has closed its sending side, which ends waits and watches. If its
+ * acquire has been pending for LQ_HTTP_HALF_CLOSE_MS, a grant is released instead of sent. Input may
  * still follow, until lq_http_conn_eof. */
-void lq_http_conn_hangup(struct lq_http_conn *conn);
-void lq_http_conn_eof(struct lq_http_conn *conn);
+void lq_http_conn_hangup(struct lq_http_conn *conn, uint64_t now_ms);
+void lq_http_conn_eof(struct lq_http_conn *conn, uint64_t now_ms);
 
 /* Lets a pending request finish although the certificate has expired, and then closes. Returns
  * false, and does nothing, if no request other than a watch is pending. */

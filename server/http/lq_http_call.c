@@ -56,7 +56,7 @@ static bool get_text(const json_t *json, uint8_t *ret_bytes, size_t cap, uint16_
     return true;
 }
 
-/* ---- Fields. A required field that is missing is read as NULL. */
+/* ---- Fields. */
 
 static bool reject_key(struct lq_http_error *ret_error)
 {
@@ -201,8 +201,8 @@ static bool reject_syntax(const struct field *fields, const char *body, const js
         }
     }
     return lq_http_fail(ret_error, LQ_HTTP_INVALID, "body",
-                        "the body must be a JSON object: %s (line %d, column %d)", error->text,
-                        error->line, error->column);
+                        "the body must be a JSON object in UTF-8: %s (line %d, column %d)",
+                        error->text, error->line, error->column);
 }
 
 static bool reject_unknown(const struct field *fields, const char *name,
@@ -233,7 +233,11 @@ static bool read_fields(struct lq_http_call *call, const struct field *fields, j
     }
     for (; fields->name != NULL; fields++) {
         const json_t *json = json_object_get(object, fields->name);
-        if ((json != NULL || fields->is_required) && !fields->read(call, json, ret_error)) {
+        if (json == NULL && fields->is_required) {
+            return lq_http_fail(ret_error, LQ_HTTP_INVALID, fields->name,
+                                "the required field %s is missing", fields->name);
+        }
+        if (json != NULL && !fields->read(call, json, ret_error)) {
             return false;
         }
     }

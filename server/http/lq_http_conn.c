@@ -124,7 +124,8 @@ static void reject_probe(struct lq_http_conn *conn)
 static void start_request(struct lq_http_conn *conn)
 {
     struct lq_http_request request = lq_http_parser_request(conn->parser);
-    conn->exchange = (struct lq_http_exchange){.is_head = lq_http_parser_is_head(conn->parser),
+    conn->exchange = (struct lq_http_exchange){.started_ms = conn->http->now_ms,
+                                               .is_head = lq_http_parser_is_head(conn->parser),
                                                .is_http_1_0 = request.is_http_1_0,
                                                .keeps_alive = request.keeps_alive};
     conn->http->work += request.body_len / LQ_HTTP_BYTES_PER_WORK;
@@ -132,7 +133,7 @@ static void start_request(struct lq_http_conn *conn)
     lq_http_parser_free(conn->parser);
     conn->parser = NULL;
     if (conn->is_half_closed) {
-        lq_http_conn_hangup(conn);
+        lq_http_conn_hangup(conn, conn->http->now_ms);
     }
 }
 
@@ -212,8 +213,11 @@ static bool is_waiting(const struct lq_http_conn *conn)
            conn->exchange.may_wait;
 }
 
-void lq_http_conn_hangup(struct lq_http_conn *conn)
+void lq_http_conn_hangup(struct lq_http_conn *conn, uint64_t now_ms)
 {
+    if (!conn->is_half_closed && conn->phase == LQ_HTTP_PENDING) {
+        conn->exchange.is_abandoned = now_ms >= conn->exchange.started_ms + LQ_HTTP_HALF_CLOSE_MS;
+    }
     conn->is_half_closed = true;
     if (is_waiting(conn)) {
         conn->is_last = true;
@@ -221,10 +225,10 @@ void lq_http_conn_hangup(struct lq_http_conn *conn)
     }
 }
 
-void lq_http_conn_eof(struct lq_http_conn *conn)
+void lq_http_conn_eof(struct lq_http_conn *conn, uint64_t now_ms)
 {
     conn->is_eof = true;
-    lq_http_conn_hangup(conn);
+    lq_http_conn_hangup(conn, now_ms);
     lq_http_touch(conn);
 }
 

@@ -25,6 +25,10 @@
  * sooner, so they do not send a request just as the server closes. */
 #define LQ_HTTP_IDLE_MS 120000
 
+/* A client that half-closes to mark the end of its request does so at once. One that closes this
+ * long after its request has given up, and will not read the response. */
+#define LQ_HTTP_HALF_CLOSE_MS 100
+
 /* How long the response to a failed acquire waits for the description of the holder. */
 #define LQ_HTTP_DESCRIBE_MS 1000
 

@@ -170,11 +170,19 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
     }
 }
 
+static const char *advice_on_unknown(const struct lq_http_exchange *exchange)
+{
+    if (exchange->operation == LQ_HTTP_ACQUIRE) {
+        return "do not assume that you hold the lock";
+    }
+    return exchange->may_shorten ? "it may still shorten the lease, even after a later renewal"
+                                 : "it is safe to send it again";
+}
+
 /* Handles a session that has ended without a response, so that the outcome is unknown. Closing the
  * session makes it release a grant that arrives later. */
 static void on_session_end(struct lq_http_conn *conn)
 {
-    enum lq_http_operation operation = conn->exchange.operation;
     struct lq_http_error error;
     lq_http_session_close(conn);
     conn->is_last = true;
@@ -187,8 +195,7 @@ static void on_session_end(struct lq_http_conn *conn)
     } else {
         (void)lq_http_fail(&error, LQ_HTTP_UNKNOWN, "",
                            "the server cannot tell whether the request took effect; %s",
-                           operation == LQ_HTTP_ACQUIRE ? "do not assume that you hold the lock"
-                                                        : "it is safe to send it again");
+                           advice_on_unknown(&conn->exchange));
         lq_http_respond_error(conn, &error);
     }
 }
@@ -215,6 +222,11 @@ void lq_http_take_outcome(struct lq_http_conn *conn)
     struct lq_frame frame;
     size_t len;
     while (conn->out.len == 0 && (len = lq_http_session_peek(conn, &frame)) > 0) {
+        if (frame.op == LQ_OP_ACQUIRE && conn->exchange.is_abandoned) {
+            /* A write to the closed socket would succeed, and leave the lock without an owner. */
+            conn->phase = LQ_HTTP_CLOSING;
+            return;
+        }
         LQ_CHECK(frame.op != LQ_OP_ACQUIRE || conn->phase == LQ_HTTP_PENDING);
         if (has_request(conn) && !is_superseded(conn, &frame, len)) {
             on_frame(conn, &frame);

@@ -290,6 +290,11 @@ static bool execute(struct lq_http_parser *parser, const char *bytes, size_t len
         return check_framing(parser, result == HPE_OK ? bytes + len
                                                       : llhttp_get_error_pos(&parser->llhttp));
     }
+    if (result == HPE_INVALID_URL || result == HPE_INVALID_CONSTANT) {
+        return lq_http_fail(parser->error, LQ_HTTP_INVALID, "key",
+                            "malformed request line: percent-encode spaces and non-ASCII bytes in "
+                            "the URL; with curl, use -G --data-urlencode key=KEY");
+    }
     return parser->error->code == LQ_HTTP_OK &&
            lq_http_fail(parser->error, LQ_HTTP_INVALID, "", "malformed request: %s",
                         llhttp_get_error_reason(&parser->llhttp));

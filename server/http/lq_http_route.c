@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define BEARER "Bearer "
+#define BEARER "Bearer"
 
 struct route {
     const char *path;
@@ -82,21 +82,32 @@ static bool check_plaintext(struct lq_http_conn *conn, const char *host,
                         host);
 }
 
+/* Returns the token, or NULL for another scheme. A script with an unset variable sends an empty
+ * token, which must fail instead of getting the permissions of the certificate. */
+static const char *bearer_token_of(const char *header)
+{
+    size_t len = strlen(BEARER);
+    if (header == NULL || strcspn(header, " \t") != len || strncasecmp(header, BEARER, len) != 0) {
+        return NULL;
+    }
+    return header + len + strspn(header + len, " \t");
+}
+
 /* A bearer token takes precedence over a certificate, which may be that of a proxy. */
 static bool authenticate(const struct lq_http_conn *conn, const char *header,
                          struct credentials *ret_credentials, struct lq_http_error *ret_error)
 {
     const struct lq_http *http = conn->http;
-    if (http->tokens != NULL && header != NULL &&
-        strncasecmp(header, BEARER, strlen(BEARER)) == 0) {
-        const char *token = header + strlen(BEARER) + strspn(header + strlen(BEARER), " ");
+    const char *token = bearer_token_of(header);
+    if (http->tokens != NULL && token != NULL) {
         ret_credentials->digest = lq_bearer_digest_of(token, strlen(token));
         ret_credentials->name = lq_bearer_tokens_find(http->tokens, &ret_credentials->digest);
         if (ret_credentials->name != NULL) {
             return true;
         }
         (void)lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "Authorization",
-                           "the bearer token is not in this server's --http-tokens file");
+                           "the bearer token is %s",
+                           token[0] == '\0' ? "empty" : "not in this server's --http-tokens file");
         return refuse(conn, "the bearer token is unknown");
     }
     if (conn->certificate_names != NULL || !http->options.requires_identity) {
@@ -215,6 +226,7 @@ static void submit(struct lq_http_conn *conn, const struct lq_http_call *call)
     }
     conn->exchange.lease_ms = call->frame.lease_ms;
     conn->exchange.may_wait = call->frame.wait_ms > 0 || call->operation == LQ_HTTP_WATCH;
+    conn->exchange.may_shorten = call->frame.op == LQ_OP_EXTEND;
     conn->phase = LQ_HTTP_PENDING;
     conn->is_proven = true;
     lq_http_session_send(conn, &call->frame);

@@ -81,7 +81,7 @@ static void trigger(enum event event)
         serve();
         break;
     case HANG_UP:
-        lq_http_conn_hangup(conn);
+        lq_http_conn_hangup(conn, now_ms);
         break;
     case REMOVE_TOKENS:
         lq_http_set_tokens(http, NULL);
@@ -119,7 +119,7 @@ static void play(struct input *input, size_t read_len)
         run();
     }
     if (lq_http_conn_wants_input(conn)) {
-        lq_http_conn_eof(conn);
+        lq_http_conn_eof(conn, now_ms);
         run();
         LQ_CHECK(!is_reading || lq_http_conn_action(conn) != LQ_SESSION_ACTION_SERVE);
     }

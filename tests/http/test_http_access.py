@@ -1,5 +1,4 @@
 """TLS, client certificates and bearer tokens on the HTTP port."""
-import hashlib
 import json
 import os
 import re
@@ -7,20 +6,10 @@ import ssl
 import subprocess
 import textwrap
 
-from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, http_address, request, wait_until
+from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line, wait_until
 
 import lqserver
 from securecase import DENIED, REFUSED, text_of
-
-TOKENS = {"worker": "secret-of-worker", "viewer": "secret-of-viewer", "ops": "secret-of-ops"}
-
-
-def line(name, token):
-    return f"{name} sha256:{hashlib.sha256(token.encode()).hexdigest()}\n"
-
-
-def bearer(name):
-    return {"Authorization": f"Bearer {TOKENS[name]}"}
 
 
 class Access(Clients, SecureCase):
@@ -28,10 +17,10 @@ class Access(Clients, SecureCase):
         super().setUp()
         self.anonymous = ssl.create_default_context(cafile=self.ca.path)
         self.write(rights="admin ops *\nlock worker jobs/*\nsee viewer *\n")
-        self.accept(*TOKENS)
+        self.accept("worker", "viewer", "ops")
 
     def accept(self, *names):
-        self.write(tokens="# tokens\n" + "".join(line(name, TOKENS[name]) for name in names))
+        self.write(tokens="# tokens\n" + "".join(map(token_line, names)))
 
     def start(self, *options, flags=None):
         flags = [*self.flags, f"--http-tokens={self.folder / 'tokens'}"] if flags is None else flags
@@ -68,7 +57,8 @@ class Access(Clients, SecureCase):
             c, key = self.http(tls=context), f"jobs/{own_status}"
             for headers, wanted, status in (
                 (bearer("worker"), key, 200), (bearer("viewer"), key, 403), ({}, key + "b", own_status), (bearer("worker"), "payroll", 403),
-                ({"Authorization": "Bearer wrong"}, key, 401), ({"Authorization": "bEARER  " + TOKENS["ops"]}, key, 409),
+                ({"Authorization": "Bearer "}, key, 401), ({"Authorization": "Bearer\tsecret-of-viewer"}, key, 403),
+                ({"Authorization": "Bearer wrong"}, key, 401), ({"Authorization": "bEARER  secret-of-ops"}, key, 409),
             ):
                 self.assertEqual(c.ask(acquire(wanted, headers=headers)).status, status, headers)
             self.assertEqual(c.get("holders", key, **bearer("viewer")).body["holder"]["name"], "worker  127.0.0.1")
@@ -119,7 +109,7 @@ class Access(Clients, SecureCase):
 
     def test_a_bad_file_keeps_the_old_tokens_and_is_never_quoted(self):
         self.start()
-        for text in ("", "worker secret-pasted-by-mistake\n", line("a", "x") + line("b", "x"), line("a", "")):
+        for text in ("", "worker secret-pasted-by-mistake\n", token_line("a", "x") + token_line("b", "x"), token_line("a", "")):
             self.write(tokens=text)
             self.assertFalse(self.reload(self.server))
             self.assertIn("--http-tokens", self.server.status()["security"]["reload_error"])
@@ -181,7 +171,7 @@ class Access(Clients, SecureCase):
         first, second = (self.run_loquet(None, "token", "web").stdout for _ in range(2))
         token, rest = first.split("\n", 1)
         self.assertRegex(token, "^lqt_[0-9a-f]{64}$")
-        self.assertEqual(rest, line("web", token))
+        self.assertEqual(rest, token_line("web", token))
         self.assertNotEqual(first, second)
         for name in ("", "a b", "#a", "a\nb", "x" * 151):
             self.assertEqual(self.run_loquet(None, "token", name).returncode, 64)

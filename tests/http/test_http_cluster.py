@@ -29,12 +29,16 @@ class ThreeNodes(Clients, ClusterCase):
 
     def test_without_a_quorum_an_outcome_is_unknown_and_then_unavailable(self):
         leader = self.cluster.wait_for_leader()
-        c, watcher = self.http(leader), self.watching("k", leader)
+        c, watcher, renewers = self.http(leader), self.watching("k", leader), {True: self.http(leader), False: self.http(leader)}
         watcher.event()
         for node in self.cluster.followers():
             node.freeze()
             self.addCleanup(node.thaw)
+        for shorten, renewer in renewers.items():
+            renewer.send(request("POST", "/v1/renew", {"key": "k", "token": "1", "lease_ms": 1000, "shorten": shorten}))
         self.assertEqual((c.acquire("k").error, c.has_ended()), ((504, "unknown"), True))
+        for shorten, renewer in renewers.items():
+            self.assertIn("may still shorten" if shorten else "safe to send it again", renewer.receive().body["message"])
         self.assertEqual(watcher.event()["data"]["error"], "unavailable")
         c = self.http(leader)
         for response in (c.acquire("other"), c.post("release", key="k", token="1"), c.get("holders", "k")):

@@ -68,6 +68,16 @@ class Input(HttpCase):
             response = c.ask(request(method, path))
             self.assertEqual((response.error, response.headers["Allow"]), ((405, "method"), allow))
 
+    def test_common_mistakes_are_explained(self):
+        for data, field, text in (
+            (request("GET", "/v1/holders?key=é"), "key", "percent-encode"), (request("GET", "/v1/holders?key=a b"), "key", "percent-encode"),
+            (post(BODY.decode().encode("utf-16")), "body", "UTF-8"), (post('{"key": "é"}'.encode("latin-1")), "body", "UTF-8"),
+            (post(b'{"key": "k"}'), "lease_ms", "lease_ms is missing"),
+        ):
+            with self.subTest(data[:120]):
+                body = self.http().ask(data).body
+                self.assertEqual((body.get("field"), text in body["message"]), (field, True), body)
+
     def test_ambiguous_or_oversized_framing_closes_the_connection(self):
         for data, status in (
             (with_line(b"Content-Length: 5"), 400), (with_line(b"Transfer-Encoding: chunked"), 400),

@@ -82,16 +82,19 @@ class Locks(HttpCase):
         self.assertEqual(self.server.status()["table"]["keys"], 0)
 
     def test_a_grant_that_races_with_a_disconnect_is_released(self):
-        b, c = self.binary(), self.http()
-        token = b.share(b"k", 1).token
-        c.send(acquire("k", 60000))
-        self.await_waiters(1)
-        self.server.freeze()
-        b.send(lqwire.release_frame(b"k", token))
-        c.reset()
-        self.server.thaw()
-        self.assertEqual(b.receive().op, "R")
-        self.assertEqual(b.share(b"k", 2, wait_ms=10000).op, "A")
+        for how in ("reset", "close"):
+            with self.subTest(how):
+                b, c, key = self.binary(), self.http(), how.encode()
+                token = b.share(key, 1).token
+                c.send(acquire(how, 60000))
+                self.await_waiters(1)
+                self.assertEqual(b.share(key, 2, wait_ms=150).op, "T")  # an earlier close may be a half-close
+                self.server.freeze()
+                b.send(lqwire.release_frame(key, token))
+                getattr(c, how)()
+                self.server.thaw()
+                self.assertEqual(b.receive().op, "R")
+                self.assertEqual(b.share(key, 3, wait_ms=5000).op, "A")
 
     def test_a_limit_is_named(self):
         server = self.start("--max-keys=1", "--max-watches=1", "--connection-quota=3")

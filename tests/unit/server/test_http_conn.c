@@ -160,6 +160,24 @@ START_TEST(a_grant_is_released_unless_a_byte_of_its_response_was_written)
 }
 END_TEST
 
+/* The hub runs only after the hangup, as when a commit is slow. */
+START_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close)
+{
+    static const char text[] = "POST /v1/acquire" HEADERS "Content-Length: 29\r\n\r\n" LOCK;
+    bool is_late = _i == 1;
+    lq_http_conn_input(a->conn, (const uint8_t *)text, strlen(text), now_ms);
+    now_ms += LQ_HTTP_HALF_CLOSE_MS - 1 + is_late;
+    lq_http_conn_hangup(a->conn, now_ms);
+    now_ms += 1000;
+    lq_http_conn_eof(a->conn, now_ms);
+    run_for(0);
+    ck_assert_int_eq(strstr(receive(a), "200 OK") == NULL, is_late);
+    ck_assert_int_eq(lq_http_conn_action(a->conn), LQ_SESSION_ACTION_CLOSE);
+    disconnect(a);
+    ck_assert_uint_eq(n_keys(), !is_late);
+}
+END_TEST
+
 START_TEST(an_unwritten_100_continue_delays_the_request)
 {
     send_text(a, "POST /v1/acquire" HEADERS "Expect: 100-continue\r\nContent-Length: 29\r\n\r\n");
@@ -373,6 +391,8 @@ static Suite *http_conn_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, a_grant_is_released_unless_a_byte_of_its_response_was_written, 0, 2);
+    tcase_add_loop_test(tcase, a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0,
+                        2);
     tcase_add_test(tcase, an_unwritten_100_continue_delays_the_request);
     tcase_add_test(tcase, a_request_may_arrive_byte_by_byte);
     tcase_add_test(tcase, level_2_serves_all_but_values_and_watches);
