@@ -8,7 +8,9 @@ import subprocess
 from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
 
 SCHEMATHESIS = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "apps/schemathesis/bin/schemathesis"
-SEED = os.environ.get("LOQUET_TEST_SEED") or "1"
+# The seed is fixed because JSON Schema measures strings in characters, and the server in bytes. A rare long string is thus
+# valid only for schemathesis.
+SEED = os.environ.get("LQ_HTTP_SEED") or "1"
 EXAMPLES = os.environ.get("LQ_HTTP_EXAMPLES") or "20"
 CONFIG = """
 # A watch never ends, and has only one event while its key does not change.
