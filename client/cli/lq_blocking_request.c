@@ -53,35 +53,31 @@ struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_h
     return params;
 }
 
-bool lq_blocking_run_all(struct lq_driver *driver, struct lq_request_params *params, size_t n,
-                         struct lq_operation_outcome *ret_outcomes)
+static void submit(struct lq_driver *driver, struct lq_request_params *params)
 {
-    int alarm_fd = lq_alarm_open();
-    struct lq_operation_outcome outcome;
     struct loquet_why unused;
+    LQ_CHECK(lq_driver_submit(driver, params, &unused) != NULL); /* the arguments were validated */
+}
 
-    if (alarm_fd < 0) {
-        return false;
+static void take(struct lq_driver *driver, int alarm_fd, struct lq_operation_outcome *ret_outcome)
+{
+    while (lq_driver_step(driver), !lq_driver_take(driver, ret_outcome)) {
+        lq_blocking_await(driver, -1, alarm_fd);
     }
-    for (size_t i = 0; i < n; i++) {
-        params[i].user = &ret_outcomes[i];
-        /* the arguments were validated */
-        LQ_CHECK(lq_driver_submit(driver, &params[i], &unused) != NULL);
-    }
-    for (size_t i = 0; i < n; i++) {
-        while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
-            lq_blocking_await(driver, -1, alarm_fd);
-        }
-        *(struct lq_operation_outcome *)outcome.user = outcome;
-    }
-    (void)close(alarm_fd);
-    return true;
 }
 
 bool lq_blocking_run(struct lq_driver *driver, struct lq_request_params *params,
                      struct lq_operation_outcome *ret_outcome)
 {
-    return lq_blocking_run_all(driver, params, 1, ret_outcome);
+    int alarm_fd = lq_alarm_open();
+
+    if (alarm_fd < 0) {
+        return false;
+    }
+    submit(driver, params);
+    take(driver, alarm_fd, ret_outcome);
+    (void)close(alarm_fd);
+    return true;
 }
 
 struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
@@ -96,15 +92,39 @@ struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
     return outcome;
 }
 
-void lq_blocking_release_all(struct lq_driver *driver, const struct lq_held_locks *locks)
+bool lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *locks,
+                         uint32_t hold_ms, enum loquet_result ret_results[LOQUET_KEYS_MAX])
 {
-    struct lq_request_params params[LOQUET_KEYS_MAX];
-    struct lq_operation_outcome outcomes[LOQUET_KEYS_MAX];
     uint64_t by_ms = lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS;
+    int alarm_fd = lq_alarm_open();
+    bool has_stray = false;
 
     for (size_t i = 0; i < locks->n; i++) {
-        params[i] = lq_blocking_params(LQ_GOAL_RELEASE, &locks->items[i], by_ms);
-        params[i].redial_until_ms = by_ms;
+        ret_results[i] = LOQUET_INDETERMINATE;
     }
-    (void)lq_blocking_run_all(driver, params, locks->n, outcomes);
+    if (alarm_fd < 0) {
+        return false;
+    }
+    for (size_t i = 0; i < locks->n; i++) {
+        struct lq_request_params params = lq_blocking_params(
+            hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &locks->items[i], by_ms);
+        params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
+        params.redial_until_ms = hold_ms > 0 ? 0 : by_ms;
+        params.user = &ret_results[i];
+        submit(driver, &params);
+    }
+    for (size_t i = 0; i < locks->n; i++) {
+        struct lq_operation_outcome outcome;
+        take(driver, alarm_fd, &outcome);
+        *(enum loquet_result *)outcome.user = outcome.result;
+        has_stray |= outcome.n_stray > 0;
+    }
+    (void)close(alarm_fd);
+    return has_stray;
+}
+
+void lq_blocking_release_all(struct lq_driver *driver, const struct lq_held_locks *locks)
+{
+    enum loquet_result unused[LOQUET_KEYS_MAX];
+    (void)lq_blocking_give_up(driver, locks, 0, unused);
 }

@@ -23,15 +23,16 @@ struct lq_request_params lq_blocking_params(enum lq_goal goal, const struct lq_h
 bool lq_blocking_run(struct lq_driver *driver, struct lq_request_params *params,
                      struct lq_operation_outcome *ret_outcome);
 
-/* Like lq_blocking_run, for `n` concurrent requests. */
-bool lq_blocking_run_all(struct lq_driver *driver, struct lq_request_params *params, size_t n,
-                         struct lq_operation_outcome *ret_outcomes);
-
 /* Releases a lock, waiting at most `limit_ms` for the response. */
 struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
                                                 const struct lq_held_lock *held, uint64_t limit_ms);
 
-/* Releases locks that will not be used, waiting at most LQ_CLEANUP_RELEASE_MS. */
+/* Releases all locks at once or, if `hold_ms` is not 0, renews them for that time. Waits at most
+ * LQ_CLEANUP_RELEASE_MS. Returns true if an unanswered renewal may still shorten a lease. */
+bool lq_blocking_give_up(struct lq_driver *driver, const struct lq_held_locks *locks,
+                         uint32_t hold_ms, enum loquet_result ret_results[LOQUET_KEYS_MAX]);
+
+/* Releases locks that will not be used, ignoring the results. */
 void lq_blocking_release_all(struct lq_driver *driver, const struct lq_held_locks *locks);
 
 #endif

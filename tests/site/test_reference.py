@@ -143,10 +143,11 @@ class CommandLine(Case):
         shell = single_server(PAGE)
         script("scheduler", "exec sleep 60")
         run, leader, watch = doc_blocks.commands_under(PAGE, "Leader election")
-        shell.type(run + " &")
+        shell.filled = {run: run + " &", watch: watch + " | head -n 1 || [ $? = 74 ]"}
+        shell.type(run)
         shell.until(leader)
         self.assertEqual(shell.type(leader), "web-3:8080\n")
-        said = shell.type(watch + " | head -n 1 || [ $? = 74 ]")
+        said = shell.type(watch)
         self.assertIn(said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(PAGE, "$ loquet leader").text)
         shell.type("kill $!")
 

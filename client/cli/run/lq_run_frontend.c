@@ -139,27 +139,12 @@ static bool kill_rest(const struct lq_run_frontend *frontend)
 static void give_up_locks(struct lq_run_frontend *frontend)
 {
     struct lq_run *run = frontend->run;
-    uint64_t now_ms = lq_time_now_ms();
-    uint32_t hold_ms = frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, now_ms);
-    struct lq_request_params params[LOQUET_KEYS_MAX];
-    struct lq_operation_outcome outcomes[LOQUET_KEYS_MAX];
+    struct lq_run_report *report = &frontend->report;
+    uint32_t hold_ms =
+        frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, lq_time_now_ms());
 
-    for (size_t i = 0; i < run->locks.n; i++) {
-        params[i] = lq_blocking_params(hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE,
-                                       &run->locks.items[i], now_ms + LQ_CLEANUP_RELEASE_MS);
-        if (hold_ms > 0) {
-            params[i].lease_ms = hold_ms;
-        } else {
-            params[i].redial_until_ms = params[i].deadline_ms;
-        }
-        outcomes[i] = (struct lq_operation_outcome){.result = LOQUET_INDETERMINATE};
-    }
-    (void)lq_blocking_run_all(run->driver, params, run->locks.n, outcomes);
-    frontend->report.held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
-    for (size_t i = 0; i < run->locks.n; i++) {
-        frontend->report.releases[i] = outcomes[i].result;
-        frontend->report.has_stray |= outcomes[i].n_stray > 0;
-    }
+    report->held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
+    report->has_stray = lq_blocking_give_up(run->driver, &run->locks, hold_ms, report->releases);
 }
 
 /* Cleans up after the supervisor was killed without sending a report. The kernel kills the group
