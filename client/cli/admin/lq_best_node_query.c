@@ -46,7 +46,7 @@ bool lq_best_node_query_init(struct lq_best_node_query *selector, const struct l
 void lq_best_node_query_done(struct lq_best_node_query *selector)
 {
     for (size_t i = 0; i < selector->n; i++) {
-        lq_http_done(&selector->items[i].call);
+        lq_fetch_done(&selector->items[i].call);
     }
 }
 
@@ -58,18 +58,18 @@ static void set_state(struct lq_source *source, enum lq_source_state state, cons
     lq_text_escape(source->call.reason, sizeof source->call.reason, reason);
 }
 
-static void begin(struct lq_http *http, struct lq_source *source, const char *path,
+static void begin(struct lq_fetch *http, struct lq_source *source, const char *path,
                   uint32_t timeout_ms)
 {
-    lq_http_done(&source->call);
-    source->call = (struct lq_http_call){.timeout_ms = timeout_ms, .user = source};
-    lq_http_begin(http, source->address, path, &source->call);
+    lq_fetch_done(&source->call);
+    source->call = (struct lq_fetch_call){.timeout_ms = timeout_ms, .user = source};
+    lq_fetch_begin(http, source->address, path, &source->call);
     source->state = LQ_SOURCE_ABANDONED;
 }
 
 void lq_best_node_query_record_failure(struct lq_source *source)
 {
-    const struct lq_http_call *call = &source->call;
+    const struct lq_fetch_call *call = &source->call;
     const char *message = json_string_value(json_object_get(call->json, "message"));
 
     if (call->is_denied) {
@@ -89,7 +89,7 @@ void lq_best_node_query_record_failure(struct lq_source *source)
 
 static bool accept_response(struct lq_source *source, const struct lq_query *query)
 {
-    const struct lq_http_call *call = &source->call;
+    const struct lq_fetch_call *call = &source->call;
     if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
         (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
         lq_best_node_query_record_failure(source);
@@ -141,26 +141,26 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_admi
 static void query_nonce(struct lq_best_node_query *selector,
                         const struct lq_admin_port_match *probe)
 {
-    struct lq_http *http = lq_http_new(selector->interrupt);
+    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
     uint64_t until_ms = LQ_NEVER;
     char path[64];
 
     (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, probe->nonce);
     for (size_t i = 0; i < selector->n; i++) {
         if (!selector->items[i].matches_endpoints) {
-            begin(http, &selector->items[i], path, LQ_HTTP_MS);
+            begin(http, &selector->items[i], path, LQ_FETCH_MS);
         }
     }
     for (;;) {
-        struct lq_http_call *call;
+        struct lq_fetch_call *call;
         until_ms = count_matching(selector) > 0 ? sooner(selector, until_ms, GRACE_MS) : until_ms;
-        call = lq_http_next(http, until_ms);
+        call = lq_fetch_next(http, until_ms);
         if (call == NULL) {
             break;
         }
         handle_nonce_response(call->user, probe);
     }
-    lq_http_free(http);
+    lq_fetch_free(http);
 }
 
 static void check(struct lq_best_node_query *selector)
@@ -173,7 +173,7 @@ static void check(struct lq_best_node_query *selector)
                               sizeof selector->probe_error)) {
         return;
     }
-    until_ms = lq_time_now_ms() + LQ_HTTP_MS;
+    until_ms = lq_time_now_ms() + LQ_FETCH_MS;
     lq_admin_port_match_init(&probe, &selector->endpoints);
     /* Keep waiting for the servers in --endpoints until one of them is matched to an admin address.
      * The only matching server may be the slowest to respond. */
@@ -238,9 +238,9 @@ struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
                                            const struct lq_query *query,
                                            enum lq_best_node_query_mode mode)
 {
-    struct lq_http *http = lq_http_new(selector->interrupt);
+    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
     struct lq_source *best = NULL;
-    struct lq_http_call *call;
+    struct lq_fetch_call *call;
     uint64_t until_ms = LQ_NEVER;
 
     if (mode != LQ_BEST_NODE_QUERY_AGAIN && is_check_due(selector)) {
@@ -250,17 +250,17 @@ struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
         struct lq_source *source = &selector->items[i];
         if ((source->matches_endpoints || !selector->must_match_endpoints) &&
             (mode != LQ_BEST_NODE_QUERY_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
-            begin(http, source, query->path, LQ_HTTP_MS);
+            begin(http, source, query->path, LQ_FETCH_MS);
         }
     }
-    while ((call = lq_http_next(http, until_ms)) != NULL) {
+    while ((call = lq_fetch_next(http, until_ms)) != NULL) {
         struct lq_source *source = call->user;
         if (accept_response(source, query)) {
             best = best == NULL || is_better(source, best) ? source : best;
             until_ms = sooner(selector, until_ms, grace_after(source, mode));
         }
     }
-    lq_http_free(http);
+    lq_fetch_free(http);
     return best;
 }
 
@@ -268,12 +268,12 @@ bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
                                   struct lq_source *source, const struct lq_query *query,
                                   uint32_t timeout_ms)
 {
-    struct lq_http *http = lq_http_new(selector->interrupt);
+    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
     bool is_answered;
 
     begin(http, source, query->path, timeout_ms);
-    is_answered = lq_http_next(http, LQ_NEVER) != NULL && accept_response(source, query);
-    lq_http_free(http);
+    is_answered = lq_fetch_next(http, LQ_NEVER) != NULL && accept_response(source, query);
+    lq_fetch_free(http);
     return is_answered;
 }
 

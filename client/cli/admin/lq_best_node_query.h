@@ -3,7 +3,7 @@
 #define LQ_BEST_NODE_QUERY_H
 
 #include "lq_cli.h"
-#include "lq_http.h"
+#include "lq_fetch.h"
 #include "lq_query_url.h"
 
 /* The result of the last query to a node. Failures are ordered from least to most informative. */
@@ -24,7 +24,7 @@ struct lq_source {
     bool matches_endpoints; /* confirmed to belong to a server in --endpoints */
     /* In the state LQ_SOURCE_ANSWERED, `call.json` is validated and lives until the next query.
      * Otherwise `call.reason` has the error. */
-    struct lq_http_call call;
+    struct lq_fetch_call call;
     struct lq_locks_json_as_of as_of; /* valid in the state LQ_SOURCE_ANSWERED */
 };
 
@@ -36,8 +36,8 @@ struct lq_best_node_query {
 
     const struct lq_cli *cli;
     struct lq_endpoints endpoints;
-    char probe_error[LQ_HTTP_REASON_MAX]; /* why no endpoint answered the ping, or "" */
-    bool is_probe_denied;                 /* `probe_error` is a TLS rejection */
+    char probe_error[LQ_FETCH_REASON_MAX]; /* why no endpoint answered the ping, or "" */
+    bool is_probe_denied;                  /* `probe_error` is a TLS rejection */
     uint64_t checked_ms;
     size_t n;
     struct lq_source items[LQ_ENDPOINTS_MAX];

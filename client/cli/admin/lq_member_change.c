@@ -16,7 +16,7 @@
  * The change is in effect when the commit index reaches `target_index`. */
 #include "lq_member_change.h"
 
-#include "lq_http.h"
+#include "lq_fetch.h"
 #include "lq_safe_text.h"
 #include "lq_status_parser.h"
 #include "lq_time.h"
@@ -71,7 +71,8 @@ __attribute__((format(printf, 2, 3))) static void set_message(struct run *run, c
 
 /* ---- Sending the change to each node in turn (one round). */
 
-static void handle_reply(struct run *run, struct round *round, size_t at, struct lq_http_call *call)
+static void handle_reply(struct run *run, struct round *round, size_t at,
+                         struct lq_fetch_call *call)
 {
     struct lq_reply_change reply = lq_reply_change(call->status, call->json);
     char address[LQ_ENDPOINT_TEXT_MAX];
@@ -105,7 +106,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
     }
 }
 
-static bool has_responded(const struct lq_http_call *call)
+static bool has_responded(const struct lq_fetch_call *call)
 {
     return call->status != 0;
 }
@@ -114,19 +115,19 @@ static bool has_responded(const struct lq_http_call *call)
  * last, because a frozen node would hold up the command, and might execute the change later. */
 static void order_nodes(const struct lq_endpoints *admins, size_t first, size_t *ret_order)
 {
-    static struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    static struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     size_t n = 0;
 
     memset(calls, 0, sizeof calls);
     if (admins->n > 1) {
-        lq_http_survey(admins, "/livez", calls, has_responded);
+        lq_fetch_survey(admins, "/livez", calls, has_responded);
     }
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < admins->n; i++) {
             size_t at = (first + i) % admins->n;
             if (has_responded(&calls[at]) == (pass == 0)) {
                 ret_order[n++] = at;
-                lq_http_done(&calls[at]);
+                lq_fetch_done(&calls[at]);
             }
         }
     }
@@ -140,11 +141,11 @@ static struct round run_round(struct run *run)
 
     order_nodes(run->change->admins, run->at, order);
     for (size_t i = 0; i < run->change->admins->n; i++) {
-        struct lq_http_call call = {.body = run->change->body};
+        struct lq_fetch_call call = {.body = run->change->body};
         size_t at = order[i];
-        lq_http_perform(run->change->admins, at, run->change->path, &call, 1);
+        lq_fetch_perform(run->change->admins, at, run->change->path, &call, 1);
         handle_reply(run, &round, at, &call);
-        lq_http_done(&call);
+        lq_fetch_done(&call);
         if (round.kind != LQ_REPLY_UNEXPECTED && round.kind != LQ_REPLY_NOT_LEADER) {
             break;
         }
@@ -177,14 +178,14 @@ static bool handle_status(struct run *run, const struct lq_reply_status *status)
 
 static bool poll_status(struct run *run)
 {
-    struct lq_http_call call = {0};
+    struct lq_fetch_call call = {0};
     struct lq_reply_status status;
     bool is_in_effect = false;
-    lq_http_perform(run->change->admins, run->at, "/v1/status", &call, 1);
+    lq_fetch_perform(run->change->admins, run->at, "/v1/status", &call, 1);
     if (call.status == 200 && lq_reply_status(call.json, &status)) {
         is_in_effect = handle_status(run, &status);
     }
-    lq_http_done(&call);
+    lq_fetch_done(&call);
     return is_in_effect;
 }
 

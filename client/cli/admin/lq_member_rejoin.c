@@ -61,21 +61,21 @@ static enum step assign(const struct lq_member_rejoin *rejoin, const struct surv
                         size_t at, struct lq_member_outcome *outcome)
 {
     char body[128];
-    struct lq_http_call call = {.body = body};
+    struct lq_fetch_call call = {.body = body};
     enum step step = STEP_DONE;
     (void)snprintf(body, sizeof body,
                    "{\"cluster_id\":\"%.16s\",\"node\":%" PRIu32 ",\"replaces\":%" PRIu32 "}",
                    survey->leader->status.cluster_id, rejoin->new_node, rejoin->old_node);
-    lq_http_perform(rejoin->admins, at, "/v1/cluster/rejoin", &call, 1);
+    lq_fetch_perform(rejoin->admins, at, "/v1/cluster/rejoin", &call, 1);
     if (call.status != 200) {
         step = call.status == 0 && !call.is_denied ? STEP_RETRY : STEP_FAILED;
         explain(outcome,
                 call.is_denied       ? LQ_MEMBER_DENIED
                 : step == STEP_RETRY ? LQ_MEMBER_UNKNOWN
                                      : LQ_MEMBER_REFUSED,
-                "%s: %s", survey->poll.admins[at], lq_http_why(&call));
+                "%s: %s", survey->poll.admins[at], lq_fetch_why(&call));
     }
-    lq_http_done(&call);
+    lq_fetch_done(&call);
     return step;
 }
 

@@ -8,10 +8,10 @@
 
 /* Sets `call->reason` for a response that is not a status, using the node's error message if it
  * sent one. */
-static void explain(struct lq_http_call *call)
+static void explain(struct lq_fetch_call *call)
 {
     if (call->reason[0] == '\0') {
-        lq_text_escape(call->reason, sizeof call->reason, lq_http_why(call));
+        lq_text_escape(call->reason, sizeof call->reason, lq_fetch_why(call));
     }
 }
 
@@ -20,9 +20,9 @@ void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoin
     int days;
     memset(statuses, 0, sizeof *statuses);
     statuses->n = admins->n;
-    lq_http_perform(admins, 0, "/v1/status", statuses->calls, admins->n);
+    lq_fetch_perform(admins, 0, "/v1/status", statuses->calls, admins->n);
     for (size_t i = 0; i < admins->n; i++) {
-        struct lq_http_call *call = &statuses->calls[i];
+        struct lq_fetch_call *call = &statuses->calls[i];
         struct lq_health_node *node = &statuses->nodes[i];
         lq_endpoints_text(admins, i, statuses->admins[i], sizeof statuses->admins[i]);
         *node = (struct lq_health_node){.admin = statuses->admins[i], .reason = call->reason};
@@ -42,7 +42,7 @@ void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoin
 void lq_status_poll_done(struct lq_status_poll *statuses)
 {
     for (size_t i = 0; i < statuses->n; i++) {
-        lq_http_done(&statuses->calls[i]);
+        lq_fetch_done(&statuses->calls[i]);
     }
     json_decref(statuses->health.problems);
     json_decref(statuses->health.notes);

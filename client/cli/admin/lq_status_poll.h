@@ -3,12 +3,12 @@
 #define LQ_STATUS_POLL_H
 
 #include "lq_cluster_health.h"
-#include "lq_http.h"
+#include "lq_fetch.h"
 
 struct lq_status_poll {
     size_t n;
     struct lq_health_node nodes[LQ_ENDPOINTS_MAX];
-    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     char admins[LQ_ENDPOINTS_MAX][LQ_ENDPOINT_TEXT_MAX];
     struct lq_health health;
     bool is_denied; /* at least one node denied access */

@@ -7,7 +7,7 @@
  * request. */
 #include "lq_snapshot_download.h"
 
-#include "lq_http.h"
+#include "lq_fetch.h"
 #include "lq_locks_parser.h"
 #include "lq_output.h"
 #include "lq_snapshot_retention.h"
@@ -50,7 +50,7 @@ struct run {
     struct lq_fetched *fetched;
     uint64_t index; /* log index that the snapshot must include; 0 until some node is ready */
     /* State of the current round, in which each node is tried once. */
-    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status statuses[LQ_ENDPOINTS_MAX];
     enum end end;
     char message[1200];
@@ -69,9 +69,9 @@ static void record_failure(struct run *run, enum end end, const char *where, con
 }
 
 static void record_call_failure(struct run *run, enum end end, const char *admin,
-                                const struct lq_http_call *call)
+                                const struct lq_fetch_call *call)
 {
-    record_failure(run, call->is_denied ? DENIED : end, admin, "", lq_http_why(call));
+    record_failure(run, call->is_denied ? DENIED : end, admin, "", lq_fetch_why(call));
 }
 
 /* ---- Downloading from one node. */
@@ -110,7 +110,7 @@ static void check(struct run *run, const char *admin, const char *cluster_id)
 
 static void download(struct run *run, size_t at)
 {
-    struct lq_http_call call = {.on_body = on_body, .user = run};
+    struct lq_fetch_call call = {.on_body = on_body, .user = run};
     char *admin = run->fetched->admin, path[64];
 
     lq_endpoints_text(run->admins, at, admin, sizeof run->fetched->admin);
@@ -118,7 +118,7 @@ static void download(struct run *run, size_t at)
     run->len = 0;
     run->error = lq_atomic_file_clear(run->temp);
     if (run->error == 0) {
-        lq_http_perform(run->admins, at, path, &call, 1);
+        lq_fetch_perform(run->admins, at, path, &call, 1);
     }
     if (call.status == 200) {
         check(run, admin, run->statuses[at].cluster_id);
@@ -132,13 +132,13 @@ static void download(struct run *run, size_t at)
     if (run->error != 0) {
         record_failure(run, UNWRITTEN, run->temp->path, "", strerrordesc_np(run->error));
     }
-    lq_http_done(&call);
+    lq_fetch_done(&call);
 }
 
 /* ---- Trying each node in turn, and retrying. */
 
 /* The leader has the highest commit index, so the other nodes' statuses are not needed. */
-static bool is_from_leader(const struct lq_http_call *call)
+static bool is_from_leader(const struct lq_fetch_call *call)
 {
     struct lq_reply_status status;
 
@@ -151,7 +151,7 @@ static void poll_statuses(struct run *run)
     const char *cluster_id = ""; /* a node that is waiting for init has no cluster ID */
     uint64_t index = 0;
 
-    lq_http_survey(run->admins, "/v1/status", run->calls, is_from_leader);
+    lq_fetch_survey(run->admins, "/v1/status", run->calls, is_from_leader);
     for (size_t i = 0; i < run->admins->n; i++) {
         struct lq_reply_status *status = &run->statuses[i];
         char admin[LQ_ENDPOINT_TEXT_MAX];
@@ -190,7 +190,7 @@ static void run_round(struct run *run)
         }
     }
     for (size_t i = 0; i < run->admins->n; i++) {
-        lq_http_done(&run->calls[i]);
+        lq_fetch_done(&run->calls[i]);
     }
 }
 

@@ -113,20 +113,20 @@ static enum lq_exit report_incomplete(const struct init *init, const char *admin
 static enum lq_exit assign_one(const struct init *init, size_t at, bool is_untouched)
 {
     char body[96];
-    struct lq_http_call call = {.body = body};
+    struct lq_fetch_call call = {.body = body};
     enum lq_exit code = LQ_EXIT_OK;
     (void)snprintf(body, sizeof body, "{\"cluster_id\": \"%s\", \"quarantine_ms\": %" PRIu64 "}",
                    init->plan.cluster_id, init->plan.quarantine_ms);
-    lq_http_perform(&init->admins, at, "/v1/cluster/init", &call, 1);
+    lq_fetch_perform(&init->admins, at, "/v1/cluster/init", &call, 1);
     if (is_untouched && call.is_denied) {
         code = lq_cli_tls_deny(init->cli, NOT_CREATED, call.reason);
     } else if (is_untouched && call.status >= 400 && call.status <= 499) {
         code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s",
-                           lq_http_why(&call));
+                           lq_fetch_why(&call));
     } else if (lq_reply_change(call.status, call.json).kind != LQ_REPLY_DONE) {
-        code = report_incomplete(init, init->statuses.admins[at], lq_http_why(&call));
+        code = report_incomplete(init, init->statuses.admins[at], lq_fetch_why(&call));
     }
-    lq_http_done(&call);
+    lq_fetch_done(&call);
     return code;
 }
 

@@ -214,16 +214,16 @@ static char *body_of(const struct job *job)
 
 static enum lq_reply_force post(struct job *job)
 {
-    struct lq_http_call *call = &job->source->call;
-    struct lq_http *http = lq_http_new(NULL);
+    struct lq_fetch_call *call = &job->source->call;
+    struct lq_fetch *http = lq_fetch_new(NULL);
     char *body = body_of(job);
     enum lq_reply_force reply;
 
-    lq_http_done(call);
-    *call = (struct lq_http_call){.body = body, .timeout_ms = LQ_HTTP_SLOW_MS};
-    lq_http_begin(http, job->source->address, lq_query_release(job->key).path, call);
-    LQ_CHECK(lq_http_next(http, LQ_NEVER) == call);
-    lq_http_free(http);
+    lq_fetch_done(call);
+    *call = (struct lq_fetch_call){.body = body, .timeout_ms = LQ_FETCH_SLOW_MS};
+    lq_fetch_begin(http, job->source->address, lq_query_release(job->key).path, call);
+    LQ_CHECK(lq_fetch_next(http, LQ_NEVER) == call);
+    lq_fetch_free(http);
     free(body);
     reply = call->status == 0 && !call->may_have_arrived ? LQ_REPLY_FORCE_UNAVAILABLE
                                                          : lq_reply_force(call->status, call->json);

@@ -152,7 +152,7 @@ static enum attempt fetch_page(struct job *job)
     const struct lq_source *source = job->source;
     enum attempt attempt;
 
-    if (!lq_best_node_query_query_one(&job->selector, job->source, &query, LQ_HTTP_SLOW_MS)) {
+    if (!lq_best_node_query_query_one(&job->selector, job->source, &query, LQ_FETCH_SLOW_MS)) {
         return explain_query(job);
     }
     LQ_CHECK(lq_locks_json_grants(source->call.json, &page));
@@ -247,16 +247,16 @@ static void post(struct job *job)
         with_filter(job, (struct lq_query){.path = "/v1/grants/release"}, job->after);
     json_t *object = json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason);
     char *body = json_dumps(object, JSON_COMPACT);
-    struct lq_http_call *call = &job->source->call;
-    struct lq_http *http = lq_http_new(job->selector.interrupt);
+    struct lq_fetch_call *call = &job->source->call;
+    struct lq_fetch *http = lq_fetch_new(job->selector.interrupt);
 
     LQ_CHECK(body != NULL);
     lq_query_text(&query, "all", job->cli->is_all_keys ? "true" : NULL);
-    lq_http_done(call);
-    *call = (struct lq_http_call){.body = body, .timeout_ms = LQ_HTTP_SLOW_MS};
-    lq_http_begin(http, job->source->address, query.path, call);
-    (void)lq_http_next(http, LQ_NEVER); /* an abandoned call looks like a lost response */
-    lq_http_free(http);
+    lq_fetch_done(call);
+    *call = (struct lq_fetch_call){.body = body, .timeout_ms = LQ_FETCH_SLOW_MS};
+    lq_fetch_begin(http, job->source->address, query.path, call);
+    (void)lq_fetch_next(http, LQ_NEVER); /* an abandoned call looks like a lost response */
+    lq_fetch_free(http);
     free(body);
     json_decref(object);
 }
@@ -264,7 +264,7 @@ static void post(struct job *job)
 /* Handles a request that returned no counts. */
 static enum attempt explain_post(struct job *job)
 {
-    const struct lq_http_call *call = &job->source->call;
+    const struct lq_fetch_call *call = &job->source->call;
     enum lq_reply_force reply = call->status == 0 && !call->may_have_arrived
                                     ? LQ_REPLY_FORCE_UNAVAILABLE
                                     : lq_reply_force(call->status, call->json);
@@ -294,7 +294,7 @@ static enum attempt explain_post(struct job *job)
 static enum attempt release_some(struct job *job)
 {
     static uint64_t noted_ms;
-    const struct lq_http_call *call = &job->source->call;
+    const struct lq_fetch_call *call = &job->source->call;
     struct lq_locks_json_released page;
     enum attempt attempt;
 

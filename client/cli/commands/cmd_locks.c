@@ -55,7 +55,7 @@ static bool fetch(struct listing *listing)
             return false;
         }
         if (lq_best_node_query_query_one(&listing->selector, listing->source, &query,
-                                         LQ_HTTP_SLOW_MS)) {
+                                         LQ_FETCH_SLOW_MS)) {
             LQ_CHECK(lq_locks_json_page(listing->source->call.json, &listing->page));
             return true;
         }

@@ -3,7 +3,7 @@
  * change. */
 #include "lq_check.h"
 #include "lq_columns.h"
-#include "lq_http.h"
+#include "lq_fetch.h"
 #include "lq_locks_parser.h"
 #include "lq_member_change.h"
 #include "lq_member_rejoin.h"
@@ -280,21 +280,21 @@ static enum lq_exit run_replace(struct job *job)
 
 /* Sends the same request to all nodes. The caller frees the calls with finish_all. */
 static void query_all(const struct job *job, const char *path,
-                      struct lq_http_call ret_calls[LQ_ENDPOINTS_MAX])
+                      struct lq_fetch_call ret_calls[LQ_ENDPOINTS_MAX])
 {
     memset(ret_calls, 0, LQ_ENDPOINTS_MAX * sizeof *ret_calls);
-    lq_http_perform(&job->admins, 0, path, ret_calls, job->admins.n);
+    lq_fetch_perform(&job->admins, 0, path, ret_calls, job->admins.n);
 }
 
-static void finish_all(const struct job *job, struct lq_http_call *calls)
+static void finish_all(const struct job *job, struct lq_fetch_call *calls)
 {
     for (size_t i = 0; i < job->admins.n; i++) {
-        lq_http_done(&calls[i]);
+        lq_fetch_done(&calls[i]);
     }
 }
 
 /* Reports the first denied call and returns true, or returns false if none was denied. */
-static bool report_denial(const struct job *job, const struct lq_http_call *calls)
+static bool report_denial(const struct job *job, const struct lq_fetch_call *calls)
 {
     char address[LQ_ENDPOINT_TEXT_MAX];
     for (size_t i = 0; i < job->admins.n; i++) {
@@ -319,7 +319,7 @@ static enum lq_exit refuse_standalone(const struct job *job)
  * leader and cause a second transfer. */
 static enum lq_exit run_transfer(struct job *job)
 {
-    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status status;
     bool has_leader = false, is_standalone;
     if (job->node != 0) {
@@ -398,7 +398,7 @@ static bool is_better(const struct lq_reply_members *members, const struct lq_re
 static enum lq_exit run_list(struct job *job)
 {
     static struct lq_reply_members members[LQ_ENDPOINTS_MAX];
-    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     char first[LQ_ENDPOINT_TEXT_MAX];
     size_t best = LQ_ENDPOINTS_MAX;
     enum lq_exit code;

@@ -140,7 +140,7 @@ static enum lq_exit show(struct lq_best_node_query *selector, struct view *view)
     LQ_CHECK(lq_locks_json_lock(view->source->call.json, &view->lock));
     (void)snprintf(view->history_source.address, sizeof view->history_source.address, "%s",
                    view->source->address);
-    if (lq_best_node_query_query_one(selector, &view->history_source, &history, LQ_HTTP_MS)) {
+    if (lq_best_node_query_query_one(selector, &view->history_source, &history, LQ_FETCH_MS)) {
         LQ_CHECK(lq_locks_json_history(view->history_source.call.json, &view->history));
     }
     if (cli->json) {
@@ -162,7 +162,7 @@ enum lq_exit lq_cmd_show(const struct lq_cli *cli)
     }
     view.cli = cli;
     code = show(&selector, &view);
-    lq_http_done(&view.history_source.call);
+    lq_fetch_done(&view.history_source.call);
     lq_best_node_query_done(&selector);
     return code;
 }

@@ -1,5 +1,5 @@
 /* The CLI's HTTP client for the admin API, built on libcurl. */
-#include "lq_http.h"
+#include "lq_fetch.h"
 
 #include "lq_check.h"
 #include "lq_client_name.h"
@@ -25,22 +25,22 @@
 #define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
 
 /* An aborted TLS handshake is retried at most REPEATS_MAX times. Retries stop REPEAT_MS after
- * lq_http_new was called. */
+ * lq_fetch_new was called. */
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 
-/* How long lq_http_survey waits for the other nodes once it has the response that it needs. */
+/* How long lq_fetch_survey waits for the other nodes once it has the response that it needs. */
 #define SURVEY_GRACE_MS 500
 
 #define TOO_LATE "no response in time"
 
-struct lq_http {
+struct lq_fetch {
     CURLM *multi;
     struct curl_slist *headers; /* headers for POST requests, created on first use */
     const struct lq_interrupt *interrupt;
     uint64_t began_ms;
     size_t n;
-    struct lq_http_call *calls[LQ_ENDPOINTS_MAX];
+    struct lq_fetch_call *calls[LQ_ENDPOINTS_MAX];
     CURL *curls[LQ_ENDPOINTS_MAX];
 };
 
@@ -48,7 +48,7 @@ struct lq_http {
 
 static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
 {
-    struct lq_http_call *call = context;
+    struct lq_fetch_call *call = context;
     size_t len = size * count;
     long status = 0;
     (void)curl_easy_getinfo(call->curl, CURLINFO_RESPONSE_CODE, &status);
@@ -64,7 +64,7 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
     return len;
 }
 
-static void fail(struct lq_http_call *call, const char *what, const char *why)
+static void fail(struct lq_fetch_call *call, const char *what, const char *why)
 {
     if (!call->has_failed && !call->is_returned) {
         call->has_failed = true;
@@ -74,7 +74,7 @@ static void fail(struct lq_http_call *call, const char *what, const char *why)
 
 /* Fails the call if an option was rejected. The available options depend on libcurl's version,
  * features and TLS backend. */
-static void check_option(struct lq_http_call *call, const char *what, CURLcode code)
+static void check_option(struct lq_fetch_call *call, const char *what, CURLcode code)
 {
     if (code != CURLE_OK) {
         fail(call, what, curl_easy_strerror(code));
@@ -85,7 +85,7 @@ static void check_option(struct lq_http_call *call, const char *what, CURLcode c
     check_option((call), "set CURLOPT_" #option,                                                   \
                  curl_easy_setopt((call)->curl, CURLOPT_##option, (value)))
 
-static void start(const struct lq_http *http, struct lq_http_call *call)
+static void start(const struct lq_fetch *http, struct lq_fetch_call *call)
 {
     CURLMcode code = call->has_failed ? CURLM_OK : curl_multi_add_handle(http->multi, call->curl);
     if (code != CURLM_OK) {
@@ -104,7 +104,7 @@ static struct curl_slist *make_headers(void)
     return headers;
 }
 
-static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_slist *headers)
+static CURL *open_call(const char *url, struct lq_fetch_call *call, struct curl_slist *headers)
 {
     CURL *curl = curl_easy_init();
     call->curl = curl;
@@ -120,7 +120,7 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
     SET(call, QUICK_EXIT, 1L); /* do not wait for a hung DNS lookup at exit */
     SET(call, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     if (call->on_body == NULL) {
-        SET(call, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
+        SET(call, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_FETCH_MS));
     } else {
         SET(call, LOW_SPEED_LIMIT, 1L);
         SET(call, LOW_SPEED_TIME, STALL_S);
@@ -142,7 +142,7 @@ static CURLcode on_context(CURL *curl, void *context, void *handshake)
     return lq_cli_tls_apply(context, handshake) ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
 }
 
-static void enable_tls(struct lq_http_call *call, const char *address)
+static void enable_tls(struct lq_fetch_call *call, const char *address)
 {
     const char *host = address + (address[0] == '[');
 
@@ -196,7 +196,7 @@ static bool is_unsent(CURLcode code)
 
 /* Marks a 403 response as a denial if it concerns TLS, the ACL or a certificate. Other causes, such
  * as a rejected Host header, do not count. */
-static void detect_denial(struct lq_http_call *call)
+static void detect_denial(struct lq_fetch_call *call)
 {
     if (lq_locks_json_field_is(call->json, "error", "tls")) {
         call->handshake.why = LQ_WHY_NEEDS_TLS;
@@ -204,14 +204,14 @@ static void detect_denial(struct lq_http_call *call)
         call->is_denied = true;
     } else if (lq_locks_json_field_is(call->json, "error", "right") ||
                lq_locks_json_field_is(call->json, "error", "certificate")) {
-        lq_text_escape(call->reason, sizeof call->reason, lq_http_why(call));
+        lq_text_escape(call->reason, sizeof call->reason, lq_fetch_why(call));
         call->is_denied = true;
     }
 }
 
-static struct lq_http_call *finish(CURL *curl, CURLcode code)
+static struct lq_fetch_call *finish(CURL *curl, CURLcode code)
 {
-    struct lq_http_call *call;
+    struct lq_fetch_call *call;
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
     call->is_returned = true;
     if (code != CURLE_OK && call->handshake.why != LQ_WHY_NOTHING) {
@@ -243,17 +243,17 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
 
 /* ---- Concurrent calls. */
 
-struct lq_http *lq_http_new(const struct lq_interrupt *interrupt)
+struct lq_fetch *lq_fetch_new(const struct lq_interrupt *interrupt)
 {
-    struct lq_http *http = lq_calloc(1, sizeof *http);
+    struct lq_fetch *http = lq_calloc(1, sizeof *http);
     http->multi = curl_multi_init();
     http->interrupt = interrupt;
     http->began_ms = lq_time_now_ms();
     return http;
 }
 
-void lq_http_begin(struct lq_http *http, const char *address, const char *path,
-                   struct lq_http_call *call)
+void lq_fetch_begin(struct lq_fetch *http, const char *address, const char *path,
+                    struct lq_fetch_call *call)
 {
     char url[URL_MAX_BYTES];
 
@@ -263,11 +263,11 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
     }
     (void)snprintf(url, sizeof url, "%s://%s%s", lq_cli_tls_is_on() ? "https" : "http", address,
                    path);
-    *call = (struct lq_http_call){.body = call->body,
-                                  .timeout_ms = call->timeout_ms,
-                                  .user = call->user,
-                                  .on_body = call->on_body,
-                                  .reason = TOO_LATE};
+    *call = (struct lq_fetch_call){.body = call->body,
+                                   .timeout_ms = call->timeout_ms,
+                                   .user = call->user,
+                                   .on_body = call->on_body,
+                                   .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
     http->calls[http->n++] = call;
     if (lq_cli_tls_is_on() && !call->has_failed) {
@@ -278,7 +278,7 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
 
 /* Fails all calls in progress if the multi handle reports an error. Their requests may have been
  * sent. */
-static void check_multi(const struct lq_http *http, CURLMcode code)
+static void check_multi(const struct lq_fetch *http, CURLMcode code)
 {
     for (size_t i = 0; code != CURLM_OK && i < http->n; i++) {
         fail(http->calls[i], "complete the request", curl_multi_strerror(code));
@@ -286,7 +286,7 @@ static void check_multi(const struct lq_http *http, CURLMcode code)
     }
 }
 
-static struct lq_http_call *next_failed(const struct lq_http *http)
+static struct lq_fetch_call *next_failed(const struct lq_fetch *http)
 {
     for (size_t i = 0; i < http->n; i++) {
         if (http->calls[i]->has_failed && !http->calls[i]->is_returned) {
@@ -297,7 +297,7 @@ static struct lq_http_call *next_failed(const struct lq_http *http)
     return NULL;
 }
 
-static void await(const struct lq_http *http, uint64_t wait_ms)
+static void await(const struct lq_fetch *http, uint64_t wait_ms)
 {
     struct curl_waitfd fds[LQ_INTERRUPT_FDS];
     unsigned n = 0;
@@ -318,9 +318,9 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
  * The retry helps to diagnose an admin port that does not use TLS. Such a port normally replies to
  * the handshake in plaintext, which shows the client that TLS is off. However, about one time in
  * eight, a server of release 0.2.0 or older closes the connection without replying. */
-static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
+static bool repeat(const struct lq_fetch *http, CURL *curl, CURLcode code)
 {
-    struct lq_http_call *call;
+    struct lq_fetch_call *call;
 
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
     if (code != CURLE_SSL_CONNECT_ERROR || call->handshake.why != LQ_WHY_NOTHING ||
@@ -333,12 +333,12 @@ static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
     return true;
 }
 
-struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
+struct lq_fetch_call *lq_fetch_next(struct lq_fetch *http, uint64_t until_ms)
 {
     for (;;) {
         uint64_t now_ms = lq_time_now_ms();
         const CURLMsg *message;
-        struct lq_http_call *failed;
+        struct lq_fetch_call *failed;
         int running = 0, left;
 
         check_multi(http, curl_multi_perform(http->multi, &running));
@@ -362,7 +362,7 @@ struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
     }
 }
 
-void lq_http_free(struct lq_http *http)
+void lq_fetch_free(struct lq_fetch *http)
 {
     if (http == NULL) {
         return;
@@ -376,39 +376,40 @@ void lq_http_free(struct lq_http *http)
     lq_free(http);
 }
 
-void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
-                     struct lq_http_call *calls, size_t n)
+void lq_fetch_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
+                      struct lq_fetch_call *calls, size_t n)
 {
-    struct lq_http *http = lq_http_new(NULL);
+    struct lq_fetch *http = lq_fetch_new(NULL);
     for (size_t i = 0; i < n; i++) {
         char address[LQ_ENDPOINT_TEXT_MAX];
         lq_endpoints_text(endpoints, first + i, address, sizeof address);
-        lq_http_begin(http, address, path, &calls[i]);
+        lq_fetch_begin(http, address, path, &calls[i]);
     }
     for (size_t i = 0; i < n; i++) {
-        LQ_CHECK(lq_http_next(http, LQ_NEVER) != NULL);
+        LQ_CHECK(lq_fetch_next(http, LQ_NEVER) != NULL);
     }
-    lq_http_free(http);
+    lq_fetch_free(http);
 }
 
-void lq_http_survey(const struct lq_endpoints *endpoints, const char *path,
-                    struct lq_http_call *calls, bool (*is_enough)(const struct lq_http_call *call))
+void lq_fetch_survey(const struct lq_endpoints *endpoints, const char *path,
+                     struct lq_fetch_call *calls,
+                     bool (*is_enough)(const struct lq_fetch_call *call))
 {
-    struct lq_http *http = lq_http_new(NULL);
-    const struct lq_http_call *call;
+    struct lq_fetch *http = lq_fetch_new(NULL);
+    const struct lq_fetch_call *call;
     uint64_t until_ms = LQ_NEVER;
 
     for (size_t i = 0; i < endpoints->n; i++) {
         char address[LQ_ENDPOINT_TEXT_MAX];
         lq_endpoints_text(endpoints, i, address, sizeof address);
-        lq_http_begin(http, address, path, &calls[i]);
+        lq_fetch_begin(http, address, path, &calls[i]);
     }
-    while ((call = lq_http_next(http, until_ms)) != NULL) {
+    while ((call = lq_fetch_next(http, until_ms)) != NULL) {
         if (until_ms == LQ_NEVER && is_enough(call)) {
             until_ms = lq_time_now_ms() + SURVEY_GRACE_MS;
         }
     }
-    lq_http_free(http);
+    lq_fetch_free(http);
     for (size_t i = 0; i < endpoints->n; i++) {
         if (calls[i].status == 0 && calls[i].reason[0] == '\0') {
             (void)snprintf(calls[i].reason, sizeof calls[i].reason, "%s", TOO_LATE);
@@ -416,7 +417,7 @@ void lq_http_survey(const struct lq_endpoints *endpoints, const char *path,
     }
 }
 
-const char *lq_http_why(const struct lq_http_call *call)
+const char *lq_fetch_why(const struct lq_fetch_call *call)
 {
     const char *message = json_string_value(json_object_get(call->json, "message"));
     if (call->reason[0] != '\0') {
@@ -425,7 +426,7 @@ const char *lq_http_why(const struct lq_http_call *call)
     return message != NULL ? message : "unexpected response: is this a loquetd admin port?";
 }
 
-void lq_http_done(struct lq_http_call *call)
+void lq_fetch_done(struct lq_fetch_call *call)
 {
     lq_free(call->text);
     json_decref(call->json);
