@@ -61,7 +61,7 @@ class Readme(Case):
                                r".*Running the backup with token")
 
     def run_the_example(self, shell):
-        server, client = doc_blocks.commands_under(PAGE, "Example")
+        server, client, curl = doc_blocks.commands_under(PAGE, "Example")
         shell.type(server)
         shell.until("loquet ping")
         self.assertIn("one at a time\n", shell.type(client))
@@ -69,6 +69,8 @@ class Readme(Case):
         output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
         self.assertRegex(output, r"^working with fencing token \d+\n$")
         shell.type("loquet who nightly-report", status=76)
+        self.assertRegex(shell.type(curl), r'\{"token":"\d+"')
+        self.assertIn('"error":"held"', shell.type(curl))
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
