@@ -70,6 +70,7 @@ static struct loquet_client *make(void)
     struct loquet_client *client = lq_calloc(1, sizeof *client);
 
     client->process = lq_fork_generation();
+    client->n_references = 1;
     LQ_CHECK(pthread_mutex_init(&client->mutex, NULL) == 0);
     LQ_CHECK(pthread_cond_init(&client->changed, NULL) == 0);
     lq_driver_init(&client->driver);
@@ -103,8 +104,8 @@ static void free_client(struct loquet_client *client)
     lq_events_done(&client->events);
     lq_heap_done(&client->sleepers);
     (void)pthread_cond_destroy(&client->changed);
-    (void)pthread_mutex_destroy(&client->mutex);
-    lq_free(client);
+    lq_client_lock(client);
+    lq_client_unref(client);
 }
 
 /* Performs the steps of opening a client that can fail. */

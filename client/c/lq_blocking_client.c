@@ -5,6 +5,7 @@
 #include "lq_blocking_lock_handle.h"
 #include "lq_blocking_observer.h"
 #include "lq_check.h"
+#include "lq_mem.h"
 #include "lq_time.h"
 
 #include <sys/eventfd.h>
@@ -59,8 +60,7 @@ bool lq_client_has_to_poll(const struct loquet_client *client)
            (lq_core_is_watching(core) && lq_time_now_ms() >= client->watch_from_ms);
 }
 
-/* Wakes another thread to poll, if polling is needed and no thread is doing it. */
-static void ensure_poller(struct loquet_client *client)
+void lq_client_ensure_poller(struct loquet_client *client)
 {
     if (client->polling || !lq_client_has_to_poll(client)) {
         return;
@@ -80,8 +80,19 @@ static void ensure_poller(struct loquet_client *client)
 
 void lq_client_unlock(struct loquet_client *client)
 {
-    ensure_poller(client);
+    lq_client_ensure_poller(client);
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
+}
+
+void lq_client_unref(struct loquet_client *client)
+{
+    bool is_last = --client->n_references == 0;
+
+    LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
+    if (is_last) {
+        (void)pthread_mutex_destroy(&client->mutex);
+        lq_free(client);
+    }
 }
 
 /* ---- Event loop iterations. */

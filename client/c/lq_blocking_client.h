@@ -36,6 +36,8 @@
 struct loquet_client {
     unsigned process;      /* lq_fork_generation() of the opening process; constant */
     pthread_mutex_t mutex; /* guards this struct, and the client's tickets and cancel handles */
+    /* One for the application until loquet_close, and one per observer. See lq_client_unref. */
+    size_t n_references;
     struct lq_driver driver;
     /* `alarm_fd` is a timerfd. `wake_fd` and `worker_fd` are eventfds that wake the polling thread
      * and the background thread. */
@@ -122,6 +124,13 @@ static inline bool lq_client_is_inherited(const struct loquet_client *client)
  * request is waiting. */
 void lq_client_lock(struct loquet_client *client);
 void lq_client_unlock(struct loquet_client *client);
+
+/* Wakes another thread to poll, if polling is needed and no thread is doing it. */
+void lq_client_ensure_poller(struct loquet_client *client);
+
+/* Unlocks the mutex and drops a reference. The last one frees the struct. An observer's reference
+ * thus keeps the mutex valid after loquet_close, but nothing else. */
+void lq_client_unref(struct loquet_client *client);
 
 /* Does all work that is possible without blocking. It runs the driver, delivers outcomes to their
  * callers, and marks tickets whose leases were lost. */

@@ -2,6 +2,7 @@
 #include "lq_blocking_observer.h"
 
 #include "lq_api_args.h"
+#include "lq_check.h"
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
@@ -53,6 +54,7 @@ struct loquet_observer *loquet_observe(struct loquet_client *client, const char 
     observer->client = client;
     observer->cancel = cancel;
     lq_client_lock(client);
+    client->n_references++;
     lq_list_append(&client->observers, &observer->in_client);
     observer->watch =
         lq_client_watch_observe(client->driver.cluster.core, &params, lq_time_now_ms());
@@ -75,7 +77,6 @@ void lq_observer_detach(struct loquet_observer *observer)
     lq_client_watch_free(cluster->core, observer->watch);
     lq_list_remove(&observer->in_client);
     observer->watch = NULL;
-    observer->client = NULL;
 }
 
 void loquet_observer_free(struct loquet_observer *observer)
@@ -84,9 +85,12 @@ void loquet_observer_free(struct loquet_observer *observer)
 
     if (client != NULL && !lq_client_is_inherited(client)) {
         lq_client_lock(client);
-        lq_observer_detach(observer);
-        lq_client_iterate(client);
-        lq_client_unlock(client);
+        if (observer->watch != NULL) {
+            lq_observer_detach(observer);
+            lq_client_iterate(client);
+            lq_client_ensure_poller(client);
+        }
+        lq_client_unref(client);
     }
     lq_free(observer);
 }
@@ -125,7 +129,6 @@ static enum loquet_result await_state(struct loquet_observer *observer, uint64_t
             lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
             return LOQUET_ALIVE;
         case LQ_NEWS_END:
-            /* From now on the observer does not need its client, which may be closing. */
             lq_observer_detach(observer);
             *ret_why = observer->why;
             return observer->result;
@@ -151,10 +154,6 @@ enum loquet_result loquet_observer_next(struct loquet_observer *observer, uint64
     struct lq_key_state state;
     enum loquet_result result;
 
-    if (client == NULL) {
-        *why = observer->why;
-        return observer->result;
-    }
     if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
@@ -162,6 +161,11 @@ enum loquet_result loquet_observer_next(struct loquet_observer *observer, uint64
         return lq_api_args_refuse(problem, ret_why);
     }
     lq_client_lock(client);
+    if (observer->watch == NULL) {
+        LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
+        *why = observer->why;
+        return observer->result;
+    }
     result = await_state(observer, lq_client_deadline_ms(timeout_ms), &state, why);
     lq_client_unlock(client);
     if (result == LOQUET_ALIVE) {

@@ -132,6 +132,39 @@ START_TEST(observer_reports_an_outage_and_resumes)
 }
 END_TEST
 
+/* The flag is relaxed, so that ThreadSanitizer sees no order between the closing and the next call. */
+static atomic_bool is_closed;
+static bool calls_next;
+
+static void *follow(void *observer)
+{
+    while (!atomic_load_explicit(&is_closed, memory_order_relaxed)) {
+        (void)poll(NULL, 0, 1);
+    }
+    if (calls_next) {
+        ck_assert_int_eq(loquet_observer_next(observer, LOQUET_FOREVER, &state, NULL),
+                         LOQUET_CLOSED);
+    }
+    loquet_observer_free(observer);
+    return NULL;
+}
+
+/* A thread that loops over the states may be between two calls when another closes the client. */
+START_TEST(observer_needs_no_synchronization_with_closing)
+{
+    pthread_t thread;
+
+    calls_next = _i == 0;
+    is_closed = false;
+    ck_assert_int_eq(
+        pthread_create(&thread, NULL, follow, loquet_observe(client, "job", 0, NULL, NULL)), 0);
+    loquet_close(client);
+    client = NULL;
+    atomic_store_explicit(&is_closed, true, memory_order_relaxed);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+}
+END_TEST
+
 /* ---- Terms. */
 
 /* Waits for the end of the first two terms, and returns from the third. */
@@ -323,6 +356,7 @@ int main(void)
     tcase_set_timeout(tcase, 30); /* less than the time until the first regular renewal */
     tcase_add_loop_test(tcase, observer_follows_the_leader, 0, 2);
     tcase_add_test(tcase, observer_reports_an_outage_and_resumes);
+    tcase_add_loop_test(tcase, observer_needs_no_synchronization_with_closing, 0, 2);
     tcase_add_test(tcase, lead_campaigns_again_until_the_callback_returns);
     tcase_add_loop_test(tcase, lead_resigns_when_it_is_ended, 0, 2);
     tcase_add_test(tcase, watch_survives_manual_renewals);

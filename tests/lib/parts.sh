@@ -53,7 +53,7 @@ build() {
     dev) options+=(-DLOQUET_BENCH=ON) ;;
     tsan)
         targets=(--target loquetd)
-        for file in blocking fork dns threads uv; do
+        for file in blocking elections fork dns threads uv; do
             targets+=(--target "test_client_$file")
         done
         ;;
@@ -124,7 +124,7 @@ unit() {
 client_tsan() {
     local name status=0
     default_to LQ_THREADS 200 1000
-    for name in blocking fork dns threads uv; do
+    for name in blocking elections fork dns threads uv; do
         LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/client/test_client_$name" || status=1
     done
     return $status

@@ -49,8 +49,8 @@ struct loquet_election {
  * unknown outcomes, and reports each failed attempt as an event.
  *
  * ACQUIRED sets `ret_ticket`. Its lock is already being renewed as by loquet_keep, so `on_lost` may
- * run at any time. End the term with loquet_resign, even after a loss. The other results are TIMEOUT
- * (canceled), CLOSED (the client is closing), INVALID and DENIED. */
+ * run at any time. End the term with loquet_resign, even after a loss, before you close the client.
+ * The other results are TIMEOUT (canceled), CLOSED (the client is closing), INVALID and DENIED. */
 enum loquet_result loquet_campaign(struct loquet_client *client,
                                    const struct loquet_election *election,
                                    struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
@@ -68,8 +68,8 @@ typedef void loquet_term_fn(struct loquet_ticket *term, struct loquet_cancel *st
  *
  * If the callback returns while it is still the leader, the function resigns and returns the result
  * of loquet_release. If the election is canceled or the client is closed, it resigns once the callback
- * has returned, and returns TIMEOUT or CLOSED. loquet_close waits for that. The remaining results are
- * the errors of loquet_campaign. */
+ * has returned, and returns TIMEOUT or CLOSED. loquet_close waits for that, so the callback must
+ * not call it. The remaining results are the errors of loquet_campaign. */
 enum loquet_result loquet_lead(struct loquet_client *client, const struct loquet_election *election,
                                loquet_term_fn *on_term, struct loquet_why *ret_why);
 
@@ -120,7 +120,7 @@ struct loquet_observer *loquet_observe(struct loquet_client *client, const char 
 
 /* Waits for the next state. The first is the current state. Later ones follow each change of the
  * holders. States may be skipped, but never go backwards. The observer resumes by itself after an
- * outage. Only one thread may use an observer at a time.
+ * outage. Only one thread may use an observer at a time. It may do so during and after loquet_close.
  *
  * ALIVE means that `ret_state` is filled in. TIMEOUT means that `timeout_ms` has passed, or that the
  * observer's `cancel` has fired. loquet_why_error then returns NONE if there was no change,
