@@ -57,16 +57,23 @@ bool lq_client_has_to_poll(const struct loquet_client *client)
     const struct lq_core *core = client->driver.cluster.core;
 
     return !lq_list_is_empty(&client->callers) || lq_core_is_waiting(core) ||
-           (lq_core_is_watching(core) && lq_time_now_ms() >= client->watch_from_ms);
+           (lq_core_is_watching(core) && client->watch_from_ms == 0);
+}
+
+static struct lq_caller *first_sleeper(const struct loquet_client *client)
+{
+    return LQ_CONTAINER(lq_heap_first(&client->sleepers), struct lq_caller, timer);
 }
 
 void lq_client_ensure_poller(struct loquet_client *client)
 {
-    if (client->polling || !lq_client_has_to_poll(client)) {
+    if (client->polling) {
         return;
     }
     if (!client->busy) {
-        lq_client_wake_worker(client);
+        if (lq_client_has_to_poll(client)) {
+            lq_client_wake_worker(client);
+        }
         return;
     }
     for (struct lq_list *at = client->callers.next; at != &client->callers; at = at->next) {
@@ -75,6 +82,9 @@ void lq_client_ensure_poller(struct loquet_client *client)
             (void)pthread_cond_signal(&caller->outcome_came); /* it takes over the polling */
             return;
         }
+    }
+    if (client->sleepers.count > 0) {
+        (void)pthread_cond_signal(&first_sleeper(client)->outcome_came);
     }
 }
 
@@ -97,16 +107,15 @@ void lq_client_unref(struct loquet_client *client)
 
 /* ---- Event loop iterations. */
 
-static void set_alarm(struct loquet_client *client)
+static void set_alarm(struct loquet_client *client, uint64_t now_ms)
 {
     uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
 
     due_ms = lq_earlier(due_ms, lq_heap_first_ms(&client->sleepers));
-    if (lq_core_is_watching(client->driver.cluster.core) &&
-        lq_time_now_ms() < client->watch_from_ms) {
+    if (client->watch_from_ms != 0) {
         due_ms = lq_earlier(due_ms, client->watch_from_ms);
     }
-    if (due_ms < client->alarm_ms || client->alarm_ms <= lq_time_now_ms()) {
+    if (due_ms < client->alarm_ms || client->alarm_ms <= now_ms) {
         client->alarm_ms = due_ms;
         lq_alarm_set(client->alarm_fd, due_ms);
     }
@@ -161,9 +170,6 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
         return; /* no thread is waiting for this outcome */
     }
     caller->outcome = *outcome;
-    if (lq_core_is_watching(client->driver.cluster.core)) {
-        client->watch_from_ms = lq_time_now_ms() + LQ_WATCH_LINGER_MS;
-    }
     if (caller->lock_state != NULL) {
         end_lock_update(client, caller);
     }
@@ -183,8 +189,7 @@ static void wake_sleepers(struct loquet_client *client)
     }
     while (client->sleepers.count > 0 &&
            (client->closing || lq_heap_first_ms(&client->sleepers) <= lq_time_now_ms())) {
-        lq_client_wake_caller(
-            client, LQ_CONTAINER(lq_heap_first(&client->sleepers), struct lq_caller, timer));
+        lq_client_wake_caller(client, first_sleeper(client));
     }
 }
 
@@ -195,12 +200,15 @@ void lq_client_iterate(struct loquet_client *client)
     struct lq_operation_outcome outcome;
     struct lq_lease *lease;
     enum loquet_loss loss;
+    bool has_delivered = false;
+    uint64_t now_ms;
     int rounds = 0;
 
     do {
         lq_driver_iterate(driver);
         while (lq_driver_take(driver, &outcome)) {
             deliver(client, &outcome);
+            has_delivered = true;
         }
         while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
             lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, lock_state.lease), loss);
@@ -213,7 +221,13 @@ void lq_client_iterate(struct loquet_client *client)
     if (driver->changes != client->polled_changes) {
         wake_poller(client);
     }
-    set_alarm(client);
+    now_ms = lq_time_now_ms();
+    if (has_delivered && lq_core_is_watching(core)) {
+        client->watch_from_ms = now_ms + LQ_WATCH_LINGER_MS;
+    } else if (now_ms >= client->watch_from_ms) {
+        client->watch_from_ms = 0;
+    }
+    set_alarm(client, now_ms);
 }
 
 void lq_client_poll(struct loquet_client *client)
@@ -247,7 +261,8 @@ static void wait_for(struct loquet_client *client, struct lq_caller *caller)
     lq_client_enter(client);
     lq_client_iterate(client);
     while (!caller->over) {
-        if (client->polling) {
+        if (client->polling || (caller->request == NULL && !client->busy)) {
+            lq_client_ensure_poller(client);
             caller->sleeping = true;
             (void)pthread_cond_wait(&caller->outcome_came, &client->mutex);
             caller->sleeping = false;
@@ -277,8 +292,11 @@ void lq_client_leave(struct loquet_client *client)
 static void attach_caller(struct loquet_client *client, struct lq_caller *caller,
                           const struct lq_call_context *call)
 {
-    lq_list_append(&client->callers, &caller->in_client);
+    lq_list_init(&caller->in_client);
     lq_list_init(&caller->in_cancel);
+    if (caller->request != NULL) {
+        lq_list_append(&client->callers, &caller->in_client);
+    }
     if (call != NULL && call->cancel != NULL) {
         lq_list_append(&call->cancel->callers, &caller->in_cancel);
     }

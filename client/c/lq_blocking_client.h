@@ -19,6 +19,9 @@
  * place meanwhile. Host names are resolved in separate threads (lq_name_lookup.h), because
  * that may take a long time.
  *
+ * A thread without a request (lq_client_sleep) polls only while the worker is busy. It may wait for
+ * hours, and as the poller would cost every call of the other threads two context switches.
+ *
  * All threads share one alarm timer. It is set to the earliest deadline and is never postponed
  * before it fires, so requests that are answered in time cost no system call for the timer. */
 #ifndef LQ_BLOCKING_CLIENT_H
@@ -44,7 +47,7 @@ struct loquet_client {
     int alarm_fd, wake_fd, worker_fd;
     uint64_t alarm_ms; /* when the timerfd `alarm_fd` is due */
 
-    uint64_t watch_from_ms; /* until this time, watches alone are no reason to poll */
+    uint64_t watch_from_ms; /* unless 0: until then, watches alone are no reason to poll */
 
     bool polling; /* a thread is polling the sockets */
     bool woken;   /* `wake_fd` has been signaled to wake the polling thread */

@@ -11,6 +11,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -162,6 +163,63 @@ START_TEST(observer_needs_no_synchronization_with_closing)
     client = NULL;
     atomic_store_explicit(&is_closed, true, memory_order_relaxed);
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
+}
+END_TEST
+
+static void *count_wakeups(void *ret_count)
+{
+    struct rusage usage;
+
+    n_terms = 1;
+    ck_assert(loquet_cancel_wait(election.cancel, LOQUET_FOREVER));
+    ck_assert_int_eq(getrusage(RUSAGE_THREAD, &usage), 0);
+    *(long *)ret_count = usage.ru_nvcsw;
+    return NULL;
+}
+
+/* If the waiting thread polled the sockets, it would have to hand over every response. */
+START_TEST(waiting_thread_sleeps_through_the_calls_of_others)
+{
+    const struct loquet_lock_request request = {
+        .size = sizeof request, .key = "a", .lease_ms = LEASE_MS};
+    struct loquet_ticket *ticket;
+    pthread_t thread;
+    long n_wakeups;
+
+    ck_assert_int_eq(pthread_create(&thread, NULL, count_wakeups, &n_wakeups), 0);
+    await_count(&n_terms, 1);
+    for (int i = 0; i < 300; i++) {
+        ck_assert_int_eq(loquet_lock(client, &request, &ticket, NULL), LOQUET_ACQUIRED);
+        ck_assert_int_eq(loquet_resign(ticket, NULL), LOQUET_RELEASED);
+    }
+    loquet_cancel_fire(election.cancel);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    ck_assert_int_lt(n_wakeups, 100);
+}
+END_TEST
+
+static void block_when_connected(const struct loquet_event *event, void *context)
+{
+    (void)context;
+    if (event->kind == LOQUET_EVENT_CONNECTED) {
+        n_terms = 1;
+        await_count(&n_losses, 1);
+    }
+}
+
+START_TEST(observer_polls_while_a_callback_runs)
+{
+    struct loquet_observer *observer;
+
+    loquet_on_event(client, block_when_connected, NULL);
+    observer = loquet_observe(client, "job", 0, NULL, NULL);
+    expect_holders(observer, 0);
+    await_count(&n_terms, 1);
+    (void)loquet_fake_hold(fake, "job", LEASE_MS);
+    expect_holders(observer, 1);
+    ck_assert_int_eq(loquet_observer_next(observer, 10, &state, NULL), LOQUET_TIMEOUT);
+    n_losses = 1;
+    loquet_observer_free(observer);
 }
 END_TEST
 
@@ -357,6 +415,8 @@ int main(void)
     tcase_add_loop_test(tcase, observer_follows_the_leader, 0, 2);
     tcase_add_test(tcase, observer_reports_an_outage_and_resumes);
     tcase_add_loop_test(tcase, observer_needs_no_synchronization_with_closing, 0, 2);
+    tcase_add_test(tcase, waiting_thread_sleeps_through_the_calls_of_others);
+    tcase_add_test(tcase, observer_polls_while_a_callback_runs);
     tcase_add_test(tcase, lead_campaigns_again_until_the_callback_returns);
     tcase_add_loop_test(tcase, lead_resigns_when_it_is_ended, 0, 2);
     tcase_add_test(tcase, watch_survives_manual_renewals);
