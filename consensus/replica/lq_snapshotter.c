@@ -9,6 +9,11 @@
  * Writing this many takes about a millisecond. */
 #define BATCH_RECORDS 1000
 
+/* A batch also ends once it has this many bytes, because long keys and values make a record up to
+ * twenty times as large as usual. The size is checked after every SLICE_RECORDS records. */
+#define BATCH_BYTES   ((size_t)256 * 1024)
+#define SLICE_RECORDS 16
+
 /* Number of records written per millisecond when the snapshot is not urgent. All nodes take their
  * snapshots at the same time. Without this rate limit, every commit would wait for each node to
  * write a batch. */
@@ -177,11 +182,23 @@ static uint64_t next_batch_size(const struct lq_replica *replica)
     return owed > PACED_RECORDS ? owed : PACED_RECORDS;
 }
 
+/* Encodes at most `n_records` records. Returns true once the snapshot is complete. */
+static bool encode_batch(struct lq_snapshot_job *taking, uint64_t n_records)
+{
+    bool is_complete = false;
+    while (!is_complete && n_records > 0 && taking->state.len < BATCH_BYTES) {
+        uint64_t n = lq_earlier(n_records, SLICE_RECORDS);
+        is_complete = lq_snapshot_step(taking->snapshot, n, &taking->state);
+        n_records -= n;
+    }
+    return is_complete;
+}
+
 static void step(struct lq_replica *replica)
 {
     struct lq_snapshot_job *taking = &replica->snapshots.taking;
     uint64_t n_records = next_batch_size(replica);
-    bool is_complete = lq_snapshot_step(taking->snapshot, n_records, &taking->state);
+    bool is_complete = encode_batch(taking, n_records);
     taking->batch_ms = replica->now_ms + (n_records < BATCH_RECORDS);
     lq_snapfile_add(taking->writer, taking->state.bytes, taking->state.len, &taking->file);
     taking->state.len = 0;

@@ -164,6 +164,30 @@ START_TEST(a_requested_snapshot_is_taken_once)
 }
 END_TEST
 
+/* An urgent snapshot of these few records would otherwise be written in one event loop iteration. */
+START_TEST(a_batch_of_long_records_is_limited_in_bytes)
+{
+    struct lq_replica *replica = nodes.nodes[2].replica;
+    uint64_t snapshot_bytes = replica->options.snapshot_bytes;
+    for (int i = 0; i < 4; i++) {
+        for (int k = 0; k < 128; k++) {
+            take_lock(1000);
+        }
+        lq_nodes_advance(&nodes, 100);
+    }
+    ck_assert_uint_eq(n_locks_at(2), n_locks);
+    replica->options.snapshot_bytes = 1;
+    lq_snapshotter_iterate(replica);
+    ck_assert_ptr_nonnull(replica->snapshots.taking.snapshot);
+    ck_assert_uint_le(replica->snapshots.taking.offset, 300000);
+    replica->options.snapshot_bytes = snapshot_bytes;
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).snapshot_index, 0);
+    start_again(2);
+    ck_assert_uint_eq(n_locks_at(2), n_locks);
+}
+END_TEST
+
 START_TEST(a_local_snapshot_is_retried_after_a_full_disk)
 {
     uint64_t newest, oldest, first = lq_nodes_status(&nodes, 2).first_index;
@@ -543,6 +567,7 @@ static Suite *snapshots_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_local_snapshot_is_retried_after_a_full_disk);
     tcase_add_test(tcase, a_requested_snapshot_is_taken_once);
+    tcase_add_test(tcase, a_batch_of_long_records_is_limited_in_bytes);
     tcase_add_test(tcase, commits_continue_while_a_snapshot_is_taken);
     tcase_add_test(tcase, a_spurious_failure_report_is_ignored);
     tcase_add_test(tcase, the_two_newest_files_stay);
