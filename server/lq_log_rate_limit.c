@@ -16,6 +16,8 @@ static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_DENIED] = "a client lacks a right",
     [LQ_NOTICE_LOCK_QUOTA] = "refused an acquire over the lock quota; see --lock-quota",
     [LQ_NOTICE_CONNECTION_QUOTA] = "closed a connection over the quota; see --connection-quota",
+    [LQ_NOTICE_WATCH_QUOTA] =
+        "refused a watch over the share that the lock quota allows; see --lock-quota",
 };
 
 /* Returns the log level for an event. An expired lease gets INFO rather than WARN, because some

@@ -197,9 +197,10 @@ void lq_client_conn_close(struct lq_client_conn *conn);
 /* Limits the life of a new connection that is over its quota. Returns false if it closed it. */
 bool lq_server_keep_excess(struct lq_server *server, struct lq_client_conn *conn);
 
-/* Logs a refusal by a quota. `context` is `server->notices`. */
+/* These two functions log a refusal by a quota. `context` is `server->notices`. */
 void lq_server_log_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
                          size_t len);
+void lq_server_log_watch_quota(void *context, const uint8_t *identity, size_t len);
 
 /* Logs that the server has reached max_connections, and which identity has the most. */
 void lq_server_log_full(const struct lq_server *server);

@@ -23,16 +23,25 @@ bool lq_server_keep_excess(struct lq_server *server, struct lq_client_conn *conn
     return true;
 }
 
-void lq_server_log_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
-                         size_t len)
+static void log_refusal(void *notices, enum lq_notice_kind kind, const uint8_t *identity,
+                        size_t len)
 {
-    struct lq_server *server = LQ_CONTAINER(context, struct lq_server, notices);
-    bool is_locks = kind == LQ_QUOTA_LOCKS;
-    const char *message = lq_log_rate_limit_admit(
-        &server->notices, is_locks ? LQ_NOTICE_LOCK_QUOTA : LQ_NOTICE_CONNECTION_QUOTA);
+    const char *message = lq_log_rate_limit_admit(notices, kind);
     if (message != NULL) {
         lq_log(LQ_LOG_WARN, message, lq_log_bytes("identity", identity, len));
     }
+}
+
+void lq_server_log_quota(void *context, enum lq_quota_kind kind, const uint8_t *identity,
+                         size_t len)
+{
+    log_refusal(context, kind == LQ_QUOTA_LOCKS ? LQ_NOTICE_LOCK_QUOTA : LQ_NOTICE_CONNECTION_QUOTA,
+                identity, len);
+}
+
+void lq_server_log_watch_quota(void *context, const uint8_t *identity, size_t len)
+{
+    log_refusal(context, LQ_NOTICE_WATCH_QUOTA, identity, len);
 }
 
 void lq_server_log_full(const struct lq_server *server)

@@ -122,7 +122,9 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .context = &server->notices,
                                  .on_denied = lq_server_denied,
                                  .connection_quota = lq_config_quota(&config->connection_quota),
-                                 .on_quota = lq_server_log_quota};
+                                 .lock_quota = lq_config_quota(&config->lock_quota),
+                                 .on_quota = lq_server_log_quota,
+                                 .on_watch_quota = lq_server_log_watch_quota};
     read_secret(hub.secret);
     if (config->node_id == 0) {
         server->backend = new_local(server, config);

@@ -99,7 +99,7 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
     case LQ_WHY_UNCONFIRMED:
         return "no renewal was confirmed in time";
     case LQ_WHY_MAX_WATCHES:
-        return "the server has reached its limit on watches";
+        return "the server has reached its limit on watches, in total or for this client";
     case LQ_WHY_STRAY_RENEWAL:
         return "an unanswered renewal may still arrive and shorten the lease";
     case LQ_WHY_RANGE:

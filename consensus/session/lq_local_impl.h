@@ -36,6 +36,7 @@ struct lq_local {
     uint64_t quarantine_end_ms;
     struct lq_list held;
     uint64_t n_held;
+    uint64_t held_bytes; /* what the held acquires count toward the limit on the state's size */
 };
 
 /* Queues a result for the session hub to take. */

@@ -28,7 +28,19 @@ static bool is_at_quota(const struct lq_local *local, const struct lq_command *a
                                lq_table_identity_locks(local->table, acquire->name, len));
 }
 
-/* An acquire that is held back counts as a waiter, toward both max_waiters and the lock quota. */
+static uint64_t bytes_of(const struct lq_request *request)
+{
+    return lq_waiter_bytes(request->key_len) + 2 * (uint64_t)request->value_len;
+}
+
+static bool has_room(const struct lq_local *local, const struct lq_request *request)
+{
+    return lq_table_counts(local->table).state_bytes + local->held_bytes + bytes_of(request) <=
+           local->stamp.limits.state_bytes;
+}
+
+/* An acquire that is held back counts as a waiter, toward the lock quota, max_waiters and
+ * max_state_bytes. */
 void lq_local_hold_back(struct lq_local *local, struct lq_request *request)
 {
     struct lq_command acquire = lq_request_command(request);
@@ -40,11 +52,14 @@ void lq_local_hold_back(struct lq_local *local, struct lq_request *request)
         lq_local_answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_LOCK_QUOTA);
     } else if (local->n_held >= local->stamp.limits.waiters) {
         lq_local_answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_MAX_WAITERS);
+    } else if (!has_room(local, request)) {
+        lq_local_answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_MAX_STATE_BYTES);
     } else {
         request->backend_state = LQ_LOCAL_HELD;
         request->was_queued = true;
         lq_list_append(&local->held, &request->in_held);
         local->n_held++;
+        local->held_bytes += bytes_of(request);
         lq_table_count_waiter(local->table, acquire.name, acquire.name_len);
         lq_local_answer(local, request, LQ_ANSWER_OPEN, 0);
     }
@@ -56,6 +71,7 @@ struct lq_request *lq_local_take_held(struct lq_local *local, struct lq_list *me
     struct lq_command acquire = lq_request_command(request);
     lq_list_remove(member);
     local->n_held--;
+    local->held_bytes -= bytes_of(request);
     lq_table_uncount_waiter(local->table, acquire.name, acquire.name_len);
     return request;
 }

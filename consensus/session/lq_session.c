@@ -48,7 +48,7 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
 void lq_session_identify(struct lq_session *session, const char *known, size_t len,
                          const char *address)
 {
-    LQ_CHECK(session->n_unsubmitted == 0);
+    LQ_CHECK(session->n_unsubmitted == 0 && session->watches.n_all == 0);
     leave_identity(session);
     lq_caller_drop(session->caller);
     session->caller = lq_caller_new_at(known, len, address);

@@ -36,8 +36,11 @@ struct lq_hub_options {
      * lq_session_new. */
     void (*on_denied)(void *link, const struct lq_need *need);
     struct lq_quota connection_quota; /* its overrides must outlive the hub */
-    /* Optional callback for a connection or an acquire that a quota refuses. */
+    /* This server's own lock quota, which here only bounds watches. The backend bounds locks. */
+    struct lq_quota lock_quota;
+    /* Optional callbacks for a connection or an acquire that a quota refuses, and for a watch. */
     void (*on_quota)(void *context, enum lq_quota_kind kind, const uint8_t *identity, size_t len);
+    void (*on_watch_quota)(void *context, const uint8_t *identity, size_t len);
 };
 
 /* Statistics since the hub was created. */

@@ -278,6 +278,9 @@ void lq_session_reject_excess(struct lq_session *session, const struct lq_frame 
 void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acquire,
                          uint64_t cause);
 
+/* Returns true if the session's identity may start another watch, and otherwise reports it. */
+bool lq_session_check_watch_quota(const struct lq_session *session);
+
 /* ---- lq_session_acl.c: checking requests against the ACL. */
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);

@@ -68,6 +68,22 @@ uint64_t lq_hub_identity_connections(struct lq_hub *hub, const uint8_t *identity
     return count;
 }
 
+/* ---- Watches. */
+
+bool lq_session_check_watch_quota(const struct lq_session *session)
+{
+    const struct lq_hub_options *options = &session->hub->options;
+    const struct lq_client_identity *identity = session->identity;
+    uint64_t locks = lq_quota_of(&options->lock_quota, identity->name, identity->len);
+    if (locks == LQ_QUOTA_UNLIMITED || identity->n_watches < 2 * locks + LQ_WATCHES_BEYOND_QUOTA) {
+        return true;
+    }
+    if (options->on_watch_quota != NULL) {
+        options->on_watch_quota(options->context, identity->name, identity->len);
+    }
+    return false;
+}
+
 /* ---- Acquires that are refused at a limit. */
 
 void lq_session_put_busy(struct lq_session *session, const struct lq_frame *acquire, uint64_t cause)

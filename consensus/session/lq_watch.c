@@ -77,6 +77,7 @@ static void free_watch(struct lq_watch *watch)
     bool is_counted = watch->mode != LQ_WATCH_ONCE;
     session->watches.n_all--;
     session->watches.n_counted -= is_counted;
+    session->identity->n_watches -= is_counted;
     hub->counters.watches -= is_counted;
     lq_list_remove(&watch->in_session);
     lq_list_remove(&watch->in_queue);
@@ -225,7 +226,7 @@ void lq_watch_start(struct lq_session *session, const struct lq_frame *frame)
     struct lq_table *table = table_of(hub);
     bool is_counted = frame->mode != LQ_WATCH_ONCE;
     struct lq_watch *watch;
-    if (is_counted && is_at_limit(session)) {
+    if (is_counted && (!lq_session_check_watch_quota(session) || is_at_limit(session))) {
         hub->counters.watches_refused++;
         lq_session_refuse_frame(session, frame, LQ_REASON_MAX_WATCHES);
         return;
@@ -242,6 +243,7 @@ void lq_watch_start(struct lq_session *session, const struct lq_frame *frame)
     lq_map_insert(&hub->watches.by_id, &watch->by_id, hash_of(&watch->by_id, NULL));
     session->watches.n_all++;
     session->watches.n_counted += is_counted;
+    session->identity->n_watches += is_counted;
     hub->counters.watches += is_counted;
 }
 

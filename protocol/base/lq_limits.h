@@ -92,6 +92,11 @@
 #define LQ_WATCHES_PER_CONNECTION_DEFAULT 65536
 #define LQ_WATCHES_DEFAULT                1000000
 
+/* An identity with a lock quota may have twice as many watches on a server, plus this number. That
+ * allows one watch per lock even while a dead connection still has the old ones. The rest is for
+ * observers, which an identity with a small quota may also need. */
+#define LQ_WATCHES_BEYOND_QUOTA 1000
+
 /* A connection's watches get no further events while this many bytes of events are unwritten. A
  * response thus never waits behind more than one write of events. */
 #define LQ_WATCH_UNREAD_BYTES 16384

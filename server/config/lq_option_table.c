@@ -86,7 +86,8 @@ static const struct lq_option options[] = {
          "maximum number of holders plus waiters per identity (certificate name, or else IP "
          "address); further acquires are rejected as busy. A default and overrides, such as "
          "1000,batch=50000,ops=unlimited. In a cluster the leader's value applies, from feature "
-         "level 3"),
+         "level 3. An identity may have twice as many watches on this server, plus " TEXT_OF(
+             LQ_WATCHES_BEYOND_QUOTA)),
     TEXT("connection-quota", "LIST", LQ_OPTION_QUOTA, LQ_GROUP_BOTH, "unlimited", connection_quota,
          "maximum number of client connections per identity to this server, in the syntax of "
          "--lock-quota; further ones are closed"),

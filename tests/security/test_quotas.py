@@ -6,6 +6,7 @@ import lqwire
 
 LOCK_QUOTA = 7  # the FAILED reason
 OVER_LOCKS = "refused an acquire over the lock quota; see --lock-quota"
+OVER_WATCHES = "refused a watch over the share that the lock quota allows; see --lock-quota"
 OVER_CONNECTIONS = "closed a connection over the quota; see --connection-quota"
 
 
@@ -52,6 +53,14 @@ class Locks(QuotaCase):
 
     def test_standalone(self):
         self.fill(self.single("--max-keys=300", "--lock-quota=100,worker=150"))
+
+    def test_the_quota_bounds_watches(self):
+        server = self.single("--max-watches=1100", "--lock-quota=10")
+        for files, count, accepted in ((self.leaky, 600, 600), (self.leaky, 600, 420), (self.worker, 50, 50)):
+            c = self.to(server, files)
+            c.send(b"".join(lqwire.watch_frame(b"k", number) for number in range(1, count + 1)))
+            self.assertEqual([answer.op for answer in c.receive_many(count)].count("O"), accepted)
+        self.assertLogged(server, OVER_WATCHES, "", identity="leaky")
 
     def test_cluster(self):
         """The usage covers all nodes, and survives a restart from a snapshot and a change of leader."""

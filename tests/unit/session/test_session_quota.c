@@ -122,6 +122,23 @@ START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_quota)
 }
 END_TEST
 
+START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit)
+{
+    struct lq_rig_client *client;
+    options.local.limits.state_bytes = LQ_NAME_BYTES + 3 + 2 * (lq_waiter_bytes(1) + 2 * 4);
+    options.local.quarantine_s = 2;
+    rig = lq_rig_new(&options);
+    client = connect_as("web", true);
+    (void)exchange(client, "P probe3");
+    EXCHANGE(client, "V 9000 9000 1 1 four a; V 9000 9000 1 2 seven b", "F V 11 2 b");
+    EXCHANGE(client, "V 9000 9000 1 3 four c; A 9 9 4 d", "F A 11 4 d");
+    EXCHANGE(client, "C 1 a", "T 1 a");
+    EXCHANGE(client, "A 9 9 5 e", "");
+    lq_rig_advance(rig, 2100);
+    EXCHANGE(client, "P 1", "A 1 3 c; A 2 5 e; P 1");
+}
+END_TEST
+
 /* Each row lowers one limit so that it refuses the last of these acquires. */
 static const struct {
     struct lq_table_limits limits;
@@ -151,6 +168,38 @@ START_TEST(only_a_level_3_client_learns_the_limit)
     EXCHANGE(client, causes[_i].last, causes[_i].failed);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 2);
     ck_assert_uint_eq(refusals(LQ_QUOTA_LOCKS), _i == 0 ? 2 : 0);
+}
+END_TEST
+
+/* Starts `n` watches, and returns how many the server has accepted. */
+static uint64_t start_watches(struct lq_rig_client *client, unsigned n)
+{
+    uint64_t before = lq_hub_counters(rig->hub).watches;
+    for (unsigned id = 1; id <= n; id++) {
+        lq_rig_send_text(client, "O %u %u k", id % 2, id);
+        lq_rig_run_until_idle(rig);
+        (void)lq_rig_recv_text(client);
+    }
+    return lq_hub_counters(rig->hub).watches - before;
+}
+
+START_TEST(the_lock_quota_bounds_the_watches_of_all_connections)
+{
+    const unsigned many = LQ_WATCHES_BEYOND_QUOTA + 9;
+    struct lq_rig_client *first, *second;
+    options.hub.lock_quota = two;
+    rig = lq_rig_new(&options);
+    first = connect_as("web", true);
+    second = connect_as("web", true);
+    ck_assert_uint_eq(start_watches(first, 3), 3);
+    ck_assert_uint_eq(start_watches(second, many), LQ_WATCHES_BEYOND_QUOTA + 2 * 2 - 3);
+    EXCHANGE(first, "O 0 4 k; O 2 5 k", "F O 13 4 k; O 5 0 '' '' k");
+    EXCHANGE(first, "U 1 k; O 0 4 k", "O 4 0 '' '' k");
+    ck_assert_uint_eq(start_watches(connect_as("low", true), many), LQ_WATCHES_BEYOND_QUOTA + 2);
+    ck_assert_uint_eq(start_watches(connect_as("free", true), many), many);
+    lq_rig_break(first);
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_eq(start_watches(connect_as("web", true), 9), 3);
 }
 END_TEST
 
@@ -213,6 +262,8 @@ static Suite *quota_suite(void)
     tcase_add_test(tcase, overrides_lower_and_lift_the_lock_quota);
     tcase_add_test(tcase, an_expired_lock_stops_counting_before_the_next_sweep);
     tcase_add_test(tcase, acquires_that_wait_for_a_quarantine_count_toward_the_quota);
+    tcase_add_test(tcase, acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit);
+    tcase_add_test(tcase, the_lock_quota_bounds_the_watches_of_all_connections);
     tcase_add_loop_test(tcase, only_a_level_3_client_learns_the_limit, 0,
                         (int)(sizeof causes / sizeof *causes));
     tcase_add_loop_test(tcase, an_excess_connection_executes_nothing, 0,
