@@ -48,7 +48,7 @@ tarball=(patchelf)
 smoke=(python3-cryptography strace)
 arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)
 for package in "${build[@]}"; do
-    [[ $package != lib* ]] || arm64+=("${package/-dev/-dev:arm64}")
+    [[ $package != lib* || $package == libllhttp-dev ]] || arm64+=("${package/-dev/-dev:arm64}")
 done
 
 log() {
@@ -197,23 +197,29 @@ install_without_services() {
     return "$status"
 }
 
-# Succeeds if a requested group needs the sources of llhttp, and they are not there.
+# Succeeds if a requested group needs files from unpack_llhttp, and they are not there.
 lacks_llhttp() {
-    [[ $has_llhttp_package == no && " ${groups[*]} " =~ \ (build|arm64)\  ]] &&
-        [ ! -e /usr/share/llhttp/llhttp.c ] && [ ! -e /usr/local/share/llhttp/llhttp.c ]
+    if [ "$has_llhttp_package" = yes ]; then
+        [[ " ${groups[*]} " == *" arm64 "* ]] && [ ! -e /usr/local/lib/aarch64-linux-gnu/libllhttp.a ]
+    else
+        [[ " ${groups[*]} " =~ \ (build|arm64)\  ]] && [ ! -e /usr/share/llhttp/llhttp.c ] && [ ! -e /usr/local/share/llhttp/llhttp.c ]
+    fi
 }
 
-# The package node-llhttp has the C sources of llhttp, but installing it would also install Node.js. This copies only the
-# sources and their license to /usr/local/share. apt verifies the download as usual.
+# Copies llhttp to /usr/local from a package that cannot be installed, using the current directory for the download.
+# node-llhttp has the C sources but depends on Node.js, and libllhttp-dev:arm64 conflicts with the native package.
 unpack_llhttp() {
-    local work status=0
-    work=$(mktemp -d)
-    (cd "$work" && apt-get download node-llhttp && dpkg-deb -x node-llhttp_*.deb . && cd usr/share &&
-        "${root[@]}" install -D -m 644 -t /usr/local/share/include/llhttp include/llhttp/llhttp.h &&
-        "${root[@]}" install -D -m 644 -t /usr/local/share/doc/node-llhttp doc/node-llhttp/copyright &&
-        "${root[@]}" install -D -m 644 -t /usr/local/share/llhttp llhttp/{api,http,llhttp}.c) >"$log" 2>&1 || status=$?
-    rm -rf "$work"
-    return "$status"
+    local copy=("${root[@]}" install -D -m 644 -t)
+    if [ "$has_llhttp_package" = yes ]; then
+        apt-get download libllhttp-dev:arm64 && dpkg-deb -x ./*.deb . &&
+            "${copy[@]}" /usr/local/include/aarch64-linux-gnu usr/include/llhttp.h &&
+            "${copy[@]}" /usr/local/lib/aarch64-linux-gnu usr/lib/aarch64-linux-gnu/libllhttp.a
+    else
+        apt-get download node-llhttp && dpkg-deb -x ./*.deb . &&
+            "${copy[@]}" /usr/local/share/include/llhttp usr/share/include/llhttp/llhttp.h &&
+            "${copy[@]}" /usr/local/share/doc/node-llhttp usr/share/doc/node-llhttp/copyright &&
+            "${copy[@]}" /usr/local/share/llhttp usr/share/llhttp/{api,http,llhttp}.c
+    fi
 }
 
 # disable_service NAME ALIAS...: disables a service and removes its aliases.
@@ -286,9 +292,13 @@ if ! install_without_services "${options[@]}" "${missing[@]}"; then
     tail -20 "$log" >&2
     die "apt-get could not install ${missing[*]}: see above. To install them by other means, see deploy/check-deps.sh"
 fi
-if lacks_llhttp && ! unpack_llhttp; then
-    tail -20 "$log" >&2
-    die "could not unpack the package node-llhttp: see above"
+if lacks_llhttp; then
+    work=$(mktemp -d)
+    trap 'rm -rf "$log" "$work"' EXIT
+    if ! (cd "$work" && unpack_llhttp) >"$log" 2>&1; then
+        tail -20 "$log" >&2
+        die "could not unpack llhttp: see above"
+    fi
 fi
 for package in "${missing[@]}"; do
     case $package in
