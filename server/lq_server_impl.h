@@ -6,7 +6,7 @@
 #include "lq_clock_drift.h"
 #include "lq_eviction.h"
 #include "lq_handshaker.h"
-#include "lq_http.h"
+#include "lq_http_api.h"
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_log_rate_limit.h"

@@ -37,7 +37,7 @@
 #define LQ_ADMIN_H
 
 #include "lq_disk.h"
-#include "lq_http.h"
+#include "lq_http_api.h"
 #include "lq_links.h"
 #include "lq_loop_stats.h"
 #include "lq_quarantine.h"

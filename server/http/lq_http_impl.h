@@ -4,7 +4,7 @@
 
 #include "lq_buffer.h"
 #include "lq_heap.h"
-#include "lq_http.h"
+#include "lq_http_api.h"
 #include "lq_http_call.h"
 #include "lq_http_limits.h"
 #include "lq_http_parser.h"
@@ -94,7 +94,7 @@ struct lq_http_conn {
     size_t grant_len;
 };
 
-/* ---- lq_http.c */
+/* ---- lq_http_api.c */
 
 /* Returns the OpenAPI description with this server's version and max_lease. */
 const struct lq_buffer *lq_http_description(struct lq_http *http);

@@ -5,7 +5,7 @@
 #include "fuzz_input.h"
 #include "lq_check.h"
 #include "lq_heap.h"
-#include "lq_http.h"
+#include "lq_http_api.h"
 #include "lq_limits.h"
 #include "lq_local_backend.h"
 #include "lq_web_guard.h"

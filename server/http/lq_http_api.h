@@ -4,8 +4,8 @@
  *
  * The I/O layer drives a connection like a session. In addition, it calls lq_http_conn_advance
  * whenever lq_hub_take_touched or lq_http_take_touched returns the connection's link. */
-#ifndef LQ_HTTP_H
-#define LQ_HTTP_H
+#ifndef LQ_HTTP_API_H
+#define LQ_HTTP_API_H
 
 #include "lq_bearer_tokens.h"
 #include "lq_http_error.h"
