@@ -110,3 +110,12 @@ func TestEarlyNoticeLeavesNothingBehind(t *testing.T) {
 		t.Fatal("a watch remains")
 	}
 }
+
+// Otherwise each grant to another reader would cause a renewal.
+func TestAnAdoptedLockWatchesOnlyForForcedReleases(t *testing.T) {
+	c, _ := setUp(t)
+	adopted, err := c.Adopt(background, "k", acquire(t, c, "k", Shared(), NoRenewal()).Token())
+	if ok(t, err); adopted.newWatch().mode != watchForced {
+		t.Fatal("the lock watches every change")
+	}
+}

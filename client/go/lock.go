@@ -105,6 +105,7 @@ func (c *Client) adopt(ctx context.Context, o *acquireParams, token uint64, got 
 	case got.mayShorten:
 		return nil, unansweredRenewalError(o.key)
 	}
+	o.limit = maxHolders // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
 	l := c.hold(ctx, o, token, newValidity(o.lease, got.sentAt))
 	if err := l.Err(); err != nil {
 		return nil, err.(*Error)

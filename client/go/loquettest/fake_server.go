@@ -56,11 +56,11 @@ func NewFakeServer(t TB) *FakeServer {
 	return s
 }
 
-// notify sends an event to the watches of key. The caller must hold s.mu.
+// notify sends an event to the watches of key that ask for it. The caller must hold s.mu.
 func (s *FakeServer) notify(key string, e *entry) {
 	for c := range s.conns {
 		for _, watch := range c.watches {
-			if watch.key == key {
+			if watch.key == key && (e.forced || watch.mode == watchChanges) {
 				c.sendEvent(watch, e)
 			}
 		}

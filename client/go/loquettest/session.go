@@ -21,6 +21,7 @@ const (
 	probeNonce   = 0x6c6f717565743f32 // "loquet?2"
 
 	watchChanges = 0
+	watchOnce    = 2
 
 	reasonRange    = 2
 	reasonNoLeader = 4
@@ -164,11 +165,9 @@ func (c *conn) renew(q request) byte {
 	return 'K'
 }
 
-// watch starts a watch. A watch for forced releases gets only its first event, because Expire tells the
-// holders directly.
 func (c *conn) watch(q request) {
 	c.sendEvent(q, c.server.table.lookUp(q.key))
-	if q.mode == watchChanges {
+	if q.mode != watchOnce {
 		c.watches[q.number] = q
 	}
 }

@@ -22,6 +22,7 @@ type entry struct {
 	holders []*holder // oldest first
 	waiters []*claim
 	changed bool // the holders have changed since onChange was called
+	forced  bool // one of those changes was a forced release
 }
 
 // A claim is an acquire that has not been granted.
@@ -101,9 +102,9 @@ func (t *table) lookUp(key string) *entry {
 		delete(t.keys, key)
 	}
 	if e.changed {
-		e.changed = false
 		t.revision++
 		t.onChange(key, e)
+		e.changed, e.forced = false, false
 	}
 	return e
 }
@@ -196,7 +197,7 @@ func (t *table) removeHolders(key string, notify func(*holder)) int {
 		stop(h.timer)
 		notify(h)
 	}
-	e.holders, e.changed = nil, len(removed) > 0
+	e.holders, e.changed, e.forced = nil, len(removed) > 0, len(removed) > 0
 	t.lookUp(key)
 	return len(removed)
 }

@@ -11,7 +11,7 @@ const { LostError } = require('./errors');
 const { Events } = require('./events');
 const { CLOSED } = require('./failures');
 const { heldError, queryHolder, stateOf } = require('./holder');
-const { INDEX_MAX } = require('./limits');
+const { INDEX_MAX, LIMIT_MAX } = require('./limits');
 const { Lock, asyncDispose } = require('./lock');
 const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
@@ -157,7 +157,8 @@ class Client {
     // A server may still execute an unanswered renewal, which could shorten the lease. Other processes that use this
     // token would not know about that risk.
     if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted');
-    const lock = new Lock(this.#pool, params, { token, ...result });
+    // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
+    const lock = new Lock(this.#pool, { ...params, limit: LIMIT_MAX }, { token, ...result });
     lock.check();
     return lock;
   }

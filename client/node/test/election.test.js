@@ -6,6 +6,7 @@ const { getEventListeners } = require('node:events');
 const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
 const { inspect } = require('node:util');
+const { Lock } = require('../lib/lock');
 const { FakeServer } = require('../testing');
 const { open, serve, start, until } = require('./helpers');
 
@@ -162,6 +163,22 @@ test('a holder notices a release by another client long before its next renewal'
     await until(() => lock.signal.aborted);
     assert.ok(lock.signal.reason.certain);
   }));
+});
+
+test('an adopted read lock ignores other readers, but notices a forced release', { timeout: 15_000 }, async (t) => {
+  const { server } = fake(t);
+  let renewals = 0;
+  const client = server.client({ onEvent: ({ kind }) => (renewals += kind === 'renewed') });
+  const lock = await client.adopt('k', server.hold('k', { shared: true }).token, { lease: 200_000 });
+  await until(() => renewals === 1); // The first event of the watch causes it.
+  for (let count = 0; count < 10; count++) {
+    server.hold('k', { shared: true }).release();
+    await sleep(5);
+  }
+  assert.equal(renewals, 1);
+  t.mock.method(Lock, 'revoke', () => {}); // Only the watch can reveal the loss now.
+  server.forceRelease('k');
+  await until(() => lock.signal.aborted);
 });
 
 test('an observer, a campaign and a term keep the process alive; an early-notice watch does not', async (t) => {

@@ -20,7 +20,8 @@ const { settledAfterFakeTime } = require('./timers');
 const MAX_LEASE_MS = 3_600_000;
 
 class FakeServer {
-  #table = new Table((grant) => this.#onLeaseEnd(grant), (key) => this.#sessions.forEach((each) => each.notify(key)));
+  #table = new Table((grant) => this.#onLeaseEnd(grant),
+    (change) => this.#sessions.forEach((session) => session.notify(change)));
   /** @type {import('./session').State} */ #state;
   /** @type {Set<Session>} */ #sessions = new Set();
   /** @type {Set<Pool>} */ #pools = new Set();
@@ -69,7 +70,7 @@ class FakeServer {
   /** @param {string} key */
   expire(key) {
     const holders = this.#table.holders(args.checkKey(key));
-    for (const grant of holders) this.#revoke(grant, true);
+    for (const grant of holders) this.#revoke(grant, { certain: true, isForced: true });
     return holders.length;
   }
 
@@ -134,13 +135,13 @@ class FakeServer {
   #onLeaseEnd(grant) {
     const { available } = this.#state;
     const renewing = this.#locksOf(grant).filter(Lock.renews);
-    if (!available || !renewing.some(({ held }) => held)) this.#revoke(grant, available);
+    if (!available || !renewing.some(({ held }) => held)) this.#revoke(grant, { certain: available });
     else grant.isOverdue = true;
   }
 
-  /** @param {Grant} grant @param {boolean} certain */
-  #revoke(grant, certain) {
-    this.#table.remove(grant);
+  /** @param {Grant} grant @param {{certain: boolean, isForced?: boolean}} details */
+  #revoke(grant, { certain, isForced }) {
+    this.#table.remove(grant, { isForced });
     for (const lock of this.#locksOf(grant)) Lock.revoke(lock, { certain });
   }
 }

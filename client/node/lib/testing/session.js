@@ -93,14 +93,10 @@ class Session extends EventEmitter {
     this.#watches.clear();
   }
 
-  /**
-   * Reports a change of a key's holders. A watch for forced releases gets no event, because the FakeServer tells the
-   * holders directly.
-   * @param {string} key
-   */
-  notify(key) {
+  /** @param {import('./table').Change} change */
+  notify({ key, isForced }) {
     for (const watch of this.#watches.values()) {
-      if (watch.text === key && watch.mode === wire.WATCH_CHANGES) this.#sendEvent(watch);
+      if (watch.text === key && (isForced || watch.mode === wire.WATCH_CHANGES)) this.#sendEvent(watch);
     }
   }
 

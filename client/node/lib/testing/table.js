@@ -11,6 +11,7 @@ const { afterAnyTime } = require('./timers');
  * @typedef {Claim & {token: bigint, grantedAt: number, endsAt: number, stopTimer?: () => void,
  *   isOverdue?: boolean}} Grant `isOverdue` means that the lease's timer has fired, but the grant was spared
  * @typedef {Claim & {onGrant: (token: bigint) => void}} Waiter
+ * @typedef {{key: string, isForced?: boolean}} Change a change of a key's holders
  */
 
 class Table {
@@ -24,7 +25,7 @@ class Table {
 
   /**
    * @param {(grant: Grant) => void} onLeaseEnd decides whether to remove the grant
-   * @param {(key: string) => void} onChange called after the holders of a key have changed
+   * @param {(change: Change) => void} onChange
    */
   constructor(onLeaseEnd, onChange) {
     this.#onChange = onChange;
@@ -54,7 +55,7 @@ class Table {
   tryAcquire(claim) {
     if (this.waiterCount(claim.key) > 0 || !this.#admits(claim)) return undefined;
     const grant = this.#grant(claim);
-    this.#changed(claim.key);
+    this.#changed({ key: claim.key });
     return grant;
   }
 
@@ -68,23 +69,23 @@ class Table {
     const before = this.#lastToken;
     this.#keys.get(waiter.key)?.waiters.delete(waiter);
     this.#grantWaiters(waiter.key);
-    if (this.#lastToken > before) this.#changed(waiter.key);
+    if (this.#lastToken > before) this.#changed({ key: waiter.key });
   }
 
   /** @param {Grant} grant Does nothing if the grant has ended. */
-  remove(grant) {
+  remove(grant, { isForced = false } = {}) {
     const state = this.#keys.get(grant.key);
     grant.stopTimer?.();
     if (!state?.holders.includes(grant)) return;
     state.holders = state.holders.filter((holder) => holder !== grant);
     this.#grantWaiters(grant.key);
-    this.#changed(grant.key);
+    this.#changed({ key: grant.key, isForced });
   }
 
-  /** @param {string} key */
-  #changed(key) {
+  /** @param {Change} change */
+  #changed(change) {
     this.revision++;
-    this.#onChange(key);
+    this.#onChange(change);
   }
 
   /** @param {Grant} grant @param {number} lease Infinity for a lease that never ends */
