@@ -128,6 +128,7 @@ class Election {
     const signals = signal ? [signal, this.#pool.closing] : [this.#pool.closing];
     let wait = DAY_MS;
     for (const backoff = new Backoff(); ; await pause(backoff.next(), signals, { keepsProcess: true })) {
+      if (this.#pool.level >= 2) wait = DAY_MS;
       try {
         const lock = await this.#tryAcquire({ wait, value, signal });
         if (lock) return lock;

@@ -10,6 +10,7 @@ from loquet._core.lease import NOT_HELD, Lease
 from loquet._core.lease_set import AcquireAll, LeaseSet
 from loquet._core.operations import Release
 from loquet._core.watch import Observation
+from loquet.testing._session import Session
 from loquet.testing._table import Claim
 from test_core import World
 
@@ -105,6 +106,37 @@ class Campaigning(Watching):
         self.wait(0.1)
         self.assertEqual((campaign.done, campaign.error, campaign.lease.why_not_held(self.now)), (True, None, None))
         self.assertEqual([each.token for each in self.holders()], [campaign.lease.token])
+
+    def test_it_keeps_its_place_in_the_queue_without_a_value(self):
+        self.start()
+        self.rival()
+        self.iterate(Campaign(Lease(self.core, b"k", 30_000, True), b"").start)
+        self.wait(1)
+        (waiter,) = self.state.table.entry(b"k", 0).waiters
+        self.wait(600)
+        self.assertIs(next(iter(self.state.table.entry(b"k", 0).waiters)), waiter)
+
+    def test_it_uses_short_waits_until_the_level_is_raised(self):
+        def handle(session, op, numbers, *rest):
+            if op in "AS":
+                acquires.append(op)
+            if op == "S":
+                session._respond("F", b"k", ord(op), wire.F_LEVEL, numbers[-1])
+            else:
+                original(session, op, numbers, *rest)
+
+        self.start()
+        self.rival()
+        original, acquires = Session._handle, []
+        with mock.patch("loquet.testing._session._LEVEL", 1), mock.patch.object(Session, "_handle", handle):
+            self.iterate(Campaign(Lease(self.core, b"k", 30_000, True), b"").start)
+            self.wait(300)
+        self.assertEqual(acquires, ["S", "A", "A"])
+        self.sent.clear()
+        for session in self.sessions.values():
+            session._respond("I", b"fake", 2, 1)
+        self.wait(900)
+        self.assertEqual([each[:1] for each in self.sent if each[:1] in (b"A", b"S")], [b"S"])
 
 
 class Sets(Watching):

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from .. import _limits as limits
-from .._errors import Busy, Canceled, Held, LoquetError, Unavailable, Unknown
+from .._errors import Busy, Canceled, Held, Invalid, LoquetError, Unavailable, Unknown
 from .._event import Event
 from .._holder import quoted
 from .acquire import Acquire
 from .lease import Lease
 from .scheduler import Backoff, Steps
+
+_LONGEST_MS = limits.DAY * 1000  # A timeout costs the position in the queue, so wait as long as possible.
 
 
 class Campaign(Acquire):
@@ -16,9 +18,7 @@ class Campaign(Acquire):
     restarts = True
 
     def __init__(self, lease: Lease, value: bytes) -> None:
-        # A timeout costs the position in the queue, so wait as long as possible. Without a value, stay within what
-        # every server version supports.
-        super().__init__(lease, limits.DAY * 1000 if value else limits.BASIC_MAX_MS, 1, 0)
+        super().__init__(lease, _LONGEST_MS, 1, 0)
         self.value, self._lease_ms, self._holder = value, lease.lease_ms, lease.holder
 
     def steps(self) -> Steps:
@@ -26,12 +26,18 @@ class Campaign(Acquire):
         backoff = Backoff(scheduler, pool.config.rng)
         self._forget_attempt()
         while True:
+            if pool.level >= 2:
+                self._wait_ms = _LONGEST_MS
             self._deadline = scheduler.now + self._wait_ms / 1000
             try:
                 yield from super().steps()
                 return
             except Held:
                 pass
+            except Invalid:
+                if self.value or pool.level >= 2 or self._wait_ms < _LONGEST_MS:
+                    raise
+                self._wait_ms = limits.BASIC_MAX_MS  # Every server version supports this wait.
             except (Busy, Unavailable, Unknown) as error:
                 error.key = self.lease.key.decode()
                 pool.events.append(Event("campaign_failed", error.key, error=error.with_traceback(None)))
