@@ -134,8 +134,13 @@ class Connection {
     return this.established && this.attemptStart !== undefined;
   }
 
+  /** Node.js does not exit while this is true, even though the socket is unreferenced. */
+  get isConnecting() {
+    return this.#socket.connecting;
+  }
+
   get isInTlsHandshake() {
-    return this.#pool.credentials !== undefined && !this.established && !this.#socket.connecting;
+    return this.#pool.credentials !== undefined && !this.established && !this.isConnecting;
   }
 
   /**

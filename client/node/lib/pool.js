@@ -45,6 +45,8 @@ class Pool {
   readyListeners = new Set();
   /** Whether only watches were waiting for a connection when the last dial failed. */
   #dialedForWatches = false;
+  /** Until this time, nothing is dialed for hints alone. */
+  #hintsPausedUntil = 0;
   #immediate = new ConnectionGroup(false);
   #waits = new ConnectionGroup(true);
   #groups = [this.#immediate, this.#waits];
@@ -263,6 +265,7 @@ class Pool {
       return;
     }
     if (!connection.established) {
+      if (failure.silent) this.#hintsPausedUntil = now() + limits.STAGGER_MS;
       const queued = [...this.#immediate.queue];
       this.#dialedForWatches = this.#waits.queue.size === 0 && queued.length > 0 && queued.every(({ onEvent }) => onEvent);
     }
@@ -347,11 +350,24 @@ class Pool {
       if (group.queue.size === 0) continue;
       if (now() < group.shortUntil && this.connections().some(({ usable }) => usable)) {
         due = Math.min(due, group.shortUntil);
+      } else if (this.#mustAllowExit(group)) {
+        due = Math.min(due, now() + limits.STAGGER_MS);
       } else {
         due = Math.min(due, this.#dial(group), race(this, group));
       }
     }
     if (due < Infinity) this.#alarm.set(due);
+  }
+
+  /**
+   * Returns whether to postpone dialing because only hints are queued. A pending connect keeps the process alive, so
+   * their dials do not overlap, and one that times out is followed by a pause in which the process can exit.
+   * @param {ConnectionGroup} group
+   */
+  #mustAllowExit({ queue, connections }) {
+    if (now() >= this.#hintsPausedUntil && ![...connections].some(({ isConnecting }) => isConnecting)) return false;
+    for (const { purpose } of queue) if (purpose !== 'hint') return false;
+    return true;
   }
 
   /** @param {ConnectionGroup} group */

@@ -3,7 +3,7 @@
 'use strict';
 
 const { TlsError, UnavailableError } = require('./errors');
-const { BACKOFF_MAX_MS, DAY_MS, DIAL_MS, REQUEST_MS } = require('./limits');
+const { DAY_MS } = require('./limits');
 const { Request } = require('./request');
 const { Backoff, now, pause } = require('./time');
 const { watchFrame } = require('./wire');
@@ -24,24 +24,23 @@ const { watchFrame } = require('./wire');
  */
 
 /**
- * Runs a watch on one connection. Resolves to the failure that ended it, which is meaningless if it was stopped.
+ * Runs a watch on one connection. Resolves to the failure that ended it, if any.
  * @param {Pool} pool
  * @param {Watch} watch
- * @returns {Promise<Failure>}
+ * @returns {Promise<Failure | undefined>}
  */
 async function attempt(pool, { key, mode, signal, onEvent, isHint }) {
   const signals = [signal, pool.closing];
   const request = new Request(() => watchFrame(key, mode), Infinity, 'persistent', isHint ? 'hint' : 'watch');
   request.onEvent = (event) => onEvent(event, request);
   pool.submit(request);
-  for (let timeout = REQUEST_MS; ; timeout = DAY_MS) {
-    await request.until(now() + timeout, signals, { keepsProcess: false });
-    const { outcome, connection } = request;
-    const isOver = signal.aborted || pool.closing.aborted;
-    if (outcome?.failure) return outcome.failure;
-    if (isOver) connection?.unwatch(request);
-    if (isOver || (isHint && !connection)) return { ...pool.withdraw(request), unsent: true };
+  while (!signals.some(({ aborted }) => aborted)) {
+    await request.until(now() + DAY_MS, signals, { keepsProcess: false });
+    if (request.outcome) return request.outcome.failure;
   }
+  request.connection?.unwatch(request);
+  pool.withdraw(request);
+  return undefined;
 }
 
 /**
@@ -62,17 +61,13 @@ async function keepWatching(pool, watch) {
       continue;
     }
     const failure = await attempt(pool, watch);
-    if (isOver()) break;
+    if (!failure || isOver()) break;
     const isTransient = failure.type === UnavailableError || failure.retry === 'again'
       || (isHint && (failure.type === TlsError || failure.unsent));
     if (!isTransient) return failure;
-    if (failure.unsent || failure.retry === 'never') {
-      // No server could take the watch. A dial keeps the process alive, so let the pending ones end before the next.
-      const isReady = pool.connections().some(({ usable }) => usable);
-      await pause(isReady ? backoff.next() : DIAL_MS + BACKOFF_MAX_MS, signals, { wakers: pool.readyListeners });
-    } else {
-      await pause(backoff.next(), signals);
-    }
+    // If no server could take the watch, the next one that becomes ready ends the pause.
+    const wakers = failure.unsent || failure.retry === 'never' ? pool.readyListeners : undefined;
+    await pause(backoff.next(), signals, { wakers });
   }
   return undefined;
 }

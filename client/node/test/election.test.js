@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { getEventListeners } = require('node:events');
+const net = require('node:net');
 const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
 const { inspect } = require('node:util');
@@ -192,6 +193,34 @@ test('an adopted read lock ignores other readers, but notices a forced release',
   t.mock.method(Lock, 'revoke', () => {}); // Only the watch can reveal the loss now.
   server.forceRelease('k');
   await until(() => lock.signal.aborted);
+});
+
+test('an early-notice watch stops dialing once nothing else keeps the process alive', async (t) => {
+  const { server, endpoints } = await serve(t);
+  // A stopped listener with a full backlog leaves connects pending.
+  const silent = start(t, process.execPath, ['-e', `const listener = require('node:net').createServer();
+    listener.listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {
+      console.log(listener.address().port);
+      process.kill(process.pid, 'SIGSTOP');
+    });`]);
+  const [, port] = await silent.waitForOutput(/(\d+)\n/);
+  for (let count = 0; count < 3; count++) {
+    const filler = net.connect(Number(port), '127.0.0.1').on('error', () => {});
+    t.after(() => filler.destroy());
+  }
+  const holder = script(t, `${endpoints},127.0.0.1:${port}`, `await client.acquire('k', { lease: 200000 });
+    const alive = setInterval(() => {}, 1000);
+    require('node:diagnostics_channel').subscribe('loquet', ({ kind }) => console.log(kind));
+    const { connect } = net;
+    net.connect = (port, host) => {
+      console.log('dial', port);
+      if (port === ${port}) clearInterval(alive);
+      return connect(port, host);
+    };`);
+  await holder.waitForOutput(/renewed/);
+  server.kill('SIGKILL');
+  const dials = (await holder.succeeds()).match(/dial \d+/g);
+  assert.deepEqual(dials.slice(dials.indexOf(`dial ${port}`) + 1), []);
 });
 
 test('an observer, a campaign and a term keep the process alive; an early-notice watch does not', async (t) => {
