@@ -10,6 +10,7 @@ from lqshell import Case, Shell, isolated, typed
 from machines import Machines, script
 
 PAGE = "docs/command-line.md"
+ELECTIONS = "docs/elections.md"
 TOKEN = "1798150000000042"
 
 
@@ -149,6 +150,19 @@ class CommandLine(Case):
         self.assertEqual(shell.type(leader), "web-3:8080\n")
         said = shell.type(watch)
         self.assertIn(said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(PAGE, "$ loquet leader").text)
+        shell.type("kill $!")
+
+    @covers(ELECTIONS, "Run candidates", "Observe the leader")
+    @isolated
+    def test_election_guide(self):
+        shell = single_server(ELECTIONS)
+        script("scheduler", "exec sleep 60")
+        run, watch = doc_blocks.commands_under(ELECTIONS, "Run candidates", "Observe the leader")
+        shell.filled = {run: run + " &", watch: watch + " | head -n 1 || [ $? = 74 ]"}
+        shell.type(run)
+        shell.until("loquet leader scheduler")
+        said = shell.type(watch)
+        self.assertEqual(f"$ {watch}\n" + said.replace("127.0.0.1", "10.0.0.3"), doc_blocks.block(ELECTIONS, "$ loquet watch").text)
         shell.type("kill $!")
 
     @covers(PAGE, "loquet bench")
