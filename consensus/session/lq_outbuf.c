@@ -2,20 +2,31 @@
 
 #include "lq_check.h"
 #include "lq_limits.h"
+#include "lq_mem.h"
+
+#include <string.h>
 
 /* Room for a few maximum-size frames, or over a hundred typical ones. */
 #define CHUNK_BYTES 8192
 
+/* The pool grows to this many chunks for the first frames of buffers. Beyond that, such a frame gets
+ * a chunk of its own size. Otherwise one short response each to thousands of connections would cost
+ * thousands of page faults in one event loop iteration, and the memory would stay. */
+#define FIRST_CHUNKS_MAX 128
+
 struct lq_chunk {
     struct lq_chunk *next;
     size_t len;
+    size_t cap;      /* CHUNK_BYTES if the chunk belongs to the pool, and otherwise less */
     size_t n_grants; /* number of grant frames in this chunk */
-    uint8_t bytes[CHUNK_BYTES];
+    uint8_t bytes[];
 };
+
+_Static_assert(LQ_FRAME_MAX < CHUNK_BYTES, "a chunk's size must reveal where it came from");
 
 void lq_outbuf_pool_init(struct lq_pool *pool, size_t keep)
 {
-    lq_pool_init(pool, sizeof(struct lq_chunk), keep);
+    lq_pool_init(pool, sizeof(struct lq_chunk) + CHUNK_BYTES, keep);
 }
 
 void lq_outbuf_init(struct lq_outbuf *out)
@@ -31,7 +42,11 @@ static void drop_first(struct lq_outbuf *out, struct lq_pool *pool)
     if (out->first == NULL) {
         out->last = NULL;
     }
-    lq_pool_put(pool, chunk);
+    if (chunk->cap == CHUNK_BYTES) {
+        lq_pool_put(pool, chunk);
+    } else {
+        lq_free(chunk);
+    }
 }
 
 void lq_outbuf_done(struct lq_outbuf *out, struct lq_pool *pool)
@@ -42,12 +57,9 @@ void lq_outbuf_done(struct lq_outbuf *out, struct lq_pool *pool)
     lq_outbuf_init(out);
 }
 
-static void add_chunk(struct lq_outbuf *out, struct lq_pool *pool)
+static void add_chunk(struct lq_outbuf *out, struct lq_chunk *chunk, size_t cap)
 {
-    struct lq_chunk *chunk = lq_pool_get(pool);
-    chunk->next = NULL;
-    chunk->len = 0;
-    chunk->n_grants = 0;
+    *chunk = (struct lq_chunk){.cap = cap};
     if (out->last == NULL) {
         out->first = chunk;
     } else {
@@ -56,15 +68,26 @@ static void add_chunk(struct lq_outbuf *out, struct lq_pool *pool)
     out->last = chunk;
 }
 
+static size_t put_in_own_chunk(struct lq_outbuf *out, const struct lq_frame *answer)
+{
+    uint8_t bytes[LQ_FRAME_MAX];
+    size_t len = lq_response_encode(answer, bytes, sizeof bytes);
+    add_chunk(out, lq_malloc(sizeof(struct lq_chunk) + len), len);
+    memcpy(out->last->bytes, bytes, len);
+    return len;
+}
+
 size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_pool *pool, const struct lq_frame *answer)
 {
     size_t len = 0;
     if (out->last != NULL) {
         len = lq_response_encode(answer, out->last->bytes + out->last->len,
-                                 CHUNK_BYTES - out->last->len);
+                                 out->last->cap - out->last->len);
+    } else if (pool->n_idle == 0 && pool->n_used >= FIRST_CHUNKS_MAX) {
+        len = put_in_own_chunk(out, answer);
     }
     if (len == 0) {
-        add_chunk(out, pool);
+        add_chunk(out, lq_pool_get(pool), CHUNK_BYTES);
         len = lq_response_encode(answer, out->last->bytes, CHUNK_BYTES);
     }
     LQ_CHECK(len > 0);

@@ -23,6 +23,7 @@ void lq_pool_done(struct lq_pool *pool)
 
 void *lq_pool_get(struct lq_pool *pool)
 {
+    pool->n_used++;
     if (pool->n_idle == 0) {
         return lq_malloc(pool->size);
     }
@@ -36,6 +37,7 @@ void *lq_pool_get(struct lq_pool *pool)
 
 void lq_pool_put(struct lq_pool *pool, void *block)
 {
+    pool->n_used--;
     if (pool->n_idle == pool->keep) {
         lq_free(block);
         return;

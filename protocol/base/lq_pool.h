@@ -8,6 +8,7 @@
 struct lq_pool {
     void **idle; /* a stack with room for `keep` blocks; NULL until a block is returned */
     size_t n_idle;
+    size_t n_used; /* blocks that have been taken and not returned */
     size_t keep;
     size_t size; /* block size in bytes */
 };

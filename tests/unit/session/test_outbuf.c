@@ -255,6 +255,38 @@ START_TEST(a_reused_outbuf_allocates_nothing)
 }
 END_TEST
 
+START_TEST(short_responses_to_many_connections_take_few_chunks)
+{
+    static struct lq_outbuf others[1000];
+    struct lq_frame frame = frame_of(50, 1);
+    uint64_t budget = 10;
+    struct model model;
+    model_init(&model, 512);
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        lq_outbuf_init(&others[i]);
+        ck_assert_uint_eq(lq_outbuf_put(&others[i], &model.pool, &frame), 50);
+    }
+    ck_assert_uint_eq(model.pool.n_used, 128);
+
+    put_size(&model, 1000);
+    ck_assert_uint_eq(model.pool.n_used, 128);
+    put_size(&model, 19);
+    ck_assert_uint_eq(model.pool.n_used, 129);
+    check_views(&model);
+    wrote(&model, 1001);
+    check_views(&model);
+
+    lq_outbuf_drop_partial(&others[999]);
+    ck_assert(lq_outbuf_take_grant(&others[999], &model.pool, &budget, &frame));
+    ck_assert_uint_eq(frame.owner, 1);
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        lq_outbuf_done(&others[i], &model.pool);
+    }
+    ck_assert_uint_eq(model.pool.n_idle, 128);
+    model_done(&model);
+}
+END_TEST
+
 static Suite *outbuf_suite(void)
 {
     Suite *suite = suite_create("outbuf");
@@ -268,6 +300,7 @@ static Suite *outbuf_suite(void)
     tcase_add_loop_test(out, matches_a_flat_buffer_under_random_use, 0, 40);
     tcase_add_test(pool, pool_respects_its_cache_limit);
     tcase_add_test(pool, a_reused_outbuf_allocates_nothing);
+    tcase_add_test(pool, short_responses_to_many_connections_take_few_chunks);
     suite_add_tcase(suite, out);
     suite_add_tcase(suite, pool);
     return suite;
