@@ -20,6 +20,7 @@ READY_SECONDS = 30
 STOP_SECONDS = 10
 PORT_TRIES = 5
 NODES = 3
+HTTP = ("--http", "127.0.0.1:0")
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 
 
@@ -205,6 +206,12 @@ class Etcd(Cluster):
         return [i for i, s in enumerate(states) if s is not None and s.get("leader") == s["header"]["member_id"]]
 
 
+class EtcdGateway(Etcd):
+    """etcd, for clients of its JSON gateway, which shares the gRPC port."""
+
+    name = "etcd-http"
+
+
 class ZooKeeper(Cluster):
     """ZooKeeper with the timing of its sample configuration. It syncs every write, which is its default. Only the limits on
     connections and session timeouts are raised."""
@@ -302,6 +309,33 @@ class Loquet(Cluster):
         with urllib.request.urlopen("http://%s/metrics" % self.admins[index], timeout=READY_SECONDS) as answer:
             return {name: float(value) for name, value in re.findall(r"(?m)^(\w+) (\S+)$", answer.read().decode())}
 
+    def logged(self, index, pattern):
+        """Returns all matches of `pattern` in the log of one node."""
+        return re.findall(pattern, pathlib.Path(self.processes[index].log).read_text(encoding="utf-8"))
+
+    def http_address(self, index):
+        """Requires the options in HTTP."""
+        return self.wait_for("HTTP address", lambda: self.logged(index, r'msg="serving the HTTP lock API" address=(\S+)\s'))[-1]
+
+    def longest_iteration_ms(self):
+        """Returns the CPU time of the longest event loop iteration of any node since its start. Requires --turn-stats."""
+
+        def of_node(index):
+            pattern = r"msg=turns longest_us=(\d+) "
+            seen = len(self.logged(index, pattern))
+            self.processes[index].send_signal(signal.SIGUSR1)
+            return int(self.wait_for("loop statistics", lambda: self.logged(index, pattern)[seen:])[-1]) / 1e3
+
+        return max(map(of_node, range(len(self.processes))))
+
+    def wait_for_metric(self, index, name, value):
+        self.wait_for("%s of %d" % (name, value), lambda: self.metrics(index)[name] == value)
+
+    @property
+    def entry(self):
+        """The index of the node with the longest path for a request: a follower, if there is one."""
+        return (self.leader + 1) % len(self.processes)
+
     def role_of(self, node):
         """None if it is no member."""
         return next((member["role"] for member in self.status()["members"] if member["node"] == node), None)
@@ -325,6 +359,19 @@ class Loquet(Cluster):
         """The nodes that say they lead, as numbers from 0."""
         bodies = [fetch("http://%s/v1/status" % admin) for admin in admins]
         return [i for i, body in enumerate(bodies) if body is not None and json.loads(body)["role"] == "leader"]
+
+
+class LoquetHttp(Loquet):
+    """A cluster whose `addresses` are those of the HTTP API."""
+
+    name = "http"
+
+    def __init__(self, folder):
+        super().__init__(folder, *HTTP)
+
+    def set_leader(self, leader):
+        self.clients = [self.http_address(index) for index in range(NODES)]
+        super().set_leader(leader)
 
 
 class Standalone(Loquet):

@@ -51,5 +51,7 @@ extern const struct lq_bench_driver lq_bench_driver_echo;
 extern const struct lq_bench_driver lq_bench_driver_etcd;
 extern const struct lq_bench_driver lq_bench_driver_floor;
 extern const struct lq_bench_driver lq_bench_driver_zookeeper;
+extern const struct lq_bench_driver lq_bench_driver_http;
+extern const struct lq_bench_driver lq_bench_driver_etcd_http;
 
 #endif

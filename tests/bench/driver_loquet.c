@@ -1,4 +1,4 @@
-/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A)
+/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A or V)
  * and release (R) requests, and parses grant (A), timeout (T), busy (B), released (R), not held (N)
  * and error (E) responses. All keys of a run have the same length, so the first byte of a response
  * determines its length. Every response is checked in full against the expected frame. */
@@ -11,6 +11,7 @@
 
 enum {
     ACQUIRE_HEADER = 1 + 1 + 1 + 8,
+    VALUE_HEADER = 1 + 4 + 4 + 2 + 8 + 2,
     RELEASE_HEADER = 1 + 8,
     GRANT_HEADER = 1 + 8 + 8,
     SHORT_HEADER = 1 + 8, /* header size of the timeout, busy, released and not-held responses */
@@ -38,7 +39,8 @@ static int attach(struct lq_bench_conn *conn)
 
 static size_t request_bytes(const struct lq_bench_load *load)
 {
-    return ACQUIRE_HEADER + load->options->key_bytes + 1;
+    const struct lq_bench_options *o = load->options;
+    return (o->with_value ? VALUE_HEADER + o->key_bytes : ACQUIRE_HEADER) + o->key_bytes + 1;
 }
 
 static size_t response_bytes(const struct lq_bench_load *load)
@@ -67,9 +69,25 @@ static uint8_t *put_key(const struct lq_bench_slot *slot, uint8_t *out)
     return out + bytes + 1;
 }
 
+static uint8_t *put_acquire_with_value(struct lq_bench_slot *slot, uint8_t *out)
+{
+    const struct lq_bench_options *o = slot->conn->load->options;
+    uint32_t times_ms[] = {htobe32(1000 * o->wait_s), htobe32(1000 * o->lease_s)};
+    uint16_t limit = htobe16(1), value_len = htobe16((uint16_t)o->key_bytes);
+    out[0] = 'V';
+    memcpy(out + 1, times_ms, sizeof times_ms);
+    memcpy(out + 9, &limit, sizeof limit);
+    put_u64(out + 11, slot->owner);
+    memcpy(out + 19, &value_len, sizeof value_len);
+    memcpy(out + VALUE_HEADER, slot->text, o->key_bytes);
+    return put_key(slot, out + VALUE_HEADER + o->key_bytes);
+}
+
 static uint8_t *put_acquire(struct lq_bench_slot *slot, uint8_t *out)
 {
     const struct lq_bench_options *o = slot->conn->load->options;
+    if (o->with_value)
+        return put_acquire_with_value(slot, out);
     out[0] = 'A';
     out[1] = (uint8_t)o->wait_s;
     out[2] = (uint8_t)o->lease_s;

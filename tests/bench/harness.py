@@ -106,14 +106,15 @@ class Harness:
             shutil.rmtree(path, ignore_errors=True)
 
     @contextlib.contextmanager
-    def fresh(self, system: str) -> Iterator[clusters.Cluster]:
-        """Starts a system on empty directories for the duration of a `with` block."""
+    def fresh(self, system: str, *options: str) -> Iterator[clusters.Cluster]:
+        """Starts a system on empty directories for the duration of a `with` block. Only "loquet" and "standalone" take options."""
         create = {
             "loquet": clusters.Loquet, "standalone": clusters.Standalone, "floor": clusters.Floor, "zookeeper": clusters.ZooKeeper,
             "redis": clusters.Redis, "echo": clusters.Echo, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
             "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
+            "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
         }[system]  # fmt: skip
-        with self.folder() as folder, create(folder) as cluster:
+        with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster
 
     def shared(self, system: str) -> clusters.Cluster:

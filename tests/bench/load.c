@@ -324,6 +324,8 @@ int lq_bench_load_init(struct lq_bench_load *load, const struct lq_bench_options
         [LQ_BENCH_ETCD] = &lq_bench_driver_etcd,
         [LQ_BENCH_FLOOR] = &lq_bench_driver_floor,
         [LQ_BENCH_ZOOKEEPER] = &lq_bench_driver_zookeeper,
+        [LQ_BENCH_HTTP] = &lq_bench_driver_http,
+        [LQ_BENCH_ETCD_HTTP] = &lq_bench_driver_etcd_http,
     };
     memset(load, 0, sizeof *load);
     load->options = options;

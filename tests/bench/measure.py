@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures every figure in docs/benchmarks.md, in under 15 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in docs/benchmarks.md, in under 20 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. If another system fails, its cells say so and the run continues.
@@ -27,7 +27,10 @@ from reports import number, rate
 
 # A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals) and
 # pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py).
-ON_THE_PAGE = ("machine", "throughput", "latency", "connections", "failover", "isolation", "release", "standalone", "tls", "capacity")
+ON_THE_PAGE = (
+    "machine", "throughput", "latency", "connections", "failover", "isolation", "release", "standalone", "tls", "http", "waiters",
+    "watchers", "notice", "capacity", "values",
+)  # fmt: skip
 SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_THE_PAGE, "background")}
 
 # These sections continue with the warmed-up systems of the section before them.
@@ -58,6 +61,7 @@ def parse() -> argparse.Namespace:
     add("--etcd", default="etcd", metavar="PROGRAM", help="the etcd binary (the one in PATH)")
     add("--baseline", default=str(root / "build/baseline/0.2.0/bin/loquetd"), metavar="PROGRAM",
         help="an optimized loquetd of the previous release (build/baseline/0.2.0/bin/loquetd)")  # fmt: skip
+    add("--client", action="append", metavar="DRIVER", help="the client libraries of the section notice, as in tests/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (up to 17, by section)")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
     add("--size-factor", type=float, default=1, metavar="X", help="scales large counts and rates, to try out the tools (1)")

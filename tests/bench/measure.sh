@@ -11,7 +11,7 @@ case " $* " in
     "$root/deploy/install-deps.sh" build test bench
     "$root/deploy/install-deps.sh" zookeeper || echo "measure: continuing without ZooKeeper" >&2
     env -C "$root" cmake --preset release -DLOQUET_TESTS=ON -DLOQUET_BENCH=ON >/dev/null
-    env -C "$root" cmake --build --preset release -j "${LQ_JOBS:-2}" --target loquetd loquet lq_bench
+    env -C "$root" cmake --build --preset release -j "${LQ_JOBS:-2}" --target loquetd loquet lq_bench lq_conformance
     if [[ " $* " != *" --baseline"* && " $* " != *" baseline "* ]]; then
         "$root/tests/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
             echo "measure: continuing without the previous release" >&2

@@ -20,6 +20,8 @@ enum lq_bench_protocol {
     LQ_BENCH_ETCD = 3,
     LQ_BENCH_FLOOR = 4,
     LQ_BENCH_ZOOKEEPER = 5,
+    LQ_BENCH_HTTP = 6,
+    LQ_BENCH_ETCD_HTTP = 7,
 };
 
 /* Whether concurrent requests use separate keys or contend for the same keys. See keys.h. */
@@ -61,6 +63,7 @@ struct lq_bench_options {
     uint32_t hold; /* number of keys to acquire and hold before the workload starts */
     uint32_t seed;
     uint32_t slices; /* number of timeline intervals; 0 disables the timeline */
+    bool with_value;
     bool then_load;
     bool json;
     bool echo_server;

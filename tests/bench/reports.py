@@ -59,6 +59,15 @@ def figure(runs: list[dict], value: Value) -> str:
     return number(median(runs, value))
 
 
+def median_and_maximum(values: list[float]) -> str:
+    return "%s / %s" % (number(statistics.median(values)), number(max(values)))
+
+
+def spread_cell(data: dict, key: str, field: str) -> str:
+    """Returns the median and the maximum of one field over the runs of a series."""
+    return cell(data, key, lambda runs: median_and_maximum([run[field] for run in runs]))
+
+
 def latency_ms(runs: list[dict], *percentiles: str, of: str = "acquire_us") -> str:
     return " / ".join(figure(runs, lambda report: report[of][name] / 1e3) for name in percentiles)
 

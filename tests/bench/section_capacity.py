@@ -35,11 +35,11 @@ def bytes_per_connection(cluster: clusters.Loquet, count: int) -> float:
         return (memory_bytes(pid) - before) / count
 
 
-def bytes_per_lock(cluster: clusters.Loquet, locks: int) -> float:
+def bytes_per_lock(cluster: clusters.Loquet, locks: int, *options: str) -> float:
     """Acquires the locks and leaves them held. Returns the growth of the largest node."""
     before = [memory_bytes(pid) for pid in cluster.pids]
     lqbench.run("--target", cluster.addresses[0], "--hold", locks, "--lease", 255, "--wait", 0, "--connections", 4, "--depth", 256,
-                "--name", "web-3/4711 deploy")  # fmt: skip
+                "--name", "web-3/4711 deploy", *options)  # fmt: skip
     settle(cluster.pids)
     return max(memory_bytes(pid) - empty for pid, empty in zip(cluster.pids, before)) / locks
 

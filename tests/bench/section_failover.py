@@ -7,7 +7,7 @@ import time
 
 import failover_probe
 from harness import RIVALS, TROUBLE, Harness, Shape, load, settle
-from reports import NAMES, cell, figure, number, table
+from reports import NAMES, spread_cell, table
 
 SYSTEMS = ("loquet", *RIVALS)
 
@@ -50,8 +50,5 @@ def measure(harness: Harness) -> dict:
 
 
 def render(data: dict) -> str:
-    def text(runs: list[dict]) -> str:
-        return "%s / %s" % (figure(runs, lambda run: run["ms"]), number(max(run["ms"] for run in runs)))
-
-    rows = [[NAMES[system], *(cell(data, "%s/%s" % (system, fault), text) for fault in FAULTS)] for system in SYSTEMS]
+    rows = [[NAMES[system], *(spread_cell(data, "%s/%s" % (system, fault), "ms") for fault in FAULTS)] for system in SYSTEMS]
     return table(["Median / maximum in ms", *(title for title, *_ in FAULTS.values())], rows)

@@ -2,6 +2,7 @@
 """Tests lq_bench's drivers against their servers, each started on free ports and in a temporary directory: the durable floor, and
 etcd and ZooKeeper if they are installed. LQ_BENCH names the program."""
 
+import base64
 import json
 import os
 import shutil
@@ -133,6 +134,11 @@ class Rival:
 class Etcd(Rival, unittest.TestCase):
     create = clusters.Etcd
 
+    def test_the_lock_api_of_the_gateway(self):
+        for keys in ("own", "shared"):
+            options = ("--protocol", "etcd-http", "--connections", 3, "--keys", keys, "--key-bytes", 1024)
+            self.assertGreater(load(self.cluster, self.cluster.addresses, *options)["pairs"], 0)
+
 
 @unittest.skipUnless(os.path.exists(clusters.ZOOKEEPER_JAR), "ZooKeeper is not installed")
 class ZooKeeper(Rival, unittest.TestCase):
@@ -193,6 +199,67 @@ class WrongZooKeeper(unittest.TestCase):
     def test_a_waiter_must_be_among_the_children(self):
         created, listed = counted(b"/qk00000000/0000000004"), struct.pack(">i", 1) + counted(b"0000000005")
         self.assertIn("matches no request", self.error(self.SESSION, self.reply(1, created), self.reply(2, listed), keys="shared"))
+
+
+class WrongHttp(unittest.TestCase):
+    """Tests that both HTTP drivers reject wrong responses. The scripted server responds to each request with the next of `responses`."""
+
+    KEY = "k00000000"
+    ETCD_KEY = base64.b64encode(b"k00000000/ff").decode()
+
+    def error(self, protocol, *responses):
+        def serve():
+            with listener.accept()[0] as connection:
+                for response in responses:
+                    connection.recv(65536)
+                    connection.sendall(response)
+                connection.shutdown(socket.SHUT_WR)
+                while connection.recv(65536):
+                    pass
+
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            thread = threading.Thread(target=serve, daemon=True)
+            thread.start()
+            done = bench("--protocol", protocol, "--target", "127.0.0.1:%d" % listener.getsockname()[1], "--connections", 1,
+                         "--key-bytes", 9)  # fmt: skip
+            thread.join(SECONDS)
+        return done.stderr or json.loads(done.stdout)["first_error"]
+
+    @staticmethod
+    def reply(status=200, **fields):
+        body = json.dumps(fields, separators=(",", ":")).encode()
+        return b"HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body)
+
+    def test_loquet(self):
+        done = self.reply(token="7", key=self.KEY)
+        for right in ([done, done], [self.reply(409, error="held")], [done, self.reply(410, error="not_held")]):
+            self.assertIn("closed the connection", self.error("http", *right), right)
+        for wrong in (
+            [self.reply(token="7", key=self.KEY + "0")],
+            [self.reply(key=self.KEY)],
+            [self.reply(500, token="7", key=self.KEY)],
+            [self.reply(503, error="unavailable")],
+            [done, self.reply(token="8", key=self.KEY)],
+            [done, done, done],
+        ):
+            self.assertIn("matches no request", self.error("http", *wrong), wrong)
+
+    def test_etcd(self):
+        lease, locked = self.reply(ID="255"), self.reply(header={"revision": "5"}, key=self.ETCD_KEY)
+        chunks = b'a\r\n{"header":\r\n11\r\n{"revision":"6"}}\r\n0\r\nTrailer: x\r\n\r\n'
+        unlocked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + chunks
+        self.assertIn("matches no request: 500", self.error("etcd-http", lease, locked, unlocked, self.reply(500)))
+        for wrong in ([self.reply(TTL="5")], [self.reply(ID="254"), locked], [lease, locked, self.reply(header={"revision": "5"})]):
+            self.assertIn("matches no request: 200", self.error("etcd-http", *wrong), wrong)
+
+    def test_bad_framing(self):
+        self.assertIn("not HTTP/1.1", self.error("http", b"E\x01what is this\n"))
+        self.assertIn("no length", self.error("http", b"HTTP/1.1 200 OK\r\n\r\n"))
+        self.assertIn("unexpected bytes", self.error("http", self.reply(token="7", key=self.KEY) + b"x"))
+
+    def test_no_pipelining(self):
+        for protocol in ("http", "etcd-http"):
+            self.assertIn("--depth 1", bench("--protocol", protocol, "--target", "127.0.0.1:0", "--depth", 2).stderr)
 
 
 class NoEtcd(unittest.TestCase):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs measure.py on a tiny scale, with an etcd that cannot start. LOQUETD and LQ_BENCH name the programs."""
+"""Runs measure.py on a tiny scale, with an etcd that cannot start. LOQUETD, LOQUET and LQ_BENCH name the programs."""
 
 import os
 import pathlib
@@ -12,7 +12,7 @@ import clusters
 import lqbench
 import measure
 
-TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--without", "zookeeper", "--etcd", "false")
+TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--without", "zookeeper", "--etcd", "false", "--client", "python")
 
 
 def run(*options):
@@ -41,6 +41,12 @@ class Measure(unittest.TestCase):
         before = {path.name: path.read_text() for path in out.iterdir()}
         self.assertEqual(run(*options, "--only", "standalone").stderr, "")
         self.assertEqual([name for name, text in before.items() if (out / name).read_text() != text], ["standalone.json"])
+
+    def test_a_lock_without_a_value_meets_its_memory_goal(self):
+        """This runs at full scale, because memory does not depend on the machine's load."""
+        done = run("--only", "values", "--out", self.enterContext(tempfile.TemporaryDirectory()))
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"\nmet +bytes per lock without a value")
 
     def test_bad_options(self):
         for options in (("--only", "nothing"), ("--rounds", 0), ("--time-factor", "x"), ("--without", "loquet"), ("--nonsense",)):

@@ -18,6 +18,7 @@ SHAPES = {
     "own keys, depth 1": ("--connections", 8, "--depth", 1),
     "own keys, depth 16": ("--connections", 8, "--depth", 16),
     "with names": ("--connections", 8, "--name", "web-3/4711 deploy"),
+    "with values": ("--connections", 8, "--depth", 4, "--with-value"),
     "one shared key": ("--connections", 8, "--keys", "shared"),
     "over 20,000 held locks": ("--connections", 8, "--hold", 20000, "--then-load"),
 }

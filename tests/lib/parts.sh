@@ -477,7 +477,8 @@ bench() {
     ctest_limit=150
     run_ctest release -R ^bench
     LOQUETD=$out/release/server/loquetd LQ_BENCH=$out/release/tests/bench/lq_bench tests/lib/bench_smoke.py
-    LOQUETD=$out/release/server/loquetd LQ_BENCH=$out/release/tests/bench/lq_bench tests/bench/test_measure.py
+    LOQUETD=$out/release/server/loquetd LOQUET=$out/release/client/cli/loquet LQ_BENCH=$out/release/tests/bench/lq_bench \
+        tests/bench/test_measure.py
 }
 
 quickstart() {
