@@ -129,6 +129,13 @@ async def connect(client):
     await client.release(lock).gives("ok")
 
 
+async def live(user, workload, is_over):
+    """Runs a user. Users start at different times, because all their traffic passes through this process."""
+    await asyncio.sleep(user.random.random())
+    await connect(user.client)  # Its connections have been idle while slower clients connected, so it probes them first.
+    await user.live(workload, is_over)
+
+
 async def record(cluster, chosen, schedule, seed):
     """Runs the workload. Returns the history and the outcome counts of each driver."""
     events, users, observers, seeds = [], [], [], random.Random(seed)
@@ -141,11 +148,13 @@ async def record(cluster, chosen, schedule, seed):
             for _ in range(CLIENTS):
                 client, counts = Client(program), done[program.driver.name]
                 await client.open([proxy.address for proxy in proxies], name=client.label, **suite_paths.tls_files())
-                await connect(client)
                 users += [(ElectionUser(client, events, counts, random.Random(seeds.random())), workload) for workload in WORKLOADS]
-                observers.append(Observer(client, events, counts, None).start())
+                observers.append(Observer(client, events, counts, None))
+        await together(connect(observer.client) for observer in observers)
+        for observer in observers:
+            observer.start()
         directing = asyncio.create_task(direct(FaultInjector(cluster, proxies, events, seed), schedule, done, observers))
-        await together([directing, *(user.live(workload, directing.done) for user, workload in users)])
+        await together([directing, *(live(user, workload, directing.done) for user, workload in users)])
         for observer in observers:
             observer.record()
     events += schedule.stall_events()

@@ -102,7 +102,6 @@ class Observer(ElectionUser):
     def start(self):
         self.call = self.client.observe(ELECTION)
         self.watch(self.call, EVERY_CHANGE)
-        return self
 
     def revision(self):
         need(self.call.word is None, f"the observer {self.name} ended with {self.call.word}: {self.call.text!r}")
