@@ -9,6 +9,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -24,12 +26,17 @@ import loquet.internal.core.Operation;
  * <p>One mutex guards the core and the network, and whoever holds it runs an iteration. A caller starts its operation and writes the
  * request itself. The selector thread reads responses and runs timers. Nothing blocks under the mutex and no application code runs there,
  * so nothing can delay a renewal. No monitor is held while waiting, so virtual threads are not pinned.
+ *
+ * <p>Passing a response from one thread to another can take a good part of a round trip. So after waking the only caller, the selector
+ * thread rests for a moment. A caller that returns meanwhile is the <i>poller</i> for a moment, and reads its own response.
  */
 public final class Driver implements Executor {
     /** The drivers that are running. Only the test double looks them up. */
     private static final Set<Driver> RUNNING = ConcurrentHashMap.newKeySet();
     /** How soon to try again when no worker thread could be started. */
     private static final double WORKER_RETRY = 0.1;
+    /** How long the selector thread rests, and a caller polls. It bounds the delay of a timer or event, so it is far below a stall. */
+    private static final double MOMENT = 0.005;
 
     private final ReentrantLock mutex = new ReentrantLock();
     private final Workers workers = new Workers();
@@ -40,7 +47,11 @@ public final class Driver implements Executor {
     private final Core core;
     private final Network network;
     private final Thread selectorThread;
-    /** When the selector thread will wake by itself. */
+    /** The only thread that may wait on the selector, or null. */
+    private final AtomicReference<Thread> poller = new AtomicReference<>();
+    /** The number of operations that a caller or a future is waiting for. */
+    private final AtomicInteger awaited = new AtomicInteger();
+    /** When the poller will wake by itself. */
     private double sleepsUntil = Limits.NEVER;
     private volatile boolean stopped;
 
@@ -87,7 +98,7 @@ public final class Driver implements Executor {
 
     /** Runs an iteration in the calling thread, starting with {@code action}. */
     public void run(Runnable action) {
-        boolean wakes = true;
+        boolean wakes = false;
         mutex.lock();
         try {
             core.advance(Clock.now());
@@ -100,9 +111,10 @@ public final class Driver implements Executor {
             throw e;
         } finally {
             mutex.unlock();
-            if (wakes) {
+            if (wakes && poller.get() != Thread.currentThread()) {
                 network.wakeUp();
             }
+            ensurePoller();
             handOff();
         }
     }
@@ -146,7 +158,7 @@ public final class Driver implements Executor {
 
     /** Starts an operation, and runs {@code onDone} in a worker thread when it has finished. */
     public void submit(Operation<?> operation, Runnable onDone) {
-        run(() -> operation.start(() -> workers.add(onDone)));
+        run(() -> startAwaited(operation, () -> workers.add(onDone)));
     }
 
     /** Ends the selector thread. The core must be closed. */
@@ -155,33 +167,100 @@ public final class Driver implements Executor {
         network.wakeUp();
     }
 
+    private void startAwaited(Operation<?> operation, Runnable onDone) {
+        awaited.incrementAndGet();
+        operation.start(() -> {
+            awaited.decrementAndGet();
+            onDone.run();
+        });
+    }
+
     private void startForCaller(Operation<?> operation) {
         Thread caller = Thread.currentThread();
-        run(() -> operation.start(() -> finished.add(caller)));
+        Runnable start = () -> startAwaited(operation, () -> {
+            if (caller != Thread.currentThread()) {
+                finished.add(caller);
+            }
+        });
+        // A virtual thread would block its carrier in the selector.
+        if (Workers.isVirtual(caller) || !poller.compareAndSet(null, caller)) {
+            run(start);
+            return;
+        }
+        try {
+            run(start);
+            pollFor(operation);
+        } finally {
+            resignAsPoller();
+        }
+    }
+
+    private void resignAsPoller() {
+        poller.set(null);
+        ensurePoller();
+    }
+
+    /** Ends the selector thread's rest if somebody is waiting for a response that nobody would read. */
+    private void ensurePoller() {
+        if (awaited.get() > 0 && poller.get() == null) {
+            LockSupport.unpark(selectorThread);
+        }
+    }
+
+    private void pollFor(Operation<?> operation) {
+        double now = Clock.now();
+        double end = now + MOMENT;
+        try {
+            while (!operation.isDone() && now < end && !Thread.currentThread().isInterrupted()) {
+                network.select(end - now);
+                mutex.lock();
+                iterateAndUnlock();
+                handOff();
+                now = Clock.now();
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            abort(e);
+        }
     }
 
     private void loop() {
         try {
-            double until = Limits.NEVER;
-            while (!stopped) {
-                network.select(until - Clock.now());
-                until = iterate();
-                if (!handOff()) {
-                    until = Math.min(until, Clock.now() + WORKER_RETRY);
-                }
+            while (!poller.compareAndSet(null, selectorThread) || pollUntilIdle()) {
+                Thread.interrupted(); // A stray interrupt would make every wait return at once.
+                LockSupport.parkNanos(this, (long) (MOMENT * 1e9));
             }
         } catch (IOException | RuntimeException | Error e) {
             abort(e);
-        } finally {
+        } finally { // This thread remains the poller, so nobody else will use the closed selector.
             RUNNING.remove(this);
             run(network::close);
             workers.close();
         }
     }
 
-    /** Returns when the next iteration is due. */
-    private double iterate() throws IOException {
-        lockAheadOfQueue();
+    /** Polls until the only caller has its result. Returns false if the driver has stopped. */
+    private boolean pollUntilIdle() throws IOException {
+        double until = 0;
+        while (!stopped) {
+            network.select(until - Clock.now());
+            lockAheadOfQueue();
+            until = iterateAndUnlock();
+            boolean rests = !finished.isEmpty() && awaited.get() == 0;
+            if (rests) {
+                resignAsPoller(); // This comes first, so that the caller finds the role free.
+            }
+            if (!handOff()) {
+                until = Math.min(until, Clock.now() + WORKER_RETRY);
+            }
+            if (rests) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Runs the poller's iteration and releases the mutex. Returns when the next iteration is due. */
+    private double iterateAndUnlock() throws IOException {
         try {
             double now = Clock.now();
             core.advance(now);
@@ -233,12 +312,13 @@ public final class Driver implements Executor {
     private void abort(Throwable cause) {
         mutex.lock();
         try {
-            stopped = true;
+            stop();
             reporter.submitDefect(cause);
             core.abort("the client failed: " + cause);
             core.runReady();
         } finally {
             mutex.unlock();
+            handOff();
         }
     }
 }

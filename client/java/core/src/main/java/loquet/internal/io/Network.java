@@ -28,7 +28,7 @@ final class Network {
     private final Credentials credentials;
     private final Selector selector;
     private final Map<Connection, Transport> transports = new HashMap<>();
-    /** Belongs to the selector thread. */
+    /** Belongs to the poller. */
     private final List<Transport> selected = new ArrayList<>();
     private final Consumer<SelectionKey> onSelected = key -> selected.add((Transport) key.attachment());
     private boolean interestChanged;
@@ -44,9 +44,8 @@ final class Network {
         return Objects.requireNonNullElse(error.getMessage(), error.getClass().getSimpleName());
     }
 
-    /** Waits for sockets for at most the given time, which may be infinite. Needs no mutex, but only the selector thread may call it. */
+    /** Waits for sockets for at most the given time, which may be infinite. Needs no mutex, but only the poller may call it. */
     void select(double seconds) throws IOException {
-        Thread.interrupted(); // A stray interrupt would make every wait return at once.
         selected.clear();
         if (seconds <= 0) {
             selector.selectNow(onSelected);

@@ -1,5 +1,7 @@
 package loquet.internal.io;
 
+import java.lang.reflect.Method;
+import java.util.Arrays;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.SynchronousQueue;
@@ -13,11 +15,22 @@ import java.util.concurrent.TimeUnit;
  */
 final class Workers {
     private static final int IDLE_SECONDS = 10;
+    /** Null on a Java without virtual threads. */
+    private static final Method IS_VIRTUAL =
+            Arrays.stream(Thread.class.getMethods()).filter(method -> method.getName().equals("isVirtual")).findAny().orElse(null);
 
     private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
             new SynchronousQueue<>(), task -> newThread("loquet-worker", task));
     private final Queue<Runnable> backlog = new ConcurrentLinkedQueue<>();
+
+    static boolean isVirtual(Thread thread) {
+        try {
+            return IS_VIRTUAL != null && (Boolean) IS_VIRTUAL.invoke(thread);
+        } catch (ReflectiveOperationException e) {
+            throw new AssertionError(e);
+        }
+    }
 
     /** Returns a daemon thread that inherits nothing from whichever thread happens to create it. */
     Thread newThread(String name, Runnable task) {
