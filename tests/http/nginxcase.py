@@ -28,7 +28,8 @@ class NginxCase(Clients, SecureCase):
         super().setUp()
         self.tls = ssl.create_default_context(cafile=self.ca.path) if "ssl" in self.site else None
         self.write(tokens=token_line("worker") + token_line("viewer"), rights="admin ops *\nlock worker *\nsee viewer *\n")
-        self.nodes = Cluster(3, [*self.options, *([*self.flags, f"--http-tokens={self.folder / 'tokens'}"] if self.tls else [])], self.prepare)
+        flags = [*self.flags, f"--http-tokens={self.folder / 'tokens'}"] if self.tls else []
+        self.nodes = Cluster(3, [*self.options, *flags], self.prepare)
         self.addCleanup(self.nodes.kill)
         for node in self.nodes.nodes.values():
             self.addCleanup(node.check_log)
@@ -71,5 +72,5 @@ class NginxCase(Clients, SecureCase):
         return sum(node.status()["http"][field] for node in self.nodes.running())
 
     def when_available(self, ask):
-        """Repeats an idempotent request for as long as the cluster is unavailable, and returns its response."""
+        """Calls `ask` with a new client until the status is below 500, and returns that response."""
         return wait_until("the cluster responds", lambda: (response := ask(self.http())).status < 500 and response)

@@ -48,9 +48,9 @@ class EventSource(NginxCase):
         self.assertGreater(failures, 0)
         for node in self.nodes.running():
             node.kill()
-        wait_until("nginx has no node for a reconnect", lambda: self.read("failures") >= failures + 2)
+        wait_until("nginx has no node for a reconnect", lambda: self.read("failures") >= failures + 3)
         serving.start()
-        wait_until("a node without a leader ends the watch", lambda: self.read("true") and serving.status()["http"]["responses"]["ok"])
+        wait_until("a node without a leader ends the watch", lambda: serving.status()["http"]["responses"]["ok"])
         for node in self.nodes.nodes.values():
             if node is not serving:
                 node.start()

@@ -70,7 +70,8 @@ class Input(HttpCase):
 
     def test_common_mistakes_are_explained(self):
         for data, field, text in (
-            (request("GET", "/v1/holders?key=é"), "key", "percent-encode"), (request("GET", "/v1/holders?key=a b"), "key", "percent-encode"),
+            (request("GET", "/v1/holders?key=é"), "key", "percent-encode"),
+            (request("GET", "/v1/holders?key=a b"), "key", "percent-encode"),
             (post(BODY.decode().encode("utf-16")), "body", "UTF-8"), (post('{"key": "é"}'.encode("latin-1")), "body", "UTF-8"),
             (post(b'{"key": "k"}'), "lease_ms", "lease_ms is missing"),
         ):
