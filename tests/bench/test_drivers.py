@@ -232,7 +232,7 @@ class WrongHttp(unittest.TestCase):
 
     def test_loquet(self):
         done = self.reply(token="7", key=self.KEY)
-        for right in ([done, done], [self.reply(409, error="held")], [done, self.reply(410, error="not_held")]):
+        for right in ([done, done], [self.reply(409, error="held")], [done, self.reply(409, error="not_held")]):
             self.assertIn("closed the connection", self.error("http", *right), right)
         for wrong in (
             [self.reply(token="7", key=self.KEY + "0")],

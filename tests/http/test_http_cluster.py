@@ -21,7 +21,7 @@ class ThreeNodes(Clients, ClusterCase):
         self.await_waiters(1, leader)
         leader.kill()
         self.cluster.wait_for_leader(other_than=leader)
-        wait_until("the lock is released", lambda: self.http(other).post("release", key="k", token=token).status in (200, 410))
+        wait_until("the lock is released", lambda: self.http(other).post("release", key="k", token=token).status in (200, 409))
         self.assertGreater(int(waiter.receive().body["token"]), int(token))
         state = self.watching("k", other, Last_Event_ID=last["id"]).event()["data"]
         self.assertEqual((state["holder"]["value"], state["reset"]), ("second", False))

@@ -24,7 +24,7 @@ class Locks(HttpCase):
         self.assertEqual(c.post("renew", key="k", token=token).body, {"key": "k", "token": token})
         self.assertEqual(c.post("release", key="k", token=token).status, 200)
         for path in ("renew", "release"):
-            self.assertEqual(c.post(path, key="k", token=token).error, (410, "not_held"))
+            self.assertEqual(c.post(path, key="k", token=token).error, (409, "not_held"))
         self.assertGreater(int(c.hold("k")), int(token))
         self.assertEqual(c.get("holders", "k").body["holder"], {"name": "127.0.0.1", "value": ""})
 

@@ -51,7 +51,7 @@ class Proxied:
             self.await_waiters(n + 1)
         self.random.choice(self.nodes.running()).kill()
         for key, token in tokens.items():
-            self.assertIn(self.when_available(lambda c: c.post("release", key=key, token=token)).status, (200, 410))
+            self.assertIn(self.when_available(lambda c: c.post("release", key=key, token=token)).status, (200, 409))
         responses = [waiter.receive() for waiter in waiters.values()]
         self.assertEqual(sorted(response.status for response in responses), [200] * 4 + [502] * 2)
         self.assertEqual([response.body for response in responses if response.status == 502], [{}] * 2)

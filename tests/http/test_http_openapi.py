@@ -16,9 +16,9 @@ CONFIG = """
 # A watch never ends, and has only one event while its key does not change.
 max-stream-events = 1
 
-# This is stricter than the default, except for 410: a valid token that does not hold the key.
+# This is stricter than the default.
 [checks.positive_data_acceptance]
-expected-statuses = [200, 409, 410, 429]
+expected-statuses = [200, 409, 429]
 """
 
 
