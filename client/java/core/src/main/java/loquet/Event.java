@@ -33,7 +33,7 @@ public record Event(Kind kind, Optional<String> key, OptionalLong token, Optiona
         RENEW_FAILED,
         /** A lock was lost. */
         LOST,
-        /** The application released a lock. The event has an error if the release failed. */
+        /** The application released or detached a lock. The event has an error if the release failed. */
         RELEASED
     }
 

@@ -114,7 +114,7 @@ public final class LoquetClient implements AutoCloseable {
 
     /**
      * Takes over a token that was acquired elsewhere, and renews it for the lease in {@code options}. Only one process may renew a token.
-     * The wait and the value do not apply. Interrupting the call does not release the token.
+     * The wait, limit and value do not apply. Interrupting the call does not release the token.
      *
      * @throws LockLostException if the token does not hold the key
      */

@@ -50,6 +50,17 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
         return OperationFuture.start(driver, Renewal.requested(lease, Arguments.leaseMs(length)));
     }
 
+    /**
+     * Ends this client's use of the lock without releasing the key, which stays locked until its lease expires. No loss is reported, and a
+     * later release does nothing. To hand the token to another process, acquire it without automatic renewal.
+     *
+     * @throws LockLostException if the lock was lost
+     */
+    public final void detach() {
+        driver.runCaughtUp(lease::detach);
+        release(); // This sends nothing for a detached lease, but reports the outcome.
+    }
+
     private void renew(long leaseMs) {
         Renewal renewal = Renewal.requested(lease, leaseMs);
         driver.awaitUninterruptibly(renewal);

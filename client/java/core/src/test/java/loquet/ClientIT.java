@@ -74,6 +74,15 @@ class ClientIT {
     }
 
     @Test
+    void aDetachedLockCanBeAdopted() throws Exception {
+        LoquetLock lock = client.lock("job", LockOptions.defaults().withAutoRenew(false));
+        lock.detach();
+        lock.close();
+        assertFalse(lock.isHeld());
+        other.adoptAsync("job", lock.token(), LockOptions.defaults()).get().release();
+    }
+
+    @Test
     void aLossIsReportedToEveryCallbackAndOnceByClose() throws Exception {
         LoquetLock lock = client.lock("job", LockOptions.defaults().withLease(Duration.ofHours(1)));
         CompletableFuture<LockLostException> early = new CompletableFuture<>();

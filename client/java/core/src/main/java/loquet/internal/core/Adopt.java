@@ -11,6 +11,7 @@ public final class Adopt extends Operation<Lease> {
         super(core, key);
         lease = new Lease(core, key, terms, onLoss);
         lease.token = token;
+        lease.exclusive = false; // The limit of the original acquire is unknown.
     }
 
     @Override

@@ -26,6 +26,8 @@ public final class Lease implements Holding {
     final String key;
     long token;
     long leaseMs;
+    /** Whether the lock is known to be exclusive. */
+    boolean exclusive;
     /** When the lock will be declared lost. */
     volatile double until = Limits.NEVER;
     double renewAt = Limits.NEVER;
@@ -48,11 +50,11 @@ public final class Lease implements Holding {
     String lastError;
 
     private final Scheduler scheduler;
-    private final boolean exclusive;
     private final Consumer<Failure> onLoss;
     private final Timer timer = new Timer(this::review);
     private boolean renews;
     private boolean monitored;
+    private boolean detached;
     private volatile boolean ended;
     private volatile Endpoint server;
     /** The scheduler's total of stalls when the last confirmed request was sent. */
@@ -116,7 +118,10 @@ public final class Lease implements Holding {
         if (loss == null && !released && scheduler.now >= until) {
             lose(renews ? "no renewal was confirmed in time" + cause() : "its lease expired without renewal");
         }
-        return loss == null && released ? describeLoss(Failure.Kind.LOST, "it was released") : loss;
+        if (loss != null || !released) {
+            return loss;
+        }
+        return detached ? describeLoss(Failure.Kind.MAYBE_LOST, "it was detached") : describeLoss(Failure.Kind.LOST, "it was released");
     }
 
     private String cause() {
@@ -198,6 +203,16 @@ public final class Lease implements Holding {
         noticeAt = Limits.NEVER;
         if (notice != null) {
             notice.abandon();
+        }
+    }
+
+    /** Leaves the lease to expire or to be adopted. A later release does nothing. */
+    public void detach() {
+        if (check() == null) {
+            detached = true;
+            released = true;
+            settled = true;
+            stop();
         }
     }
 

@@ -148,6 +148,25 @@ class CoreTest {
     }
 
     @Test
+    void anAdoptedLockIsWatchedOnlyForForcedReleases() {
+        scene.start(new Adopt(core, "job", 5, Scene.terms(0, 30_000, true), scene.losses::add));
+        scene.respond(scene.take('X'), 'K');
+        scene.pass(1.1);
+        assertEquals(Protocol.WATCH_FORCED, scene.take('O').frame().field(0));
+    }
+
+    @Test
+    void aDetachedLockIsNeitherRenewedNorReleasedNorLost() {
+        Lease lease = scene.hold(3000, true);
+        scene.run(lease::detach);
+        assertNull(scene.start(lease.release()).failure());
+        scene.pass(10);
+        assertEquals("", scene.ops());
+        assertEquals(List.of(), scene.losses);
+        assertContains("detached", lease.check().text());
+    }
+
+    @Test
     void aCampaignOutlastsItsWaitWithANewOwner() {
         Campaign campaign = scene.start(new Campaign(core, "job", 30_000, new byte[] {1}, scene.losses::add));
         Sent first = scene.take('V');
