@@ -22,6 +22,7 @@ LOCKS = 10
 LEASE_S = 600  # so that no regular renewal can reveal the loss
 MOST_MS = 100
 COMMAND = "loquet run"
+CLIENTS = ("c", "python", "python-asyncio", "node", "go", "java")
 EXIT_LOST = 76
 
 
@@ -73,7 +74,15 @@ async def signal_losses(cluster: clusters.Loquet, keys: list[str], driver: drive
         return times
 
 
-def lose_locks(harness: Harness, driver: driver_process.Driver | None) -> dict:
+def build_driver(name: str) -> driver_process.Driver:
+    try:
+        return driver_process.drivers([name])[0]
+    except SystemExit as failure:  # must not end the other measurements
+        raise lqbench.BenchTrouble(str(failure)) from None
+
+
+def lose_locks(harness: Harness, holder: str) -> dict:
+    driver = None if holder == COMMAND else build_driver(holder)
     keys = ["job-%d" % number for number in range(harness.size(LOCKS))]
     with harness.fresh("loquet") as cluster:
         try:
@@ -84,9 +93,8 @@ def lose_locks(harness: Harness, driver: driver_process.Driver | None) -> dict:
 
 
 def measure(harness: Harness) -> dict:
-    names = harness.options.client or ["c", "python", "python-asyncio", "node", "go", "java"]
-    holders = {COMMAND: None, **{driver.name: driver for driver in driver_process.drivers(names)}}
-    return harness.alternate({name: {"": lambda driver=driver: lose_locks(harness, driver)} for name, driver in holders.items()}, 1)
+    holders = (COMMAND, *(harness.options.client or CLIENTS))
+    return harness.alternate({holder: {"": lambda holder=holder: lose_locks(harness, holder)} for holder in holders}, 1)
 
 
 def times_ms(runs: list[dict]) -> list[float]:
