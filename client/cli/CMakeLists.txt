@@ -12,8 +12,9 @@ target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSO
 
 add_executable(loquet
     lq_acquisition.c lq_args.c lq_blocking_request.c lq_cli_tls.c lq_client_name.c lq_conf_file.c lq_config_defaults.c
-    lq_exit.c lq_fence_file.c lq_flags.c lq_help.c lq_prompt.c lq_server_addresses.c lq_signals.c lq_single_request.c
-    main.c admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_fetch.c admin/lq_member_change.c
+    lq_exit.c lq_fence_file.c lq_flag_parsers.c lq_flags.c lq_help.c lq_prompt.c lq_server_addresses.c lq_signals.c
+    lq_single_request.c main.c
+    admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_fetch.c admin/lq_member_change.c
     admin/lq_member_rejoin.c admin/lq_status_poll.c backup/lq_atomic_file.c backup/lq_snapshot_download.c
     backup/lq_snapshot_retention.c backup/lq_snapshot_stream.c commands/cmd_acquire.c commands/cmd_bench.c
     commands/cmd_cluster.c commands/cmd_cluster_init.c commands/cmd_completion.c commands/cmd_fence.c

@@ -15,8 +15,7 @@ const struct lq_exit_row lq_exit_table[] = {
     {"75", "not acquired: the lock is held (timeout) or the server is at a limit (busy); member: "
            "another change is in progress; snapshot, fence: the wait timed out"},
     {"76", "not held: the lock was lost while the command ran, or the token does not hold it; who, "
-           "leader, "
-           "force-release: the lock is free; fence: a higher token was seen"},
+           "leader, force-release: the lock is free; fence: a higher token was seen"},
     {"77", "status: the cluster has problems, which the output lists"},
     {"78", "refused: member: the change is not possible; force-release: declined or refused; "
            "commands that inspect locks: the admin address and the endpoints belong to different "
