@@ -107,6 +107,18 @@ void lq_client_unref(struct loquet_client *client)
 
 /* ---- Event loop iterations. */
 
+/* Leaves the sockets to the next caller for a while. Postponing the alarm now and then is cheaper
+ * than letting it wake the worker in the middle of a series of calls. */
+static void linger(struct loquet_client *client, uint64_t now_ms)
+{
+    if (client->watch_from_ms <= now_ms + LQ_WATCH_LINGER_MS / 2) {
+        if (client->alarm_ms == client->watch_from_ms) {
+            client->alarm_ms = LQ_NEVER;
+        }
+        client->watch_from_ms = now_ms + LQ_WATCH_LINGER_MS;
+    }
+}
+
 static void set_alarm(struct loquet_client *client, uint64_t now_ms)
 {
     uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
@@ -223,7 +235,7 @@ void lq_client_iterate(struct loquet_client *client)
     }
     now_ms = lq_time_now_ms();
     if (has_delivered && lq_core_is_watching(core)) {
-        client->watch_from_ms = now_ms + LQ_WATCH_LINGER_MS;
+        linger(client, now_ms);
     } else if (now_ms >= client->watch_from_ms) {
         client->watch_from_ms = 0;
     }

@@ -22,8 +22,8 @@
  * A thread without a request (lq_client_sleep) polls only while the worker is busy. It may wait for
  * hours, and as the poller would cost every call of the other threads two context switches.
  *
- * All threads share one alarm timer. It is set to the earliest deadline and is never postponed
- * before it fires, so requests that are answered in time cost no system call for the timer. */
+ * All threads share one alarm timer. It is set to the earliest deadline and a request never
+ * postpones it, so requests that are answered in time cost no system call for the timer. */
 #ifndef LQ_BLOCKING_CLIENT_H
 #define LQ_BLOCKING_CLIENT_H
 

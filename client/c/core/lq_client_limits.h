@@ -182,8 +182,8 @@
  * cause no further traffic. */
 #define LQ_HINT_AFTER_MS 1000
 
-/* After a blocking call, the background thread leaves the sockets to the next caller for this long,
- * even if there are watches. A series of calls then needs no context switch. */
+/* After a blocking call, the background thread leaves the sockets to the next caller for up to this
+ * long, even if there are watches. A series of calls then needs no context switch. */
 #define LQ_WATCH_LINGER_MS 5
 
 /* ---- Stopping the work that a lock protects before its lease expires (lq_renewal_plan.h). */
