@@ -24,8 +24,11 @@ static bool fail_busy(uint8_t reason, struct lq_http_error *ret_error)
 {
     const char *limit =
         reason < sizeof limit_names / sizeof *limit_names ? limit_names[reason] : NULL;
+    const char *text = reason == LQ_REASON_MAX_WATCHES
+                           ? "max_watches, or the watches that lock_quota allows,"
+                           : limit;
     (void)lq_http_fail(ret_error, LQ_HTTP_BUSY, "", "the request would exceed %s and had no effect",
-                       limit != NULL ? limit : "a limit of the server");
+                       text != NULL ? text : "a limit of the server");
     ret_error->reason = limit;
     return false;
 }
