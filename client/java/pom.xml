@@ -21,6 +21,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- A fixed time for the entries of the jars, which makes them reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
+    <maven.build.timestamp.format>yyyyMMddHHmmss</maven.build.timestamp.format>
   </properties>
 
   <dependencyManagement>
@@ -142,6 +143,8 @@
           <doclint>all,-missing</doclint>
           <notimestamp>true</notimestamp>
           <quiet>true</quiet>
+          <!-- The plugin overlooks changes in a module's sources, so a new name for each build turns its up-to-date check off. -->
+          <staleDataPath>${project.build.directory}/javadoc-${maven.build.timestamp}.txt</staleDataPath>
           <detectOfflineLinks>false</detectOfflineLinks>
           <excludePackageNames>loquet.internal.*</excludePackageNames>
         </configuration>
