@@ -119,6 +119,23 @@ static const char *long_form(const char *given)
     return strcmp(given, "-h") == 0 ? "--help" : strcmp(given, "-y") == 0 ? "--yes" : given;
 }
 
+/* Returns true if the word after --also or --value is "--" or an option, as when a shell variable is
+ * unset. Accepting it would run the command without the intended key or value. Other options accept
+ * any word, because scripts may rely on that. */
+static bool is_value_missing(const struct lq_cli_option *option, const char *word)
+{
+    return (strcmp(option->name, "also") == 0 || strcmp(option->name, "value") == 0) &&
+           (strcmp(word, "--") == 0 || option_of(word) != NULL);
+}
+
+static bool reject_missing_value(struct lq_cli *cli, const char *given, const char *word)
+{
+    char fix[500];
+    (void)snprintf(fix, sizeof fix, "requires a value; if '%.200s' is one, write %s=%.200s", word,
+                   given, word);
+    return reject(cli, "option", given, fix);
+}
+
 /* Parses the option argv[*at], and advances `*at` if the option's value is the next argument. */
 static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 {
@@ -140,6 +157,9 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
         value = argv[*at + 1];
         if (value == NULL) {
             return reject(cli, "option", given, "requires a value");
+        }
+        if (is_value_missing(option, value)) {
+            return reject_missing_value(cli, given, value);
         }
         ++*at;
     }

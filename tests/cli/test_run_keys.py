@@ -39,12 +39,31 @@ class Keys(KeysCase):
         self.assertEqual((answer["key"], answer["token"]), locks[0])
         self.assertEqual(answer["locks"], [{"key": key, "token": token, "release": "released"} for key, token in locks])
 
+    def test_one_key_keeps_the_order_of_the_json_fields(self):
+        self.assertEqual(list(self.ask("run", "a", "true")), ["command", "result", "key", "token", "status", "release", "exit"])
+
     def test_a_nested_run_has_only_its_own_keys(self):
         script = "echo $LOQUET_KEY_COUNT $LOQUET_KEY_1 $LOQUET_KEY_2$LOQUET_TOKEN_2"
         self.assertEqual(self.output("run", *KEYS, program(), "run", "inner", "sh", "-c", script), "1 inner\n")
 
     def test_a_second_word_is_still_the_command(self):
         self.assertEqual(self.output("run", "a", "echo", "b", "--", "c"), "b -- c\n")
+
+    def test_a_list_of_keys_gets_a_hint(self):
+        self.assertSays(self.loquet("run", "a", "no-such-key", "--", "true"), 127, "was not found", "use --also")
+        self.assertNotIn("--also", self.loquet("run", "a", "--", "no-such-command", "x")[2])
+
+    def test_an_unset_variable_does_not_become_a_key_or_value(self):
+        for option in ("--also", "--value"):
+            for following in ("--", "--no-renew", "--wait=5"):
+                self.assertSays(self.loquet("run", "a", option, following, "true"), 64, "requires a value", option + "=" + following)
+        self.assertEqual(self.output("run", "a", "--also=--", "--also", "--x", "--name", "--", "printenv", "LOQUET_KEY_2"), "--\n")
+
+    def test_warns_of_each_suspicious_key(self):
+        self.assertIn("the key 'b ' starts or ends", self.loquet("run", "a", "--also=b ", "--verbose", "true")[2])
+        self.assertRegex(self.ask("run", "a", "--also=b\r", "true")["warning"], "^a key of --also ends with a carriage return")
+        self.take("b ")
+        self.assertIn("whitespace", self.ask("run", "b ", "--also=a", "true", code=75)["warning"])
 
     def test_the_most_keys(self):
         also = ["--also=%01024d" % n for n in range(63)]
@@ -144,6 +163,10 @@ class OneKeyFails(CliCase):
 
     def test_unconfirmed_renewal(self):
         self.assertSays(self.run_against(("K", b"c"), "sleep", 60), 76, "the lock 'c' was lost")
+
+    def test_unconfirmed_minimum_hold(self):
+        outcome = self.run_against(("R", b"a"), "--keep-at-least=4m", "no-such-command")
+        self.assertRegex(outcome[2], "the release of 'a' is not confirmed: .* free again within (2\\d\\d s|4 min)")
 
     def test_unconfirmed_release(self):
         outcome = self.run_against(("R", b"a"), "true")

@@ -25,16 +25,27 @@ static void set(json_t *object, const char *name, json_t *value)
     LQ_CHECK(json_object_set_new(object, name, value) == 0);
 }
 
+/* Adds a warning about the first suspicious key, if there is one. */
+static void set_key_warning(json_t *object, const struct lq_cli *cli)
+{
+    const char *warning = lq_out_key_warning(cli), *subject = "the key";
+
+    for (size_t i = 0; warning == NULL && i < cli->n_also; i++) {
+        warning = lq_text_key_warning(cli->also[i]);
+        subject = "a key of --also";
+    }
+    if (warning != NULL) {
+        set(object, "warning", json_sprintf("%s %s", subject, warning));
+    }
+}
+
 json_t *lq_out_object(const struct lq_cli *cli, const char *result)
 {
     json_t *object = json_object();
-    const char *warning = lq_out_key_warning(cli);
     LQ_CHECK(object != NULL);
     set(object, "command", cli->command == NULL ? json_null() : json_string(cli->command->name));
     set(object, "result", json_string(result));
-    if (warning != NULL) {
-        set(object, "warning", json_sprintf("the key %s", warning));
-    }
+    set_key_warning(object, cli);
     return object;
 }
 

@@ -35,6 +35,17 @@ static const char *result_code(const struct lq_run_report *report)
     return "system";
 }
 
+/* Returns true if the command line looks like `loquet run KEY KEY -- COMMAND`. */
+static bool may_list_keys(const struct lq_run *run)
+{
+    for (size_t i = 1; run->argv[i] != NULL; i++) {
+        if (strcmp(run->argv[i], "--") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Formats the message for an abnormal end of the run, or "" if the command ran normally. */
 static void describe_end(const struct lq_run *run, const struct lq_run_report *report,
                          char *ret_text, size_t cap)
@@ -52,7 +63,8 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     }
     switch (report->end) {
     case LQ_RUN_NOT_FOUND:
-        (void)snprintf(ret_text, cap, "'%s' was not found: check its name and PATH", command);
+        (void)snprintf(ret_text, cap, "'%s' was not found: check its name and PATH%s", command,
+                       may_list_keys(run) ? ". To hold several keys, use --also KEY" : "");
         break;
     case LQ_RUN_EXEC_FAILED:
         (void)snprintf(ret_text, cap, "'%s' cannot be executed: %s", command,
@@ -104,7 +116,8 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
                        key);
     } else if (release != (is_kept ? LOQUET_RENEWED : LOQUET_RELEASED) &&
                release != LOQUET_NOT_HELD && !(report->lost && is_subject)) {
-        lq_duration_text(lease, sizeof lease, run->cli->lease_ms);
+        uint32_t left_ms = lq_min_hold_left_ms(&run->min_hold, lq_time_now_ms());
+        lq_duration_text(lease, sizeof lease, lq_later(run->cli->lease_ms, left_ms));
         (void)snprintf(ret_text, MESSAGE_MAX,
                        "the %s of '%s' is not confirmed%s%s. The lock will be free again within %s",
                        is_kept ? "shorter lease" : "release", key, is_subject ? ": " : "",
@@ -162,15 +175,17 @@ static void print_text(const struct lq_run *run, const struct lq_run_report *rep
     }
 }
 
-/* Adds the "key", "token" and "release" of a lock. */
-static void set_lock(json_t *object, const struct lq_run *run, const struct lq_run_report *report,
-                     size_t index)
+static void set_grant(json_t *object, const struct lq_held_lock *held)
+{
+    lq_out_set_text(object, "key", held->key);
+    lq_out_set_token(object, held->token);
+}
+
+static void set_release(json_t *object, const struct lq_run_report *report, size_t index)
 {
     enum loquet_result release =
         is_kept_with_unknown_expiry(report, index) ? LOQUET_INDETERMINATE : report->releases[index];
 
-    lq_out_set_text(object, "key", run->locks.items[index].key);
-    lq_out_set_token(object, run->locks.items[index].token);
     lq_out_set_text(object, "release",
                     report->held_until_ms > 0 && release == LOQUET_RENEWED
                         ? "kept"
@@ -183,7 +198,8 @@ static json_t *list_locks(const struct lq_run *run, const struct lq_run_report *
 
     for (size_t i = 0; i <= run->cli->n_also; i++) {
         json_t *lock = json_object();
-        set_lock(lock, run, report, run->locks.index_of[i]);
+        set_grant(lock, &run->locks.items[run->locks.index_of[i]]);
+        set_release(lock, report, run->locks.index_of[i]);
         (void)json_array_append_new(list, lock);
     }
     return list;
@@ -194,14 +210,15 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
 {
     json_t *object = lq_out_object(run->cli, result_code(report));
 
-    set_lock(object, run, report, report->subject);
-    if (run->cli->n_also > 0) {
-        (void)json_object_set_new(object, "locks", list_locks(run, report));
-    }
+    set_grant(object, &run->locks.items[report->subject]);
     if (report->end == LQ_RUN_EXITED) {
         lq_out_set_number(object, "status", (uint64_t)report->number);
     } else if (report->end == LQ_RUN_KILLED || report->end == LQ_RUN_INTERRUPTED) {
         lq_out_set_text(object, "signal", lq_signals_name(report->number));
+    }
+    set_release(object, report, report->subject);
+    if (run->cli->n_also > 0) {
+        (void)json_object_set_new(object, "locks", list_locks(run, report));
     }
     if (report->held_until_ms > 0) {
         lq_out_set_end(object, report->held_until_ms);
