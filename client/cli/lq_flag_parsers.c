@@ -12,6 +12,10 @@
 
 #define DAY_MS 86400000 /* the longest wait and lease (lq_limits.h) */
 
+#define EXPECTED_TIME "expected seconds or a duration with a unit, such as 90, 0.5, 30s, 10m or 2h"
+#define AT_MOST_A_DAY "the maximum is one day"
+#define OR_FOREVER    "; acquire and run also accept forever"
+
 /* Parses a duration. Returns NULL on success, or else an error message: a syntax hint, or
  * `too_long` if the duration exceeds `max_ms`. */
 static const char *parse_time_up_to(const char *value, uint32_t max_ms, const char *too_long,
@@ -19,7 +23,7 @@ static const char *parse_time_up_to(const char *value, uint32_t max_ms, const ch
 {
     uint64_t time_ms;
     if (!lq_duration_parse(value, LQ_DURATION_MAX_MS, &time_ms)) {
-        return "expected seconds or a duration with a unit, such as 90, 0.5, 30s, 10m or 2h";
+        return EXPECTED_TIME;
     }
     if (time_ms > max_ms) {
         return too_long;
@@ -30,14 +34,22 @@ static const char *parse_time_up_to(const char *value, uint32_t max_ms, const ch
 
 static const char *parse_time(const char *value, uint32_t *ret_ms)
 {
-    return parse_time_up_to(value, DAY_MS, "the maximum is one day", ret_ms);
+    return parse_time_up_to(value, DAY_MS, AT_MOST_A_DAY, ret_ms);
 }
 
 const char *lq_flag_wait(struct lq_cli *cli, const char *value)
 {
+    uint64_t wait_ms = DAY_MS;
+
     cli->is_wait_endless = lq_number_is_forever(value);
-    cli->wait_ms = DAY_MS;
-    return cli->is_wait_endless ? NULL : parse_time(value, &cli->wait_ms);
+    if (!cli->is_wait_endless && !lq_duration_parse(value, LQ_DURATION_MAX_MS, &wait_ms)) {
+        return EXPECTED_TIME OR_FOREVER;
+    }
+    if (wait_ms > DAY_MS) {
+        return AT_MOST_A_DAY OR_FOREVER;
+    }
+    cli->wait_ms = (uint32_t)wait_ms;
+    return NULL;
 }
 
 const char *lq_flag_value(struct lq_cli *cli, const char *value)

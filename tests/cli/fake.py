@@ -41,7 +41,7 @@ class Request(NamedTuple):
 GREETING = b"loquet?2"  # the nonce of the P that begins each connection; it is not heard
 GREETING_3 = b"loquet?3"  # goes ahead of it; this server answers the pong alone, as released ones do
 
-HEADER_BYTES = {"A": 11, "R": 9, "K": 10, "C": 9, "P": 9, "I": 1, "S": 19, "L": 13, "X": 13, "W": 3}
+HEADER_BYTES = {"A": 11, "R": 9, "K": 10, "C": 9, "P": 9, "I": 1, "S": 19, "L": 13, "X": 13, "W": 3, "O": 10, "U": 9}
 
 
 class Peer:
@@ -90,6 +90,10 @@ class Peer:
         """W: who holds the key; times in ms."""
         numbers = struct.pack(">HHIQIB", holders, limit, waiters, held, left, len(name))
         self.sock.sendall(b"W" + request.head[1:] + numbers + name + request.key + b"\n")
+
+    def event(self, request, revision=1):
+        """O: the watched key is free."""
+        self.sock.sendall(b"O" + request.number + struct.pack(">QQHBH", 1, revision, 0, 0, 0) + request.key + b"\n")
 
     def send(self, data):
         self.sock.sendall(data)

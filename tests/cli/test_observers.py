@@ -94,6 +94,9 @@ class Watch(CliCase):
     def test_leader(self):
         self.assertSays(self.loquet("leader", "k"), 76, "'k' has no leader")
         self.assertEqual(self.ask("leader", "k", code=76)["result"], "free")
+        token = self.output("acquire", "k")
+        self.assertSays(self.loquet("leader", "k", "--verbose"), 0, "the leader of 'k' has no value", "--value")
+        self.output("release", "k", token)
         value = "http://[::1]:80/?a=b c&é"
         self.assertEqual(self.output("run", "k", "--value", value, "--", os.environ["LOQUET"], "leader", "k"), value + "\n")
 

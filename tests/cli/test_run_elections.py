@@ -9,6 +9,7 @@ from test_run_keys import KeysCase
 from test_tls import TlsCase
 
 import lqcluster
+import lqwire
 
 LEASE = "--lease=3m"  # the first renewal is due long after a test has given up
 
@@ -110,6 +111,27 @@ class EarlyNotice(KeysCase):
 
     def test_a_release_before_the_watch_starts(self):
         assert_stops(self, self.start("run", "k", LEASE, *self.holder()), "k")
+
+
+class RefusedCheck(CliCase):
+    serverless = True
+
+    def test_no_renew_checks_again_after_a_failover(self):
+        def script(peer):
+            while (request := peer.request()) is not None:
+                if request.op in "AS":
+                    peer.grant(request)
+                elif request.op == "O":
+                    peer.event(request)
+                elif request.op == "X" and server.ops().count("X") == 1:
+                    peer.refuse(request, lqwire.REASON_NO_LEADER)
+                elif request.op != "U":
+                    peer.answer("N", request)
+
+        with FakeServer(script, level=3) as server:
+            outcome = self.loquet("run", "k", "--endpoints", server.endpoint, LEASE, "--no-renew", "sleep", 60)
+            self.assertSays(outcome, 76, "no longer holds it")
+            self.assertLess(max(request.times[0] for request in server.heard if request.op == "X"), 179_000)
 
 
 class WithTls(TlsCase):

@@ -16,6 +16,10 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_key_state *s
     /* Standard output gets only the value, so that address=$(loquet leader KEY) works. */
     lq_state_format_value(value, state);
     (void)puts(value);
+    if (state->value_len == 0) {
+        lq_out_note(cli, "loquet: the leader of '%s' has no value; candidates set one with --value",
+                    cli->arguments[0]);
+    }
     return lq_out_end();
 }
 

@@ -1,9 +1,9 @@
 /* `loquet token` creates a bearer token for the HTTP lock API, and its line for the server. */
 #include "lq_check.h"
 #include "lq_cli.h"
-#include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_output.h"
+#include "lq_safe_text.h"
 
 #include <openssl/rand.h>
 #include <openssl/sha.h>
@@ -16,13 +16,8 @@
 static bool is_name(const char *name)
 {
     size_t len = strlen(name);
-    for (size_t i = 0; i < len; i++) {
-        if ((uint8_t)name[i] <= ' ' || name[i] == '\x7f') {
-            return false;
-        }
-    }
-    return len > 0 && len <= LQ_BEARER_NAME_MAX && name[0] != '#' &&
-           lq_key_is_utf8((const uint8_t *)name, len);
+    return len > 0 && len <= LQ_BEARER_NAME_MAX && name[0] != '#' && !lq_text_needs_escape(name) &&
+           !lq_text_has_blank(name);
 }
 
 static void append_hex(char *text, const uint8_t *bytes, size_t len)
@@ -39,10 +34,12 @@ enum lq_exit lq_cmd_token(const struct lq_cli *cli)
     char token[sizeof PREFIX + 2 * sizeof random] = PREFIX;
     char line[LQ_BEARER_NAME_MAX + sizeof " sha256:" + 2 * sizeof digest];
     if (!is_name(cli->arguments[0])) {
+        char hint[LQ_TEXT_HINT_MAX];
+        lq_text_non_ascii_hint(hint, sizeof hint, cli->arguments[0]);
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                            "invalid name: expected 1 to %d bytes of UTF-8 without spaces, control "
-                           "characters or a leading #",
-                           LQ_BEARER_NAME_MAX);
+                           "characters or a leading #%s",
+                           LQ_BEARER_NAME_MAX, hint);
     }
     LQ_CHECK(RAND_priv_bytes(random, sizeof random) == 1);
     append_hex(token, random, sizeof random);
