@@ -111,7 +111,14 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     public final CompletableFuture<Void> releaseAsync() {
         Operation<Void> release = holding.release();
         CompletableFuture<Void> future = new CompletableFuture<>();
-        driver.submit(release, () -> future.completeAsync(() -> conclude(release), Runnable::run));
+        driver.submit(release, () -> {
+            try {
+                conclude(release);
+                future.complete(null);
+            } catch (RuntimeException | Error e) {
+                future.completeExceptionally(e);
+            }
+        });
         return future;
     }
 
@@ -163,7 +170,7 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         }
     }
 
-    private Void conclude(Operation<Void> release) {
+    private void conclude(Operation<Void> release) {
         Failure failure = release.failure();
         if (failure == null) {
             releaseConfirmed = true;
@@ -171,7 +178,7 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
             releaseThrewLoss = true;
         }
         reportRelease(failure);
-        return OperationFuture.outcome(release);
+        OperationFuture.outcome(release);
     }
 
     private String keyList() {

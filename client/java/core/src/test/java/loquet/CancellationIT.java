@@ -15,6 +15,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
@@ -121,5 +122,23 @@ class CancellationIT {
     void cancelingAReleaseDoesNotStopIt() throws Exception {
         client.lock("job").releaseAsync().cancel(true);
         assertInstanceOf(LoquetLock.class, other.lock("job", Duration.ofSeconds(20)));
+    }
+
+    @Test
+    void aCanceledReleaseIsStillReported() throws Exception {
+        Semaphore releases = new Semaphore(0);
+        LoquetClient hooked = server.open(Support.builder()
+                .onEvent(event -> releases.release(event.kind() == Event.Kind.RELEASED ? 1 : 0)));
+        for (int round = 0; round < 20; round++) {
+            hooked.lock("job").releaseAsync().cancel(true);
+            assertTrue(releases.tryAcquire(20, TimeUnit.SECONDS));
+        }
+    }
+
+    @Test
+    void aFailedReleaseCompletesWithItsExceptionLikeOtherFutures() throws Exception {
+        LoquetLock lock = client.lock("job");
+        client.close();
+        assertInstanceOf(LockLostException.class, lock.releaseAsync().handle((unused, error) -> error).get());
     }
 }
