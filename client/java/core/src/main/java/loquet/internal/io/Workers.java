@@ -7,11 +7,13 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * The daemon threads for everything that may block: callbacks, continuations of futures, name lookups and TLS handshakes.
  *
- * <p>A task never waits for another, so there are as many threads as tasks that run at once.
+ * <p>A task never waits for another to end, since that one may block. But workers start one at a time, each calling for the next if tasks
+ * are left. So a burst of short tasks needs few threads, and no burst keeps the selector thread busy with starting them.
  */
 final class Workers {
     private static final int IDLE_SECONDS = 10;
@@ -23,6 +25,8 @@ final class Workers {
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
             new SynchronousQueue<>(), task -> newThread("loquet-worker", task));
     private final Queue<Runnable> backlog = new ConcurrentLinkedQueue<>();
+    /** Whether a worker has been called for and has yet to look at the backlog. */
+    private final AtomicBoolean starting = new AtomicBoolean();
 
     static boolean isVirtual(Thread thread) {
         try {
@@ -47,11 +51,11 @@ final class Workers {
 
     /** Starts the queued tasks. Returns false if the process is out of threads, so that the caller must try again later. */
     boolean startQueued() {
-        for (Runnable task = backlog.poll(); task != null; task = backlog.poll()) {
+        if (!backlog.isEmpty() && starting.compareAndSet(false, true)) {
             try {
-                pool.execute(task);
+                pool.execute(this::work);
             } catch (OutOfMemoryError e) {
-                backlog.add(task);
+                starting.set(false);
                 return false;
             }
         }
@@ -61,5 +65,14 @@ final class Workers {
     /** Lets threads end as soon as they are idle. Tasks are still accepted, because closed clients still complete futures. */
     void close() {
         pool.setKeepAliveTime(1, TimeUnit.NANOSECONDS);
+    }
+
+    private void work() {
+        starting.set(false);
+        for (Runnable task = backlog.poll(); task != null; task = backlog.poll()) {
+            startQueued();
+            Thread.interrupted(); // The previous task may have left its interrupt status set.
+            task.run();
+        }
     }
 }
