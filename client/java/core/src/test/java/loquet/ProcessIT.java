@@ -12,10 +12,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.util.stream.Stream;
+import loquet.internal.io.Driver;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -86,6 +92,66 @@ class ProcessIT {
         }
     }
 
+    /** A virtual thread heads the queue of the driver's mutex and gets no carrier. A platform thread behind it must still run. */
+    static final class Starved {
+        private static volatile boolean isSpinning;
+
+        public static void main(String[] arguments) throws Exception {
+            ExecutorService threads = (ExecutorService) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+            Driver driver = LoquetClient.create().lock("job", LockOptions.defaults().withAutoRenew(false)).driver;
+            Thread platform = new Thread(() -> driver.run(() -> System.out.print("ran")));
+            platform.setDaemon(true);
+            driver.run(() -> {
+                threads.execute(() -> driver.run(() -> { }));
+                threads.execute(() -> {
+                    isSpinning = true;
+                    while (isSpinning) {
+                        Thread.onSpinWait();
+                    }
+                });
+                while (!isSpinning) {
+                    Thread.yield();
+                }
+                platform.start();
+                while (LockSupport.getBlocker(platform) == null) {
+                    Thread.yield();
+                }
+            });
+            platform.join(20_000);
+        }
+    }
+
+    /** Fills the heap until the selector thread has run out of memory, and then frees it. */
+    static final class Exhausted {
+        private static Object[] ballast;
+
+        public static void main(String[] arguments) throws Exception {
+            Logger.getLogger("").setLevel(Level.OFF);
+            LoquetClient client = LoquetClient.create();
+            LoquetLock lock = client.lock("job", LockOptions.defaults().withLease(Duration.ofSeconds(3)));
+            CompletableFuture<LockLostException> loss = new CompletableFuture<>();
+            lock.onLost(loss::complete);
+            CompletableFuture<?> waiter = client.lockAsync("job", LockOptions.defaults().withWait(Duration.ofDays(1)));
+            Thread.sleep(1); // The first call may allocate.
+            for (int length = 1 << 16; length > 0; length /= 2) {
+                try {
+                    while (true) {
+                        Object[] next = new Object[length];
+                        next[0] = ballast;
+                        ballast = next;
+                    }
+                } catch (OutOfMemoryError expected) {
+                    // Smaller arrays may still fit.
+                }
+            }
+            Thread.sleep(2000); // A renewal is due within a second.
+            ballast = null;
+            loss.get(20, TimeUnit.SECONDS);
+            System.out.println(waiter.handle((unused, error) -> error.getMessage()).get(20, TimeUnit.SECONDS));
+            System.out.println(client.statusAsync("job", 0).handle((unused, error) -> error.getMessage()).get());
+        }
+    }
+
     /** Returns the launcher of the oldest JDK with virtual threads, since monitors pin them only before version 24. */
     private static Optional<String> javaWithVirtualThreads() throws IOException {
         Path jdks = Path.of("/usr/lib/jvm");
@@ -101,6 +167,7 @@ class ProcessIT {
     private String run(String java, Class<?> program) throws Exception {
         try (RealServer server = new RealServer()) {
             return Support.run(folder, Map.of("LOQUET_ENDPOINTS", server.endpoint()), java, "-XX:TieredStopAtLevel=1",
+                    "-XX:+UseSerialGC", "-Xmx24m",
                     "-Djdk.virtualThreadScheduler.parallelism=1", "-Djdk.virtualThreadScheduler.maxPoolSize=1",
                     "-Djdk.tracePinnedThreads=short", "-cp", System.getProperty("java.class.path"), program.getName());
         }
@@ -114,6 +181,19 @@ class ProcessIT {
     @Test
     void aClosedClientLeavesNoThread() throws Exception {
         assertEquals("ended", run(Support.JAVA, Closing.class));
+    }
+
+    @Test
+    void runningOutOfMemoryEndsLocksAndCallsWithTheReason() throws Exception {
+        String reason = "the client has stopped after an unexpected error: java.lang.OutOfMemoryError: Java heap space\n";
+        assertEquals(reason.repeat(2), run(Support.JAVA, Exhausted.class));
+    }
+
+    @Test
+    void aStarvedVirtualThreadDoesNotBlockPlatformThreads() throws Exception {
+        Optional<String> java = javaWithVirtualThreads();
+        assumeTrue(java.isPresent(), "needs a JDK 21 or later in /usr/lib/jvm");
+        assertEquals("ran", run(java.get(), Starved.class));
     }
 
     @Test

@@ -71,7 +71,7 @@ public final class Acquire extends Operation<Lease> {
 
     private void attempt() {
         if (core.closing) {
-            fail(Failure.CLOSED);
+            fail(core.closure);
             return;
         }
         boolean isBasic = terms.limit() == 1 && terms.waitMs() <= Protocol.BASIC_MAX_MS && Lease.fitsBasicFrame(terms.leaseMs());

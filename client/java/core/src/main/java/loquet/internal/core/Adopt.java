@@ -23,7 +23,7 @@ public final class Adopt extends Operation<Lease> {
     @Override
     void begin() {
         if (core.closing) {
-            fail(Failure.CLOSED);
+            fail(core.closure);
         } else {
             renewal = Renewal.requested(lease, 0);
             call(renewal, this::conclude);

@@ -39,6 +39,8 @@ public final class Core {
     final ArrayDeque<Endpoint> lookups = new ArrayDeque<>();
     /** Whether the client accepts no more acquires. Releases continue until the pool is closed too. */
     boolean closing;
+    /** The failure of the calls that closing ends or refuses. */
+    Failure closure = Failure.of(Failure.Kind.CLOSED, "the client is closed");
 
     private long nextId;
 
@@ -94,8 +96,14 @@ public final class Core {
         pool.dialer.resolved(endpoint, addresses, problem);
     }
 
+    /** Closes the client at once after an unexpected error. {@code why} is the message of all further failures. */
+    public void fail(String why) {
+        closure = closure.withText(why);
+        abort(why);
+    }
+
     /** Ends all operations, locks and connections at once. Afterwards, no operation needs a timer to finish. */
-    public void abort(String why) {
+    void abort(String why) {
         beginClosing(why);
         pool.close();
         operations.stream().filter(Close.class::isInstance).toList().forEach(close -> close.succeed(null));
@@ -114,7 +122,7 @@ public final class Core {
         closing = true;
         for (Operation<?> operation : List.copyOf(operations)) { // A parent precedes its children.
             if (!operation.delaysClose() && !(operation instanceof Close)) {
-                operation.fail(Failure.CLOSED);
+                operation.fail(closure);
             }
         }
         leases.values().stream().flatMap(Set::stream).toList().forEach(lease -> lease.lose(why));

@@ -20,7 +20,6 @@ import loquet.UnknownOutcomeException;
  * @param holder the holder for {@code HELD}, or null
  */
 public record Failure(Kind kind, String text, boolean reached, String key, Holder holder) {
-    static final Failure CLOSED = of(Kind.CLOSED, "the client is closed");
     static final Failure ABANDONED = of(Kind.CLOSED, "the call was canceled");
     /** The failure of a request that was not sent because the connections report different instance IDs. */
     static final Failure INSTANCE_CONFLICT = of(Kind.UNAVAILABLE, "connected to two different cluster instances");

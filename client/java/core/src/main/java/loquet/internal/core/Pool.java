@@ -44,7 +44,7 @@ final class Pool {
 
     void close() {
         closed = true;
-        failQueued(Failure.CLOSED, request -> true);
+        failQueued(core.closure, request -> true);
         List.copyOf(connections).forEach(Connection::close);
         scheduler.cancel(redial);
         scheduler.cancel(sweeper);
@@ -54,7 +54,7 @@ final class Pool {
 
     void submit(Request request) {
         if (closed) {
-            request.fail(Failure.CLOSED);
+            request.fail(core.closure);
         } else if (request.isHint) {
             hints.add(request);
             dispatch();

@@ -25,7 +25,7 @@ abstract class Watch extends Operation<Void> {
     @Override
     final void begin() {
         if (core.closing) {
-            fail(Failure.CLOSED);
+            fail(core.closure);
             return;
         }
         Request next = new Request(this, 'O', core.nextId(), Limits.NEVER);

@@ -1,6 +1,7 @@
 package loquet.internal.io;
 
 import java.io.IOException;
+import java.lang.ref.Reference;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -33,8 +34,13 @@ import loquet.internal.core.Operation;
 public final class Driver implements Executor {
     /** The drivers that are running. Only the test double looks them up. */
     private static final Set<Driver> RUNNING = ConcurrentHashMap.newKeySet();
-    /** How soon to try again when no worker thread could be started. */
-    private static final double WORKER_RETRY = 0.1;
+    /** How soon to try again when the process is out of threads or memory. */
+    private static final double RETRY = 0.1;
+    /** The free memory that closing the client needs after an error. */
+    private static final int HEADROOM_BYTES = 1 << 20;
+    /** How long the poller, or any other platform thread, stays in the mutex's queue before it tries again. */
+    private static final int POLLER_PATIENCE_MS = 1;
+    private static final int CALLER_PATIENCE_MS = 100;
     /** How long the selector thread rests, and a caller polls. It bounds the delay of a timer or event, so it is far below a stall. */
     private static final double MOMENT = 0.005;
 
@@ -54,6 +60,8 @@ public final class Driver implements Executor {
     /** When the poller will wake by itself. */
     private double sleepsUntil = Limits.NEVER;
     private volatile boolean stopped;
+    /** The unexpected error that stopped the driver, or null. */
+    private volatile Throwable defect;
 
     private Driver(List<Endpoint> endpoints, String name, Credentials credentials, Consumer<? super Event> hook) throws IOException {
         this.endpoints = List.copyOf(endpoints);
@@ -99,7 +107,7 @@ public final class Driver implements Executor {
     /** Runs an iteration in the calling thread, starting with {@code action}. */
     public void run(Runnable action) {
         boolean wakes = false;
-        mutex.lock();
+        lock();
         try {
             core.advance(Clock.now());
             action.run();
@@ -213,7 +221,7 @@ public final class Driver implements Executor {
         try {
             while (!operation.isDone() && now < end && !Thread.currentThread().isInterrupted()) {
                 network.select(end - now);
-                mutex.lock();
+                lock();
                 iterateAndUnlock();
                 handOff();
                 now = Clock.now();
@@ -231,26 +239,55 @@ public final class Driver implements Executor {
             }
         } catch (IOException | RuntimeException | Error e) {
             abort(e);
-        } finally { // This thread remains the poller, so nobody else will use the closed selector.
+        }
+        while (!shutDown()) { // This thread remains the poller, so nobody else will use the closed selector.
+            LockSupport.parkNanos(this, (long) (RETRY * 1e9));
+        }
+    }
+
+    /**
+     * Frees the driver's resources. After an unexpected error, it first ends all locks and calls, since the core may be inconsistent.
+     * Returns false if that must wait for memory or a thread: giving up would leave callers blocked and losses unreported.
+     */
+    private boolean shutDown() {
+        try {
+            if (defect != null) {
+                failCore();
+            }
             RUNNING.remove(this);
             run(network::close);
             workers.close();
+            return handOff();
+        } catch (OutOfMemoryError e) {
+            return false;
         }
+    }
+
+    private void failCore() {
+        Reference.reachabilityFence(new byte[HEADROOM_BYTES]); // Running out halfway could lose a notification.
+        try {
+            run(() -> core.fail(Reporter.STOPPED + ": " + defect));
+        } catch (RuntimeException e) {
+            defect.addSuppressed(e);
+        }
+        reporter.submitDefect(defect);
+        defect = null;
     }
 
     /** Polls until the only caller has its result. Returns false if the driver has stopped. */
     private boolean pollUntilIdle() throws IOException {
         double until = 0;
         while (!stopped) {
+            Thread.interrupted(); // A stray interrupt would make every wait return at once.
             network.select(until - Clock.now());
-            lockAheadOfQueue();
+            lock();
             until = iterateAndUnlock();
             boolean rests = !finished.isEmpty() && awaited.get() == 0;
             if (rests) {
                 resignAsPoller(); // This comes first, so that the caller finds the role free.
             }
             if (!handOff()) {
-                until = Math.min(until, Clock.now() + WORKER_RETRY);
+                until = Math.min(until, Clock.now() + RETRY);
             }
             if (rests) {
                 return true;
@@ -280,16 +317,28 @@ public final class Driver implements Executor {
 
     /**
      * Takes the mutex without depending on its queue. The thread at the head may be a virtual thread that gets no carrier for a long time,
-     * and those behind it are not woken meanwhile. Each new attempt takes a free mutex at once.
+     * and those behind it are not woken meanwhile. Each new attempt takes a free mutex at once. Preserves the interrupt status.
      */
-    private void lockAheadOfQueue() {
+    private void lock() {
+        if (mutex.tryLock()) {
+            return;
+        }
+        Thread thread = Thread.currentThread();
+        if (Workers.isVirtual(thread)) {
+            mutex.lock();
+            return;
+        }
         boolean isLocked = false;
+        boolean interrupted = false;
         while (!isLocked) {
             try {
-                isLocked = mutex.tryLock(1, TimeUnit.MILLISECONDS);
-            } catch (InterruptedException ignored) {
-                // Only closing the client ends this thread.
+                isLocked = mutex.tryLock(poller.get() == thread ? POLLER_PATIENCE_MS : CALLER_PATIENCE_MS, TimeUnit.MILLISECONDS);
+            } catch (InterruptedException e) {
+                interrupted = true;
             }
+        }
+        if (interrupted) {
+            thread.interrupt();
         }
     }
 
@@ -308,17 +357,11 @@ public final class Driver implements Executor {
         return workers.startQueued();
     }
 
-    /** Closes the client after an unexpected error, such as running out of memory, since the core's state may be inconsistent. */
+    /** Has the selector thread close the client. It does no more, because this thread may be out of memory or stack. */
     private void abort(Throwable cause) {
-        mutex.lock();
-        try {
-            stop();
-            reporter.submitDefect(cause);
-            core.abort("the client failed: " + cause);
-            core.runReady();
-        } finally {
-            mutex.unlock();
-            handOff();
+        if (!stopped) {
+            defect = cause;
         }
+        stop();
     }
 }

@@ -15,6 +15,8 @@ import loquet.internal.wire.Text;
 
 /** Passes events to the application's hook and to the logger "loquet", never in the selector thread. It is thread-safe. */
 public final class Reporter {
+    static final String STOPPED = "the client has stopped after an unexpected error";
+
     /** If the hook falls this far behind, the oldest events are dropped. */
     private static final int BACKLOG_MAX = 10_000;
     /** Each kind of message is logged at most BURST times in PERIOD seconds. */
@@ -81,7 +83,7 @@ public final class Reporter {
     }
 
     void submitDefect(Throwable error) {
-        workers.execute(() -> log(Level.ERROR, "the client has stopped after an unexpected error", "", error));
+        workers.execute(() -> log(Level.ERROR, STOPPED, "", error));
     }
 
     private Report takeOldest() {
