@@ -61,6 +61,21 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
         release(); // This sends nothing for a detached lease, but reports the outcome.
     }
 
+    /**
+     * Like {@link #detach}, but also releases the key after a delay of up to a day, unless the client is closed by then. It does not extend
+     * the lease.
+     *
+     * @throws LockLostException if the lock was lost. The key then stays locked until its lease expires
+     */
+    public final void releaseAfter(Duration delay) {
+        long delayMs = Arguments.waitMs(delay);
+        driver.runCaughtUp(() -> lease.releaseAfter(delayMs / 1000.0));
+        if (isLost()) {
+            check();
+        }
+        release();
+    }
+
     private void renew(long leaseMs) {
         Renewal renewal = Renewal.requested(lease, leaseMs);
         driver.awaitUninterruptibly(renewal);

@@ -41,6 +41,18 @@ class ClientIT {
     }
 
     @Test
+    void aDelayedReleaseComesLaterAndIsNoLoss() throws Exception {
+        LoquetLock lock = client.lock("job", LockOptions.defaults().withLease(Duration.ofHours(1)));
+        long start = System.nanoTime();
+        lock.releaseAfter(Duration.ofMillis(300));
+        lock.close();
+        assertFalse(lock.isHeld());
+        awaitCounts(other, "job", 0, 0);
+        assertTrue(System.nanoTime() - start >= 300_000_000);
+        assertFalse(lock.awaitLoss(Duration.ZERO));
+    }
+
+    @Test
     void heldBusyAndUnavailableAreDistinct() throws Exception {
         client.lock("job");
         LockHeldException held = assertThrows(LockHeldException.class, () -> other.lock("job"));

@@ -216,6 +216,14 @@ public final class Lease implements Holding {
         }
     }
 
+    /** Detaches the lease, and releases it in the background after a delay. A lost lease is left to the application's release. */
+    public void releaseAfter(double seconds) {
+        if (check() == null) {
+            detach();
+            scheduler.set(new Timer(() -> core.releaseInBackground(key, token, leaseMs)), scheduler.now + seconds);
+        }
+    }
+
     /** Stops relying on the lease, without a report. */
     void stop() {
         ended = true;
