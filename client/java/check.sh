@@ -1,10 +1,11 @@
 #!/bin/bash
 # Builds and checks the Java libraries.
 #
-# usage: client/java/check.sh [build|lint|test]...     (default: all three)
+# usage: client/java/check.sh [build|lint|test|previous]...     (default: the first three)
 #   build   runs the install command of docs/java.md, with compiler warnings as errors
 #   lint    runs Checkstyle and SpotBugs on that build
 #   test    runs the tests, including those against a real server (*IT) and the examples of docs/java.md
+#   previous   tests the adapters of that build with the previous major versions of their frameworks
 #
 # The server is $LOQUETD, or the release build in $LQ_BUILD. Maven's local repository is in $LQ_BUILD, and the first run
 # fills it from Maven Central. Requires the packages from `deploy/install-deps.sh build clients`.
@@ -36,7 +37,7 @@ step_test() {
     local status=0
     [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
     rm -rf client/java/*/target/surefire-reports
-    mvn -f client/java "${options[@]}" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
+    mvn -f client/java "${options[@]}" "$@" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
     client/java/count_tests.py client/java/*/target/surefire-reports/TEST-*.xml && return "$status"
 }
 
@@ -48,6 +49,7 @@ for step; do
     build) step_build ;;
     lint) step_lint ;;
     test) step_test ;;
-    *) give_up "unknown step '$step': expected build, lint or test" ;;
+    previous) step_test -pl shedlock,spring -Dshedlock.version=6.10.0 -Dspring-integration.version=6.5.10 -Dspring-boot.version=3.5.16 ;;
+    *) give_up "unknown step '$step': expected build, lint, test or previous" ;;
     esac || exit
 done

@@ -12,11 +12,17 @@
 
   <modules>
     <module>core</module>
+    <module>shedlock</module>
+    <module>spring</module>
   </modules>
 
   <properties>
     <!-- The version of every module. -->
     <revision>0.2.0</revision>
+    <!-- The adapters are built against these versions. `check.sh previous` tests the same jars with the previous major versions. -->
+    <shedlock.version>7.10.1</shedlock.version>
+    <spring-integration.version>7.2.1</spring-integration.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- A fixed time for the entries of the jars, which makes them reproducible. -->
@@ -30,6 +36,13 @@
         <groupId>loquet</groupId>
         <artifactId>loquet-client</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>loquet</groupId>
+        <artifactId>loquet-client</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+        <scope>test</scope>
       </dependency>
       <dependency>
         <groupId>org.junit</groupId>

@@ -3,8 +3,6 @@ package loquet;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,7 +18,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Level;
 import java.util.logging.Logger;
-import java.util.stream.Stream;
 import loquet.internal.io.Driver;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -152,18 +149,6 @@ class ProcessIT {
         }
     }
 
-    /** Returns the launcher of the oldest JDK with virtual threads, since monitors pin them only before version 24. */
-    private static Optional<String> javaWithVirtualThreads() throws IOException {
-        Path jdks = Path.of("/usr/lib/jvm");
-        if (Runtime.version().feature() >= 21 || !Files.isDirectory(jdks)) {
-            return Optional.of(Support.JAVA).filter(unused -> Runtime.version().feature() >= 21);
-        }
-        try (Stream<Path> homes = Files.list(jdks)) {
-            return homes.filter(home -> home.getFileName().toString().matches("[a-z]+-(2[1-9]|[3-9]\\d)\\b.*"))
-                    .map(home -> home.resolve("bin/java")).filter(Files::isExecutable).map(Path::toString).sorted().findFirst();
-        }
-    }
-
     private String run(String java, Class<?> program) throws Exception {
         try (RealServer server = new RealServer()) {
             return Support.run(folder, Map.of("LOQUET_ENDPOINTS", server.endpoint()), java, "-XX:TieredStopAtLevel=1",
@@ -191,14 +176,14 @@ class ProcessIT {
 
     @Test
     void aStarvedVirtualThreadDoesNotBlockPlatformThreads() throws Exception {
-        Optional<String> java = javaWithVirtualThreads();
+        Optional<String> java = Support.javaWithVirtualThreads();
         assumeTrue(java.isPresent(), "needs a JDK 21 or later in /usr/lib/jvm");
         assertEquals("ran", run(java.get(), Starved.class));
     }
 
     @Test
     void virtualThreadsAreNotPinned() throws Exception {
-        Optional<String> java = javaWithVirtualThreads();
+        Optional<String> java = Support.javaWithVirtualThreads();
         assumeTrue(java.isPresent(), "needs a JDK 21 or later in /usr/lib/jvm");
         assertEquals("300", run(java.get(), Virtual.class));
     }

@@ -14,6 +14,7 @@ import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** Helpers that all tests share. */
 public final class Support {
@@ -21,7 +22,7 @@ public final class Support {
     /** A generous limit for steps that take milliseconds on an idle machine. */
     public static final Duration TIMEOUT = Duration.ofSeconds(60);
     public static final LockOptions PATIENT = LockOptions.defaults().withWait(TIMEOUT);
-    static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    public static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
     /** A call in a thread of its own. */
     record Background<T>(Thread thread, FutureTask<T> result) {
@@ -67,15 +68,27 @@ public final class Support {
         });
     }
 
+    /** Returns the launcher of the oldest JDK with virtual threads, since monitors pin them only before version 24. */
+    public static Optional<String> javaWithVirtualThreads() throws IOException {
+        Path jdks = Path.of("/usr/lib/jvm");
+        if (Runtime.version().feature() >= 21 || !Files.isDirectory(jdks)) {
+            return Optional.of(JAVA).filter(unused -> Runtime.version().feature() >= 21);
+        }
+        try (Stream<Path> homes = Files.list(jdks)) {
+            return homes.filter(home -> home.getFileName().toString().matches("[a-z]+-(2[1-9]|[3-9]\\d)\\b.*"))
+                    .map(home -> home.resolve("bin/java")).filter(Files::isExecutable).map(Path::toString).sorted().findFirst();
+        }
+    }
+
     /** Returns a process without Loquet's variables, whose output goes to a file. */
-    static ProcessBuilder process(List<String> command, Path log) {
+    public static ProcessBuilder process(List<String> command, Path log) {
         ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
         builder.environment().keySet().removeIf(name -> name.startsWith("LOQUET"));
         return builder;
     }
 
     /** Runs a program, which must succeed, and returns its output. */
-    static String run(Path folder, Map<String, String> environment, String... command) throws IOException, InterruptedException {
+    public static String run(Path folder, Map<String, String> environment, String... command) throws IOException, InterruptedException {
         Path log = Files.createTempFile(folder, "output", ".log");
         ProcessBuilder builder = process(List.of(command), log).directory(folder.toFile());
         builder.environment().putAll(environment);

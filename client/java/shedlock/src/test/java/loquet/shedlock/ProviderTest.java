@@ -1,0 +1,252 @@
+package loquet.shedlock;
+
+import static java.time.Duration.ZERO;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static loquet.Support.assertContains;
+import static loquet.Support.eventually;
+import static loquet.shedlock.LoquetLockProvider.currentToken;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import loquet.Event;
+import loquet.InvalidRequestException;
+import loquet.LoquetClient;
+import loquet.ServerBusyException;
+import loquet.UnavailableException;
+import loquet.UnknownOutcomeException;
+import loquet.testing.FakeServer;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
+import net.javacrumbs.shedlock.support.LockException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests what ShedLock's own suite does not: failures, tokens, and the leases that remain if the process dies. */
+class ProviderTest {
+    private final FakeServer server = FakeServer.start();
+    private final List<Event> events = new CopyOnWriteArrayList<>();
+    private final LoquetClient client = server.builder().onEvent(events::add).build();
+    private final LoquetLockProvider provider = new LoquetLockProvider(client, "app/");
+
+    @AfterEach
+    void stop() {
+        client.close();
+        server.close();
+    }
+
+    private static LockConfiguration configuration(String name, Duration atMost, Duration atLeast) {
+        return new LockConfiguration(Instant.now(), name, atMost, atLeast);
+    }
+
+    private SimpleLock lock(Duration atMost, Duration atLeast) {
+        return provider.lock(configuration("job", atMost, atLeast)).orElseThrow();
+    }
+
+    private void run(String name, Runnable job) {
+        new DefaultLockingTaskExecutor(provider).executeWithLock(job, configuration(name, ofMinutes(5), ZERO));
+    }
+
+    private boolean isLocked() {
+        return !server.holders("app/job").isEmpty();
+    }
+
+    private long tokenOf(String name) {
+        return server.holders("app/" + name).get(0).token();
+    }
+
+    private void assertLease(Duration above, Duration atMost) {
+        Duration left = client.statusAsync("app/job", 0).join().holder().orElseThrow().remaining();
+        assertTrue(left.compareTo(above) > 0 && left.compareTo(atMost) <= 0, "the lease ends in " + left);
+    }
+
+    private long count(Event.Kind kind) {
+        return events.stream().filter(event -> event.kind() == kind).count();
+    }
+
+    private Throwable causeOfFailure() {
+        return assertThrows(LockException.class, () -> lock(ofMinutes(1), ZERO)).getCause();
+    }
+
+    @Test
+    void onlyAHeldKeySkipsTheJob() {
+        FakeServer.Hold other = server.hold("app/job");
+        assertTrue(provider.lock(configuration("job", ofMinutes(1), ZERO)).isEmpty());
+        other.close();
+        server.failNextAcquire(FakeServer.Fault.BUSY);
+        assertInstanceOf(ServerBusyException.class, causeOfFailure());
+        server.failNextAcquire(FakeServer.Fault.UNKNOWN);
+        assertInstanceOf(UnknownOutcomeException.class, causeOfFailure());
+        server.setAvailable(false);
+        assertInstanceOf(UnavailableException.class, causeOfFailure());
+    }
+
+    @Test
+    void anInterruptIsAnErrorButDoesNotPreventAnUnlock() {
+        SimpleLock lock = lock(ofMinutes(1), ZERO);
+        Thread.currentThread().interrupt();
+        lock.unlock();
+        assertInstanceOf(InterruptedException.class, causeOfFailure());
+        assertTrue(Thread.interrupted());
+        assertFalse(isLocked());
+    }
+
+    @Test
+    void aLeaseAboveMaxLeaseIsRefused() {
+        for (Duration tooLong : List.of(ofMinutes(61), Duration.ofDays(2), ofSeconds(Integer.MAX_VALUE * 10L))) {
+            LockException failure = assertThrows(LockException.class, () -> lock(tooLong, ZERO));
+            assertInstanceOf(InvalidRequestException.class, failure.getCause());
+            assertContains("max_lease", failure.getMessage());
+            assertContains("lockAtMostFor", failure.getMessage());
+            assertFalse(isLocked());
+        }
+        SimpleLock lock = lock(ofMinutes(60), ZERO);
+        assertContains("max_lease", assertThrows(LockException.class, () -> lock.extend(ofMinutes(61), ZERO)).getMessage());
+        assertLease(ofMinutes(59), ofMinutes(60));
+        lock.unlock();
+        assertFalse(isLocked());
+    }
+
+    @Test
+    void anExtensionLengthensOrShortensTheLeaseAndKeepsTheToken() {
+        run("job", () -> {
+            long token = currentToken();
+            LockExtender.extendActiveLock(ofMinutes(30), ofMinutes(20));
+            assertLease(ofMinutes(29), ofMinutes(30));
+            LockExtender.extendActiveLock(ofMinutes(2), ZERO);
+            assertLease(ofMinutes(1), ofMinutes(2));
+            assertEquals(List.of(token, token), List.of(currentToken(), tokenOf("job")));
+        });
+        assertFalse(isLocked());
+    }
+
+    @Test
+    void anExtensionInAnOutageIsAnErrorAndCanBeRepeated() {
+        SimpleLock lock = lock(ofMinutes(1), ZERO);
+        server.setAvailable(false);
+        assertThrows(LockException.class, () -> lock.extend(ofMinutes(10), ZERO));
+        server.setAvailable(true);
+        SimpleLock extended = lock.extend(ofMinutes(10), ZERO).orElseThrow();
+        assertLease(ofMinutes(9), ofMinutes(10));
+        client.close();
+        extended.unlock(); // An unlock that fails does not throw.
+    }
+
+    @Test
+    void lockAtLeastForBecomesTheLease() {
+        lock(ofMinutes(30), ofMinutes(2)).unlock();
+        assertLease(ofMinutes(1), ofMinutes(2));
+        client.close();
+        assertTrue(isLocked());
+    }
+
+    @Test
+    void lockAtLeastForMayEqualLockAtMostForAndIsNoLoss() throws Exception {
+        long start = System.nanoTime();
+        lock(ofSeconds(3), ofSeconds(3)).unlock();
+        eventually("the end of the lock", () -> !isLocked());
+        assertTrue(System.nanoTime() - start >= ofSeconds(3).toNanos());
+        assertEquals(List.of(0L, 1L), List.of(count(Event.Kind.LOST), count(Event.Kind.RELEASED)));
+        assertTrue(events.stream().allMatch(event -> event.error().isEmpty()), events::toString);
+    }
+
+    @Test
+    void lockAtLeastForOutlastsTheConservativeExpiry() throws Exception {
+        long start = System.nanoTime();
+        SimpleLock lock = lock(ofSeconds(2), ofSeconds(2));
+        eventually("the loss", () -> count(Event.Kind.LOST) == 1);
+        assertTrue(lock.extend(ofMinutes(1), ZERO).isEmpty());
+        lock.unlock();
+        eventually("the end of the lock", () -> !isLocked());
+        assertTrue(System.nanoTime() - start >= ofSeconds(2).toNanos());
+    }
+
+    @Test
+    void aShortLockAtMostForEndsWithARelease() throws Exception {
+        lock(ofMillis(20), ZERO);
+        eventually("the release", () -> count(Event.Kind.RELEASED) == 1 && !isLocked());
+    }
+
+    @Test
+    void anExtensionCancelsTheReleaseOfAShortLock() throws Exception {
+        SimpleLock lock = lock(ofMillis(700), ZERO).extend(ofMinutes(1), ZERO).orElseThrow();
+        Thread.sleep(1100);
+        assertTrue(isLocked());
+        lock.unlock();
+    }
+
+    @Test
+    void aJobThatLostItsLockKeepsItsTokenAndLeavesItsSuccessorAlone() {
+        assertThrows(LockExtender.LockCanNotBeExtendedException.class, () -> run("job", () -> {
+            long token = tokenOf("job");
+            server.expire("app/job");
+            server.hold("app/job");
+            assertEquals(token, currentToken());
+            LockExtender.extendActiveLock(ofMinutes(1), ZERO);
+        }));
+        assertEquals("other", server.holders("app/job").get(0).name());
+        server.expire("app/job");
+        SimpleLock lock = lock(ofMinutes(5), ofMinutes(1));
+        server.expire("app/job");
+        lock.unlock();
+        assertFalse(isLocked());
+    }
+
+    @Test
+    void theTokenIsThatOfTheThreadsInnermostJob() {
+        run("outer", () -> {
+            run("inner", () -> assertEquals(tokenOf("inner"), currentToken()));
+            assertEquals(tokenOf("outer"), currentToken());
+            CompletableFuture.runAsync(() -> assertThrows(IllegalStateException.class, LoquetLockProvider::currentToken)).join();
+            CompletableFuture.runAsync(lock(ofMinutes(1), ZERO)::unlock).join();
+            assertEquals(tokenOf("outer"), currentToken());
+        });
+    }
+
+    @Test
+    void aThreadKeepsNoTokenOfAnUnlockedOrDroppedLock() throws Exception {
+        CompletableFuture.runAsync(() -> {
+            run("unlocked", () -> { });
+            lock(ofMinutes(1), ZERO);
+            System.gc();
+            assertThrows(IllegalStateException.class, LoquetLockProvider::currentToken);
+        }, task -> new Thread(task).start()).get();
+    }
+
+    @Test
+    void keepAliveExtendsFromAnotherThread() throws Exception {
+        CompletableFuture<Runnable> extension = new CompletableFuture<>();
+        ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1) {
+            @Override
+            public ScheduledFuture<?> scheduleAtFixedRate(Runnable task, long delay, long period, TimeUnit unit) {
+                extension.complete(task);
+                return super.scheduleAtFixedRate(task, delay, period, unit);
+            }
+        };
+        try {
+            SimpleLock lock = new KeepAliveLockProvider(provider, timer).lock(configuration("job", ofMinutes(5), ZERO)).orElseThrow();
+            CompletableFuture.runAsync(extension.join()).thenRun(extension.join()).join();
+            assertEquals(tokenOf("job"), currentToken());
+            lock.unlock();
+            assertFalse(isLocked());
+            eventually("two renewals", () -> count(Event.Kind.RENEWED) == 2);
+        } finally {
+            timer.shutdownNow();
+        }
+    }
+}

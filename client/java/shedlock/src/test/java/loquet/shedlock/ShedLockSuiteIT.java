@@ -1,0 +1,45 @@
+package loquet.shedlock;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import loquet.LoquetClient;
+import loquet.RealServer;
+import loquet.Support;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+
+/** Runs all of ShedLock's tests for extensible providers, unchanged, against a real server. */
+class ShedLockSuiteIT extends AbstractExtensibleLockProviderIntegrationTest {
+    private static RealServer server;
+    private static LoquetClient client;
+
+    @BeforeAll
+    static void start() throws Exception {
+        server = new RealServer();
+        client = server.client("suite");
+    }
+
+    @AfterAll
+    static void stop() throws Exception {
+        server.close();
+    }
+
+    @Override
+    protected ExtensibleLockProvider getLockProvider() {
+        return new LoquetLockProvider(client);
+    }
+
+    /** The suite allows 50 ms for a release by the timer, which a busy machine can miss. ProviderTest tells it from an expiry. */
+    @Override
+    protected void assertUnlocked(String name) {
+        assertDoesNotThrow(() -> Support.awaitCounts(client, "shedlock/" + name, 0, 0));
+    }
+
+    @Override
+    protected void assertLocked(String name) {
+        assertEquals(1, assertDoesNotThrow(() -> client.status("shedlock/" + name, 0)).holders());
+    }
+}
