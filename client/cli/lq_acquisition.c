@@ -12,6 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
+/* --wait forever reports an outage that has lasted longer than any failover, and then repeats that. */
+#define OUTAGE_MS        3000
+#define OUTAGE_REPEAT_MS 60000
+
 /* The state of an acquire across all of its attempts, and the signals that can interrupt it. */
 struct acquisition {
     const struct lq_cli *cli;
@@ -21,6 +25,7 @@ struct acquisition {
     int signal;                  /* the first signal received, or 0 */
     uint64_t end_ms;             /* exit deadline; LQ_NEVER until a signal arrives */
     bool noted;                  /* note_retry has printed its note */
+    uint64_t warn_ms;            /* the earliest time for the next warning about an outage */
     struct lq_holder holder;     /* the current holder, if the lock was not granted */
     struct lq_held_locks *locks; /* the keys; their grants are valid once all are acquired */
     size_t failed;               /* index in `locks` of the key that was not acquired */
@@ -42,14 +47,35 @@ static void note_retry(struct acquisition *acquisition, const struct lq_operatio
     }
 }
 
+/* A wait without end never fails, so this warning is the only sign of a wrong endpoint. */
+static void warn_of_outage(struct acquisition *acquisition,
+                           const struct lq_operation_outcome *trouble)
+{
+    struct loquet_why why = {.text = "no server is ready"};
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (!acquisition->cli->is_wait_endless || now_ms < acquisition->warn_ms) {
+        return;
+    }
+    if (trouble->why != LQ_WHY_NOTHING) {
+        lq_server_set_explain(&acquisition->driver->cluster, trouble, &why);
+    }
+    lq_out_warn("cannot queue for '%s': %s; retrying", acquisition->cli->arguments[0], why.text);
+    acquisition->warn_ms = now_ms + OUTAGE_REPEAT_MS;
+}
+
+/* `unsent_ms` is how long the request has been waiting for a ready server. */
 static void note_connect_failure(struct acquisition *acquisition,
-                                 const struct lq_operation *request)
+                                 const struct lq_operation *request, uint64_t unsent_ms)
 {
     struct lq_operation_outcome trouble = {.result = LOQUET_CLOSED};
 
     lq_core_last_error(request, &trouble);
     if (trouble.why == LQ_WHY_DIAL) {
         note_retry(acquisition, &trouble);
+    }
+    if (unsent_ms >= OUTAGE_MS) {
+        warn_of_outage(acquisition, &trouble);
     }
 }
 
@@ -121,13 +147,16 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     struct lq_operation_outcome outcome;
     struct lq_operation *request;
     struct loquet_why unused;
+    uint64_t queued_ms = LQ_NEVER;
 
     lq_key_set_prepare(set, &params);
     request = lq_driver_submit(driver, &params, &unused);
     LQ_CHECK(request != NULL); /* the arguments were validated */
     while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
+        now_ms = lq_time_now_ms();
+        queued_ms = lq_core_is_unsent(request) ? lq_earlier(queued_ms, now_ms) : LQ_NEVER;
         handle_signals(acquisition, request);
-        note_connect_failure(acquisition, request);
+        note_connect_failure(acquisition, request, now_ms - lq_earlier(queued_ms, now_ms));
         lq_blocking_await(driver, acquisition->signals->fd, acquisition->alarm_fd);
     }
     handle_signals(acquisition, NULL);
@@ -263,6 +292,9 @@ static struct lq_operation_outcome campaign(struct acquisition *acquisition)
         }
         if (outcome.why != LQ_WHY_HELD) {
             note_retry(acquisition, &outcome);
+            if (pause_ms == LQ_BACKOFF_MAX_MS) {
+                warn_of_outage(acquisition, &outcome);
+            }
         }
         pause_ms = back_off(acquisition,
                             lq_time_now_ms() - began_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms);

@@ -35,6 +35,13 @@ class Forever(KeysCase):
         self.addCleanup(Single(listen="%s:%d" % self.server.address).start().kill)
         self.assertEqual(run.end(), (0, "elected\n", ""))
 
+    def test_reports_a_lasting_outage_without_verbose(self):
+        self.server.kill()
+        run = self.start("run", "a", "--wait=forever", "echo", "elected")
+        self.assertRegex(run.stderr.readline(), "cannot queue for 'a': .*refused.*; retrying$")
+        self.addCleanup(Single(listen="%s:%d" % self.server.address).start().kill)
+        self.assertEqual(run.end(), (0, "elected\n", ""))
+
     def test_starts_again_after_losing_a_key_during_the_wait(self):
         connection, token = self.take("b")
         run = self.start("run", "a", "--also=b", "--wait=forever", "printenv", "LOQUET_TOKEN")

@@ -175,6 +175,11 @@ void lq_core_last_error(const struct lq_operation *request,
     ret_outcome->n_stray = request->outcome.n_stray;
 }
 
+bool lq_core_is_unsent(const struct lq_operation *request)
+{
+    return request->phase == LQ_PHASE_QUEUED;
+}
+
 static bool continues(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (request->key_set != NULL) {

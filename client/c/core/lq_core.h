@@ -284,6 +284,9 @@ void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint6
 void lq_core_last_error(const struct lq_operation *request,
                         struct lq_operation_outcome *ret_outcome);
 
+/* Returns true if a pending request is waiting for a server to send it to. */
+bool lq_core_is_unsent(const struct lq_operation *request);
+
 /* Returns the outcome of the next finished request, in completion order, or false if there is none.
  * A grant whose deadline or lease has expired by now is released instead of delivered (the "release
  * a late grant" rule). */
