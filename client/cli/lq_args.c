@@ -66,7 +66,7 @@ static bool usage_error(struct lq_cli *cli, const char *message)
 
 static bool reject(struct lq_cli *cli, const char *what, const char *which, const char *fix)
 {
-    char message[1000], hint[LQ_TEXT_HINT_MAX];
+    char message[1100], hint[LQ_TEXT_HINT_MAX];
     lq_text_non_ascii_hint(hint, sizeof hint, which);
     (void)snprintf(message, sizeof message, "%s '%.200s': %s%s", what, which, fix, hint);
     return usage_error(cli, message);
