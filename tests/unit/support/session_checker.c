@@ -109,6 +109,10 @@ static const char *check_answer(struct lq_session_checker *watch, struct watched
                    ? NULL
                    : "ERROR without a cause";
     }
+    /* A watch may be postponed by the limit on requests and then refused, within one iteration. No
+     * pending request shows that the acquires after it were postponed too. */
+    watched->was_paused |= answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_MAX_WATCHES &&
+                           watch->requests_max < lq_rig_defaults().hub.requests_max;
     if (answer->op == LQ_OP_INSTANCE) {
         return watched->pending.supports_instance
                    ? NULL
