@@ -17,6 +17,10 @@
 /* How long an "immediate" event may take on a busy machine. */
 #define SLACK_MS 1500
 
+/* The library, the server and loquet_now_ms count whole milliseconds on clocks that tick at different
+ * moments, so the same interval may read one less here. */
+#define TICK_MS 1
+
 static struct server server;
 static struct loquet_client *client;
 static struct loquet_why why;
@@ -100,7 +104,7 @@ START_TEST(held_by_another)
     loquet_ticket_free(ticket); /* the lock stays held, but the client no longer knows of it */
     ck_assert_int_eq(acquire("k", 300, 30, &other), LOQUET_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(why.text, "held by another"));
-    ck_assert_uint_ge(loquet_now_ms() - began_ms, 300);
+    ck_assert_uint_ge(loquet_now_ms() - began_ms, 300 - TICK_MS);
     ck_assert_ptr_null(other);
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_TIMEOUT);
 }
@@ -179,7 +183,7 @@ START_TEST(no_server_listening)
     ck_assert_int_eq(acquire("k", 300, 30, &other), LOQUET_TIMEOUT);
     began_ms = loquet_now_ms();
     ck_assert_int_eq(loquet_release(ticket, &why), LOQUET_CLOSED);
-    ck_assert_uint_ge(loquet_now_ms() - began_ms, 5000);
+    ck_assert_uint_ge(loquet_now_ms() - began_ms, 5000 - TICK_MS);
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 5000 + SLACK_MS);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
     ck_assert(loquet_ticket_is_held(ticket)); /* the lease has not expired by the local clock */
