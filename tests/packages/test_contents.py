@@ -17,7 +17,7 @@ class Contents(unittest.TestCase):
 
     def test_libraft_is_linked_statically(self):
         self.assertNotIn("raft", field("loquetd", "Depends"))
-        self.assertRegex(field("loquetd", "Built-Using"), r"^raft \(= ")
+        self.assertRegex(field("loquetd", "Built-Using"), r"(^|, )raft \(= ")
         self.assertIn("/copyright.libraft", call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")))
 
     def test_instances_differ_by_their_name_alone(self):
