@@ -23,6 +23,7 @@ import org.springframework.dao.CannotAcquireLockException;
 class RegistryLock implements Lock {
     private static final long FOREVER = Long.MAX_VALUE;
     private static final long WAIT_MAX_NANOS = TimeUnit.DAYS.toNanos(1);
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final Duration LEASE_MIN = Duration.ofSeconds(1);
 
     private final AbstractLoquetLockRegistry registry;
@@ -158,18 +159,25 @@ class RegistryLock implements Lock {
         }
     }
 
-    /** Starts without a wait, so that even the shortest timeout gets a response, and an outage fails even an endless wait. */
+    /**
+     * Starts without a wait, so that even the shortest timeout gets a response, and even an endless wait fails if it starts in an outage.
+     * Once it waits, it outlasts the failure of a server.
+     */
     private Optional<LoquetLock> request(Deadline deadline, LockOptions options) throws InterruptedException {
         Optional<LoquetLock> grant = registry.client.tryLock(key, options);
-        for (long left = deadline.nanosLeft(); grant.isEmpty() && left > 0; left = deadline.nanosLeft()) {
+        long left = deadline.nanosLeft();
+        while (grant.isEmpty() && left > 0) {
             try {
                 grant = registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, WAIT_MAX_NANOS))));
+                left = deadline.nanosLeft();
             } catch (UnavailableException | UnknownOutcomeException e) {
-                if (deadline.nanosLeft() > 0) {
-                    throw e;
+                // A new acquire is safe. If the failed one was granted, nobody uses that lock, and it ends with its lease.
+                TimeUnit.NANOSECONDS.sleep(Math.min(deadline.nanosLeft(), RETRY_NANOS));
+                left = deadline.nanosLeft();
+                if (left <= 0) {
+                    // With healthy servers too, the deadline can pass before the request is sent or just before its grant arrives.
+                    return registry.client.tryLock(key, options);
                 }
-                // With healthy servers too, the deadline can pass before the request is sent or just before its grant arrives.
-                return registry.client.tryLock(key, options);
             }
         }
         return grant;

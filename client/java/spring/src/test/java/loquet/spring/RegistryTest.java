@@ -27,7 +27,10 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
+import loquet.Event;
 import loquet.LockLostException;
 import loquet.LoquetClient;
 import loquet.ServerBusyException;
@@ -150,6 +153,24 @@ class RegistryTest {
         awaitWaiters(1);
         server.setAvailable(false);
         assertInstanceOf(CannotAcquireLockException.class, assertThrows(ExecutionException.class, waiter::get).getCause());
+    }
+
+    @Test
+    void aWaitContinuesIfItsServerFails() throws Exception {
+        FakeServer.Hold other = server.hold(KEY);
+        AtomicBoolean armed = new AtomicBoolean();
+        Consumer<Event> breakTheWait = event -> {
+            if (event.kind() == Event.Kind.ACQUIRE_FAILED && !armed.getAndSet(true)) {
+                server.failNextAcquire(FakeServer.Fault.UNKNOWN);
+            }
+        };
+        try (LoquetClient hooked = server.builder().onEvent(breakTheWait).build()) {
+            Future<Boolean> waiter = threads.submit(() -> new LoquetLockRegistry6(hooked, "app/", Duration.ofMinutes(1))
+                    .obtain("job").tryLock(60, SECONDS));
+            eventually("a new wait", () -> waiter.isDone() || server.waiters(KEY) == 1);
+            other.close();
+            assertTrue(waiter.get());
+        }
     }
 
     @Test
