@@ -144,7 +144,8 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     /** Returns the keys and the state. It omits tokens, because a token authorizes a release. */
     @Override
     public final String toString() {
-        return getClass().getSimpleName() + "[" + keyList() + (isHeld() ? " held]" : isLost() ? " lost]" : " released]");
+        String state = isHeld() ? "held" : isLost() ? "lost" : Double.isFinite(holding.validUntil()) ? "expiring" : "released";
+        return getClass().getSimpleName() + "[" + keyList() + " " + state + "]";
     }
 
     final boolean isLost() {

@@ -51,10 +51,19 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
     }
 
     /**
+     * Delays the loss of a lock without automatic renewal from its conservative expiry to the end of its full lease. In between, the lock
+     * does not count as held, but a renewal or release still asks the server. That is safe, because a server renews only a lease that has
+     * had no gap. This has no effect on a lock that is renewed automatically or already lost.
+     */
+    public final void deferLoss() {
+        driver.run(lease::deferLoss);
+    }
+
+    /**
      * Ends this client's use of the lock without releasing the key, which stays locked until its lease expires. No loss is reported, and a
      * later release does nothing. To hand the token to another process, acquire it without automatic renewal.
      *
-     * @throws LockLostException if the lock was lost
+     * @throws LockLostException if the lock was lost. The key is not released then either
      */
     public final void detach() {
         driver.runCaughtUp(lease::detach);
@@ -65,14 +74,11 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
      * Like {@link #detach}, but also releases the key after a delay of up to a day, unless the client is closed by then. It does not extend
      * the lease.
      *
-     * @throws LockLostException if the lock was lost. The key then stays locked until its lease expires
+     * @throws LockLostException if the lock was lost. If the token still holds the key, it is released after the delay all the same
      */
     public final void releaseAfter(Duration delay) {
         long delayMs = Arguments.waitMs(delay);
         driver.runCaughtUp(() -> lease.releaseAfter(delayMs / 1000.0));
-        if (isLost()) {
-            check();
-        }
         release();
     }
 

@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -92,6 +93,19 @@ class ClientIT {
         lock.close();
         assertFalse(lock.isHeld());
         other.adoptAsync("job", lock.token(), LockOptions.defaults()).get().release();
+    }
+
+    @Test
+    void aLateDetachOrDelayedReleaseLeavesTheKeyLocked() throws Exception {
+        for (Consumer<LoquetLock> end : List.<Consumer<LoquetLock>>of(LoquetLock::detach, lock -> lock.releaseAfter(Duration.ofHours(1)))) {
+            LoquetLock lock = client.lock("job", LockOptions.defaults().withLease(Duration.ofSeconds(1)).withAutoRenew(false));
+            LoquetLock adopted = other.adopt("job", lock.token(), LockOptions.defaults());
+            assertTrue(lock.awaitLoss(TIMEOUT));
+            assertThrows(LockLostException.class, () -> end.accept(lock));
+            lock.close();
+            assertTrue(client.who("job").isPresent()); // A release would precede this query on the connection.
+            adopted.release();
+        }
     }
 
     @Test

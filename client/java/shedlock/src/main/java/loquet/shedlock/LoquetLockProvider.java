@@ -6,6 +6,7 @@ import java.util.Optional;
 import loquet.LockOptions;
 import loquet.LoquetClient;
 import loquet.LoquetException;
+import loquet.LoquetLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -35,13 +36,25 @@ public final class LoquetLockProvider implements ExtensibleLockProvider {
     }
 
     /**
-     * Returns the fencing token of the job that this thread is running, or of the innermost one if jobs are nested. An extension keeps the
-     * token. A job that has lost its lock still gets its token, so that the protected resource can reject it.
+     * Returns the fencing token of the job that this thread is running, or of the last one to lock if jobs are nested. An extension keeps
+     * the token. A job that has lost its lock still gets its token, so that the protected resource can reject it.
      *
      * @throws IllegalStateException if this thread has no lock from a {@code LoquetLockProvider}
      */
     public static long currentToken() {
-        return ThreadTokens.innermost();
+        return ThreadTokens.innermost(name -> true)
+                .orElseThrow(() -> new IllegalStateException("this thread has no lock from a LoquetLockProvider"));
+    }
+
+    /**
+     * Like {@link #currentToken()}, but for the lock with this name. Use it in jobs that call each other: ShedLock reenters a lock without
+     * telling the provider, so the innermost job may not be the one that locked last.
+     *
+     * @throws IllegalStateException if this thread has no such lock from a {@code LoquetLockProvider}
+     */
+    public static long currentToken(String name) {
+        return ThreadTokens.innermost(name::equals)
+                .orElseThrow(() -> new IllegalStateException("this thread has no lock '" + name + "' from a LoquetLockProvider"));
     }
 
     /**
@@ -54,12 +67,17 @@ public final class LoquetLockProvider implements ExtensibleLockProvider {
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
         try {
             return client.tryLock(prefix + configuration.getName(), OPTIONS.withLease(JobLock.leaseFor(configuration)))
-                    .map(lock -> new JobLock(lock, ThreadTokens.add(lock.token()), configuration));
+                    .map(lock -> startJob(lock, configuration));
         } catch (LoquetException e) {
             throw JobLock.failure("acquire", configuration, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LockException("interrupted while acquiring a lock", e);
         }
+    }
+
+    private static SimpleLock startJob(LoquetLock lock, LockConfiguration configuration) {
+        lock.deferLoss(); // A job may use all of its lockAtMostFor.
+        return new JobLock(lock, ThreadTokens.add(configuration.getName(), lock.token()), configuration);
     }
 }

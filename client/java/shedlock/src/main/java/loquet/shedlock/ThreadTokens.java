@@ -3,6 +3,8 @@ package loquet.shedlock;
 import java.lang.ref.WeakReference;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.OptionalLong;
+import java.util.function.Predicate;
 
 /**
  * The fencing tokens of the locks that each thread has acquired.
@@ -15,10 +17,12 @@ final class ThreadTokens {
 
     /** A token that is visible until {@link #remove} is called or the entry becomes unreachable. */
     static final class Entry {
+        private final String name;
         private final long token;
         private final WeakReference<Entry> reference = new WeakReference<>(this);
 
-        private Entry(long token) {
+        private Entry(String name, long token) {
+            this.name = name;
             this.token = token;
         }
 
@@ -31,22 +35,22 @@ final class ThreadTokens {
     private ThreadTokens() {
     }
 
-    static Entry add(long token) {
-        Entry entry = new Entry(token);
+    static Entry add(String name, long token) {
+        Entry entry = new Entry(name, token);
         Deque<WeakReference<Entry>> entries = prune();
         entries.push(entry.reference);
         ENTRIES.set(entries);
         return entry;
     }
 
-    static long innermost() {
+    static OptionalLong innermost(Predicate<String> hasName) {
         for (WeakReference<Entry> reference : prune()) {
             Entry entry = reference.get();
-            if (entry != null) {
-                return entry.token;
+            if (entry != null && hasName.test(entry.name)) {
+                return OptionalLong.of(entry.token);
             }
         }
-        throw new IllegalStateException("this thread has no lock from a LoquetLockProvider");
+        return OptionalLong.empty();
     }
 
     /** Returns this thread's entries, newest first. Leaves nothing in a thread that has none. */

@@ -12,10 +12,12 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledFuture;
@@ -166,14 +168,26 @@ class ProviderTest {
     }
 
     @Test
-    void lockAtLeastForOutlastsTheConservativeExpiry() throws Exception {
+    void aLockCanBeExtendedUntilLockAtMostForEnds() throws Exception {
         long start = System.nanoTime();
-        SimpleLock lock = lock(ofSeconds(2), ofSeconds(2));
+        SimpleLock lock = lock(ofSeconds(3), ZERO);
+        Thread.sleep(2450); // The conservative expiry is at 2.4 s.
+        Optional<SimpleLock> extended = lock.extend(ofMinutes(10), ZERO);
+        assumeTrue(System.nanoTime() - start < ofSeconds(3).toNanos(), "the machine is too busy");
+        assertTrue(extended.isPresent());
+        assertLease(ofMinutes(9), ofMinutes(10));
+        assertEquals(0, count(Event.Kind.LOST));
+    }
+
+    @Test
+    void aJobThatOutlivesLockAtMostForIsReportedAndCannotExtend() throws Exception {
+        long start = System.nanoTime();
+        SimpleLock lock = lock(ofSeconds(1), ofSeconds(1));
         eventually("the loss", () -> count(Event.Kind.LOST) == 1);
+        assertTrue(System.nanoTime() - start >= ofSeconds(1).toNanos());
         assertTrue(lock.extend(ofMinutes(1), ZERO).isEmpty());
         lock.unlock();
         eventually("the end of the lock", () -> !isLocked());
-        assertTrue(System.nanoTime() - start >= ofSeconds(2).toNanos());
     }
 
     @Test
@@ -205,6 +219,7 @@ class ProviderTest {
         server.expire("app/job");
         lock.unlock();
         assertFalse(isLocked());
+        assertEquals(List.of(2L, 2L), List.of(count(Event.Kind.ACQUIRED), count(Event.Kind.RELEASED)));
     }
 
     @Test
@@ -216,6 +231,14 @@ class ProviderTest {
             CompletableFuture.runAsync(lock(ofMinutes(1), ZERO)::unlock).join();
             assertEquals(tokenOf("outer"), currentToken());
         });
+    }
+
+    @Test
+    void aReenteredJobFindsItsTokenByName() {
+        run("outer", () -> run("inner", () -> run("outer", () -> {
+            assertEquals(List.of(tokenOf("outer"), tokenOf("inner")), List.of(currentToken("outer"), currentToken("inner")));
+            assertThrows(IllegalStateException.class, () -> currentToken("other"));
+        })));
     }
 
     @Test

@@ -28,7 +28,7 @@ public final class Lease implements Holding {
     long leaseMs;
     /** Whether the lock is known to be exclusive. */
     boolean exclusive;
-    /** When the lock will be declared lost. */
+    /** When the lock stops counting as held. It is then declared lost, unless that is deferred. */
     volatile double until = Limits.NEVER;
     double renewAt = Limits.NEVER;
     Failure loss;
@@ -53,6 +53,7 @@ public final class Lease implements Holding {
     private final Consumer<Failure> onLoss;
     private final Timer timer = new Timer(this::review);
     private boolean renews;
+    private boolean defersLoss;
     private boolean monitored;
     private boolean detached;
     private volatile boolean ended;
@@ -115,13 +116,30 @@ public final class Lease implements Holding {
 
     @Override
     public Failure check() {
-        if (loss == null && !released && scheduler.now >= until) {
+        Failure failure = checkEnded();
+        return failure == null && scheduler.now >= until ? describeLoss(Failure.Kind.MAYBE_LOST, "its lease may have expired") : failure;
+    }
+
+    /** Returns why the lock is lost or released, or null if a server may still be asked to renew it. */
+    Failure checkEnded() {
+        if (loss == null && !released && scheduler.now >= lostAt()) {
             lose(renews ? "no renewal was confirmed in time" + cause() : "its lease expired without renewal");
         }
         if (loss != null || !released) {
             return loss;
         }
         return detached ? describeLoss(Failure.Kind.MAYBE_LOST, "it was detached") : describeLoss(Failure.Kind.LOST, "it was released");
+    }
+
+    /** Moves the loss of a lease without automatic renewal from {@link #until} to the end of its full length. */
+    public void deferLoss() {
+        defersLoss = !renews;
+        reschedule();
+    }
+
+    private double lostAt() {
+        long ms = Math.min(leaseMs, unansweredMs);
+        return defersLoss ? until + ms / 1000.0 - validSeconds(ms) : until;
     }
 
     private String cause() {
@@ -168,7 +186,7 @@ public final class Lease implements Holding {
 
     /** Does what is due, and sets the timer. */
     void review() {
-        if (!monitored || check() != null) {
+        if (!monitored || checkEnded() != null) {
             return;
         }
         if (scheduler.now >= noticeAt) {
@@ -185,7 +203,7 @@ public final class Lease implements Holding {
 
     void reschedule() {
         if (monitored) {
-            scheduler.set(timer, Math.min(Math.min(until, noticeAt), renews && renewal == null ? renewAt : Limits.NEVER));
+            scheduler.set(timer, Math.min(Math.min(lostAt(), noticeAt), renews && renewal == null ? renewAt : Limits.NEVER));
         }
     }
 
@@ -208,17 +226,17 @@ public final class Lease implements Holding {
 
     /** Leaves the lease to expire or to be adopted. A later release does nothing. */
     public void detach() {
-        if (check() == null) {
+        if (checkEnded() == null) {
             detached = true;
-            released = true;
             settled = true;
             stop();
         }
+        released = true; // Also after a loss, because the token may still hold the key.
     }
 
-    /** Detaches the lease, and releases it in the background after a delay. A lost lease is left to the application's release. */
+    /** Detaches the lease, and releases it in the background after a delay. */
     public void releaseAfter(double seconds) {
-        if (check() == null) {
+        if (!released) {
             detach();
             scheduler.set(new Timer(() -> core.releaseInBackground(key, token, leaseMs)), scheduler.now + seconds);
         }

@@ -53,7 +53,7 @@ public final class Renewal extends Operation<Void> {
     }
 
     private void send() {
-        Failure loss = lease.check();
+        Failure loss = lease.checkEnded();
         if (loss != null) {
             fail(loss);
             return;
@@ -74,7 +74,7 @@ public final class Renewal extends Operation<Void> {
     private void conclude() {
         Failure failure = extension.failure();
         if (failure == null && !automatic) {
-            failure = lease.check();
+            failure = lease.checkEnded();
             if (failure == null && lease.unansweredMs < leaseMs) {
                 failure = overridable(key);
             }

@@ -38,6 +38,29 @@ class CoreTest {
     }
 
     @Test
+    void aDeferredLossAllowsALateRenewalButNoLateWork() {
+        Lease lease = scene.hold(100_000, false);
+        scene.run(lease::deferLoss);
+        scene.pass(99.9);
+        assertEquals(Kind.MAYBE_LOST, lease.check().kind());
+        scene.start(Renewal.requested(lease, 50_000));
+        scene.respond(scene.take('X'), 'K');
+        assertNull(lease.check());
+        scene.pass(49.9);
+        assertEquals(List.of(), scene.losses);
+        scene.pass(0.2);
+        assertEquals(1, scene.losses.size());
+        assertTrue(core.leases.isEmpty());
+    }
+
+    @Test
+    void theLossOfARenewedLockIsNeverDeferred() {
+        scene.run(scene.hold(100_000, true)::deferLoss);
+        scene.stall(89.1);
+        assertEquals(1, scene.losses.size());
+    }
+
+    @Test
     void aLeaseOfADayStartsShortAndIsExtended() {
         Acquire acquire = acquire(0, Protocol.DAY_MS);
         scene.respond(scene.take('L'), 'N');
