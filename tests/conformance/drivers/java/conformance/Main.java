@@ -3,7 +3,6 @@ package conformance;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;
-import java.io.IOException;
 import java.io.InputStreamReader;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -54,12 +53,11 @@ public final class Main {
     private Main() {
     }
 
-    public static void main(String[] arguments) throws IOException {
+    public static void main(String[] arguments) {
         LogManager.getLogManager().reset(); // Standard error is only for failures.
         Main driver = new Main();
-        try (BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {
-            input.lines().map(Line::parse).forEach(driver::start);
-        }
+        // Closing standard input would take a file descriptor, and one case leaves none.
+        new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().map(Line::parse).forEach(driver::start);
         Runtime.getRuntime().halt(0);
     }
 
