@@ -22,6 +22,11 @@ give_up() {
     exit 1
 }
 
+# Debian's Maven ends its output with a terminal reset and no line feed, even in batch mode.
+maven() {
+    mvn -f client/java "${options[@]}" "$@" 2>&1 | sed 's/\x1b\[0m//g'
+}
+
 step_build() {
     local command
     read -ra command < <(grep -m1 '^mvn ' docs/java.md) || give_up "docs/java.md has no install command"
@@ -29,7 +34,7 @@ step_build() {
 }
 
 step_lint() {
-    mvn -f client/java "${options[@]}" checkstyle:check spotbugs:check || return
+    maven checkstyle:check spotbugs:check || return
     echo "$(find client/java -name '*.java' -not -path '*/target/*' | wc -l) passed, 0 failed"
 }
 
@@ -37,7 +42,7 @@ step_test() {
     local status=0
     [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
     rm -rf client/java/*/target/surefire-reports
-    mvn -f client/java "${options[@]}" "$@" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
+    maven "$@" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
     client/java/count_tests.py client/java/*/target/surefire-reports/TEST-*.xml && return "$status"
 }
 
