@@ -93,70 +93,45 @@ static void record_grant(struct lq_session_checker *watch, const struct watched 
     watch->granted[watch->n_granted++].order = request->order;
 }
 
-static const char *check_answer(struct lq_session_checker *watch, struct watched *watched,
-                                const struct lq_frame *answer)
+/* Checks that the client has opted in to this kind of response. */
+static const char *check_support(const struct lq_pending *pending, const struct lq_frame *answer)
 {
-    uint64_t now_ms = watch->rig->now_ms;
-    struct lq_pending_request request;
-    watch->seen[answer->op]++;
-    if (watched->has_received_error) {
-        return "response after ERROR";
+    if (answer->op == LQ_OP_INSTANCE && !pending->supports_instance) {
+        return "INSTANCE sent to a client that did not request it";
     }
-    if (answer->op == LQ_OP_ERROR) {
-        watched->has_received_error = true;
-        return answer->code == watched->pending.fault ||
-                       (watch->is_stopping && answer->code == LQ_WIRE_SHUTTING_DOWN)
-                   ? NULL
-                   : "ERROR without a cause";
-    }
-    /* A watch may be postponed by the limit on requests and then refused, within one iteration. No
-     * pending request shows that the acquires after it were postponed too. */
-    watched->was_paused |= answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_MAX_WATCHES &&
-                           watch->requests_max < lq_rig_defaults().hub.requests_max;
-    if (answer->op == LQ_OP_INSTANCE) {
-        return watched->pending.supports_instance
-                   ? NULL
-                   : "INSTANCE sent to a client that did not request it";
-    }
-    if (answer->op == LQ_OP_INFO || answer->op == LQ_OP_FAILED) {
-        if (answer->op == LQ_OP_INFO ? !watched->pending.has_probed
-                                     : !watched->pending.supports_failed) {
-            return "INFO or FAILED sent to a client that does not support it";
-        }
-        if (answer->op == LQ_OP_INFO) {
-            return answer->ready == !watch->is_stopping ? NULL : "INFO reports the wrong readiness";
-        }
+    if ((answer->op == LQ_OP_INFO && !pending->has_probed) ||
+        (answer->op == LQ_OP_FAILED && !pending->supports_failed)) {
+        return "INFO or FAILED sent to a client that does not support it";
     }
     if (answer->op == LQ_OP_FAILED && lq_reason_is_limit(answer->code) &&
-        !watched->pending.supports_instance) {
+        !pending->supports_instance) {
         return "a limit was named to a client without the level 3 probe";
     }
-    if (answer->op == LQ_OP_WATCH || answer->failed_op == LQ_OP_WATCH) {
-        return lq_tracked_watches_response(&watched->pending.watches, answer);
-    }
-    if (!lq_pending_take(&watched->pending, answer, now_ms, &request)) {
-        return answer->op == LQ_OP_TIMEOUT ? "TIMEOUT is early or matches no acquire"
-                                           : "response matches no request";
-    }
-    if (!request.has_duplicate &&
-        request.is_invalid != (answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_RANGE)) {
-        return "LQ_REASON_RANGE is missing, unjustified or out of order";
-    }
+    return NULL;
+}
+
+/* Checks a response against its request, and records its effect on the locks. */
+static const char *check_outcome(struct lq_session_checker *watch, const struct watched *watched,
+                                 const struct lq_pending_request *request,
+                                 const struct lq_frame *answer)
+{
+    uint64_t now_ms = watch->rig->now_ms;
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
-        record_grant(watch, watched, &request);
-        return lq_grants_granted(&watch->grants, answer->token, answer->key, answer->key_len,
-                                 &(struct lq_grant_terms){now_ms, request.lease_ms, request.limit});
+        record_grant(watch, watched, request);
+        return lq_grants_granted(
+            &watch->grants, answer->token, answer->key, answer->key_len,
+            &(struct lq_grant_terms){now_ms, request->lease_ms, request->limit});
     case LQ_OP_RELEASE:
         lq_grants_released(&watch->grants, answer->token);
-        return request.kind == LQ_OP_RELEASE ? NULL
-                                             : "release response to a renewal, or out of order";
+        return request->kind == LQ_OP_RELEASE ? NULL
+                                              : "release response to a renewal, or out of order";
     case LQ_OP_RENEW:
-        lq_grants_renewed(&watch->grants, answer->token, now_ms, request.lease_ms);
-        return request.kind == LQ_OP_RENEW ? NULL
-                                           : "renewal response to a release, or out of order";
+        lq_grants_renewed(&watch->grants, answer->token, now_ms, request->lease_ms);
+        return request->kind == LQ_OP_RENEW ? NULL
+                                            : "renewal response to a release, or out of order";
     case LQ_OP_EXTEND_ONLY: /* the lease is unchanged */
-        return request.frame.op == LQ_OP_EXTEND_ONLY
+        return request->frame.op == LQ_OP_EXTEND_ONLY
                    ? NULL
                    : "EXTEND_ONLY response to another request, or out of order";
     case LQ_OP_TIMEOUT:
@@ -180,6 +155,47 @@ static const char *check_answer(struct lq_session_checker *watch, struct watched
                    : NULL;
     }
     return NULL;
+}
+
+static const char *check_answer(struct lq_session_checker *watch, struct watched *watched,
+                                const struct lq_frame *answer)
+{
+    struct lq_pending_request request;
+    const char *fault;
+    watch->seen[answer->op]++;
+    if (watched->has_received_error) {
+        return "response after ERROR";
+    }
+    if (answer->op == LQ_OP_ERROR) {
+        watched->has_received_error = true;
+        return answer->code == watched->pending.fault ||
+                       (watch->is_stopping && answer->code == LQ_WIRE_SHUTTING_DOWN)
+                   ? NULL
+                   : "ERROR without a cause";
+    }
+    /* A watch may be postponed by the limit on requests and then refused, within one iteration. No
+     * pending request shows that the acquires after it were postponed too. */
+    watched->was_paused |= answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_MAX_WATCHES &&
+                           watch->requests_max < lq_rig_defaults().hub.requests_max;
+    fault = check_support(&watched->pending, answer);
+    if (fault != NULL || answer->op == LQ_OP_INSTANCE) {
+        return fault;
+    }
+    if (answer->op == LQ_OP_INFO) {
+        return answer->ready == !watch->is_stopping ? NULL : "INFO reports the wrong readiness";
+    }
+    if (answer->op == LQ_OP_WATCH || answer->failed_op == LQ_OP_WATCH) {
+        return lq_tracked_watches_response(&watched->pending.watches, answer);
+    }
+    if (!lq_pending_take(&watched->pending, answer, watch->rig->now_ms, &request)) {
+        return answer->op == LQ_OP_TIMEOUT ? "TIMEOUT is early or matches no acquire"
+                                           : "response matches no request";
+    }
+    if (!request.has_duplicate &&
+        request.is_invalid != (answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_RANGE)) {
+        return "LQ_REASON_RANGE is missing, unjustified or out of order";
+    }
+    return check_outcome(watch, watched, &request, answer);
 }
 
 static const char *check_answers(struct lq_session_checker *watch, struct watched *watched)
