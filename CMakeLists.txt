@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 # This is the only place where the version is defined.
-project(loquet VERSION 0.2.0 LANGUAGES C DESCRIPTION "A lock service: fair queues, leases, fencing tokens")
+project(loquet VERSION 0.3.0 LANGUAGES C DESCRIPTION "A lock service: fair queues, leases, fencing tokens")
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_EXTENSIONS ON)
