@@ -20,6 +20,7 @@ sys.path.insert(0, HERE)
 from lqcluster import INTEGRATION, Cluster  # noqa: E402
 
 SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed$", re.M)
+LEFT_OUT = re.compile(r"^left out with .*\n(?:  .*\n)*", re.M)
 
 
 def start(names, nodes):
@@ -49,7 +50,9 @@ def main(names):
             summary = SUMMARY.findall(out)
             good, bad = map(int, summary[-1]) if summary else (0, 1)
             if bad or process.returncode:
-                print("through %s:\n%s" % (name, textwrap.indent(out, "    ")))
+                print("through %s:\n%s" % (name, textwrap.indent(LEFT_OUT.sub("", out), "    ")))
+                for test in re.findall(r"^FAILED (.*)", out, re.M):
+                    print("FAILED %s, through %s" % (test, name))
                 bad = bad or 1
             sys.stdout.writelines(re.findall(r"^skipped .*\n", out, re.M))
             passed += good

@@ -202,17 +202,17 @@ sim_failover() {
 find_planted() {
     local found seed why
     if found=$(simulate planted --plant "$1" --until-fail --quick); then
-        echo "$2 ($1): not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
+        echo "FAILED $2 ($1): not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
         return 1
     fi
     seed=$(sed -n 's/^replay: .*--seed \([0-9]*\).*/\1/p' <<<"$found" | head -n 1)
     why=$(grep -m 1 -E '^FAILED: at |: check failed: ' <<<"$found") || why=
     if [ -z "$seed" ] || [ -z "$why" ]; then
-        printf '%s (%s): failed, but not in a check:\n%s\n' "$2" "$1" "$(tail -n 20 <<<"$found")"
+        printf 'FAILED %s (%s): seed %s failed, but not in a check:\n%s\n' "$2" "$1" "$seed" "$(tail -n 20 <<<"$found")"
         return 1
     fi
     if ! "$out/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
-        echo "$2 ($1): seed $seed also fails without the mutant"
+        echo "FAILED $2 ($1): seed $seed also fails without the mutant"
         return 1
     fi
     echo "$2 ($1): seed $seed: $why"
@@ -245,7 +245,7 @@ client_planted() {
             echo "$name ($fault): seed $seed: $(tail -n 1 <<<"$found")"
             good=$((good + 1))
         else
-            printf '%s (%s): not detected, or the seed also fails without the mutant:\n%s\n' "$name" "$fault" "$found"
+            printf 'FAILED %s (%s): not detected, or the seed also fails without the mutant:\n%s\n' "$name" "$fault" "$found"
             bad=$((bad + 1))
         fi
     done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted_faults.h)
