@@ -4,7 +4,7 @@ server was too busy to look at once."""
 import time
 
 import lqwire
-from lqcase import LoquetCase, sleep_until
+from lqcase import LoquetCase, simple_mode_only, sleep_until
 
 ROUNDS = 30
 
@@ -12,18 +12,26 @@ ROUNDS = 30
 class Left(LoquetCase):
     any_node = True
 
-    def test_close_then_release(self):
-        holder = self.connect()
+    def close_then_release(self, start_waiting):
+        holder = self.connect(node=0)
         for i in range(ROUNDS):
             with self.subTest(i):
                 key = self.key()
                 token = self.grant(holder, key)
                 waiter = self.connect(node=0)
-                waiter.send(lqwire.acquire_frame(key, 1, 60, 60))
+                start_waiting(waiter, key)
                 waiter.close()
                 self.assertReleased(holder, key, token)
-                again = self.grant(holder, key, wait=5)  # where nodes are apart, one may hear of the end later
+                again = self.grant(holder, key, wait=5)  # the server may still be releasing a grant to the waiter
                 self.assertReleased(holder, key, again)
+
+    def test_close_then_release(self):
+        self.close_then_release(lambda waiter, key: self.queue(waiter, key, lease=60))
+
+    @simple_mode_only
+    def test_close_before_the_acquire_is_queued(self):
+        """Needs a server of its own. Under overload, the release overtakes the acquire, which then finds the key free."""
+        self.close_then_release(lambda waiter, key: waiter.send(lqwire.acquire_frame(key, 1, 60, 60)))
 
 
 class LeftBusy(LoquetCase):
