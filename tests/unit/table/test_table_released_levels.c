@@ -1,21 +1,24 @@
-/* Compatibility test for feature level 1. Nodes of release 0.1.0 may apply the same log as this
- * version, so both must produce identical outcomes, digests and snapshots. The expected values
- * below came from that release's lock table, running this exact command sequence. Never update
- * them. */
+/* Compatibility test for the released feature levels. Nodes of different releases may apply the same
+ * log, so all must produce identical outcomes, digests and snapshots. The expected values below came
+ * from the lock table of the release that introduced each level, running this exact command
+ * sequence. Never update them: a change of behavior needs a new level. */
 #include "lq_snapshot.h"
 #include "lq_test.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define KEYS       24
-#define NODES      3
-#define CHECKPOINT 5000 /* commands between comparisons */
+#define KEYS        24
+#define NODES       3
+#define CHECKPOINT  5000 /* commands between comparisons */
+#define CHECKPOINTS 6
 
-/* The results of release 0.1.0 at each checkpoint. */
-static const struct known {
+struct known {
     uint64_t digest, outcomes, snapshot, snapshot_len;
-} known[] = {
+};
+
+/* The results of release 0.1.0 (commit ed3e671) at each checkpoint. */
+static const struct known level_1[CHECKPOINTS] = {
     {UINT64_C(0x0caa714ecf3e8726), UINT64_C(0xe31339746b289afb), UINT64_C(0x7e782c4b7c3002e3),
      1224},
     {UINT64_C(0xf595cc5f49f58a03), UINT64_C(0xb29b80efa25640c6), UINT64_C(0x647003f0548694c4),
@@ -30,6 +33,38 @@ static const struct known {
      1293},
 };
 
+/* The results of release 0.2.0 (commit 0b10d7c). */
+static const struct known level_2[CHECKPOINTS] = {
+    {UINT64_C(0x27581500fef23d76), UINT64_C(0xaafa5bd0e312b5ec), UINT64_C(0x13747f6b23f8b629),
+     2514},
+    {UINT64_C(0x5db3a6dfd2e07085), UINT64_C(0x473b23b49bf7d05d), UINT64_C(0xb49ddd13e586fdbb),
+     2202},
+    {UINT64_C(0xc2976c1b2331c0a7), UINT64_C(0xddadfcc10010731a), UINT64_C(0x1f84954c109c17ba),
+     2348},
+    {UINT64_C(0x27bbc598037178e3), UINT64_C(0x0424bc1f3180d1fa), UINT64_C(0xb22cb2f77a6dc89d),
+     2394},
+    {UINT64_C(0x009aa0dc01f0dc1a), UINT64_C(0xa3ba9b5a509cee11), UINT64_C(0x041e050659972f76),
+     2859},
+    {UINT64_C(0xfacd0491918d6c09), UINT64_C(0x8ec603345718eec4), UINT64_C(0xf0c84075c9db8367),
+     2484},
+};
+
+/* The results of release 0.3.0 (commit 6327323). */
+static const struct known level_3[CHECKPOINTS] = {
+    {UINT64_C(0xab95b888d84e8b27), UINT64_C(0x0dc65249b1fb1242), UINT64_C(0x64169643379ec89a),
+     2705},
+    {UINT64_C(0xede02939a1671ade), UINT64_C(0x6c66e4397c787273), UINT64_C(0xbc350b8814a7e411),
+     2917},
+    {UINT64_C(0x70744db67d470ada), UINT64_C(0x584faa0695601145), UINT64_C(0x652c0bf872655766),
+     2818},
+    {UINT64_C(0x06ab50bf6c3e38ee), UINT64_C(0x5b4a02f0d4e92757), UINT64_C(0xa5b0327ad86ab283),
+     2879},
+    {UINT64_C(0x31c7d8ae810ef97a), UINT64_C(0x5d970e0966dbbac6), UINT64_C(0x1a47be2aee25c96d),
+     1891},
+    {UINT64_C(0x038990f145cd2c8e), UINT64_C(0x6b420d4abd9dd4af), UINT64_C(0x657a6bd1fd52a738),
+     2914},
+};
+
 /* Generator of the command sequence, which must depend on nothing outside this file. */
 struct history {
     struct lq_table *table;
@@ -37,6 +72,7 @@ struct history {
     struct lq_stamp stamp;
     uint64_t random, incarnation[NODES + 1], seq[NODES + 1];
     uint64_t seen; /* hash of all outcomes so far */
+    uint8_t level;
 };
 
 static uint64_t draw(struct history *history, uint64_t below)
@@ -99,6 +135,39 @@ static void expire(struct history *history, struct lq_command command)
     }
 }
 
+/* Uses the features of levels 2 and 3 in a level 1 request. */
+static void modernize(struct history *history, struct lq_command *command)
+{
+    static const char *const names[] = {"", "web-1", "web-1 deploy", "web-2", "cron"};
+    static const uint16_t limits[] = {1, 1, 2, 3, 20, 65535};
+    static const uint8_t value[] = "web-1:8080";
+    bool is_level_3 = history->level >= 3;
+    if (command->type == LQ_COMMAND_CANCEL) {
+        return;
+    }
+    command->name = (const uint8_t *)names[draw(history, sizeof names / sizeof *names)];
+    command->name_len = (uint8_t)strlen((const char *)command->name);
+    if (command->lease_ms > 0) {
+        command->lease_ms += (uint32_t)draw(history, 1000);
+    }
+    if (command->type == LQ_COMMAND_ACQUIRE) {
+        command->limit = limits[draw(history, sizeof limits / sizeof *limits)];
+    }
+    if (command->type == LQ_COMMAND_RENEW && draw(history, 3) == 0) {
+        command->lease_ms = 0;
+    }
+    if (command->type == LQ_COMMAND_FORCE_RELEASE && draw(history, 2) == 0) {
+        command->token = lq_table_counts(history->table).last_token - draw(history, KEYS);
+    }
+    if (is_level_3 && command->type == LQ_COMMAND_ACQUIRE) {
+        command->value = value;
+        command->value_len = (uint16_t)draw(history, sizeof value);
+    }
+    if (is_level_3 && command->type == LQ_COMMAND_RENEW && draw(history, 2) == 0) {
+        command->type = LQ_COMMAND_EXTEND_ONLY;
+    }
+}
+
 static void request(struct history *history, struct lq_command command, uint32_t node)
 {
     static const uint8_t types[] = {
@@ -123,7 +192,19 @@ static void request(struct history *history, struct lq_command command, uint32_t
         command.target = command.seq - draw(history, 40);
         command.key_len = 0;
     }
+    if (history->level >= 2) {
+        modernize(history, &command);
+    }
     apply(history, &command);
+}
+
+/* Varies the limits that levels 2 and 3 have added, as a change of the leader may. */
+static void change_limits(struct history *history)
+{
+    history->stamp.limits.lease_ms = draw(history, 2) == 0 ? 100000 : 300000;
+    if (history->level >= 3) {
+        history->stamp.limits.lock_quota.limit = 5 * (uint32_t)draw(history, 3);
+    }
 }
 
 static void step(struct history *history)
@@ -139,6 +220,11 @@ static void step(struct history *history)
         open_or_close(history, node);
     } else if (what < 12) {
         expire(history, command);
+    } else if (history->level >= 2 && what < 13) {
+        change_limits(history);
+    } else if (history->level >= 2 && what < 16) {
+        command.type = LQ_COMMAND_ADMIT;
+        apply(history, &command);
     } else {
         request(history, command, node);
     }
@@ -161,7 +247,7 @@ static struct known checkpoint_of(struct history *history)
     return is;
 }
 
-static void begin(struct history *history)
+static void begin(struct history *history, uint8_t level)
 {
     static const uint8_t secret[16] = {1};
     *history = (struct history){.table = lq_table_new(secret, 1), .random = 1, .seen = 1};
@@ -169,13 +255,22 @@ static void begin(struct history *history)
         .time_ms = 1000,
         .limits = {.keys = 20, .waiters_per_key = 6, .waiters = 60, .state_bytes = 20000}};
     lq_outcomes_init(&history->outcomes);
+    history->level = level;
+    if (level >= 2) {
+        lq_table_raise_level(history->table,
+                             &(struct lq_level_entry){
+                                 .level = level, .token = 1000, .instance = level >= 3 ? 7 : 0});
+        change_limits(history);
+    }
 }
 
-START_TEST(matches_release_0_1_0)
+START_TEST(matches_the_release)
 {
+    static const struct known *const releases[] = {NULL, level_1, level_2, level_3};
+    const struct known *known = releases[_i];
     struct history history;
-    begin(&history);
-    for (size_t at = 0; at < sizeof known / sizeof *known; at++) {
+    begin(&history, (uint8_t)_i);
+    for (size_t at = 0; at < CHECKPOINTS; at++) {
         struct known is;
         for (int i = 0; i < CHECKPOINT; i++) {
             step(&history);
@@ -191,17 +286,17 @@ START_TEST(matches_release_0_1_0)
 }
 END_TEST
 
-static Suite *table_level_1_suite(void)
+static Suite *released_levels_suite(void)
 {
-    Suite *suite = suite_create("table_level_1");
-    TCase *tcase = tcase_create("level 1");
+    Suite *suite = suite_create("table_released_levels");
+    TCase *tcase = tcase_create("released levels");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, matches_release_0_1_0);
+    tcase_add_loop_test(tcase, matches_the_release, 1, 4);
     suite_add_tcase(suite, tcase);
     return suite;
 }
 
 int main(void)
 {
-    return lq_test_run(table_level_1_suite());
+    return lq_test_run(released_levels_suite());
 }
