@@ -379,9 +379,19 @@ static void inject_flip(struct sim *sim)
 
 /* ---- Corruption of in-memory state. */
 
+static bool is_any_node_leaving(const struct sim *sim)
+{
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim->nodes[id].is_up && sim->nodes[id].is_leaving) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Corrupts a node's in-memory state by applying two commands that are not in the log. Their only
  * effect is a harmless record of a nonexistent node. But the node's state digest now differs from
- * that of its peers, so the node must stop. */
+ * that of its peers, so the node must stop. No other node may go down before that (enable_mix). */
 static void inject_corrupt_state(struct sim *sim)
 {
     struct sim_node *node = draw_victim(sim);
@@ -390,7 +400,7 @@ static void inject_corrupt_state(struct sim *sim)
     struct lq_outcomes outcomes;
     struct lq_table *table;
     struct lq_stamp stamp = {.limits = sim->replica.limits};
-    if (node == NULL || !sim_operator_can_lose(sim, node->id)) {
+    if (node == NULL || is_any_node_leaving(sim) || !sim_operator_can_lose(sim, node->id)) {
         return;
     }
     report_fault(sim, node, "its state is corrupted");

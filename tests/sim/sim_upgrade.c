@@ -100,6 +100,18 @@ static void step(struct sim *sim)
     }
 }
 
+/* A node that restarts now could install a snapshot of the corrupted state, and would have to stop
+ * too. */
+static bool is_corrupted_node_up(const struct sim *sim)
+{
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim->nodes[id].is_up && sim->nodes[id].is_corrupted) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_step(struct sim *sim, void *argument)
 {
     (void)argument;
@@ -110,7 +122,7 @@ static void on_step(struct sim *sim, void *argument)
         if (old != NULL) {
             switch_release(sim, old, LQ_LEVEL_MAX);
         }
-    } else if (!sim->is_calm && sim->now_us >= sim->upgrade.next_us) {
+    } else if (!sim->is_calm && sim->now_us >= sim->upgrade.next_us && !is_corrupted_node_up(sim)) {
         sim->upgrade.next_us = sim->now_us + sim_between(sim, 1, 8) * SIM_S;
         step(sim);
     }
