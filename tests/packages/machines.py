@@ -92,6 +92,7 @@ class Machine:
         self.number, self.host = number, "10.0.0.%d" % number
         self.folder = pathlib.Path(network.enter_context(tempfile.TemporaryDirectory(prefix="lqmachine-")))
         self.disk = self.folder / "disk"
+        self.network = network
         self.namespace = network.plug(self.host)
         self.process = self.init = None
         network.machines.append(self)
@@ -170,6 +171,9 @@ class Machine:
     def renumber(self, host):
         self.namespace.ip("address delete %s/24 dev eth0" % self.host, "address add %s/24 dev eth0" % host)
         self.host = host
+        # A stale ARP entry can outlast all retransmissions of a SYN.
+        for machine in self.network.machines:
+            machine.namespace.ip("neighbour flush dev eth0")
 
     def show(self, name, unit="loquetd"):
         return self.sh("systemctl show --value --property=%s %s" % (name, unit))
