@@ -372,12 +372,12 @@ jepsen_run() {
 # Tests the fault injection harness itself, then runs three mixed-fault tests: the release build, sanitizers with TLS,
 # and clock drift. They run in parallel because each has its own namespaces.
 jepsen() {
-    local seconds=${LQ_JEPSEN_SECONDS:-60} preset
+    local seconds=${LQ_JEPSEN_SECONDS:-60} runs=${LQ_JEPSEN_RUNS:-60} preset
     environment
     LOQUETD=$out/release/server/loquetd LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so tests/jepsen/run.py
     if [ -n "$long" ]; then
-        tests/jepsen/run.sh --runs 60 --time 90
-        with_tls tests/jepsen/run.sh --runs 10 --time 90
+        tests/jepsen/run.sh --runs "$runs" --time 90
+        with_tls tests/jepsen/run.sh --runs $(((runs + 5) / 6)) --time 90
         tests/jepsen/planted.py
         return
     fi
