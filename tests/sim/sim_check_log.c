@@ -188,7 +188,9 @@ static bool begin_entry(struct sim_observed_node *node, uint64_t index)
                  node->node, index, checks->n_entries - 1);
         return false;
     }
-    node->installed_index = index > node->index + 1 ? index - 1 : node->installed_index;
+    if (index > node->index + 1) {
+        sim_nodes_installed(node, index - 1);
+    }
     node->index = index;
     node->at = 0;
     node->is_entry_done = false;

@@ -95,6 +95,11 @@ static void check_digest(const struct sim_observed_node *node)
     }
 }
 
+void sim_nodes_installed(struct sim_observed_node *node, uint64_t index)
+{
+    node->installed_index = lq_later(node->installed_index, index);
+}
+
 static void check_indexes(struct sim_observed_node *node, const struct lq_replica_status *status)
 {
     struct sim_checks *checks = node->checks;
@@ -108,7 +113,8 @@ static void check_indexes(struct sim_observed_node *node, const struct lq_replic
     node->commit_index = status->commit_index;
     node->durable_index = status->durable_index;
     if (status->applied_index > node->index && (node->is_entry_done || node->index == 0)) {
-        node->index = node->installed_index = status->applied_index;
+        node->index = status->applied_index;
+        sim_nodes_installed(node, node->index);
         node->is_entry_done = true;
         sim_log_compare(node, node->index);
     }

@@ -75,11 +75,16 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
 void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_crash)
 {
     struct sim_observed_node *observed = node_at(checks, node);
+    struct lq_replica_status status;
     (void)is_crash;
     LQ_CHECK(observed->replica != NULL);
-    /* The node may have acknowledged a write to its peers since the checker last saw it, so refresh
-     * its durable index. */
-    observed->durable_index = lq_replica_status(observed->replica).durable_index;
+    /* Since the checker last saw it, the node may have acknowledged a write to its peers, or sent
+     * events after installing a snapshot. */
+    status = lq_replica_status(observed->replica);
+    observed->durable_index = status.durable_index;
+    if (status.applied_index > observed->index) {
+        sim_nodes_installed(observed, status.applied_index);
+    }
     observed->replica = NULL;
     observed->level_us = 0;
     disturb(checks);

@@ -292,6 +292,10 @@ void sim_leases_end(struct sim_checks *checks);
  * received their timestamp at or after `sent_us`. */
 void sim_leases_request_logged(struct sim_checks *checks, uint64_t sent_us);
 
+/* Records that the node has reached entry `index` through a snapshot. The record outlasts a restart
+ * from an older snapshot, because the resulting events may still be in transit. */
+void sim_nodes_installed(struct sim_observed_node *node, uint64_t index);
+
 void sim_nodes_check_iteration(struct sim_observed_node *node);
 
 /* Checks the durable index that the node reports (sim_check_durability.c). */
