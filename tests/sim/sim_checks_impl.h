@@ -16,8 +16,9 @@ struct sim_entry {
     bool is_known;    /* some node has started to apply the entry */
     bool is_complete; /* some node has applied the whole entry */
     bool has_digest;
-    uint64_t digest;   /* table digest after this entry */
-    uint64_t first_us; /* when the first node finished applying the entry */
+    uint64_t digest;     /* table digest after this entry */
+    uint64_t first_us;   /* when the first node finished applying the entry */
+    uint64_t first_term; /* the latest term that had a leader at that time */
     uint64_t stamp_ms;
 };
 
