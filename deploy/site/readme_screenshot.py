@@ -70,6 +70,7 @@ def take_screenshot() -> bytes:
     with contextlib.ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory())
         url = start_cluster(folder, cleanup)
+        run(LOQUET, "snapshot", "save", f"{folder}/backup")  # without a backup, the page shows a warning
         start_clients(cleanup)
         browser = start_browser(folder)
         cleanup.callback(browser.quit)
