@@ -393,10 +393,15 @@ START_TEST(child_process_is_refused)
     ck_assert_int_eq(loquet_lock_all(client, &for_set, &keys, &set, NULL), LOQUET_ACQUIRED);
     child = fork();
     if (child == 0) {
-        _exit(loquet_set_is_held(set) || loquet_set_release(set, NULL) != LOQUET_INVALID ||
-              loquet_observer_next(observer, LOQUET_FOREVER, &state, NULL) != LOQUET_INVALID ||
-              loquet_lead(client, &election, serve, NULL) != LOQUET_INVALID ||
-              !loquet_cancel_wait(election.cancel, LOQUET_FOREVER));
+        bool has_failed =
+            loquet_set_is_held(set) || loquet_set_release(set, NULL) != LOQUET_INVALID ||
+            loquet_observer_next(observer, LOQUET_FOREVER, &state, NULL) != LOQUET_INVALID ||
+            loquet_lead(client, &election, serve, NULL) != LOQUET_INVALID ||
+            !loquet_cancel_wait(election.cancel, LOQUET_FOREVER);
+        /* Only the parent has the test double's thread, so a leak check at exit would report that
+         * thread's memory. */
+        (void)execlp(has_failed ? "false" : "true", "child", (char *)NULL);
+        _exit(1);
     }
     ck_assert(waitpid(child, &status, 0) == child && status == 0);
     ck_assert_int_eq(loquet_set_release(set, NULL), LOQUET_RELEASED);
