@@ -7,6 +7,7 @@ import re
 import shlex
 import tempfile
 import time
+import urllib.error
 import urllib.request
 
 from lqshell import PATIENCE_S, run
@@ -105,16 +106,35 @@ class Pod:
         self.container = Container(self.kubelet.images[self.wanted["image"]], Host(self.kubelet.network), spec)
         pathlib.Path(f"exec.{self.namespace}.{self.name}").write_text(f'exec {shlex.join(self.container.inside([]))} "$@"\n')
 
-    def probe(self, kind):
+    def probe_status(self, kind):
+        """Returns the HTTP status of a probe, or None if there is no response. A probe that is not defined succeeds."""
         if kind not in self.wanted:
-            return True
+            return 200
         get = self.wanted[kind]["httpGet"]
         port = {each["name"]: each["containerPort"] for each in self.wanted["ports"]}[get["port"]]
         try:
             with urllib.request.urlopen(f"{get['scheme']}://{self.container.host.address}:{port}{get['path']}", timeout=PATIENCE_S):
-                return True
+                return 200
+        except urllib.error.HTTPError as response:
+            return response.code
         except OSError:
-            return False
+            return None
+
+    def probe(self, kind):
+        return self.probe_status(kind) == 200
+
+    def check_liveness(self):
+        """Fails on any error response, or if the pod does not respond for as long as its liveness probe allows.
+
+        A node that restarts in place under a new node ID closes its admin port for a moment.
+        """
+        began = time.monotonic()
+        while (status := self.probe_status("livenessProbe")) is None and self.container.runs():
+            probe = self.wanted["livenessProbe"]
+            if time.monotonic() - began >= (probe["failureThreshold"] - 1) * probe["periodSeconds"]:
+                break
+            time.sleep(0.1)
+        assert status == 200, f"{self.name} failed its liveness probe: {status or 'no response'}"
 
     def report(self, is_ready):
         if is_ready != self.is_ready:
@@ -130,7 +150,8 @@ class Pod:
         while not self.is_deleted:
             assert self.container.runs(), f"{self.name} has ended"
             has_started = has_started or self.probe("startupProbe")
-            assert not has_started or self.probe("livenessProbe"), f"{self.name} failed its liveness probe"
+            if has_started:
+                self.check_liveness()
             failures = 0 if has_started and self.probe("readinessProbe") else failures + 1
             probe = self.wanted.get("readinessProbe", {"failureThreshold": 1, "periodSeconds": 1})
             self.report(failures < (probe["failureThreshold"] if self.is_ready else 1))
