@@ -15,7 +15,9 @@ CTEST_PASSED_LIST = re.compile(r"^The following tests passed:\n(?:\t.*\n)*", re.
 # Check reports a failure (F) or an error (E) as FILE:LINE:F:GROUP:TEST:ITERATION: MESSAGE.
 CHECK_FAILURE = re.compile(r"^(?:.*/)?([^/:\n]+:\d+):[FE]:[^:\n]*:(\w+):(\d+): (.*)", re.M)
 # The failure lines of the project's own runners, the simulator and Ninja, of unittest, of Go, and of TAP (Node.js).
-OTHER_FAILURE = re.compile(r"^(?:FAILED:? (?!\()|={70}\n(?:FAIL|ERROR): |--- FAIL: |not ok \d+ - )(.+)", re.M)
+# The second group is the indented output that follows.
+OTHER_FAILURE = re.compile(r"^(?:FAILED:? (?!\()|={70}\n(?:FAIL|ERROR): |--- FAIL: |not ok \d+ - )(.+)((?:\n    .*)*)", re.M)
+EXCEPTION = re.compile(r"^    ([\w.]+(?:Error|Exception|Expired): .+)", re.M)
 
 
 @dataclasses.dataclass
@@ -41,9 +43,10 @@ def failed_ctest_tests(log: str) -> list[CtestTest]:
 
 
 def failed_cases(output: str) -> list[str]:
-    """Returns the failed test cases that `output` names, without duplicates."""
+    """Returns the failed test cases that `output` names, without duplicates, each with its last exception if it has one."""
     checks = [f"{name}[{iteration}] at {place}: {message}" for place, name, iteration, message in CHECK_FAILURE.findall(output)]
-    return list(dict.fromkeys(checks + OTHER_FAILURE.findall(output)))
+    others = [": ".join([name, *EXCEPTION.findall(details)[-1:]]) for name, details in OTHER_FAILURE.findall(output)]
+    return list(dict.fromkeys(checks + others))
 
 
 def failed_tests(log: str) -> list[str]:

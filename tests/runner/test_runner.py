@@ -116,6 +116,10 @@ class Failures(unittest.TestCase):
         self.assertEqual(self.summary("no name"), ["FAILED p: exit status 1"])
         self.assertEqual(self.summary(f"{CHECK_ERROR}\n{ONE}", 0), [])
 
+    def test_the_last_exception_of_a_test_is_named(self):
+        log = "FAILED a\n    AssertionError: outer\n    a log line\n    AssertionError: inner\n    \n\nFAILED b\n\n    OSError: unrelated"
+        self.assertEqual(self.summary(log), ["FAILED p: exit status 1: a: AssertionError: inner", "FAILED p: exit status 1: b"])
+
     def test_the_summary_stays_short(self):
         lines = self.summary("".join(f"FAILED {i}{'x' * 1000}\n" for i in range(100)))
         self.assertEqual(lines[5:], ["FAILED p: exit status 1: and 95 more"])
