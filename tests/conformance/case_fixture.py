@@ -16,7 +16,7 @@ from time import monotonic as now
 from typing import Callable, NamedTuple
 
 import frames
-from driver_process import TIMEOUT, Client, Program, need
+from driver_process import TIMEOUT, Client, Inconclusive, Program, need
 from scripted_server import Connection, Server
 
 SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
@@ -25,6 +25,7 @@ REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "
 # Even with the best clock, a client may consider a lock held for at most this fraction of the lease.
 MAX_CLAIMED_FRACTION = 0.98
 POLL = 0.03
+ROUND_TRIP = 0.1  # seconds within which a scripted server's response reaches the client, unless the machine stalls
 LEVEL_3 = {"level": 3, "instance": 7}  # the traits of a server that supports every frame
 
 CASES = {}
@@ -235,6 +236,18 @@ class Scene:
             return client.release(lock) if kind == "R" else client.renew(lock)
         self.on.pop(kind, None)
         return client.who() if kind == "W" else client.acquire(wait=10)
+
+    async def expect_refused(self, call):
+        """Checks that a release, renewal or query ends as unavailable if the servers refuse every attempt.
+
+        If a retry happens to be in flight when the call times out, the correct result is "unknown", which proves nothing.
+        """
+        if (await call).word == "unknown":
+            await asyncio.sleep(ROUND_TRIP)
+            last_moment = call.began + REQUEST_TIMEOUT - ROUND_TRIP
+            in_flight = any(request.at >= max(last_moment, call.ended - ROUND_TRIP) for request in self.requests if request.kind in "RKW")
+            need(not in_flight, "a retry was in flight when the call timed out", Inconclusive)
+        took(await call.gives("unavailable"), 0, REQUEST_TIMEOUT)
 
     async def expect_silence(self, seconds=2.5):
         """Checks that the client stops sending. The default is long enough to see the ping for a pending request."""

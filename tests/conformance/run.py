@@ -20,12 +20,12 @@ from time import monotonic as now
 import suite_paths  # noqa: F401
 import cases  # noqa: F401
 from mutants import MISTAKES
-from driver_process import Lie, Program, Failure, drivers, summary
+from driver_process import Inconclusive, Lie, Program, Failure, drivers, summary
 from case_fixture import CASES, Scene, Skipped, together, until
 from stall_monitor import StallMonitor, cpu_wait
 
 START_EVERY = 0.03  # seconds between case starts; cases run concurrently and mostly sleep
-STALL = 0.1  # seconds; a failed case is retried only if the machine or the suite stalled at least this long
+STALL = 0.1  # seconds; a case that the client failed is retried only if the machine or the suite stalled at least this long
 TRIES = 4
 TRACE_LINES = 40
 
@@ -96,6 +96,9 @@ class Run:
             problem = problem or "the mutant was not caught"
             if not tries_left or any(isinstance(each, Lie) for each in scene.problems):
                 break
+            if scene.problems and all(isinstance(each, Inconclusive) for each in scene.problems):
+                retries.append(f"attempt {len(retries) + 1} was inconclusive ({problem})")
+                continue
             stall = await self.stall_since(scene.began)
             if stall < STALL:
                 break

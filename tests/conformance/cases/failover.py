@@ -97,7 +97,7 @@ async def unanswered(s, kind, later):
 async def no_leader(s, kind):
     call = await s.start_call(await s.start(2), kind)
     s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
-    took(await call.gives("unavailable"), 0, REQUEST_TIMEOUT)
+    await s.expect_refused(call)
 
 
 @case("With wait 0, a cluster without a leader is unavailable at once, and is used again when it has one")

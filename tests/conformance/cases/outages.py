@@ -25,6 +25,11 @@ async def quarantined(call, least, most):
     need("quarantine" in call.text, f"the message is {call.text!r}")
 
 
+async def renewal_quarantined(s, call):
+    await s.expect_refused(call)
+    await quarantined(call, 0, REQUEST_TIMEOUT)
+
+
 @case("An acquire in a quarantine is unavailable, and says why", servers=(1, 3), wait=(0, 1.5), lease=(30, 1800))
 async def acquire_in_quarantine(s, servers, wait, lease):
     await s.listen(servers, level=3, instance=7)
@@ -41,7 +46,7 @@ async def holder_in_quarantine(s, servers, connection):
     if connection == "new":
         locks[0].request.conn.cut()
     took(await client.release(locks[0]).gives("ok"), 0, 1)
-    await quarantined(client.renew(locks[1]), 0, REQUEST_TIMEOUT)
+    await renewal_quarantined(s, client.renew(locks[1]))
     took(await client.release(locks[1]).gives("ok"), 0, 1.5)
 
 
@@ -65,7 +70,7 @@ async def crossing_quarantine(s, call):
     lock = await s.hold(client)
     s.on.update(dict.fromkeys("AK", lambda request: s.fail(request, frames.QUARANTINE)))
     if call == "renew":
-        await quarantined(client.renew(lock), 0, REQUEST_TIMEOUT)
+        await renewal_quarantined(s, client.renew(lock))
     else:
         wait = 1.5 if call == "wait" else 0
         await quarantined(client.acquire(wait=wait), wait, wait)
