@@ -1,6 +1,7 @@
 """Checks the packages and unit files without installing them."""
 
 import re
+import tempfile
 import unittest
 
 from machines import ENVIRONMENT, NEW, TOP, call
@@ -13,7 +14,8 @@ def settings(unit):
 
 class Contents(unittest.TestCase):
     def test_lintian_is_clean(self):
-        self.assertEqual(call("lintian", "--allow-root", "--show-overrides", *NEW.glob("*.changes"), env=ENVIRONMENT), "")
+        environment = ENVIRONMENT | {"TMPDIR": self.enterContext(tempfile.TemporaryDirectory())}  # lintian leaves files there
+        self.assertEqual(call("lintian", "--allow-root", "--show-overrides", *NEW.glob("*.changes"), env=environment), "")
 
     def test_libraft_is_linked_statically(self):
         self.assertNotIn("raft", field("loquetd", "Depends"))
