@@ -13,6 +13,7 @@ from history import ANY_NODE, NS
 
 FOREVER = 1 << 62
 STALE_NS = NS // 4  # of the shortest lease, 1 s
+HOLDER_QUERY_NS = NS  # how long the HTTP API waits for the holder of a key that it could not acquire
 
 
 class Limits(NamedTuple):
@@ -236,6 +237,13 @@ class Case:
         return conn.closed - open_since > STALE_NS and any(
             fault.is_slow and fault.begin < conn.closed and (fault.end is None or fault.end > open_since)
             for fault in self.history.faults
+        )
+
+    def delayed_holder_query(self, conn):
+        """Whether a fault of any node may explain why an HTTP connection ended with a "held" response that lacks the
+        holder. The server closes the connection after that response, because its query is still pending."""
+        return conn.close_event["why"] == "query_timeout" and any(
+            self._may_matter(fault, conn.closed - HOLDER_QUERY_NS, conn.closed, echo=0) for fault in self.history.faults
         )
 
     def quieted(self, conn, begin, end):

@@ -92,7 +92,7 @@ class ResponseParser:
         if not self.requests or (status.split()[1] == "200") == ("error" in body):
             raise lqwire.ProtocolViolation(f"unexpected response: {status} {body}")
         if headers.get("connection") == "close":
-            self.end = "closed by the server"
+            self.end = "query_timeout" if body.get("error") == "held" and "holders" not in body else "closed by the server"
         return [body]
 
     def _chunk(self):

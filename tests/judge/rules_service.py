@@ -20,7 +20,7 @@ def check_connections(case):
             case.report("connections", "E %s without a fault of node %s" % (conn.error.get("code"), conn.node), conn.error)
         elif conn.close_event is not None and conn.close_event["why"] != "own":
             is_due = conn.shut is not None and all(operation.outcome for operation in conn.operations)
-            is_excused = case.excused(conn.node, conn.closed, conn.closed) or case.slowed(conn)
+            is_excused = case.excused(conn.node, conn.closed, conn.closed) or case.slowed(conn) or case.delayed_holder_query(conn)
             if conn.error is None and not is_due and not is_excused:
                 text = "the connection of client %s ended (%s), though node %s was up" % (
                     conn.client, conn.close_event["why"], conn.node)  # fmt: skip

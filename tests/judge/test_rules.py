@@ -229,6 +229,13 @@ class RulesTest(StoryCase):
         self.bad("connections", ".1 - fault 1 2 slow\n .2 a > P 1\n .3 a < P 1\n .9 a closes eof\n 1 - end")
         self.bad("connections", ".1 - fault 1 2 slow\n .2 - healed 1\n .3 a > A k 1 5 1\n 1 a closes eof\n 2 - end")
 
+    def test_an_http_holder_query_may_time_out_during_a_fault_of_any_node(self):
+        story = "%s .3 a > A k 1 0 1\n 3 a < T k 1\n 3 a closes %s\n 4 - end"
+        held = "0 b > A k 2 0 9\n .1 b < A k 2 5\n"
+        self.good(story % (held + ".2 - fault 1 2\n 2.5 - healed 1\n", "query_timeout"))
+        self.bad("connections", story % (held + ".2 - fault 1 2\n 2.5 - healed 1\n", "eof"))
+        self.bad("connections", story % (held + ".2 - fault 1 2\n .4 - healed 1\n", "query_timeout"))
+
     def test_a_half_close_is_answered(self):
         begin = "0 a > A k 1 0 9\n .1 a < A k 1 5\n .2 a > R k 5\n .2 a shut\n"
         self.good(begin + ".3 a < R k 5\n .4 a closes eof\n 1 - end")
