@@ -11,7 +11,7 @@ import time
 
 from librarycase import USERS, ClusterCase
 
-CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or (2000 if os.environ.get("LQ_LONG") else 100))
+CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or 100)
 IN_A_PROCESS = min(250, 1 + CLIENTS // 8)
 KILL_AFTER = 3.2  # seconds; just before the renewals, which are due after a third of the 10 s lease
 

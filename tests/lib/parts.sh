@@ -388,12 +388,17 @@ jepsen() {
     wait
 }
 
+# library_tests NAME...: runs these tests of the C library against real clusters.
+library_tests() {
+    environment
+    export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/c/examples
+    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client "$@"
+}
+
 # Tests the C library against a cluster during faults and planned restarts, and runs the examples.
 library() {
-    environment
     default_to LQ_LIBRARY_SECONDS 25 600
-    export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/c/examples
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client test_examples test_faults test_planned "$@"
+    library_tests test_examples test_faults test_planned "$@"
 }
 
 # Tests embedding the client library in other projects.
@@ -435,6 +440,11 @@ tls_library() {
     default_to LQ_LIBRARY_SECONDS 12 600
     run_ctest release -R '^unit\.client_(blocking|fork|shared_locks_api|dns|threads|uv|uv_fork|uv_holders)$'
     library test_reconnect_storm
+}
+
+# The handshakes of this many clients need both cores to finish within a lease, so this part must run alone.
+tls_storm() {
+    LQ_STORM_CLIENTS=${LQ_STORM_CLIENTS:-2000} library_tests test_reconnect_storm
 }
 
 # ---- Clients in other languages, and release artifacts.
