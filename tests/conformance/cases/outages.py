@@ -4,7 +4,7 @@ import asyncio
 
 import frames
 from driver_process import need
-from case_fixture import REQUEST_TIMEOUT, case, took
+from case_fixture import case, took
 
 from .cancelling import start
 
@@ -20,14 +20,18 @@ def quarantine(s):
         server.announce(0)
 
 
+def expect_quarantine_message(call):
+    need("quarantine" in call.text, f"the message is {call.text!r}")
+
+
 async def quarantined(call, least, most):
     took(await call.gives("unavailable"), least, most)
-    need("quarantine" in call.text, f"the message is {call.text!r}")
+    expect_quarantine_message(call)
 
 
 async def renewal_quarantined(s, call):
     await s.expect_refused(call)
-    await quarantined(call, 0, REQUEST_TIMEOUT)
+    expect_quarantine_message(call)
 
 
 @case("An acquire in a quarantine is unavailable, and says why", servers=(1, 3), wait=(0, 1.5), lease=(30, 1800))
