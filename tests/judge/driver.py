@@ -319,6 +319,7 @@ class Driver:
         self.keys = ["%skey-%d" % (prefix, n) for n in range(options.get("keys") or 512)]
         self.hot_keys = ["%shot-%d" % (prefix, n) for n in range(options.get("hot_keys") or 3)]
         self.crowd_key, self.sleepers_key, self.brinks_key = prefix + "crowd", prefix + "sleepers", prefix + "brinks"
+        self.brink_delay_s = 0.99  # from a grant to its renewal; the Brink clients adjust it together
         self.read_keys = ["%sread-%d" % (prefix, n) for n in range(2)]
         self.slots_keys = ["%sslots-%d" % (prefix, n) for n in range(2)]
         self.election_keys = ["%selection-%d" % (prefix, n) for n in range(3)]  # The last one may have two holders.

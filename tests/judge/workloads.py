@@ -179,25 +179,39 @@ class Long(Client):
 
 
 class Brink(Client):
-    """Renews as its lease ends, a little earlier or later, while another of its kind waits for the key."""
+    """Renews just as its lease expires, while another Brink client waits for the key.
+
+    The right moment depends on the latency. Each successful renewal therefore delays the next one, and each failed renewal
+    brings it forward twice as far, so about two thirds succeed.
+    """
 
     leases = (1,)
     waits = (5, 10)
+    step_s = 0.005
+    renewing = None  # the token whose renewal has no response yet
 
     def key(self):
         return self.driver.brinks_key
 
     def granted(self, key, token):
-        self.driver.after(self.random.uniform(0.97, 1.01), lambda: self._renew(key, token))
+        self.driver.after(self.driver.brink_delay_s + self.random.uniform(-0.02, 0.02), lambda: self._renew(key, token))
 
     def _renew(self, key, token):
         if self.is_up and token in self.holds and not self.driver.ending:
+            self.renewing = token
             self.wire.ask(("K", key, {"token": token, "lease": 1}))
         else:
             self.release(key, token)
 
+    def disconnected(self):
+        self.renewing = None
+        super().disconnected()
+
     def answered(self, answer):
         super().answered(answer)
+        if answer.op in "KN" and answer.token == self.renewing:
+            self.renewing = None
+            self.driver.brink_delay_s += self.step_s if answer.op == "K" else -2 * self.step_s
         if answer.op == "K":
             key = answer.key.decode("latin-1")
             self.driver.after(self.random.uniform(0.3, 0.6), lambda: self.release(key, answer.token))
