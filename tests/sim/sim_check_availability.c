@@ -38,7 +38,8 @@ bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node
  * LONG_PAUSE_US.
  *
  * Pauses are grouped like this because a brief recovery may not help clients. A new leader may
- * commit a few entries, and stall again before the waiting requests reach it. */
+ * commit a few entries, and stall again before the waiting requests reach it. For the same reason,
+ * an outage is not over until commits have flowed for MIN_PAUSE_US. */
 #define LONG_PAUSE_US (UINT64_C(1500) * SIM_MS)
 #define MIN_PAUSE_US  (UINT64_C(300) * SIM_MS)
 
@@ -70,7 +71,7 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
 static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 {
     struct outage outage = {0};
-    uint64_t from_us = us;
+    uint64_t from_us = us, now_us = sim_now(checks->sim);
     size_t i = checks->n_entries;
     while (i > 0 &&
            (checks->entries[i - 1].first_us == 0 || checks->entries[i - 1].first_us > us)) {
@@ -83,7 +84,11 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
             from_us = at_us;
         }
     }
-    add_pause(&outage, from_us, sim_now(checks->sim));
+    add_pause(&outage, from_us, now_us);
+    if (outage.has_long_pause && now_us - outage.to_us < MIN_PAUSE_US &&
+        now_us - outage.from_us > outage.longest_us) {
+        return now_us - outage.from_us;
+    }
     return outage.longest_us;
 }
 

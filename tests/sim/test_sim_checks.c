@@ -539,6 +539,22 @@ START_TEST(allows_close_when_short_pause_precedes_outage)
 }
 END_TEST
 
+/* After an outage, the node must resubmit the request and wait for several more commits. On a slow
+ * disk, that can take the rest of the request's time. */
+START_TEST(allows_close_just_after_outage)
+{
+    two_outages(4800 * SIM_MS, 100 * SIM_MS, 0);
+    passes();
+}
+END_TEST
+
+START_TEST(detects_close_soon_after_outage)
+{
+    two_outages(4800 * SIM_MS, 300 * SIM_MS, 0);
+    fails("service: healthy node 2 reset");
+}
+END_TEST
+
 START_TEST(detects_close_after_only_short_pauses)
 {
     uint64_t since_us = sim.now_us;
@@ -677,6 +693,8 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, allows_close_during_outage);
     tcase_add_test(tcase, allows_close_during_briefly_interrupted_outage);
     tcase_add_test(tcase, allows_close_when_short_pause_precedes_outage);
+    tcase_add_test(tcase, allows_close_just_after_outage);
+    tcase_add_test(tcase, detects_close_soon_after_outage);
     tcase_add_test(tcase, detects_close_after_only_short_pauses);
     tcase_add_test(tcase, detects_close_after_outage_ended);
     tcase_add_test(tcase, detects_missing_response);
