@@ -270,6 +270,17 @@ START_TEST(hint_waits_for_level_3)
 }
 END_TEST
 
+/* Each retry would replace the connection, and the cause is likely to persist. */
+START_TEST(hint_ends_after_an_unknown_reason)
+{
+    keep(1, 3);
+    lq_core_tick(core, 1000);
+    refuse(live, expect_frame(live, 'O', 1000), 99, 1000);
+    ck_assert_int_eq(lease.hint->phase, LQ_CLIENT_WATCH_ENDED);
+    ck_assert_int_eq(lease.state, LQ_LEASE_AUTO_RENEWED);
+}
+END_TEST
+
 START_TEST(watch_in_backoff_delays_no_call)
 {
     observe();
@@ -298,6 +309,7 @@ int main(void)
     tcase_add_loop_test(tcase, level_3_requests_are_not_sent_to_older_servers, 0, 2);
     tcase_add_loop_test(tcase, every_event_causes_a_renewal, 0, 2);
     tcase_add_test(tcase, hint_waits_for_level_3);
+    tcase_add_test(tcase, hint_ends_after_an_unknown_reason);
     tcase_add_test(tcase, watch_in_backoff_delays_no_call);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

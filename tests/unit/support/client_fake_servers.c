@@ -106,8 +106,12 @@ static void send_not_executed(struct conn *conn, uint8_t op, const struct lq_fra
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, LQ_REASON_QUARANTINE,
                                       UNKNOWN_REASON};
+    uint8_t reason = reasons[is_unready(conn) ? below(chance(9) ? 4 : 3) : 3];
 
-    send_failed(conn, op, request, reasons[is_unready(conn) ? below(chance(9) ? 4 : 3) : 3]);
+    if (op == LQ_OP_WATCH && reason == UNKNOWN_REASON) {
+        model.observed[request->key_len - 1U].refused_ms = model.now_ms;
+    }
+    send_failed(conn, op, request, reason);
 }
 
 static void send_info(struct conn *conn)

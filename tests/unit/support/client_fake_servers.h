@@ -102,6 +102,7 @@ struct model_watch {
 struct observed {
     uint64_t tokens; /* a digest of the holders' tokens */
     uint64_t changed_ms;
+    uint64_t refused_ms; /* when a server last refused a watch with UNKNOWN_REASON; or 0 */
     struct lq_client_watch *watch; /* NULL if the key is not observed */
     struct lq_key_state state;
 };

@@ -168,7 +168,9 @@ void check_watches(void)
     }
     for (size_t i = 0; i < model.n_calls; i++) {
         const struct call *call = &model.calls[i];
+        /* After a refusal for an unknown reason, a lease may continue without its watch. */
         MUST(call->forced_ms == 0 || call->lease.state != LQ_LEASE_AUTO_RENEWED ||
+                 model.observed[call->key].refused_ms >= call->kept_ms ||
                  !is_settled(lq_later(call->forced_ms, call->kept_ms + LQ_HINT_AFTER_MS)),
              "a forced release was not noticed early");
     }
