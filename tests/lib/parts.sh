@@ -233,20 +233,29 @@ sim_planted() {
     [ $bad -eq 0 ]
 }
 
+# last_check_message OUTPUT: prints the last line of a unit test's output, in a form that the runner does not count as a
+# failed test.
+last_check_message() {
+    sed -nE '$ { s/^.*\/([^/:]+:[0-9]+):[FE]:[^:]*:[^:]*:[0-9]+:/\1:/; p }' <<<"$1"
+}
+
 # Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted_faults.h counts as one test. With
 # the mutant, the randomized test must fail a check or an assertion. Without it, the same seed must pass.
 client_planted() {
-    local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/test_client_random
+    local fault name found plain seed good=0 bad=0 test=$out/planted/tests/unit/test_client_random
     default_to LQ_SEEDS 20 200
     while read -r fault name; do
         found=$(LQ_PLANT=$fault "$test" 2>&1) && found="passed: $found"
         seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
-        if grep -qE ':F:client random:|check failed: ' <<<"$found" && LQ_SEED=$seed "$test" >/dev/null; then
-            echo "$name ($fault): seed $seed: $(tail -n 1 <<<"$found")"
-            good=$((good + 1))
-        else
-            printf 'FAILED %s (%s): not detected, or the seed also fails without the mutant:\n%s\n' "$name" "$fault" "$found"
+        if ! grep -qE ':F:client random:|check failed: ' <<<"$found"; then
+            printf 'FAILED %s (%s): not detected:\n%s\n' "$name" "$fault" "$found"
             bad=$((bad + 1))
+        elif ! plain=$(LQ_SEED=$seed "$test" 2>&1); then
+            echo "FAILED $name ($fault): seed $seed also fails without the mutant: $(last_check_message "$plain")"
+            bad=$((bad + 1))
+        else
+            echo "$name ($fault): seed $seed: $(last_check_message "$found")"
+            good=$((good + 1))
         fi
     done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted_faults.h)
     echo "$good passed, $bad failed"
