@@ -94,11 +94,11 @@ unit() {
         ctest_limit=580
         # Skip client_package, which compiles programs, and client_tls, whose handshakes are too slow under valgrind.
         leave_out=(-E 'client_package|client_tls')
-        export LQ_LAUNCHER=$valgrind
         export CK_TIMEOUT_MULTIPLIER=20
         default_to LQ_SEEDS 1 20
         default_to LQ_OPS 1500 500000
         default_to LQ_THREADS 100 1000
+        export LQ_LAUNCHER="$valgrind --max-threads=$((LQ_THREADS + 500))" # the default limit is 500
         ;;
     *emulated)
         ctest_limit=580
