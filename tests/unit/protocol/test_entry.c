@@ -7,6 +7,7 @@
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_test.h"
+#include "support/fast_assert.h"
 
 #include <string.h>
 
@@ -96,32 +97,32 @@ static struct lq_command draw(struct lq_rand *rand, uint8_t type, uint8_t key[LQ
 
 static void assert_equal(const struct lq_command *got, const struct lq_command *wanted)
 {
-    ck_assert_uint_eq(got->type, wanted->type);
-    ck_assert_uint_eq(got->wait_ms, wanted->wait_ms);
-    ck_assert_uint_eq(got->lease_ms, wanted->lease_ms);
-    ck_assert_uint_eq(got->limit, wanted->limit);
-    ck_assert_uint_eq(got->index, wanted->index);
-    ck_assert_uint_eq(got->origin.node, wanted->origin.node);
-    ck_assert_uint_eq(got->origin.incarnation, wanted->origin.incarnation);
-    ck_assert_uint_eq(got->seq, wanted->seq);
-    ck_assert_uint_eq(got->owner, wanted->owner);
-    ck_assert_uint_eq(got->token, wanted->token);
-    ck_assert_uint_eq(got->target, wanted->target);
-    ck_assert_uint_eq(got->key_len, wanted->key_len);
+    LQ_FAST_ASSERT(got->type == wanted->type);
+    LQ_FAST_ASSERT(got->wait_ms == wanted->wait_ms);
+    LQ_FAST_ASSERT(got->lease_ms == wanted->lease_ms);
+    LQ_FAST_ASSERT(got->limit == wanted->limit);
+    LQ_FAST_ASSERT(got->index == wanted->index);
+    LQ_FAST_ASSERT(got->origin.node == wanted->origin.node);
+    LQ_FAST_ASSERT(got->origin.incarnation == wanted->origin.incarnation);
+    LQ_FAST_ASSERT(got->seq == wanted->seq);
+    LQ_FAST_ASSERT(got->owner == wanted->owner);
+    LQ_FAST_ASSERT(got->token == wanted->token);
+    LQ_FAST_ASSERT(got->target == wanted->target);
+    LQ_FAST_ASSERT(got->key_len == wanted->key_len);
     if (wanted->key_len > 0) {
-        ck_assert_mem_eq(got->key, wanted->key, wanted->key_len);
+        LQ_FAST_ASSERT(memcmp(got->key, wanted->key, wanted->key_len) == 0);
     }
-    ck_assert_uint_eq(got->reason_len, wanted->reason_len);
+    LQ_FAST_ASSERT(got->reason_len == wanted->reason_len);
     if (wanted->reason_len > 0) {
-        ck_assert_mem_eq(got->reason, wanted->reason, wanted->reason_len);
+        LQ_FAST_ASSERT(memcmp(got->reason, wanted->reason, wanted->reason_len) == 0);
     }
-    ck_assert_uint_eq(got->value_len, wanted->value_len);
+    LQ_FAST_ASSERT(got->value_len == wanted->value_len);
     if (wanted->value_len > 0) {
-        ck_assert_mem_eq(got->value, wanted->value, wanted->value_len);
+        LQ_FAST_ASSERT(memcmp(got->value, wanted->value, wanted->value_len) == 0);
     }
-    ck_assert_uint_eq(got->name_len, wanted->name_len);
+    LQ_FAST_ASSERT(got->name_len == wanted->name_len);
     if (wanted->name_len > 0) {
-        ck_assert_mem_eq(got->name, wanted->name, wanted->name_len);
+        LQ_FAST_ASSERT(memcmp(got->name, wanted->name, wanted->name_len) == 0);
     }
 }
 
@@ -188,13 +189,13 @@ START_TEST(encoding_round_trips)
         struct lq_command command;
         lq_buffer_init(&out);
         write_entry(&out, &rand, &script);
-        ck_assert(lq_entry_open(&commands, out.bytes, out.len));
-        ck_assert_mem_eq(&commands.stamp, &stamp, sizeof stamp);
+        LQ_FAST_ASSERT(lq_entry_open(&commands, out.bytes, out.len));
+        LQ_FAST_ASSERT(memcmp(&commands.stamp, &stamp, sizeof stamp) == 0);
         for (size_t i = 0; i < script.n; i++) {
-            ck_assert_int_eq(lq_commands_next(&commands, &command), LQ_COMMANDS_ONE);
+            LQ_FAST_ASSERT(lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE);
             assert_equal(&command, &script.commands[i]);
         }
-        ck_assert_int_eq(lq_commands_next(&commands, &command), LQ_COMMANDS_END);
+        LQ_FAST_ASSERT(lq_commands_next(&commands, &command) == LQ_COMMANDS_END);
         lq_buffer_done(&out);
     }
 }

@@ -2,6 +2,7 @@
  * valid, damaged and truncated streams satisfy the properties in lq_frame_properties.h. LQ_SEEDS
  * sets the number of rounds. */
 #include "lq_frame_properties.h"
+#include "support/fast_assert.h"
 
 #include <string.h>
 
@@ -44,15 +45,15 @@ static void feed(const struct lq_direction *direction, const struct stream *stre
         end += piece < stream->len - end ? piece : stream->len - end;
         while (direction->decode(stream->bytes + begin, end - begin, &frame, &used) ==
                LQ_DECODED_FRAME) {
-            ck_assert_int_lt(n, FRAMES);
-            ck_assert(lq_props_equal(&frame, &stream->frames[n]));
+            LQ_FAST_ASSERT(n < FRAMES);
+            LQ_FAST_ASSERT(lq_props_equal(&frame, &stream->frames[n]));
             begin += used;
             n++;
         }
-        ck_assert_uint_lt(end - begin, LQ_FRAME_MAX);
+        LQ_FAST_ASSERT(end - begin < LQ_FRAME_MAX);
     }
-    ck_assert_int_eq(n, FRAMES);
-    ck_assert_uint_eq(begin, stream->len);
+    LQ_FAST_ASSERT(n == FRAMES);
+    LQ_FAST_ASSERT(begin == stream->len);
 }
 
 START_TEST(any_split_gives_the_same_frames)

@@ -4,6 +4,7 @@
 #include "lq_mem.h"
 #include "lq_peer_message.h"
 #include "lq_test.h"
+#include "support/fast_assert.h"
 
 #include <signal.h>
 #include <string.h>
@@ -241,14 +242,14 @@ START_TEST(encoding_round_trips)
         const uint8_t *body;
         size_t body_len, used;
         struct lq_message message;
-        ck_assert(lq_message_unframe(out.bytes, out.len, LQ_MESSAGE_MAX, &body, &body_len, &used) ==
-                      LQ_FRAMED_ONE &&
-                  used == out.len && body_len == out.len - LQ_MESSAGE_LEN_BYTES);
-        ck_assert_msg(lq_message_decode(body, body_len, &message) &&
-                          is_equal(&message, &sample->message) &&
-                          (kind != LQ_MESSAGE_APPEND || has_entries(&message, sample)) &&
-                          (!lq_message_has_outcomes(kind) || has_outcomes(&message, sample)),
-                      "a message of kind %u", kind);
+        LQ_FAST_ASSERT(lq_message_unframe(out.bytes, out.len, LQ_MESSAGE_MAX, &body, &body_len,
+                                          &used) == LQ_FRAMED_ONE &&
+                       used == out.len && body_len == out.len - LQ_MESSAGE_LEN_BYTES);
+        LQ_FAST_ASSERT_MSG(lq_message_decode(body, body_len, &message) &&
+                               is_equal(&message, &sample->message) &&
+                               (kind != LQ_MESSAGE_APPEND || has_entries(&message, sample)) &&
+                               (!lq_message_has_outcomes(kind) || has_outcomes(&message, sample)),
+                           "a message of kind %u", kind);
         lq_buffer_done(&out);
     }
 }

@@ -4,6 +4,7 @@
 #include "lq_mem.h"
 #include "lq_snapshot.h"
 #include "lq_test.h"
+#include "support/fast_assert.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -140,7 +141,7 @@ static void open_or_close(struct bench *bench)
 static void apply_own(struct bench *bench, struct lq_command command)
 {
     uint8_t key[64]; /* copy the key, because the original is freed with its lock */
-    ck_assert_uint_le(command.key_len, sizeof key);
+    LQ_FAST_ASSERT(command.key_len <= sizeof key);
     memcpy(key, command.key, command.key_len);
     command.key = key;
     apply(bench, &command);
@@ -184,15 +185,15 @@ static struct lq_buffer take(struct lq_table *table)
 {
     struct lq_buffer out = {0};
     struct lq_snapshot *snapshot = lq_snapshot_begin(table, &out);
-    ck_assert(lq_snapshot_step(snapshot, UINT64_MAX, &out));
+    LQ_FAST_ASSERT(lq_snapshot_step(snapshot, UINT64_MAX, &out));
     lq_snapshot_end(snapshot);
     return out;
 }
 
 static void assert_same_bytes(const struct lq_buffer *a, const struct lq_buffer *b)
 {
-    ck_assert_uint_eq(a->len, b->len);
-    ck_assert_mem_eq(a->bytes, b->bytes, a->len);
+    LQ_FAST_ASSERT(a->len == b->len);
+    LQ_FAST_ASSERT(memcmp(a->bytes, b->bytes, a->len) == 0);
 }
 
 /* Writes a snapshot in small steps, and applies commands between the steps. Compares the result
@@ -244,17 +245,17 @@ START_TEST(a_restored_table_behaves_like_the_original)
         while (!lq_table_free_part(bench.tables[1], 7)) {
         }
         bench.tables[1] = lq_snapshot_restore(bytes.bytes, bytes.len, other_secret);
-        ck_assert_ptr_nonnull(bench.tables[1]);
+        LQ_FAST_ASSERT(bench.tables[1] != NULL);
         if (i == 100) {
             raise(&bench);
         }
-        ck_assert_uint_eq(lq_table_digest(bench.tables[1]), lq_table_digest(bench.tables[0]));
+        LQ_FAST_ASSERT(lq_table_digest(bench.tables[1]) == lq_table_digest(bench.tables[0]));
         for (int n = 0; n < 200; n++) {
             step(&bench);
-            ck_assert_uint_eq(lq_table_digest(bench.tables[1]), lq_table_digest(bench.tables[0]));
+            LQ_FAST_ASSERT(lq_table_digest(bench.tables[1]) == lq_table_digest(bench.tables[0]));
         }
-        ck_assert_uint_eq(lq_table_digest_recomputed(bench.tables[1]),
-                          lq_table_digest(bench.tables[1]));
+        LQ_FAST_ASSERT(lq_table_digest_recomputed(bench.tables[1]) ==
+                       lq_table_digest(bench.tables[1]));
         lq_buffer_done(&bytes);
         bytes = take(bench.tables[0]);
         again = take(bench.tables[1]);

@@ -2,6 +2,7 @@
  * of the table at the reported point in time. */
 #include "lq_listing.h"
 #include "lq_test.h"
+#include "support/fast_assert.h"
 #include "table_rig.h"
 
 #include <inttypes.h>
@@ -103,18 +104,18 @@ static void assert_shows(const struct lq_listing *listing, const struct seen *th
                          const struct lq_listing_query *query)
 {
     struct seen rows[KEYS];
-    ck_assert_uint_eq(listing->n, expect(then, query, rows));
+    LQ_FAST_ASSERT(listing->n == expect(then, query, rows));
     for (size_t i = 0; i < listing->n; i++) {
         const struct lq_row *row = listing->rows[i];
         const struct lq_holder *wanted = &rows[i].holder;
-        ck_assert_msg(row->key_len == strlen(rows[i].key) &&
-                          memcmp(row->key, rows[i].key, row->key_len) == 0 &&
-                          row->holder.token == wanted->token &&
-                          row->holder.end_ms == wanted->end_ms &&
-                          row->holder.n_holders == wanted->n_holders &&
-                          row->holder.n_waiters == wanted->n_waiters,
-                      "query %" PRIu64 ", row %zu does not match the state of %s", query->number, i,
-                      rows[i].key);
+        LQ_FAST_ASSERT_MSG(row->key_len == strlen(rows[i].key) &&
+                               memcmp(row->key, rows[i].key, row->key_len) == 0 &&
+                               row->holder.token == wanted->token &&
+                               row->holder.end_ms == wanted->end_ms &&
+                               row->holder.n_holders == wanted->n_holders &&
+                               row->holder.n_waiters == wanted->n_waiters,
+                           "query %" PRIu64 ", row %zu does not match the state of %s",
+                           query->number, i, rows[i].key);
     }
 }
 
@@ -149,7 +150,7 @@ START_TEST(a_listing_matches_the_state_at_its_index)
             memcpy(moments[step], present, sizeof present);
             listing = lq_table_list(rig.table, &query, (struct lq_moment){.index = step}, 2);
         }
-        ck_assert(listing != NULL || last == 2);
+        LQ_FAST_ASSERT(listing != NULL || last == 2);
         if (listing != NULL) {
             assert_shows(listing, moments[listing->as_of.index], &query);
             n_incremental += step > 1;
