@@ -108,7 +108,10 @@ unit() {
         default_to LQ_OPS 20000 500000
         default_to LQ_THREADS 100 1000
         ;;
-    dev) export CK_TIMEOUT_MULTIPLIER=5 ;;
+    dev)
+        export CK_TIMEOUT_MULTIPLIER=5
+        [ -z "$long" ] || ctest_limit=400 # with sanitizers, the 20 million batches of journal_crash take an hour
+        ;;
     assertions) selection='^unit\.engine' ;;
     esac
     if [ -n "$long" ]; then
