@@ -126,11 +126,13 @@ START_TEST(many_small_messages_arrive_in_order)
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     uint32_t n = 0, wanted = (uint32_t)lq_test_number("LQ_OPS", 100000);
     start(2);
-    while (n < wanted) {
+    for (uint32_t batch = 0; n < wanted; batch++) {
         for (uint64_t i = lq_rand_below(&rig.rand, 300); i > 0; i--) {
             node_send(a, 2, 8 + lq_rand_below(&rig.rand, 300), n++);
         }
         node_flush(a);
+        node_send(b, 1, 8, batch); /* a link is closed if the peer stays silent */
+        node_flush(b);
         uv_run(&rig.loop, UV_RUN_NOWAIT);
     }
     RUN_UNTIL(&rig, b->events[1].messages == n);
