@@ -14,9 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Like LQ_FAST_ASSERT, with a message. */
-#define MUST(condition, text)                                                                      \
-    (__builtin_expect(!(condition), 0) ? ck_abort_msg("%s", text) : (void)0)
+#define MUST(condition, text) LQ_FAST_ASSERT_MSG(condition, "%s", text)
 
 #define MODEL_KEYS      3
 #define MODEL_CALLS     64
