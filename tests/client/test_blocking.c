@@ -1,8 +1,12 @@
 /* Tests the blocking client against a real server: all results, cancellation, automatic renewal and
- * lost locks. */
+ * lost locks.
+ *
+ * Durations are measured with the library's own clock, lq_time_now_ms. The clock of loquet_now_ms
+ * ticks at other moments and follows NTP, so it can show a deadline as reached too early. */
 #include "idle_threads.h"
 #include "loquet.h"
 #include "lq_test.h"
+#include "lq_time.h"
 #include "open_client.h"
 #include "server_process.h"
 
@@ -17,8 +21,8 @@
 /* How long an "immediate" event may take on a busy machine. */
 #define SLACK_MS 1500
 
-/* The library, the server and loquet_now_ms count whole milliseconds on clocks that tick at different
- * moments, so the same interval may read one less here. */
+/* The library and the server count whole milliseconds on clocks that may tick at different moments,
+ * so an interval that the server measures may read one less here. */
 #define TICK_MS 1
 
 static struct server server;
@@ -96,7 +100,7 @@ END_TEST
 START_TEST(held_by_another)
 {
     struct loquet_ticket *ticket = take("k", 30), *other = NULL;
-    uint64_t began_ms = loquet_now_ms();
+    uint64_t began_ms = lq_time_now_ms();
 
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(why.text, "held by this client"));
@@ -104,7 +108,7 @@ START_TEST(held_by_another)
     loquet_ticket_free(ticket); /* the lock stays held, but the client no longer knows of it */
     ck_assert_int_eq(acquire("k", 300, 30, &other), LOQUET_TIMEOUT);
     ck_assert_ptr_nonnull(strstr(why.text, "held by another"));
-    ck_assert_uint_ge(loquet_now_ms() - began_ms, 300 - TICK_MS);
+    ck_assert_uint_ge(lq_time_now_ms() - began_ms, 300 - TICK_MS);
     ck_assert_ptr_null(other);
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_TIMEOUT);
 }
@@ -173,18 +177,18 @@ START_TEST(no_server_listening)
 {
     struct loquet_ticket *ticket = take("k", 30);
     struct loquet_ticket *other = NULL;
-    uint64_t unused, began_ms = loquet_now_ms();
+    uint64_t unused, began_ms = lq_time_now_ms();
 
     server_kill(&server);
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_CLOSED);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
     ck_assert_int_eq(loquet_ping(client, &unused, &why), LOQUET_CLOSED);
-    ck_assert_uint_lt(loquet_now_ms() - began_ms, SLACK_MS);
+    ck_assert_uint_lt(lq_time_now_ms() - began_ms, SLACK_MS);
     ck_assert_int_eq(acquire("k", 300, 30, &other), LOQUET_TIMEOUT);
-    began_ms = loquet_now_ms();
+    began_ms = lq_time_now_ms();
     ck_assert_int_eq(loquet_release(ticket, &why), LOQUET_CLOSED);
-    ck_assert_uint_ge(loquet_now_ms() - began_ms, 5000 - TICK_MS);
-    ck_assert_uint_lt(loquet_now_ms() - began_ms, 5000 + SLACK_MS);
+    ck_assert_uint_ge(lq_time_now_ms() - began_ms, 5000);
+    ck_assert_uint_lt(lq_time_now_ms() - began_ms, 5000 + SLACK_MS);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
     ck_assert(loquet_ticket_is_held(ticket)); /* the lease has not expired by the local clock */
     loquet_ticket_free(ticket);
@@ -239,11 +243,10 @@ START_TEST(frozen_server)
     ck_assert_int_eq(acquire("a", _i == 0 ? 1000 : 0, 30, &ticket), LOQUET_ACQUIRED);
     loquet_ticket_free(ticket);
     server_freeze(&server);
-    began_ms = loquet_now_ms();
+    began_ms = lq_time_now_ms();
     ck_assert_int_eq(acquire("k", 1000, 30, &ticket), results[_i]);
-    took_ms = loquet_now_ms() - began_ms;
-    /* Allow 1 ms, because the deadline is in whole milliseconds of a different clock. */
-    ck_assert_msg(took_ms + 1 >= least_ms[_i] && took_ms < least_ms[_i] + SLACK_MS, "%llu ms",
+    took_ms = lq_time_now_ms() - began_ms;
+    ck_assert_msg(took_ms >= least_ms[_i] && took_ms < least_ms[_i] + SLACK_MS, "%llu ms",
                   (unsigned long long)took_ms);
     server_thaw(&server);
     loquet_ticket_free(take("b", 30));
@@ -267,7 +270,7 @@ static void *wait_long(void *argument)
         .key = waiter->key, .wait_ms = 60000, .lease_s = 30, .cancel = waiter->cancel};
 
     waiter->result = loquet_acquire(client, &request, &waiter->ticket, NULL);
-    waiter->ended_ms = loquet_now_ms();
+    waiter->ended_ms = lq_time_now_ms();
     return NULL;
 }
 
@@ -282,7 +285,7 @@ START_TEST(canceling_one_acquire_does_not_affect_others)
     ck_assert_int_eq(pthread_create(&threads[0], NULL, wait_long, &quitter), 0);
     ck_assert_int_eq(pthread_create(&threads[1], NULL, wait_long, &other), 0);
     pause_ms(100);
-    fired_ms = loquet_now_ms();
+    fired_ms = lq_time_now_ms();
     loquet_cancel_fire(cancel);
     loquet_cancel_fire(cancel);
     (void)pthread_join(threads[0], NULL);
@@ -316,15 +319,15 @@ static void note_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void 
     noted->loss = loss;
     noted->held = loquet_ticket_is_held(ticket);
     noted->n++;
-    noted->at_ms = loquet_now_ms();
+    noted->at_ms = lq_time_now_ms();
     pause_ms(noted->pause_ms);
 }
 
 static void await_loss(const struct loss *loss, unsigned limit_ms)
 {
-    uint64_t by_ms = loquet_now_ms() + limit_ms;
+    uint64_t by_ms = lq_time_now_ms() + limit_ms;
     while (loss->at_ms == 0) {
-        ck_assert_uint_lt(loquet_now_ms(), by_ms);
+        ck_assert_uint_lt(lq_time_now_ms(), by_ms);
         pause_ms(2);
     }
 }
@@ -350,7 +353,7 @@ END_TEST
 
 START_TEST(lost_by_the_clock)
 {
-    uint64_t ends_ms = loquet_now_ms() + 1960;
+    uint64_t ends_ms = lq_time_now_ms() + 1960;
     struct loquet_ticket *ticket = take("k", 2);
     struct loss loss = {0};
 
