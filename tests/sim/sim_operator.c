@@ -262,6 +262,17 @@ static bool others_have_log_of(struct sim *sim, const struct lq_members *members
     return true;
 }
 
+static bool have_same_roles(const struct lq_members *a, const struct lq_members *b)
+{
+    for (size_t i = 0; i < a->n; i++) {
+        const struct lq_member *other = lq_members_find(b, a->items[i].node);
+        if (other == NULL || other->role != a->items[i].role) {
+            return false;
+        }
+    }
+    return a->n == b->n;
+}
+
 /* Returns whether `node` may safely lose its disk. Committed entries are on a quorum of voters, so
  * one voter may lose its disk as long as all other voters still have theirs. In addition, the
  * cluster must have committed enough entries that it can distinguish a wiped node from a new one.
@@ -281,8 +292,8 @@ bool sim_operator_can_lose(struct sim *sim, uint32_t node)
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
         const struct sim_node *other = &sim->nodes[id];
         if (other->is_up && !is_lost(other) && !other->is_removed &&
-            lq_replica_members(other->replica)->n != members->n) {
-            return false; /* a membership change is still propagating */
+            !have_same_roles(lq_replica_members(other->replica), members)) {
+            return false; /* a membership change is still propagating, or the leader is stale */
         }
     }
     return others_have_log_of(sim, members, node);

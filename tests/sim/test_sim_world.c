@@ -16,6 +16,14 @@ static void setup(void)
     sim = sim_new(&options);
 }
 
+/* Like setup, but without rolling upgrades, which restart nodes. */
+static void setup_uniform(void)
+{
+    struct sim_options options = {
+        .is_uniform = true, .seed = lq_test_seed(), .n_nodes = 3, .seconds = 60};
+    sim = sim_new(&options);
+}
+
 static void teardown(void)
 {
     sim_free(sim);
@@ -71,6 +79,47 @@ START_TEST(hello_on_blocked_path_is_delayed_not_lost)
 }
 END_TEST
 
+/* ---- Lost disks. */
+
+static void run_briefly(void)
+{
+    ck_assert_uint_lt(sim->now_us, sim->calm_us);
+    sim_run_until(sim, sim->now_us + 10 * SIM_MS);
+}
+
+static void change_role(uint32_t node, enum sim_goal_kind kind)
+{
+    sim_operator_want(sim, &(struct sim_goal){.kind = kind, .node = node});
+    while (sim->faults.n_goals > 0) {
+        run_briefly();
+    }
+}
+
+/* A paused leader still lists three voters after its successor has demoted one. Losing a disk now
+ * would leave the cluster without a quorum forever. */
+START_TEST(no_disk_is_lost_while_the_leader_is_stale)
+{
+    uint32_t deposed, successor;
+
+    sim_operator_start(sim);
+    do { /* a disk may be lost only once the log is long enough */
+        change_role(3, SIM_GOAL_STANDBY);
+        change_role(3, SIM_GOAL_VOTER);
+        sim_run_until(sim, sim->now_us + SIM_S);
+    } while ((deposed = sim_leader(sim)) == 0 || !sim_operator_can_lose(sim, deposed));
+
+    sim_node_pause(&sim->nodes[deposed]);
+    while ((successor = sim_leader(sim)) == deposed) {
+        run_briefly();
+    }
+    change_role(1 + 2 + 3 - deposed - successor, SIM_GOAL_STANDBY); /* the remaining node */
+    while (sim_leader(sim) != deposed) { /* the successor steps down for lack of a quorum */
+        run_briefly();
+    }
+    ck_assert(!sim_operator_can_lose(sim, deposed));
+}
+END_TEST
+
 /* ---- Coverage. */
 
 START_TEST(some_watches_outlive_the_installation_of_a_snapshot)
@@ -92,6 +141,10 @@ static Suite *suite_of_world(void)
     TCase *tcase = tcase_create("links");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, hello_on_blocked_path_is_delayed_not_lost);
+    suite_add_tcase(suite, tcase);
+    tcase = tcase_create("disks");
+    tcase_add_checked_fixture(tcase, setup_uniform, teardown);
+    tcase_add_test(tcase, no_disk_is_lost_while_the_leader_is_stale);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("coverage");
     tcase_set_timeout(tcase, 300);
