@@ -11,6 +11,10 @@
 #define BYTES_MAX       2500
 #define JOURNAL_BATCHES 2500 /* batches per journal; then the test starts a new journal */
 
+/* Check cannot report a test that runs for more than 2^31 microseconds (36 minutes), so a long run
+ * is split into rounds of at most this many batches. */
+#define ROUND_BATCHES 1000000
+
 struct crash {
     struct rig rig;
     size_t n_durable; /* number of records in durable batches */
@@ -254,13 +258,23 @@ static void run_journal(struct crash *crash, uint64_t stream, uint64_t batches)
     rig_done(&crash->rig);
 }
 
+static uint64_t total_batches(void)
+{
+    return lq_test_number("LQ_OPS", 10000);
+}
+
+static uint64_t n_rounds(void)
+{
+    return (total_batches() + ROUND_BATCHES - 1) / ROUND_BATCHES;
+}
+
 START_TEST(durable_records_survive_and_batches_are_atomic)
 {
-    uint64_t batches = lq_test_number("LQ_OPS", 10000), done = 0;
+    uint64_t batches = total_batches() / n_rounds(), done = 0;
     struct crash *crash = calloc(1, sizeof *crash);
     while (done < batches) {
         uint64_t n = batches - done < JOURNAL_BATCHES ? batches - done : JOURNAL_BATCHES;
-        run_journal(crash, done, n);
+        run_journal(crash, (uint64_t)_i * batches + done, n);
         done += n;
     }
     (void)printf("%" PRIu64 " crashes, %" PRIu64 " torn and %" PRIu64
@@ -280,7 +294,7 @@ int main(void)
     TCase *tcase = tcase_create("crash");
     (void)lq_test_seed();
     tcase_set_timeout(tcase, 600);
-    tcase_add_test(tcase, durable_records_survive_and_batches_are_atomic);
+    tcase_add_loop_test(tcase, durable_records_survive_and_batches_are_atomic, 0, (int)n_rounds());
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
