@@ -230,6 +230,21 @@ static uint64_t token_of(const struct call *call, uint8_t op)
                : call->params.token;
 }
 
+/* Returns whether `frame`, which was made for another call, is just as valid a response to `call`.
+ * Responses to releases and renewals carry only a key and a token, which several calls may share. */
+static bool is_also_for(const struct call *call, const struct lq_frame *frame)
+{
+    const struct lq_operation *request = call->request;
+    uint8_t op = frame->op;
+
+    if (request == NULL || op == LQ_OP_ACQUIRE || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY) {
+        return false;
+    }
+    return op == LQ_OP_PING || op == LQ_OP_WHO ||
+           (token_of(call, op) == frame->token && request->key_len == frame->key_len &&
+            memcmp(request->key, frame->key, frame->key_len) == 0);
+}
+
 static void respond(struct input *input, struct wire *wire, bool is_corrupted)
 {
     static const char ops[] = "ATBRKNPEIFW";
@@ -270,16 +285,10 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         uint8_t how = take(input);
         bytes[how % len] ^= (uint8_t)(1 + how / 16);
         count_possible_responses(bytes, len);
-    } else if (call->responses[op] < UINT8_MAX) {
-        call->responses[op]++;
-        /* The client finds the call for a release or renewal response by key and token. Several
-         * calls may share that key and token, so the client may pick a call other than `call`.
-         * Count the response for each of those calls too. */
+    } else {
         for (size_t i = 0; i < n_calls; i++) {
-            if (calls[i].responses[op] < UINT8_MAX && op != LQ_OP_ACQUIRE && op != LQ_OP_TIMEOUT &&
-                op != LQ_OP_BUSY &&
-                (op == LQ_OP_PING || op == LQ_OP_WHO ||
-                 calls[i].params.token == call->params.token)) {
+            if ((&calls[i] == call || is_also_for(&calls[i], &frame)) &&
+                calls[i].responses[op] < UINT8_MAX) {
                 calls[i].responses[op]++;
             }
         }
