@@ -16,6 +16,7 @@
 #include "lq_journal.h"
 #include "lq_mem.h"
 #include "lq_peer_message.h"
+#include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "replica_disk.h"
 #include "replica_rig.h"
@@ -52,6 +53,7 @@ static struct lq_nodes nodes;
 static struct lq_nodes_node *const self = &nodes.nodes[SELF];
 static bool is_up[PEERS + 2]; /* link state, indexed by node ID */
 static struct lq_replica_status before;
+static uint64_t clock_term_before; /* term of the leader whose time `before.cluster_ms` tracks */
 static struct lq_rig_client *client;
 static unsigned n_starts;
 
@@ -80,8 +82,10 @@ static void check_status(void)
     now = lq_replica_status(self->replica);
     LQ_CHECK(now.term >= before.term && now.commit_index >= before.commit_index);
     LQ_CHECK(now.applied_index <= now.commit_index && now.commit_index <= now.last_index);
-    LQ_CHECK(now.cluster_ms >= before.cluster_ms);
+    /* A new leader's time may start behind this node's estimate (see lq_cluster_clock.h). */
+    LQ_CHECK(now.cluster_ms >= before.cluster_ms || self->replica->clock.term != clock_term_before);
     before = now;
+    clock_term_before = self->replica->clock.term;
 }
 
 /* ---- Startup and restart. */
