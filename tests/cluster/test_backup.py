@@ -89,6 +89,7 @@ class Restore(OperatorCase):
 class Large(OperatorCase):
     n_nodes = 1
     n_locks = 1_000_000 if LONG else 30_000
+    seconds = 600 if LONG else 120
     options = ("--turn-stats", "--max-keys=2000000")
 
     def test_the_node_serves_meanwhile_and_each_file_is_of_one_moment(self):
