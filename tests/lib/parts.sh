@@ -191,6 +191,23 @@ sim_repeat() {
     simulate release --repeat-check | count_seeds
 }
 
+# Checks that gcc's and clang's builds play a seed identically, so that any failure can be replayed under the sanitizers.
+sim_compilers() {
+    local first=${LQ_SEED:-$((RANDOM << 30 | RANDOM << 15 | RANDOM))} seed failed=0
+    environment
+    default_to SIM_SEEDS 10 300
+    echo "first seed: $first"
+    for ((seed = first; seed < first + SIM_SEEDS; seed++)); do
+        if ! cmp <("$out/release/tests/sim/loquet_sim" --seed $seed --verbose) \
+            <("$out/dev/tests/sim/loquet_sim" --seed $seed --verbose); then
+            echo "FAILED: the release and dev builds print different timelines for seed $seed"
+            failed=$((failed + 1))
+        fi
+    done
+    echo "$((SIM_SEEDS - failed)) passed, $failed failed"
+    [ $failed -eq 0 ]
+}
+
 sim_failover() {
     local status=0
     default_to SIM_SEEDS 200 1000

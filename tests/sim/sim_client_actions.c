@@ -114,12 +114,14 @@ static uint32_t cold_key(struct sim_client *client)
 
 static void acquire_hot(struct sim_client *client)
 {
-    sim_client_acquire(client, hot_key(client), chance(client, 25) ? 0 : 1 + below(client, 20));
+    uint64_t wait_s = chance(client, 25) ? 0 : 1 + below(client, 20);
+    sim_client_acquire(client, hot_key(client), wait_s);
 }
 
 static void acquire_cold(struct sim_client *client)
 {
-    sim_client_acquire(client, cold_key(client), chance(client, 50) ? 0 : 1 + below(client, 3));
+    uint64_t wait_s = chance(client, 50) ? 0 : 1 + below(client, 3);
+    sim_client_acquire(client, cold_key(client), wait_s);
 }
 
 static void burst(struct sim_client *client)
@@ -127,7 +129,8 @@ static void burst(struct sim_client *client)
     uint64_t n = 3 + below(client, BURST_MAX - 2);
     for (uint64_t i = 0; i < n; i++) {
         bool is_hot = chance(client, 40);
-        sim_client_acquire(client, is_hot ? hot_key(client) : cold_key(client), below(client, 3));
+        uint64_t wait_s = below(client, 3);
+        sim_client_acquire(client, is_hot ? hot_key(client) : cold_key(client), wait_s);
     }
 }
 
@@ -154,7 +157,8 @@ static void race_expiry(struct sim_client *client)
 
 static void outwait_readers(struct sim_client *client)
 {
-    sim_client_outwait_readers(client, cold_key(client), 2 + below(client, 7));
+    uint64_t n_readers = 2 + below(client, 7);
+    sim_client_outwait_readers(client, cold_key(client), n_readers);
 }
 
 static void cancel(struct sim_client *client)

@@ -301,9 +301,9 @@ static void dial(struct sim *sim, uint32_t from, uint32_t to)
     }
     input = new_input(SIM_INPUT_LINK_UP, to, from, 0);
     lq_list_append(&sim->network.moving, &input->in_list);
-    (void)sim_at(sim,
-                 sim->now_us + draw_latency(sim, path) + draw_latency(sim, path_of(sim, to, from)),
-                 on_dialed, input);
+    uint64_t round_trip_us = draw_latency(sim, path);
+    round_trip_us += draw_latency(sim, path_of(sim, to, from));
+    (void)sim_at(sim, sim->now_us + round_trip_us, on_dialed, input);
 }
 
 /* Returns whether `a` has a connection to `b` that silently delivers nothing. */

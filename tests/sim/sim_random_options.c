@@ -67,8 +67,9 @@ void sim_random_options_vary(struct sim *sim, struct lq_replica_options *options
         /* sim_conn.c gives the clients the identities host0 to host3. */
         static const uint8_t overrides[] = "\5host0\0\0\0\1"  /* a quota of 1 */
                                            "\5host1\0\0\0\0"; /* no quota */
+        uint32_t limit = (uint32_t)sim_between(sim, 0, 6);
         options->limits.lock_quota =
-            (struct lq_quota){.limit = (uint32_t)sim_between(sim, 0, 6),
+            (struct lq_quota){.limit = limit,
                               .overrides = overrides,
                               .overrides_len = sim_percent(sim, 80) ? SIM_OVERRIDES_BYTES : 0};
         _Static_assert(sizeof overrides - 1 == SIM_OVERRIDES_BYTES, "the size is correct");

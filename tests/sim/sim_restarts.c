@@ -25,10 +25,9 @@ static void on_restart(struct sim *sim, void *argument)
     sim_node_start(node);
     /* Schedule the next crash. Usually the process has just enough time to persist its count of
      * starts (the boot number). Occasionally it has enough time to connect and vote. */
-    (void)sim_at(sim,
-                 sim->now_us + sim_between(sim, write_us, 6 * write_us) +
-                     (sim_percent(sim, 5) ? sim_between(sim, 0, 100 * SIM_MS) : 0),
-                 on_restart, node);
+    uint64_t uptime_us = sim_between(sim, write_us, 6 * write_us);
+    uptime_us += sim_percent(sim, 5) ? sim_between(sim, 0, 100 * SIM_MS) : 0;
+    (void)sim_at(sim, sim->now_us + uptime_us, on_restart, node);
 }
 
 void sim_restarts_begin(struct sim_node *node, unsigned count, uint64_t boot_max)

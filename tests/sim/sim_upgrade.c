@@ -132,10 +132,10 @@ static void on_step(struct sim *sim, void *argument)
 void sim_upgrade_init(struct sim *sim)
 {
     struct sim_upgrade *upgrade = &sim->upgrade;
-    *upgrade = (struct sim_upgrade){.is_mixed = !sim->options.is_uniform && sim_percent(sim, 50),
-                                    .will_raise = sim_percent(sim, 80),
-                                    .old_percent = sim_percent(sim, 70) ? 100 : 50,
-                                    .next_us = sim_between(sim, 3, 20) * SIM_S};
+    *upgrade = (struct sim_upgrade){.is_mixed = !sim->options.is_uniform && sim_percent(sim, 50)};
+    upgrade->will_raise = sim_percent(sim, 80);
+    upgrade->old_percent = sim_percent(sim, 70) ? 100 : 50;
+    upgrade->next_us = sim_between(sim, 3, 20) * SIM_S;
     upgrade->old_level = upgrade->is_mixed && sim_percent(sim, 50) ? 2 : 1;
     if (upgrade->is_mixed) {
         (void)sim_at(sim, STEP_US, on_step, NULL);
