@@ -112,7 +112,8 @@ static uint64_t latest_cluster_ms(const struct sim_checks *checks)
 
 /* Returns whether the leader should have expired this holder's lease before creating an entry with
  * timestamp `stamp_ms`. The leader learns of a grant only by applying it, which may happen long
- * after the grant's timestamp. */
+ * after the grant's timestamp. Time during which the leader was paused does not count: it must
+ * first log the commands that were queued before the expiry, which may take several entries. */
 static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder *holder,
                        uint64_t stamp_ms)
 {
@@ -125,8 +126,10 @@ static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder 
         grant->due_ms < checks->batch_cluster_ms) {
         uint64_t cluster_ms = latest_cluster_ms(checks);
         grant->due_ms = stamp_ms > cluster_ms ? stamp_ms : cluster_ms;
+        grant->due_paused_ms = checks->leader_paused_ms;
     }
-    return stamp_ms > grant->due_ms + OVERDUE_MS;
+    uint64_t paused_ms = checks->leader_paused_ms - grant->due_paused_ms;
+    return stamp_ms > grant->due_ms + paused_ms + OVERDUE_MS;
 }
 
 /* A new leader expires no lease until its first entry commits, which a slow disk may delay. */

@@ -99,6 +99,14 @@ void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char 
     disturb(checks);
 }
 
+void sim_checks_node_resumed(struct sim_checks *checks, uint32_t node, uint64_t paused_us)
+{
+    const struct sim_observed_node *observed = node_at(checks, node);
+    if (observed->is_leading && observed->lead_term == checks->term) {
+        checks->leader_paused_ms += paused_us / SIM_MS;
+    }
+}
+
 void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node)
 {
     struct sim_observed_node *observed = node_at(checks, node);

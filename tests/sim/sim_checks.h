@@ -44,6 +44,9 @@ void sim_checks_node_stopped(struct sim_checks *checks, uint32_t node, bool is_c
  * at both the start and the end of the fault. */
 void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char *what);
 
+/* Records that the node resumes after its process was paused for `paused_us`. */
+void sim_checks_node_resumed(struct sim_checks *checks, uint32_t node, uint64_t paused_us);
+
 /* Checks the node after one iteration of its event loop. */
 void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node);
 

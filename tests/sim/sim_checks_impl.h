@@ -103,7 +103,8 @@ struct sim_grant {
     uint64_t lower_us, upper_us;
     /* cluster time when the checker first noticed that the lease had expired, or 0 */
     uint64_t due_ms;
-    bool is_delivered; /* the client received the grant */
+    uint64_t due_paused_ms; /* the checker's `leader_paused_ms` at that time */
+    bool is_delivered;      /* the client received the grant */
     /* The lock was granted while the client was disconnecting, so the client received TIMEOUT
      * instead of the grant. */
     bool is_unwanted;
@@ -192,6 +193,7 @@ struct sim_checks {
     struct sim_batch batch;
     /* The cluster time at which an entry last contained the maximum number of EXPIRE commands. */
     uint64_t batch_cluster_ms;
+    uint64_t leader_paused_ms; /* total time for which the current leaders were paused */
 
     /* ---- sim_check_nodes.c */
     struct sim_hash_table leaders; /* maps each term to its leader */

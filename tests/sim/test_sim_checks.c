@@ -250,6 +250,36 @@ START_TEST(allows_late_expiry_only_after_full_batch)
 }
 END_TEST
 
+/* A lease has ended, and the leader logs another entry 4 s later without expiring it. */
+static const struct {
+    uint32_t node;
+    uint64_t paused_ms;
+    bool is_before_expiry, is_allowed;
+} pauses[] = {
+    {.node = 1, .paused_ms = 3000, .is_allowed = true},
+    {.node = 1, .paused_ms = 2000},
+    {.node = 1, .paused_ms = 3000, .is_before_expiry = true},
+    {.node = 2, .paused_ms = 3000}, /* a follower */
+};
+
+START_TEST(allows_late_expiry_only_for_leader_pause)
+{
+    struct lq_command other = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {3, 1}};
+    (void)hold(1);
+    sim.now_us += 11 * SIM_S;
+    if (pauses[_i].is_before_expiry) {
+        sim_checks_node_resumed(checks, pauses[_i].node, pauses[_i].paused_ms * SIM_MS);
+    }
+    apply(other);
+    sim.now_us += 4 * SIM_S;
+    if (!pauses[_i].is_before_expiry) {
+        sim_checks_node_resumed(checks, pauses[_i].node, pauses[_i].paused_ms * SIM_MS);
+    }
+    apply(other);
+    pauses[_i].is_allowed ? passes() : fails("is still held at cluster time");
+}
+END_TEST
+
 START_TEST(detects_stalled_cluster_time)
 {
     sim.now_us += SIM_S;
@@ -670,6 +700,8 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, detects_late_expiry);
     tcase_add_test(tcase, detects_missing_expiry);
     tcase_add_loop_test(tcase, allows_late_expiry_only_after_full_batch, 0, 2);
+    tcase_add_loop_test(tcase, allows_late_expiry_only_for_leader_pause, 0,
+                        sizeof pauses / sizeof pauses[0]);
     tcase_add_test(tcase, detects_stalled_cluster_time);
     tcase_add_test(tcase, detects_two_leaders_in_a_term);
     tcase_add_test(tcase, detects_response_before_commit);
