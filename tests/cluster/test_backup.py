@@ -142,11 +142,14 @@ class Large(OperatorCase):
         for _ in range(5):
             self.begin_download(node).close()
         response, path = self.begin_download(node), os.path.join(self.cluster.folder, "slow")
-        with open(path, "wb") as file:
+        with open(path, "wb") as file, concurrent.futures.ThreadPoolExecutor(1) as pool:
             for _ in range(3):
                 self.grant(self.to(node), self.key())
                 file.write(response.read(response.length // 4))
-                self.save(node)
+                backup = pool.submit(self.save, node)
+                while concurrent.futures.wait([backup], 3).not_done:
+                    file.write(response.read(2 << 20))  # the node disconnects a reader that is idle for 10 s
+                backup.result()
                 time.sleep(3 if LONG else 0)  # in all, longer than an idle connection may live
             file.write(response.read())
         self.loquet([node], "snapshot", "inspect", path)
