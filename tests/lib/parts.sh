@@ -201,6 +201,7 @@ sim_compilers() {
         if ! cmp <("$out/release/tests/sim/loquet_sim" --seed $seed --verbose) \
             <("$out/dev/tests/sim/loquet_sim" --seed $seed --verbose); then
             echo "FAILED: the release and dev builds print different timelines for seed $seed"
+            echo "Diff their output for --seed $seed --verbose, and look for an expression that draws two random numbers."
             failed=$((failed + 1))
         fi
     done

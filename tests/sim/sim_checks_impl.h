@@ -193,7 +193,7 @@ struct sim_checks {
     struct sim_batch batch;
     /* The cluster time at which an entry last contained the maximum number of EXPIRE commands. */
     uint64_t batch_cluster_ms;
-    uint64_t leader_paused_ms; /* total time for which the current leaders were paused */
+    uint64_t leader_paused_ms; /* total time that nodes spent paused while leading */
 
     /* ---- sim_check_nodes.c */
     struct sim_hash_table leaders; /* maps each term to its leader */

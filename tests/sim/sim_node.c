@@ -249,7 +249,7 @@ void sim_node_pause(struct sim_node *node)
         sim_trace(node->sim, "%u   is paused", node->id);
         sim_conn_flush_all(node);
         node->is_paused = true;
-        node->paused_us = sim_now(node->sim);
+        node->paused_at_us = sim_now(node->sim);
         sim_cancel(node->sim, node->iteration_event);
         node->iteration_event = 0;
     }
@@ -261,7 +261,7 @@ void sim_node_resume(struct sim_node *node)
         sim_trace(node->sim, "%u   resumes", node->id);
         node->is_paused = false;
         sim_checks_node_resumed(sim_checks_of(node->sim), node->id,
-                                sim_now(node->sim) - node->paused_us);
+                                sim_now(node->sim) - node->paused_at_us);
         sim_node_wake(node);
     }
 }

@@ -53,7 +53,7 @@ struct sim_node {
     /* N in its address "nodeN:1": its own id, or the id of a node that it replaced */
     uint32_t address_number;
     bool is_up, is_paused, is_leaving, began_stop, began_leave;
-    uint64_t paused_us;       /* when its latest pause began */
+    uint64_t paused_at_us;    /* when its latest pause began */
     bool is_permanently_down; /* will never be restarted */
     bool is_wiped;     /* its disk was lost or rolled back, so this node id is no longer usable */
     bool is_removed;   /* was or is being removed from the cluster */
