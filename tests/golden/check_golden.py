@@ -24,6 +24,8 @@ REQUESTS = {
     "V": (">cIIHQ", ("wait_ms", "lease_ms", "limit", "owner"), "key"),
     "O": (">cBQ", ("mode", "id"), "key"),
     "U": (">cQ", ("id",), "key"),
+    "Q": (">cIIHQ16sIQ", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "reserved"), "key"),
+    "Z": (">cQ16sI", ("owner", "claim", "attempt"), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -40,12 +42,13 @@ ANSWERS = {
     "X": (">cQ", ("token",), "key"),
     "D": (">cQ", ("instance",), None),
     "O": (">cQQQH", ("id", "instance", "revision", "holders"), "key"),
+    "Z": (">cQ", ("owner",), "key"),
 }
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far
-LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision")
+LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision", "reserved")
 MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535}  # u16; those of u32:
-MAXIMA.update(dict.fromkeys(("wait_ms", "lease_ms", "waiters", "left"), (1 << 32) - 1))
+MAXIMA.update(dict.fromkeys(("wait_ms", "lease_ms", "waiters", "left", "attempt"), (1 << 32) - 1))
 KEY_MAX = VALUE_MAX = 1024
 
 
@@ -63,6 +66,9 @@ def number(field, value):
     if field in LONG:
         expect(isinstance(value, str) and len(value) == 16, f"{field} is not 16 digits")
         return int(value, 16)
+    if field == "claim":
+        expect(isinstance(value, str) and len(value) == 32, "claim is not 32 digits")
+        return bytes.fromhex(value)
     if field == "failed":
         expect(value in REQUESTS, "failed is no request")
         return ord(value)
@@ -75,7 +81,7 @@ def encode(table, frame):
     expect(frame.get("op") in table, "op of another direction")
     layout, fields, body = table[frame["op"]]
     named = table is ANSWERS and frame["op"] in "WO"  # a name precedes the key, and its length is in the header
-    valued = frame["op"] == ("O" if table is ANSWERS else "V")  # likewise a value
+    valued = frame["op"] in ("O" if table is ANSWERS else "VQ")  # likewise a value
     names = {"op", *fields} | ({body} if body else set()) | ({"name"} if named else set())
     names |= {"value"} if valued else set()
     expect(set(frame) == names, f"fields are {sorted(frame)}, not {sorted(names)}")
