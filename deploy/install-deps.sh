@@ -21,7 +21,7 @@ has_llhttp_package=yes
 [ "$has_llhttp_package" = no ] || build+=(libllhttp-dev)
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
-    strace socat curl xxd)
+    strace socat curl xxd spin)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # The library package contains the server too, and installs no service.
 zookeeper=(libzookeeper-java)

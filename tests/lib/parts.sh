@@ -148,6 +148,11 @@ server_tsan() {
     ! grep -rh '' "$reports" && return $status
 }
 
+# Checks the spin model of leases, origins and claims.
+model() {
+    tests/model/check.sh "$out/model"
+}
+
 # ---- The simulator.
 
 # Passes loquet_sim's output through, then repeats the failures and prints the final count in the runner's format.
