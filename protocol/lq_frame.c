@@ -4,7 +4,8 @@
  *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len, M mode
  *   u16   m limit, x index, h holders, V value_len
  *   u32   q waiters, W wait_ms, L lease_ms
- *   u64   o owner, t token, d held_ms, i instance, r revision
+ *   u64   o owner, t token, d held_ms, i instance, r revision, R reserved
+ *   20 B  C claim
  *
  * The layout also specifies the body between the header and the line feed. The decoder skips the
  * fixed-size header before it searches for the line feed, because header bytes may be 0x0A. */
@@ -47,6 +48,8 @@ static const struct layout requests[] = {
     {LQ_OP_VALUE, 21, BODY_VALUE_KEY, "WLmoV"},
     {LQ_OP_WATCH, 10, BODY_KEY, "Mo"},
     {LQ_OP_UNWATCH, 9, BODY_KEY, "o"},
+    {LQ_OP_CLAIM, 49, BODY_VALUE_KEY, "WLmoCRV"},
+    {LQ_OP_ABANDON, 29, BODY_KEY, "oC"},
 };
 
 static const struct layout responses[] = {
@@ -64,6 +67,7 @@ static const struct layout responses[] = {
     {LQ_OP_EXTEND_ONLY, 9, BODY_KEY, "t"},
     {LQ_OP_INSTANCE, 9, BODY_NONE, "o"},
     {LQ_OP_WATCH, 30, BODY_NAMED_VALUE_KEY, "oirhnV"},
+    {LQ_OP_ABANDON, 9, BODY_KEY, "o"},
 };
 
 /* The frame layouts of one direction: requests or responses. */
@@ -92,7 +96,7 @@ static enum lq_decoded bad(struct lq_frame *ret_frame, uint8_t op, enum lq_wire_
     return LQ_DECODED_BAD;
 }
 
-/* Calls FIELD(letter, member, bits) for each header field. */
+/* Calls FIELD(letter, member, bits) for each integer field of a header. */
 #define HEADER_FIELDS(FIELD)                                                                       \
     FIELD('w', wait_s, 8)                                                                          \
     FIELD('l', lease_s, 8)                                                                         \
@@ -113,7 +117,8 @@ static enum lq_decoded bad(struct lq_frame *ret_frame, uint8_t op, enum lq_wire_
     FIELD('t', token, 64)                                                                          \
     FIELD('d', held_ms, 64)                                                                        \
     FIELD('i', instance, 64)                                                                       \
-    FIELD('r', revision, 64)
+    FIELD('r', revision, 64)                                                                       \
+    FIELD('R', reserved, 64)
 
 static void read_field(struct lq_reader *reader, char field, struct lq_frame *frame)
 {
@@ -123,6 +128,9 @@ static void read_field(struct lq_reader *reader, char field, struct lq_frame *fr
         break;
     switch (field) {
         HEADER_FIELDS(READ)
+    case 'C':
+        lq_claim_read(reader, &frame->claim);
+        break;
     default:
         LQ_BUG("unknown frame field");
     }
@@ -137,6 +145,9 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_fr
         break;
     switch (field) {
         HEADER_FIELDS(WRITE)
+    case 'C':
+        lq_claim_write(writer, &frame->claim);
+        break;
     default:
         LQ_BUG("unknown frame field");
     }
@@ -253,7 +264,7 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
                                    .name = name_len > 0 ? body : NULL,
                                    .value = value_len > 0 ? body + name_len : NULL};
     ret_frame->op = lq_read_u8(&reader);
-#pragma GCC unroll 4
+#pragma GCC unroll 7
     for (size_t i = 0, n = strlen(layout->fields); i < n; i++) {
         read_field(&reader, layout->fields[i], ret_frame);
     }
@@ -298,6 +309,8 @@ lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame, 
     switch (bytes[0]) {
     case LQ_OP_ACQUIRE:
         return decode(find(&request_grammar, LQ_OP_ACQUIRE), bytes, len, ret_frame, ret_used);
+    case LQ_OP_CLAIM:
+        return decode(find(&request_grammar, LQ_OP_CLAIM), bytes, len, ret_frame, ret_used);
     case LQ_OP_RELEASE:
         return decode(find(&request_grammar, LQ_OP_RELEASE), bytes, len, ret_frame, ret_used);
     default:
@@ -336,7 +349,8 @@ const char *lq_wire_error_text(uint8_t code)
     case LQ_WIRE_OK:
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
-        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O or U";
+        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O, U, Q "
+               "or Z";
     case LQ_WIRE_EMPTY_KEY:
         return "empty key: a key must have 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:

@@ -4,6 +4,8 @@
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 
+#include "lq_claim.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -35,6 +37,8 @@ enum lq_op {
     LQ_OP_VALUE = 'V',    /* request: like SHARE, with a value */
     LQ_OP_WATCH = 'O',    /* request: starts a watch; response: one of its events */
     LQ_OP_UNWATCH = 'U',  /* request only: ends a watch */
+    LQ_OP_CLAIM = 'Q',    /* request: like VALUE, as one attempt of a claim */
+    LQ_OP_ABANDON = 'Z',  /* request: gives up an attempt of a claim; as a response: done */
 };
 
 /* Which events a watch delivers after its first, which is the key's current state. */
@@ -83,6 +87,9 @@ enum lq_wire_reason {
     LQ_REASON_MAX_STATE_BYTES = 11,
     LQ_REASON_MAX_REQUESTS = 12,
     LQ_REASON_MAX_WATCHES = 13, /* only for WATCH */
+    /* Reasons 14 and 15 are only for CLAIM. */
+    LQ_REASON_SUPERSEDED = 14, /* the claim already had this attempt, or has moved past it */
+    LQ_REASON_SILENT = 15,     /* the client stopped pinging, so its waiter left the queue */
 };
 
 /* Returns true if a FAILED frame with this reason has the meaning of BUSY. */
@@ -108,7 +115,7 @@ static inline bool lq_reason_is_limit(uint64_t reason)
 #define LQ_HELD_UNKNOWN UINT64_MAX
 
 /* A decoded request or response. Fields that its opcode does not use are 0. VALUE has all the fields
- * of SHARE. */
+ * of SHARE, and CLAIM all those of VALUE. */
 struct lq_frame {
     uint8_t op;      /* enum lq_op; any byte value if decoding failed */
     uint8_t wait_s;  /* ACQUIRE request: how long to wait for the lock */
@@ -133,15 +140,17 @@ struct lq_frame {
      * current duration. In a WHO response: the remaining lease. */
     uint32_t lease_ms;
     uint64_t held_ms; /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
-    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL: the correlation id of the acquire. PING: the nonce.
+    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON: the correlation id. PING: the nonce.
      * WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
      * INSTANCE: the instance id, or 0 if there is none. */
     uint64_t owner;
     /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
      */
     uint64_t token;
-    uint64_t instance; /* WATCH response: the history in which `revision` is a position */
-    uint64_t revision; /* WATCH response */
+    uint64_t instance;     /* WATCH response: the history in which `revision` is a position */
+    uint64_t revision;     /* WATCH response */
+    uint64_t reserved;     /* CLAIM: must be 0 */
+    struct lq_claim claim; /* CLAIM and ABANDON requests */
     /* WHO and WATCH responses: the holder's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
     const uint8_t *value; /* VALUE request and WATCH response; not owned */
