@@ -16,6 +16,7 @@ from time import monotonic as now
 from typing import Callable, NamedTuple
 
 import frames
+from claim_ledger import ClaimLedger
 from driver_process import TIMEOUT, Client, Inconclusive, Program, need
 from scripted_server import Connection, Server
 
@@ -26,7 +27,8 @@ REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "
 MAX_CLAIMED_FRACTION = 0.98
 POLL = 0.03
 ROUND_TRIP = 0.1  # seconds within which a scripted server's response reaches the client, unless the machine stalls
-LEVEL_3 = {"level": 3, "instance": 7}  # the traits of a server that supports every frame
+LEVEL_3 = {"level": 3, "instance": 7}  # the traits of a server that supports every frame but those of claims
+LEVEL_4 = {"level": 4, "instance": 7}
 
 CASES = {}
 
@@ -37,19 +39,25 @@ class Case(NamedTuple):
     play: Callable
     arguments: dict
     is_heavy: bool  # The case needs so much CPU time that it would delay concurrent cases.
+    traits: dict  # These override the traits that the case gives its servers.
 
 
 class Skipped(Exception):
     """The client does not support the feature that the case tests."""
 
 
-def case(rule, is_heavy=False, **choices):
-    """Returns a decorator that registers one case per combination of `choices`, which are passed as keyword arguments."""
+def case(rule, is_heavy=False, also_level_4=False, **choices):
+    """Returns a decorator that registers one case per combination of `choices`, which are passed as keyword arguments.
+
+    With `also_level_4`, each is registered a second time, with all its servers at feature level 4.
+    """
     def register(play):
         for values in itertools.product(*choices.values()):
             arguments = dict(zip(choices, values))
             name = play.__module__.split(".")[-1] + "." + play.__name__ + "".join(f",{key}={value}" for key, value in arguments.items())
-            CASES[name] = Case(name, rule, play, arguments, is_heavy)
+            CASES[name] = Case(name, rule, play, arguments, is_heavy, {})
+            if also_level_4:
+                CASES[name + ",level=4"] = Case(name + ",level=4", rule, play, arguments, is_heavy, LEVEL_4)
         return play
     return register
 
@@ -94,15 +102,16 @@ def took(call, least, most):
 
 
 class Scene:
-    def __init__(self, program, options):
-        self.program, self.options = program, options
+    def __init__(self, program, options, traits):
+        self.program, self.options, self.traits = program, options, traits
+        self.ledger = ClaimLedger()
         self.servers, self.connections, self.requests, self.inbox = [], [], [], []
         self.trace, self.problems, self.began = [], [], now()
         self.tokens, self.revisions = itertools.count(1001), itertools.count(101)
         self.cleanup, self.clients = contextlib.AsyncExitStack(), []
         self.on_probe, self.on_ping = Connection.complete_handshake, self.pong
         # Handlers by request kind. Requests without a handler are queued for next().
-        self.on = {"W": self.succeed, "O": self.succeed}
+        self.on = {"W": self.succeed, "O": self.succeed, "Z": self.succeed}
 
     def note(self, text):
         self.trace.append(f"{now() - self.began:7.3f} {text:.220}")
@@ -112,7 +121,7 @@ class Scene:
     async def listen(self, count=1, **traits):
         for _ in range(count):
             server = self.dead_server()
-            vars(server).update(traits)
+            vars(server).update(traits, **self.traits)
             await server.start()
 
     def dead_server(self):
@@ -140,7 +149,7 @@ class Scene:
 
     async def close_clients(self):
         self.note("the case is over")
-        self.serve("R")
+        self.serve("RZ")
         clients = [client for client in self.clients if client.is_open]
         # A client must not be closed while one of its calls is starting, so let the last calls finish first.
         if clients:

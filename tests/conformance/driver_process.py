@@ -28,6 +28,10 @@ class Lie(Failure):
     """A safety violation. A slow machine cannot explain it, so the test case is not retried."""
 
 
+class Late(Failure):
+    """An assertion about elapsed time failed."""
+
+
 class Inconclusive(Failure):
     """The client behaved correctly, but by chance the test case missed the situation that it tests. It is retried."""
 

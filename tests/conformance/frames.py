@@ -8,7 +8,7 @@ from driver_process import Failure, need
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
-MAX_WATCHES = 13  # another such reason
+MAX_WATCHES, SUPERSEDED, SILENT = 13, 14, 15  # more such reasons
 EVERY_CHANGE, FORCED_RELEASES, ONCE = range(3)  # modes of a watch
 VALUE_MAX = 1024
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
@@ -19,6 +19,7 @@ HEADERS = {
     "A": (">BBQ", "wait lease number"), "S": (">IIHQ", "wait lease limit number"), "K": (">BQ", "lease number"),
     "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
     "X": (">IQ", "lease number"), "V": (">IIHQH", "wait lease limit number value_len"), "O": (">BQ", "mode number"), "U": (">Q", "number"),
+    "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt reserved value_len"), "Z": (">Q16sI", "number claim attempt"),
 }
 
 
@@ -36,6 +37,9 @@ class Request:
     limit: int = 1
     mode: int = 0
     value: bytes = b""
+    claim: bytes = b""
+    attempt: int = 0
+    reserved: int = 0
     conn: object = None
     at: float = 0
 
@@ -45,11 +49,12 @@ class Request:
 
     @property
     def kind(self):
-        """The opcode with variants folded together: "A" for any acquire (A, S, V) and "K" for any renewal (K, L, X)."""
-        return {"S": "A", "V": "A", "L": "K", "X": "K"}.get(self.op, self.op)
+        """The opcode with variants folded together: "A" for any acquire (A, S, V, Q) and "K" for any renewal (K, L, X)."""
+        return {"S": "A", "V": "A", "Q": "A", "L": "K", "X": "K"}.get(self.op, self.op)
 
     def __str__(self):
-        return " ".join([self.op, *(f"{name}={getattr(self, name)}" for name in HEADERS[self.op][1].split()), repr(self.key)])
+        shown = self.but(claim=self.claim.hex())
+        return " ".join([self.op, *(f"{name}={getattr(shown, name)}" for name in HEADERS[self.op][1].split()), repr(self.key)])
 
     def but(self, **changes):
         return dataclasses.replace(self, **changes)
@@ -73,7 +78,7 @@ def take(buffer):
         return None
     request = Request(op, bytes(buffer[key_at:end]), value=bytes(buffer[size:key_at]), **fields)
     del buffer[:end + 1]
-    if op in "SVLX":
+    if op in "SVQLX":
         request.wait, request.lease = request.wait / 1000, request.lease / 1000
     _check(request)
     return request
@@ -84,6 +89,8 @@ def _check(request):
     need(least <= len(request.key) <= most, f"{request.op} with {len(request.key)} bytes after its header")
     need(request.lease or request.op not in "AK", f"{request.op} with the lease 0")
     need(request.mode <= ONCE, f"a watch with the mode {request.mode}")
+    if request.op in "QZ":
+        need(any(request.claim) and request.attempt and not request.reserved, f"a field is out of range: {request}")
     if request.op != "I":
         try:
             request.key.decode()
@@ -97,7 +104,7 @@ def grant(request, token):
 
 def answer(request, op):
     """Encodes a response that only echoes the request's number and key. `op` is its opcode: T (timeout), B (busy),
-    R (released), N (not held), K (renewed), X (lease unchanged) or P (ping).
+    R (released), N (not held), K (renewed), X (lease unchanged), Z (abandoned) or P (ping).
     """
     return struct.pack(">cQ", op.encode(), request.number) + request.key + b"\n"
 

@@ -46,7 +46,7 @@ class Run:
             echo = await self.program.echo().gives("ok", "unsupported")
             if echo.ended - echo.began > STALL:
                 self.throttled_until = now() + 1
-        scene = Scene(self.program, options)
+        scene = Scene(self.program, options, case.traits)
         try:
             # Keep the ports bound until the clients are closed, so that another case cannot reuse them.
             async with scene.cleanup:

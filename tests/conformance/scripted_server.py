@@ -1,7 +1,7 @@
 """A scripted server. It handles handshakes and pings itself, and passes all other requests to the Scene.
 
-The server fails the running test case if the client sends a malformed request, a request before the first pong, or a
-frame that the simulated server version does not support.
+The server fails the running test case if the client sends a malformed request, a request before the first pong, a
+frame that the simulated server version does not support, or a request that misuses a claim.
 """
 
 import asyncio
@@ -56,6 +56,7 @@ class Connection(asyncio.Protocol):
         self.opened, self.closed = now(), None
         self.watches = {}  # (ID, key) -> the request of each watch that can receive further events
         self.knows_level_3 = False  # The client has sent the probe for feature level 3.
+        self.first_level = 0  # the level in the handshake. A request may race with a later announcement, but not with this one.
         self.is_established = self.is_shut = self.is_mute = False
         self.is_forgotten = False  # Respond to the next bytes with a reset, like a gateway that has dropped its state.
 
@@ -74,7 +75,9 @@ class Connection(asyncio.Protocol):
         self.tls = self.server.tls and Tls(self.server.tls, transport.write)
         self.scene.connections.append(self)
         self.note("opened")
-        if self.server.reads_after:
+        if self.server.is_down:
+            self.cut()
+        elif self.server.reads_after:
             transport.pause_reading()
             asyncio.get_running_loop().call_later(self.server.reads_after, transport.resume_reading)
 
@@ -106,6 +109,10 @@ class Connection(asyncio.Protocol):
         need(self.is_established or request.op in "PI", f"{request.op} was sent before the first pong")
         need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not support it")
         need(request.op not in "XVOU" or self.level >= 3, f"{request.op} was sent before an INFO frame announced feature level 3")
+        need(request.op not in "QZ" or self.level >= 4, f"{request.op} was sent before an INFO frame announced feature level 4")
+        need(request.op not in "ASV" or self.first_level < 4, f"{request.op} was sent instead of Q at feature level 4")
+        if request.op in "QZ":
+            self.scene.ledger.enter(request)
         self.scene.requests.append(request)
         if request.op == "O" and request.mode != frames.ONCE:
             self.watches[request.number, request.key] = request
@@ -129,7 +136,7 @@ class Connection(asyncio.Protocol):
 
     def complete_handshake(self):
         info_frame = b"" if self.server.is_old else frames.info(self.server.ready, self.level)
-        self.is_established = not self.server.is_frozen
+        self.is_established, self.first_level = not self.server.is_frozen, self.level
         self.send(info_frame + b"Ploquet?2\n")
 
     def send(self, data):
@@ -172,6 +179,7 @@ class Server:
         self.reads_after = 0  # seconds before the server starts reading a new connection
         self.is_old = False  # Behave like 0.1.0, which has no INFO or FAILED frames.
         self.is_frozen = False  # Accept connections and data, but send nothing.
+        self.is_down = False  # Reset new connections. The port stays bound, so that no other case can get it.
 
     async def start(self):
         self.listener = await asyncio.get_running_loop().create_server(lambda: Connection(self), sock=self.socket)
@@ -188,7 +196,11 @@ class Server:
             for watch in list(conn.watches.values()) if ready != 1 else []:
                 conn.fail(watch, frames.STOPPING if ready == frames.EXPIRED else self.reason)
 
-    def close(self):
-        (self.listener or self.socket).close()
+    def crash(self):
+        self.is_down = True
         for conn in self.connections():
             conn.cut()
+
+    def close(self):
+        (self.listener or self.socket).close()
+        self.crash()

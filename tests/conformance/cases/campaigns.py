@@ -46,7 +46,7 @@ async def term(call, index, word, token=None):
     return notice
 
 
-@case("A leader renews its lock until it resigns")
+@case("A leader renews its lock until it resigns", also_level_4=True)
 async def resigns(s):
     client = await s.start(**LEVEL_3)
     call = client.campaign(lease=3)
@@ -71,14 +71,14 @@ async def deposed(s):
     await s.only(1, "A")
 
 
-@case("A campaign continues with a new acquire after every outcome that is not final", setback=SETBACKS)
+@case("A campaign continues with a new acquire after every outcome that is not final", setback=SETBACKS, also_level_4=True)
 async def continues(s, setback):
     call = (await s.start(2, **LEVEL_3)).campaign()
     SETBACKS[setback](s, await candidacy(s))
     await elected(s, call, await candidacy(s))
 
 
-@case("A campaign outlasts an outage that is longer than any timeout, with backoff", setback=("T", "B", "F4", "reset"))
+@case("A campaign outlasts an outage that is longer than any timeout, with backoff", setback=("T", "B", "F4", "reset"), also_level_4=True)
 async def long_outage(s, setback):
     s.on["A"] = lambda request: SETBACKS[setback](s, request)
     call = (await s.start(2, **LEVEL_3)).campaign()
@@ -197,7 +197,7 @@ async def ended_in_backoff(s, how):
     await s.expect_silence(1.5)
 
 
-@case("After each lost term the client campaigns again, and it resigns when it is canceled")
+@case("After each lost term the client campaigns again, and it resigns when it is canceled", also_level_4=True)
 async def repeated_terms(s):
     revoked = set()
     s.on["K"] = s.on["R"] = lambda request: s.answer(request, "N" if request.number in revoked else request.kind)

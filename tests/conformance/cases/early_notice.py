@@ -68,7 +68,7 @@ async def not_needed(s, keep):
     need(not s.seen("O") and not s.seen("U"), "the client sent O or U")
 
 
-@case("The first event causes a renewal, because the lock may have been lost before the watch began", limit=(1, 2))
+@case("The first event causes a renewal, because the lock may have been lost before the watch began", limit=(1, 2), also_level_4=True)
 async def first_event(s, limit):
     client, lock, watch = await watched(s, limit=limit)
     renewal = await renewal_after_event(s, watch)

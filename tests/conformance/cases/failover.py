@@ -18,7 +18,7 @@ async def spread(s):
     need(False, "all clients went to the same server")
 
 
-@case("A working connection is reused, and is not pinged while the client has nothing to send", wait=(0, 5))
+@case("A working connection is reused, and is not pinged while the client has nothing to send", wait=(0, 5), also_level_4=True)
 async def stays(s, wait):
     s.serve("AR")
     client = await s.start(3)
@@ -119,7 +119,7 @@ async def no_storm(s):
     need(4 <= len(s.connections) <= 100, f"{len(s.connections)} connections in 3 s")
 
 
-@case("When a server shuts down, all its waits move to another server")
+@case("When a server shuts down, all its waits move to another server", also_level_4=True)
 async def planned_stop(s):
     client = await s.start(2)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(12)]

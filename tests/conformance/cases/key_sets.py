@@ -96,7 +96,7 @@ async def old_server(s):
     await client.release(await client.acquire_all(KEYS, wait=5, keep=1).gives("ok")).gives("ok")
 
 
-@case("One deadline covers all keys")
+@case("One deadline covers all keys", also_level_4=True)
 async def one_deadline(s):
     s.serve("CKR")
     call = (await s.start()).acquire_all(KEYS, wait=4)
@@ -126,7 +126,7 @@ async def after_the_deadline(s, answer):
     await call.gives("ok" if answer == "A" else "held")
 
 
-@case("If a key fails, the others are released, and the error names the key and keeps its class", failure=FAILURES)
+@case("If a key fails, the others are released, and the error names the key and keeps its class", failure=FAILURES, also_level_4=True)
 async def rollback(s, failure):
     s.serve("R")
     call = (await s.start()).acquire_all([*KEYS, "delta"], lease=3, keep=1)

@@ -56,7 +56,8 @@ async def runs_out(s):
     await s.only(0, "K", 0)
 
 
-@case("After a wait longer than the lease, the acquire succeeds only if a renewal is confirmed", answer=("K", "N", "none"))
+@case("After a wait longer than the lease, the acquire succeeds only if a renewal is confirmed", answer=("K", "N",
+      "none"), also_level_4=True)
 async def long_wait(s, answer):
     client = await s.start()
     call = client.acquire(wait=10, lease=2)
@@ -89,7 +90,7 @@ async def renewed(s, lease):
     need(not client.losses(lock), "a loss was reported after the release")
 
 
-@case("A NOT_HELD response to a renewal is reported as a loss immediately")
+@case("A NOT_HELD response to a renewal is reported as a loss immediately", also_level_4=True)
 async def taken_away(s):
     client = await s.start()
     lock = await s.hold(client, lease=5, keep=1)

@@ -24,7 +24,7 @@ async def limit_is_busy(s, reason, wait):
     need(len({request.conn for request in s.seen("A")}) == 1, "the client gave up a healthy connection")
 
 
-@case("A failure that names a limit is definite within the margin after the deadline")
+@case("A failure that names a limit is definite within the margin after the deadline", also_level_4=True)
 async def limit_after_cancel(s):
     call = (await s.start(level=3, instance=1)).acquire(wait=1)
     request = await s.next("A")

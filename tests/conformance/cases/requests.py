@@ -29,7 +29,7 @@ async def lock_cycle(s, client, key="job", token=5):
     need([each.number for kind in "KR" for each in s.seen(kind)] == [token] * 2, "the token was changed")
 
 
-@case("Keys go over the wire byte for byte", key=KEYS)
+@case("Keys go over the wire byte for byte", key=KEYS, also_level_4=True)
 async def keys(s, key):
     await lock_cycle(s, await s.start(), key=KEYS[key])
 
@@ -54,7 +54,7 @@ async def refused(s, argument):
     await s.only(0, "A", 0)
 
 
-@case("Only a held key makes try return nothing", answer=("A", "T", "B", "F4", "reset"))
+@case("Only a held key makes try return nothing", answer=("A", "T", "B", "F4", "reset"), also_level_4=True)
 async def trying(s, answer):
     call = (await s.start()).acquire(verb="try")
     request = await s.next("A")
@@ -74,7 +74,7 @@ async def holder_is_named(s, wait):
     need(frames.OTHER_HOLDER in call.text and "job" in call.text, f"the message is {call.text!r}")
 
 
-@case("The message for a key that the same client holds says so, but only while that client holds it", wait=(0, 1))
+@case("The message for a key that the same client holds says so, but only while that client holds it", wait=(0, 1), also_level_4=True)
 async def held_by_this_client(s, wait):
     async def is_said(client, key="job"):
         return "is held by this client; locks are not reentrant" in (await client.acquire(key, wait=wait).gives("held")).text

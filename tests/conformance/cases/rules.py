@@ -49,7 +49,7 @@ async def one_deadline_server_starts_late(s):
     took(await call.gives("ok"), 1.5, 3)
 
 
-@case("One deadline: the same deadline covers all attempts")
+@case("One deadline: the same deadline covers all attempts", also_level_4=True)
 async def one_deadline_for_all_attempts(s):
     call = (await s.start(2)).acquire(wait=4)
     first = await s.next("A")
@@ -59,7 +59,7 @@ async def one_deadline_for_all_attempts(s):
     took(await call.gives("held"), 4, 4.25)
 
 
-@case("Recompute the wait: the request carries the remaining time, rounded up", wait=(3.2, 6, 400))
+@case("Recompute the wait: the request carries the remaining time, rounded up", wait=(3.2, 6, 400), also_level_4=True)
 async def recompute_wait(s, wait):
     probed = []
     s.on_probe = probed.append
@@ -87,7 +87,8 @@ async def cancel_at_deadline_unsent(s, server):
     took(await (await s.client()).acquire(wait=1.5).gives("unavailable"), 1.5, 1.5)
 
 
-@case("Cancel at the deadline: if the cancel gets no response within the margin, close and report unknown", answer=("none", "half"))
+@case("Cancel at the deadline: if the cancel gets no response within the margin, close and report unknown", answer=("none",
+      "half"), also_level_4=True)
 async def cancel_at_deadline_unanswered(s, answer):
     call = (await s.start(2)).acquire(wait=1.2)
     request = await s.next("A")
@@ -157,7 +158,7 @@ async def late_grant_is_released(s, early_bytes, delay):
     await call.gives("unknown")
 
 
-@case("Release a late grant: the release of a late grant is repeated if its connection breaks")
+@case("Release a late grant: the release of a late grant is repeated if its connection breaks", also_level_4=True)
 async def late_grant_release_is_retried(s):
     call = (await s.start(2)).acquire(wait=1)
     token = s.grant(await s.next("C"))
@@ -183,7 +184,7 @@ async def late_grant_after_process_pause(s):
 
 
 @case("Timeout and busy are definite: this also applies within the margin after the deadline",
-      op=REFUSALS, when=("wait0", "deadline", "margin"))
+      op=REFUSALS, when=("wait0", "deadline", "margin"), also_level_4=True)
 async def timeout_and_busy_are_definite(s, op, when):
     call = (await s.start(2)).acquire(wait=0 if when == "wait0" else 1)
     request = await s.next("A" if when == "wait0" else "C")
@@ -207,7 +208,7 @@ async def definite_timeout_if_holder_query_fails(s, then):
     took(await (await s.start()).acquire().gives("held"), 0, 0.75)
 
 
-@case("One attempt without a wait: the response may take several seconds")
+@case("One attempt without a wait: the response may take several seconds", also_level_4=True)
 async def one_attempt_slow_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
@@ -264,7 +265,7 @@ async def ready_server_gets_the_retry(s, kind, how):
     await call.gives("ok")
 
 
-@case("Prefer a ready server: an unexecuted acquire without a wait is not retried", how=("F4", "F5", "E6"))
+@case("Prefer a ready server: an unexecuted acquire without a wait is not retried", how=("F4", "F5", "E6"), also_level_4=True)
 async def ready_server_no_retry_without_wait(s, how):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
@@ -289,7 +290,8 @@ async def ready_server_is_awaited_with_backoff(s, ready, kind):
     took(await call.gives("ok"), 2, 3.5)
 
 
-@case("Start with a short lease: a long lease is acquired for a minute, and extended before the call returns", wait=(0, 5))
+@case("Start with a short lease: a long lease is acquired for a minute, and extended before the call returns",
+      wait=(0, 5), also_level_4=True)
 async def short_lease_is_extended(s, wait):
     client = await s.start()
     call = client.acquire(wait=wait, lease=1800)

@@ -20,7 +20,7 @@ CALLS = {
 ALL_CALLS = {**CALLS, "leader": lambda client, value: client.leader(), "observe": lambda client, value: client.observe()}
 
 
-@case("A value goes over the wire byte for byte", verb=("acquire", "try", "campaign"))
+@case("A value goes over the wire byte for byte", verb=("acquire", "try", "campaign"), also_level_4=True)
 async def exact(s, verb):
     s.serve("A")
     client = await s.start(**LEVEL_3)
@@ -29,7 +29,7 @@ async def exact(s, verb):
         need((s.seen("A")[-1].value, s.seen("A")[-1].key) == (value, b"job"), f"the value {name} or its key was changed")
 
 
-@case("An acquire with a value keeps its other arguments, even with the longest key", wait=(0, 300.5))
+@case("An acquire with a value keeps its other arguments, even with the longest key", wait=(0, 300.5), also_level_4=True)
 async def other_arguments(s, wait):
     lock = await s.hold(await s.start(**LEVEL_3), key="é" * 512, value=VALUES["longest"], wait=wait, lease=12.57, limit=2570)
     request = lock.request
@@ -90,7 +90,7 @@ async def moved(s, level):
     need(all(request.value == b"me" for request in s.seen("A")), "the value was dropped", Lie)
 
 
-@case("FAILED for an acquire with a value is matched by its opcode", reason=(frames.NO_RIGHT, frames.LEVEL, 11))
+@case("FAILED for an acquire with a value is matched by its opcode", reason=(frames.NO_RIGHT, frames.LEVEL, 11), also_level_4=True)
 async def failed(s, reason):
     s.on["A"] = lambda request: s.fail(request, reason)
     call = (await s.start(**LEVEL_3)).acquire(wait=5, value=b"\x1b[2J\r")

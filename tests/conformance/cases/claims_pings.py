@@ -1,0 +1,157 @@
+"""The "ping while you wait" rule: a waiting claim leaves a server that is in doubt, but only for one that is ready."""
+
+import asyncio
+from time import monotonic as now
+
+import frames
+from driver_process import Late, need
+from case_fixture import LEVEL_4, between, case, sleep_until, until
+
+from .claims import granted, next_attempt, other_server
+from .stalls import stall
+
+PING_AFTER = DOUBT_AFTER = 1  # seconds
+STAGGER = 0.25  # seconds; a race may begin with the doubted address
+
+
+async def held_back_ping(s, request):
+    """Returns the next ping on the connection of `request`, without responding to it."""
+    pings = []
+    s.on_ping = lambda ping: pings.append(ping) if ping.conn is request.conn else s.pong(ping)
+    await until("a ping", lambda: pings)
+    s.on_ping = s.pong
+    return pings[0]
+
+
+async def stayed(s, call, request):
+    await asyncio.sleep(0.3)
+    await s.only(1, "A", 0)
+    need(not request.conn.closed, "the client closed the connection of its wait", Late)
+    await granted(s, call, request)
+
+
+@case("A waiting claim pings each second, and stops when it is granted")
+async def each_second(s):
+    call = (await s.start(2, **LEVEL_4)).acquire(wait=20, lease=60)
+    request = await s.next("A")
+    await sleep_until(request.at + 3.5)
+    times = [each.at for each in s.requests if each.conn is request.conn and each.at >= request.at] + [now()]
+    between("a ping came", max(after - before for before, after in zip(times, times[1:])), 0, PING_AFTER)
+    need(len(times) < 12, f"{len(times) - 2} pings in 3.5 s")
+    await stayed(s, call, request)
+    await s.expect_silence(1.5)
+
+
+@case("A wait leaves a server that is in doubt for one that is ready, and avoids its other connections", how=("frozen", "not_ready"))
+async def leaves(s, how):
+    client = await s.start(2, **LEVEL_4)
+    await s.hold(client, key="other")
+    call = client.acquire(wait=20)
+    first = await s.next("A")
+    began = now()
+    if how == "frozen":
+        first.conn.server.is_frozen = True
+    else:
+        first.conn.server.announce(0)
+    second = await next_attempt(s, first)
+    need(second.conn.server is not first.conn.server, "the next attempt went to the server that is in doubt")
+    await granted(s, call, second)
+    await until("the connection is closed", lambda: first.conn.closed, 1)
+    between("the next attempt came", second.at - began, DOUBT_AFTER, DOUBT_AFTER + (PING_AFTER + STAGGER) * (how == "frozen"))
+    await s.only(0, "Z")
+
+
+@case("All waits of a dead connection move to a new connection to the same server")
+async def dead_connection(s):
+    client = await s.start(**LEVEL_4)
+    calls = [client.acquire(f"job{i}", wait=20) for i in range(3)]
+    attempts = [await s.next("A") for _ in calls]
+    for request in attempts:
+        request.conn.is_mute = True
+    s.serve("AK")
+    for call in calls:
+        await call.gives("ok")
+    later = s.seen("A")[3:]
+    need(sorted((each.claim, each.attempt) for each in later) == sorted((each.claim, 2) for each in attempts),
+         f"the next attempts were {list(map(str, later))}")
+    between("the last attempt came", later[-1].at - attempts[-1].at, 0, PING_AFTER + DOUBT_AFTER + STAGGER)
+
+
+@case("A wait stays on a server that is in doubt while no other is ready", how=("frozen", "not_ready"), other=("down", "not_ready"))
+async def stays(s, how, other):
+    call = (await s.start(2, **LEVEL_4)).acquire(wait=20)
+    request = await s.next("A")
+    server = request.conn.server
+    if other == "down":
+        other_server(s, request).crash()
+    else:
+        other_server(s, request).announce(0)
+    if how == "frozen":
+        server.reads_after = 60
+        for conn in server.connections():
+            conn.transport.pause_reading()
+    else:
+        server.announce(0)
+    await sleep_until(request.at + PING_AFTER + DOUBT_AFTER + 1.2)
+    need(len(s.connections) < 100, "the client retried without a pause")
+    # Only the connection of the wait recovers at first, so that it wins the race.
+    if how == "frozen":
+        request.conn.transport.resume_reading()
+    else:
+        request.conn.send(frames.info(1, 4))
+    await asyncio.sleep(0.3)
+    server.ready, server.reads_after = 1, 0
+    await stayed(s, call, request)
+
+
+@case("A wait stays on a server that is late or not ready for less than a second", how=("late_pong", "not_ready"))
+async def brief_trouble(s, how):
+    call = (await s.start(2, **LEVEL_4)).acquire(wait=20)
+    request = await s.next("A")
+    if how == "late_pong":
+        ping = await held_back_ping(s, request)
+        await sleep_until(ping.at + 0.4)
+        s.pong(ping)
+    else:
+        request.conn.server.announce(0)
+        await asyncio.sleep(0.4)
+        request.conn.server.announce(1)
+    await asyncio.sleep(DOUBT_AFTER)
+    await stayed(s, call, request)
+
+
+@case("On a slow link, a pong may take four times the round trip of the probe")
+async def slow_link(s):
+    call = (await s.start(2, reads_after=0.7, **LEVEL_4)).acquire(wait=20)
+    request = await s.next("A")
+    for server in s.servers:
+        server.reads_after = 0
+    ping = await held_back_ping(s, request)
+    await sleep_until(ping.at + 1.8)
+    s.pong(ping)
+    await stayed(s, call, request)
+
+
+@case("A client that was stopped reads its socket before it doubts a server")
+async def stopped_before_the_pong(s):
+    await s.listen(2, **LEVEL_4)
+    client = await s.isolated_client()
+    call = client.acquire(wait=20)
+    request = await s.next("A")
+    ping = await held_back_ping(s, request)
+    await stall(client, 2.5, lambda: s.pong(ping))
+    await asyncio.sleep(0.5)
+    await stayed(s, call, request)
+
+
+@case("A client that was stopped finds that its waiter left the queue, and continues; nothing was unknown")
+async def stopped_and_silent(s):
+    await s.listen(2, **LEVEL_4)
+    client = await s.isolated_client()
+    call = client.acquire(wait=20)
+    first = await s.next("A")
+    await held_back_ping(s, first)
+    await stall(client, 3, lambda: s.fail(first, frames.SILENT))
+    s.answer(await next_attempt(s, first), "B")
+    await call.gives("busy")
+    await s.only(0, "Z")
