@@ -5,11 +5,8 @@
 
 #include "lq_api_args.h"
 #include "lq_held_set.h"
-#include "lq_key.h"
 #include "lq_mem.h"
 #include "lq_time.h"
-
-#include <string.h>
 
 static struct lq_core *core_of(const struct loquet_ticket *ticket)
 {
@@ -41,9 +38,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
-    lq_lock_state_lose(&ticket->lock_state, loss);
-    lq_events_add_loss(&ticket->client->events, &ticket->lock_state, loss);
-    lq_held_set_stop_auto_renew(&ticket->lock_state, core_of(ticket));
+    lq_held_set_lose(&ticket->lock_state, &ticket->client->events, loss);
     ticket->loss = loss;
     lq_list_remove(&ticket->in_lost); /* the callback for an earlier loss may still be queued */
     if (ticket->on_lost != NULL) {
@@ -90,25 +85,33 @@ void lq_ticket_revoke(void *context, uint64_t token)
     lq_client_unlock(client);
 }
 
-bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *context)
+bool lq_ticket_keep_all(struct loquet_ticket **tickets, size_t n, loquet_lost_fn *on_lost,
+                        void *context)
 {
-    struct loquet_client *client = ticket->client;
+    struct loquet_client *client = tickets[0]->client;
     bool kept;
 
     if (lq_client_is_inherited(client)) {
         return false;
     }
     lq_client_lock(client);
-    kept = !client->closing &&
-           lq_lock_state_start_auto_renew(&ticket->lock_state, core_of(ticket), lq_time_now_ms());
+    kept = !client->closing && lq_held_set_start_auto_renew(&tickets[0]->lock_state,
+                                                            core_of(tickets[0]), lq_time_now_ms());
+    for (size_t i = 0; kept && i < n; i++) {
+        lq_list_remove(&tickets[i]->in_lost);
+        tickets[i]->on_lost = on_lost;
+        tickets[i]->context = context;
+    }
     if (kept) {
-        lq_list_remove(&ticket->in_lost);
-        ticket->on_lost = on_lost;
-        ticket->context = context;
         lq_client_iterate(client);
     }
     lq_client_unlock(client);
     return kept;
+}
+
+bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *context)
+{
+    return lq_ticket_keep_all(&ticket, 1, on_lost, context);
 }
 
 /* ---- Releasing and renewing a lock. */
@@ -191,10 +194,10 @@ enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
 struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const char *key,
                                          size_t key_len, uint64_t token)
 {
-    size_t len = key_len == 0 && key != NULL ? strlen(key) : key_len;
+    size_t len = lq_lock_state_key_len(key, key_len);
     struct loquet_ticket *ticket;
 
-    if (key == NULL || !lq_key_is_valid((const uint8_t *)key, len)) {
+    if (len == 0) {
         return NULL;
     }
     if (lq_client_is_inherited(client)) {

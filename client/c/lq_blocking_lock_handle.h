@@ -33,8 +33,12 @@ void lq_ticket_stop_all_renewals(struct loquet_client *client);
 void lq_ticket_detach(struct loquet_ticket *ticket);
 
 /* Implements lq_transport_revoke_fn, and returns once the ticket's callback has run. Unlike the
- * functions above, it and the next one take the client's mutex themselves. */
+ * functions above, it and the next ones take the client's mutex themselves. */
 void lq_ticket_revoke(void *context, uint64_t token);
+
+/* Starts to renew one ticket, or all tickets of a set. See loquet_keep. */
+bool lq_ticket_keep_all(struct loquet_ticket **tickets, size_t n, loquet_lost_fn *on_lost,
+                        void *context);
 
 /* Frees one ticket, or all tickets of a set. See loquet_ticket_free. */
 void lq_ticket_free_all(struct loquet_ticket **tickets, size_t n);

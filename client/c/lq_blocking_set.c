@@ -58,23 +58,7 @@ enum loquet_result loquet_lock_all(struct loquet_client *client,
 
 bool loquet_set_keep(struct loquet_set *set, loquet_lost_fn *on_lost, void *context)
 {
-    struct loquet_client *client = client_of(set);
-    bool kept;
-
-    if (lq_client_is_inherited(client)) {
-        return false;
-    }
-    lq_client_lock(client);
-    kept = !client->closing &&
-           lq_held_set_start_auto_renew(&set->tickets[0]->lock_state, client->driver.cluster.core,
-                                        lq_time_now_ms());
-    for (size_t i = 0; kept && i < set->keys->n_members; i++) {
-        set->tickets[i]->on_lost = on_lost;
-        set->tickets[i]->context = context;
-    }
-    lq_client_iterate(client);
-    lq_client_unlock(client);
-    return kept;
+    return lq_ticket_keep_all(set->tickets, set->keys->n_members, on_lost, context);
 }
 
 /* One key's release. All of them are sent before the first response is awaited. */

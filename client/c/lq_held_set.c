@@ -33,6 +33,13 @@ void lq_held_set_stop_auto_renew(struct lq_lock_state *any, struct lq_core *core
     }
 }
 
+void lq_held_set_lose(struct lq_lock_state *lost, struct lq_events *events, enum loquet_loss loss)
+{
+    lq_lock_state_lose(lost, loss);
+    lq_events_add_loss(events, lost, loss);
+    lq_held_set_stop_auto_renew(lost, events->cluster->core);
+}
+
 uint64_t lq_held_set_ends_ms(const struct lq_lock_state *any)
 {
     uint64_t ends_ms = LQ_NEVER;

@@ -4,6 +4,7 @@
 #ifndef LQ_HELD_SET_H
 #define LQ_HELD_SET_H
 
+#include "lq_events.h"
 #include "lq_key_set.h"
 #include "lq_lock_state.h"
 
@@ -12,6 +13,9 @@ bool lq_held_set_start_auto_renew(struct lq_lock_state *any, struct lq_core *cor
 void lq_held_set_stop_auto_renew(struct lq_lock_state *any, struct lq_core *core);
 uint64_t lq_held_set_ends_ms(const struct lq_lock_state *any);
 bool lq_held_set_is_certain(const struct lq_lock_state *any, uint64_t now_ms);
+
+/* Marks an auto-renewed lock as lost, queues its event, and stops renewing the rest of its set. */
+void lq_held_set_lose(struct lq_lock_state *lost, struct lq_events *events, enum loquet_loss loss);
 
 /* Returns the token of the caller's key at `index`, or 0 if there is no such key. */
 uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index);

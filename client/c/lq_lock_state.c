@@ -1,8 +1,16 @@
 #include "lq_lock_state.h"
 
+#include "lq_key.h"
 #include "lq_mem.h"
 
 #include <string.h>
+
+size_t lq_lock_state_key_len(const char *key, size_t key_len)
+{
+    size_t len = key_len == 0 && key != NULL ? strlen(key) : key_len;
+
+    return key != NULL && lq_key_is_valid((const uint8_t *)key, len) ? len : 0;
+}
 
 void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key_len,
                         uint64_t token)

@@ -39,6 +39,10 @@ struct lq_lock_state {
     char *key; /* NUL-terminated */
 };
 
+/* Returns the length of a key that the application passed, where a `key_len` of 0 means that it is
+ * NUL-terminated. Returns 0 if the key is NULL or invalid. */
+size_t lq_lock_state_key_len(const char *key, size_t key_len);
+
 /* Initializes the state with an unknown lease. The key is copied. */
 void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key_len,
                         uint64_t token);

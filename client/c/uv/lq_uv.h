@@ -17,7 +17,7 @@
 
 #include "lq_events.h"
 #include "lq_fork.h"
-#include "lq_held_keys.h"
+#include "lq_held_acquire.h"
 #include "lq_list.h"
 #include "lq_lock_state.h"
 #include "lq_poll_driver.h"
@@ -118,6 +118,10 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
 /* Marks an auto-renewed ticket as lost, stops renewing the rest of its set, and runs its callback. */
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss);
 
+/* Starts to renew one ticket, or all tickets of a set. See loquet_uv_keep. */
+bool lq_uv_ticket_keep_all(struct loquet_uv_ticket **tickets, size_t n, loquet_uv_lost_fn *on_lost,
+                           void *context);
+
 /* Implements lq_transport_revoke_fn. The ticket's callback runs in the next loop iteration. */
 void lq_uv_ticket_revoke(void *context, uint64_t token);
 
@@ -131,9 +135,9 @@ static inline bool lq_uv_ticket_is_inherited(const struct loquet_uv_ticket *tick
     return ticket->client != NULL && lq_uv_is_inherited(ticket->client);
 }
 
-/* Creates the handle for a key set that was acquired, and takes ownership of `keys`. */
-struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client, struct lq_key_set *keys,
-                                    uint32_t lease_ms);
+/* Creates the handle for a key set that was acquired, and takes ownership of the set. */
+struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client,
+                                    const struct lq_held_acquire *acquire);
 
 /* Runs the callbacks of the observers that have news. */
 void lq_uv_observer_deliver_all(struct loquet_uv *client);

@@ -1,6 +1,5 @@
 /* The functions of loquet_uv.h that operate on a ticket, the handle to an acquired lock. */
 #include "lq_held_set.h"
-#include "lq_key.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 #include "lq_uv.h"
@@ -19,26 +18,32 @@ struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *
     return ticket;
 }
 
-bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost, void *context)
+bool lq_uv_ticket_keep_all(struct loquet_uv_ticket **tickets, size_t n, loquet_uv_lost_fn *on_lost,
+                           void *context)
 {
-    struct loquet_uv *client = ticket->client;
+    struct loquet_uv *client = tickets[0]->client;
 
     if (client->closing || lq_uv_is_inherited(client) ||
-        !lq_lock_state_start_auto_renew(&ticket->lock_state, client->driver.cluster.core,
-                                        lq_time_now_ms())) {
+        !lq_held_set_start_auto_renew(&tickets[0]->lock_state, client->driver.cluster.core,
+                                      lq_time_now_ms())) {
         return false;
     }
-    ticket->on_lost = on_lost;
-    ticket->context = context;
+    for (size_t i = 0; i < n; i++) {
+        tickets[i]->on_lost = on_lost;
+        tickets[i]->context = context;
+    }
     lq_uv_wake(client);
     return true;
 }
 
+bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost, void *context)
+{
+    return lq_uv_ticket_keep_all(&ticket, 1, on_lost, context);
+}
+
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 {
-    lq_lock_state_lose(&ticket->lock_state, loss);
-    lq_events_add_loss(&ticket->client->events, &ticket->lock_state, loss);
-    lq_held_set_stop_auto_renew(&ticket->lock_state, ticket->client->driver.cluster.core);
+    lq_held_set_lose(&ticket->lock_state, &ticket->client->events, loss);
     if (ticket->on_lost != NULL) {
         ticket->on_lost(ticket, loss, ticket->context);
     }
@@ -63,9 +68,9 @@ void lq_uv_ticket_revoke(void *context, uint64_t token)
 struct loquet_uv_ticket *loquet_uv_ticket_make(struct loquet_uv *client, const char *key,
                                                size_t key_len, uint64_t token)
 {
-    size_t len = key_len == 0 && key != NULL ? strlen(key) : key_len;
+    size_t len = lq_lock_state_key_len(key, key_len);
 
-    if (key == NULL || !lq_key_is_valid((const uint8_t *)key, len)) {
+    if (len == 0) {
         return NULL;
     }
     return lq_uv_ticket_new(client, key, len, token);

@@ -263,7 +263,7 @@ static void end_leader(const struct loquet_uv_wait *wait, enum loquet_result res
     wait->on_state(wait->context, result, &state, &wait->why);
 }
 
-/* Delivers the event for an acquire, release or renewal. */
+/* Delivers the event for a release or renewal. */
 static void report(const struct loquet_uv_wait *wait)
 {
     struct lq_request_params request = {
@@ -287,72 +287,73 @@ static void keep_elected(const struct loquet_uv_wait *wait, uint64_t ends_ms)
                                             lq_earlier(lq_time_now_ms(), ends_ms - 1)));
 }
 
-static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
+/* Delivers one event for each lock of an acquire that was granted. */
+static void report_grants(const struct loquet_uv_wait *wait, const struct lq_held_acquire *acquire)
 {
-    struct loquet_uv_ticket *ticket = wait->ticket;
-    struct lq_request_params params = {0};
-
-    if (ticket != NULL) {
-        params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_ACQUIRE, 0);
+    for (size_t i = 0; i < lq_held_acquire_count(acquire); i++) {
+        const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
+        lq_event_deliver(
+            lq_events_of_call(&wait->client->events, &lock, wait->began_ms, &wait->why));
     }
-    if (wait->ret_holder != NULL) {
-        lq_holder_report(wait->holder, &params, wait->ret_holder, &wait->why);
-    }
-    if (outcome->result == LOQUET_ACQUIRED) {
-        LQ_CHECK(ticket != NULL);
-        lq_lock_state_granted(&ticket->lock_state, wait->lease_ms, outcome);
-        lq_held_keys_add(&wait->client->held, &ticket->lock_state);
-        if (wait->is_campaign) {
-            keep_elected(wait, outcome->ends_ms);
-        }
-    } else if (ticket != NULL) {
-        lq_held_keys_explain(&wait->client->held, &params, lq_time_now_ms(), &wait->why);
-    }
-    wait->request = NULL; /* the event callback may call loquet_uv_give_up */
-    report(wait);
-    if (outcome->result != LOQUET_ACQUIRED) {
-        loquet_uv_ticket_free(ticket);
-        ticket = NULL;
-    }
-    wait->on_acquired(wait->context, result_of(wait, outcome), ticket, &wait->why);
 }
 
-static struct lq_request_params member_at(const struct lq_key_set *keys, size_t index)
+static void end_granted(struct loquet_uv_wait *wait, const struct lq_held_acquire *acquire)
 {
-    return (struct lq_request_params){.goal = LQ_GOAL_ACQUIRE,
-                                      .key = keys->members[index].key,
-                                      .key_len = keys->members[index].key_len};
-}
-
-static void end_set(struct loquet_uv_wait *wait, enum loquet_result result)
-{
-    struct loquet_uv *client = wait->client;
-    struct lq_key_set *keys = wait->key_set; /* NULL if the arguments are invalid */
-    struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE};
     struct loquet_uv_set *set = NULL;
 
+    if (wait->on_set != NULL) {
+        set = lq_uv_set_new(wait->client, acquire);
+    } else {
+        lq_held_acquire_record(acquire, 0, &wait->ticket->lock_state, &wait->ticket->lock_state);
+    }
+    if (wait->is_campaign) {
+        keep_elected(wait, acquire->outcome->ends_ms);
+    }
+    report_grants(wait, acquire);
+    if (wait->on_set != NULL) {
+        wait->on_set(wait->context, LOQUET_ACQUIRED, set, &wait->why);
+    } else {
+        wait->on_acquired(wait->context, LOQUET_ACQUIRED, wait->ticket, &wait->why);
+    }
+}
+
+static void end_not_granted(struct loquet_uv_wait *wait, const struct lq_request_params *failed,
+                            enum loquet_result result)
+{
+    if (wait->on_set == NULL || wait->key_set != NULL) { /* an invalid set has no event */
+        lq_event_deliver(
+            lq_events_of_call(&wait->client->events, failed, wait->began_ms, &wait->why));
+    }
+    if (wait->key_set != NULL) {
+        lq_held_set_name_failed(wait->key_set, &wait->why, wait->ret_failed);
+    }
+    lq_key_set_free(wait->key_set);
+    loquet_uv_ticket_free(wait->ticket);
+    if (wait->on_set != NULL) {
+        wait->on_set(wait->context, result, NULL, &wait->why);
+    } else {
+        wait->on_acquired(wait->context, result, NULL, &wait->why);
+    }
+}
+
+static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
+{
+    struct lq_request_params failed,
+        params = {.lease_ms = wait->lease_ms, .key_set = wait->key_set, .holder = wait->holder};
+    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->held,
+                                            wait->ret_holder};
+
+    if (wait->ticket != NULL) {
+        params.key = wait->ticket->lock_state.key;
+        params.key_len = wait->ticket->lock_state.key_len;
+    }
     wait->request = NULL; /* the event callback may call loquet_uv_give_up */
-    if (keys != NULL) {
-        params = member_at(keys, keys->failed);
+    failed = lq_held_acquire_explain(&acquire, lq_time_now_ms(), &wait->why);
+    if (outcome->result == LOQUET_ACQUIRED) {
+        end_granted(wait, &acquire);
+    } else {
+        end_not_granted(wait, &failed, result_of(wait, outcome));
     }
-    if (wait->ret_holder != NULL) {
-        lq_holder_report(wait->holder, &params, wait->ret_holder, &wait->why);
-    }
-    if (keys != NULL && result == LOQUET_ACQUIRED) {
-        set = lq_uv_set_new(client, keys, wait->lease_ms);
-        for (size_t i = 0; i < keys->n_members; i++) {
-            params = member_at(keys, i);
-            params.token = keys->members[i].grant.token;
-            lq_event_deliver(
-                lq_events_of_call(&client->events, &params, wait->began_ms, &wait->why));
-        }
-    } else if (keys != NULL) {
-        lq_held_keys_explain(&client->held, &params, lq_time_now_ms(), &wait->why);
-        lq_event_deliver(lq_events_of_call(&client->events, &params, wait->began_ms, &wait->why));
-        lq_held_set_name_failed(keys, &wait->why, wait->ret_failed);
-        lq_key_set_free(keys);
-    }
-    wait->on_set(wait->context, result, set, &wait->why);
 }
 
 static void end_renewal(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome)
@@ -397,11 +398,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     }
     switch (wait->goal) {
     case LQ_GOAL_ACQUIRE:
-        if (wait->on_set != NULL) {
-            end_set(wait, result_of(wait, outcome));
-        } else {
-            end_acquire(wait, outcome);
-        }
+        end_acquire(wait, outcome);
         break;
     case LQ_GOAL_RELEASE:
         if (wait->ticket != NULL) {

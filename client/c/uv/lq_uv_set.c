@@ -10,23 +10,17 @@ struct loquet_uv_set {
     struct loquet_uv_ticket *tickets[LOQUET_KEYS_MAX]; /* in the order of `keys->members` */
 };
 
-struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client, struct lq_key_set *keys,
-                                    uint32_t lease_ms)
+struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client, const struct lq_held_acquire *acquire)
 {
     struct loquet_uv_set *set = lq_calloc(1, sizeof *set);
 
     set->n_users = 1;
-    set->keys = keys;
-    for (size_t i = 0; i < keys->n_members; i++) {
-        const struct lq_key_set_member *member = &keys->members[i];
-        struct lq_lock_state *state;
-        set->tickets[i] = lq_uv_ticket_new(client, member->key, member->key_len, 0);
-        state = &set->tickets[i]->lock_state;
-        lq_lock_state_granted(state, lease_ms, &member->grant);
-        lq_held_keys_add(&client->held, state);
-        if (i > 0) {
-            lq_list_append(&set->tickets[0]->lock_state.in_set, &state->in_set);
-        }
+    set->keys = acquire->params->key_set;
+    for (size_t i = 0; i < set->keys->n_members; i++) {
+        const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
+        set->tickets[i] = lq_uv_ticket_new(client, lock.key, lock.key_len, lock.token);
+        lq_held_acquire_record(acquire, i, &set->tickets[i]->lock_state,
+                               &set->tickets[0]->lock_state);
     }
     return set;
 }
@@ -51,19 +45,7 @@ void loquet_uv_set_free(struct loquet_uv_set *set)
 
 bool loquet_uv_set_keep(struct loquet_uv_set *set, loquet_uv_lost_fn *on_lost, void *context)
 {
-    struct loquet_uv *client = set->tickets[0]->client;
-
-    if (client->closing || lq_uv_is_inherited(client) ||
-        !lq_held_set_start_auto_renew(&set->tickets[0]->lock_state, client->driver.cluster.core,
-                                      lq_time_now_ms())) {
-        return false;
-    }
-    for (size_t i = 0; i < set->keys->n_members; i++) {
-        set->tickets[i]->on_lost = on_lost;
-        set->tickets[i]->context = context;
-    }
-    lq_uv_wake(client);
-    return true;
+    return lq_uv_ticket_keep_all(set->tickets, set->keys->n_members, on_lost, context);
 }
 
 /* ---- Releasing. */
