@@ -17,15 +17,19 @@ uint32_t lq_min_hold_left_ms(const struct lq_min_hold *min_hold, uint64_t now_ms
     return (uint32_t)((left_ms + STEP_MS - 1) / STEP_MS * STEP_MS);
 }
 
-uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms)
+uint32_t lq_min_hold_lease_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
+                              uint64_t now_ms)
 {
-    uint32_t left = lq_min_hold_left_ms(min_hold, now_ms),
-             asked_ms = left > lease_ms ? left : lease_ms;
+    uint32_t left_ms = lq_min_hold_left_ms(min_hold, now_ms);
 
-    if (now_ms + asked_ms > min_hold->lease_until_ms) {
-        min_hold->lease_until_ms = now_ms + asked_ms;
+    return left_ms > lease_ms ? left_ms : lease_ms;
+}
+
+void lq_min_hold_record(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t began_ms)
+{
+    if (began_ms + lease_ms > min_hold->lease_until_ms) {
+        min_hold->lease_until_ms = began_ms + lease_ms;
     }
-    return asked_ms;
 }
 
 uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,

@@ -20,7 +20,11 @@ void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t 
 
 /* Returns the lease to request now: `lease_ms`, or the rest of the minimum hold if that
  * is longer. */
-uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms);
+uint32_t lq_min_hold_lease_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
+                              uint64_t now_ms);
+
+/* Records that a renewal for `lease_ms` began at `began_ms`. */
+void lq_min_hold_record(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t began_ms);
 
 /* Returns how long the lock is certain to be held, counting from the request sent at `sent_ms`.
  * This is `lease_ms` or the remaining --keep-at-least time, whichever is longer.

@@ -198,11 +198,9 @@ static uint64_t due_ms(const struct lq_supervisor *supervisor)
         return due;
     }
     if (lq_renewal_plan_due_ms(&supervisor->plan) <= now_ms || supervisor->group.leader_ended) {
-        due = lq_earlier(due, now_ms + GONE_POLL_MS);
-    } else {
-        due = lq_earlier(due, lq_renewal_plan_due_ms(&supervisor->plan));
+        return lq_earlier(due, now_ms + GONE_POLL_MS);
     }
-    return lq_earlier(due, lq_supervisor_renew_ms(supervisor));
+    return lq_earlier(due, lq_renewal_plan_due_ms(&supervisor->plan));
 }
 
 static void await_events(struct lq_supervisor *supervisor)
@@ -238,7 +236,6 @@ static void run_iteration(struct lq_supervisor *supervisor)
         return;
     }
     enforce_deadlines(supervisor);
-    lq_supervisor_renew(supervisor);
 }
 
 void lq_supervisor_main(struct lq_run *run, int link_fd)

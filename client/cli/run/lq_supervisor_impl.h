@@ -6,7 +6,7 @@
 #ifndef LQ_SUPERVISOR_IMPL_H
 #define LQ_SUPERVISOR_IMPL_H
 
-#include "lq_client_watch.h"
+#include "lq_lease.h"
 #include "lq_process_group.h"
 #include "lq_renewal_plan.h"
 #include "lq_supervisor.h"
@@ -21,19 +21,12 @@ enum lq_supervisor_state {
     LQ_SUPERVISOR_DONE,
 };
 
-/* A request for one of the locks. Its address is the request's `user`. */
-struct lq_supervisor_request {
-    size_t index;                   /* of the lock */
-    struct lq_operation *operation; /* NULL unless the request is in flight */
-};
-
 struct lq_supervisor_lock {
-    struct lq_renewal_plan plan; /* only the times of the lease are used */
-    struct lq_supervisor_request renewal, release;
+    struct lq_lease lease;           /* the core's automatic renewal */
+    struct lq_renewal_plan plan;     /* the lease that the command relies on */
+    uint64_t sent_ms;                /* when the request for that lease was sent */
     struct loquet_why renewal_error; /* why the last renewal failed */
-    struct lq_client_watch *hint;    /* NULL once the locks are lost or being released */
-    bool is_hinted;                  /* the hint has had an event since the last renewal began */
-    bool is_check;                   /* the last renewal was not meant to extend the lease */
+    bool is_releasing;
 };
 
 struct lq_supervisor {
@@ -56,20 +49,13 @@ void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kin
 
 /* ---- lq_supervisor_lock.c */
 
-/* Schedules the renewals of the locks, and starts to watch them. */
+/* Starts to renew and watch the locks. */
 void lq_supervisor_hold(struct lq_supervisor *supervisor);
 
-/* Returns when the next renewal is due, or LQ_NEVER. */
-uint64_t lq_supervisor_renew_ms(const struct lq_supervisor *supervisor);
+/* Stops renewing and watching the locks. */
+void lq_supervisor_stop_renewing(struct lq_supervisor *supervisor);
 
-/* Starts the renewals that are due. */
-void lq_supervisor_renew(struct lq_supervisor *supervisor);
-
-/* Submits a request with the deadline `by_ms`. */
-void lq_supervisor_submit(struct lq_supervisor *supervisor, struct lq_supervisor_request *request,
-                          struct lq_request_params *params, uint64_t by_ms);
-
-/* Advances the client driver, and processes completed requests and the events of watches. */
+/* Advances the client driver, and processes completed releases and lost locks. */
 void lq_supervisor_step(struct lq_supervisor *supervisor);
 
 /* Returns a message that explains why no renewal of the weakest lock has succeeded. */
@@ -81,16 +67,13 @@ void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, size_t index, con
 /* Lets the command keep running after a lock is lost, as --on-lost=signal or warn requests. */
 void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor);
 
-/* Stops watching the locks. */
-void lq_supervisor_unwatch(struct lq_supervisor *supervisor);
-
 /* ---- lq_supervisor_release.c */
 
 /* Releases the locks after the command has exited, or keeps them for the rest of --keep-at-least. */
 void lq_supervisor_release(struct lq_supervisor *supervisor);
 
 /* Handles the outcome of a request that lq_supervisor_release submitted. */
-void lq_supervisor_released(struct lq_supervisor *supervisor, size_t index,
+void lq_supervisor_released(struct lq_supervisor *supervisor,
                             const struct lq_operation_outcome *outcome);
 
 #endif

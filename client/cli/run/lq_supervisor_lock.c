@@ -1,9 +1,14 @@
-/* Renews the locks of `loquet run` in the supervisor process, and handles their loss.
+/* Holds the locks of `loquet run` in the supervisor process, and handles their loss.
  *
- * Each lock has its own schedule, and a watch whose events cause a renewal at once (the "notice a
- * loss early" rule in docs/protocol.md). The command's deadline is that of the weakest lease. */
+ * The core renews and watches each lock (lq_lease.h). Two options make the length of a renewal depend
+ * on the time, so the renewal is restarted whenever that length changes:
+ * - With --keep-at-least, a renewal covers the rest of the minimum hold.
+ * - With --no-renew, a renewal only checks the lock after an event of its watch. It asks for the time
+ *   that the lock has left anyway.
+ *
+ * The command's deadline is that of the weakest lease. It precedes the time at which the core gives a
+ * lock up, so only a loss that a server has reported is taken from the core. */
 #include "lq_blocking_request.h"
-#include "lq_check.h"
 #include "lq_error_text.h"
 #include "lq_limits.h"
 #include "lq_supervisor_impl.h"
@@ -12,7 +17,17 @@
 #include <signal.h>
 #include <stdio.h>
 
-/* ---- Starting. */
+static struct lq_core *core_of(const struct lq_supervisor *supervisor)
+{
+    return supervisor->run->driver->cluster.core;
+}
+
+static size_t index_of(const struct lq_supervisor *supervisor, const struct lq_lease *lease)
+{
+    return (size_t)(LQ_CONTAINER(lease, struct lq_supervisor_lock, lease) - supervisor->locks);
+}
+
+/* ---- Renewing. */
 
 static void follow_weakest_lease(struct lq_supervisor *supervisor)
 {
@@ -29,26 +44,128 @@ static void follow_weakest_lease(struct lq_supervisor *supervisor)
     supervisor->plan.lease_kill_ms = weakest->lease_kill_ms;
 }
 
-static void hold_lock(struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
+static bool only_checks(const struct lq_supervisor_lock *lock)
+{
+    return lock->plan.renew_ms == LQ_NEVER;
+}
+
+/* Returns the lease that a renewal at `now_ms` must ask for. */
+static uint32_t length_ms(const struct lq_supervisor *supervisor,
+                          const struct lq_supervisor_lock *lock, uint64_t now_ms)
 {
     const struct lq_run *run = supervisor->run;
-    const struct lq_held_lock *held = &run->locks.items[index];
+
+    if (only_checks(lock)) {
+        return (uint32_t)(lq_later(lock->plan.ends_ms, now_ms) - now_ms);
+    }
+    return lq_min_hold_lease_ms(&run->min_hold, run->cli->lease_ms, now_ms);
+}
+
+/* Records what the core's renewals have requested so far, which a restart forgets. */
+static void record_renewals(struct lq_supervisor *supervisor, const struct lq_lease *lease)
+{
+    supervisor->report.has_stray |= lease->left_stray;
+    if (lease->began_ms != 0) {
+        lq_min_hold_record(&supervisor->run->min_hold, lease->lease_ms, lease->began_ms);
+    }
+}
+
+/* Makes the core's renewal of a lock follow the lock's plan. */
+static void update_renewal(struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
+{
+    const struct lq_held_lock *held = &supervisor->run->locks.items[index];
+    struct lq_supervisor_lock *lock = &supervisor->locks[index];
+    struct lq_lease *lease = &lock->lease;
+    struct lq_request_params params = lq_blocking_params(LQ_GOAL_RENEW, held, 0);
+    /* No renewal is shorter than --lease, so the schedule is that of --lease. */
+    const struct lq_lease_info known = {.sent_ms =
+                                            only_checks(lock) ? lock->plan.ends_ms : lock->sent_ms,
+                                        .ends_ms = lock->plan.ends_ms,
+                                        .stray_ms = held->lease_ms};
+    bool is_current;
+
+    params.lease_ms = length_ms(supervisor, lock, now_ms);
+    params.limit = lq_cli_limit(supervisor->run->cli);
+    is_current = lease->state == LQ_LEASE_AUTO_RENEWED && lease->lease_ms == params.lease_ms &&
+                 lease->plan.ends_ms == known.ends_ms;
+    if (is_current || lease->renewal != NULL || lease->state == LQ_LEASE_LOST) {
+        return;
+    }
+    record_renewals(supervisor, lease);
+    lq_core_wake(core_of(supervisor), now_ms); /* an overdue renewal does not indicate a stall */
+    if (params.lease_ms < LQ_LEASE_MIN_MS) {
+        lq_core_stop_auto_renewal(core_of(supervisor), lease); /* a check would extend the lease */
+        return;
+    }
+    lq_core_interrupt_auto_renewal(core_of(supervisor), lease);
+    lq_core_start_auto_renewal(core_of(supervisor), lease, &params, &known);
+}
+
+static void update_renewals(struct lq_supervisor *supervisor)
+{
+    bool is_renewing = supervisor->state == LQ_SUPERVISOR_RUNNING && !supervisor->report.lost;
+
+    for (size_t i = 0; is_renewing && i < supervisor->run->locks.n; i++) {
+        update_renewal(supervisor, i, lq_time_now_ms());
+    }
+}
+
+static void handle_renewed(struct lq_supervisor *supervisor, struct lq_supervisor_lock *lock,
+                           uint64_t sent_ms)
+{
+    const struct lq_run *run = supervisor->run;
+    uint32_t certain_ms = lq_min_hold_certain_ms(&run->min_hold, run->cli->lease_ms, sent_ms);
+
+    lock->sent_ms = sent_ms;
+    lq_renewal_plan_renewed(&lock->plan, run->cli->lease_ms, sent_ms,
+                            sent_ms + lq_renewal_plan_safe_ms(certain_ms));
+    if (run->cli->no_renew) {
+        lock->plan.renew_ms = LQ_NEVER;
+    }
+    if (sent_ms >= supervisor->stall_end_ms) {
+        supervisor->stall_ms = 0;
+    }
+    follow_weakest_lease(supervisor);
+}
+
+static void on_notice(void *context, const struct lq_notice *notice)
+{
+    struct lq_supervisor *supervisor = context;
+    struct lq_supervisor_lock *lock;
+
+    if (notice->lease == NULL) {
+        return;
+    }
+    lock = &supervisor->locks[index_of(supervisor, notice->lease)];
+    lq_server_set_explain(&supervisor->run->driver->cluster, notice->outcome, &lock->renewal_error);
+    if (notice->kind == LOQUET_EVENT_RENEWED && !only_checks(lock)) {
+        handle_renewed(supervisor, lock, notice->outcome->sent_ms);
+    }
+}
+
+/* ---- Starting and stopping. */
+
+static void hold_lock(struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
+{
+    const struct lq_cli *cli = supervisor->run->cli;
+    const struct lq_held_lock *held = &supervisor->run->locks.items[index];
     struct lq_supervisor_lock *lock = &supervisor->locks[index];
     struct lq_request_params params = lq_blocking_params(LQ_GOAL_WATCH, held, 0);
     /* Any lock but the last may have been held since the program started. */
-    bool is_older = index + 1 < run->locks.n;
-    uint64_t age_ms = is_older ? lq_earlier(now_ms - run->cli->began_ms, LQ_HINT_AFTER_MS) : 0;
+    bool is_older = index + 1 < supervisor->run->locks.n;
+    uint64_t age_ms = is_older ? lq_earlier(now_ms - cli->began_ms, LQ_HINT_AFTER_MS) : 0;
 
-    lock->renewal.index = lock->release.index = index;
+    lock->sent_ms = held->sent_ms;
     lq_renewal_plan_init(&lock->plan, held->lease_ms, held->sent_ms, held->ends_ms);
-    if (is_older && (run->cli->keep_ms > 0 || run->cli->no_renew)) {
-        lock->plan.renew_ms = now_ms; /* both options count from the last grant */
-    } else if (run->cli->no_renew) {
+    if (is_older && (cli->keep_ms > 0 || cli->no_renew)) {
+        /* Both options count from the last grant, so make the first renewal due at once. */
+        lock->sent_ms = now_ms - lq_earlier(now_ms, lock->plan.renew_ms - held->sent_ms);
+    } else if (cli->no_renew) {
         lock->plan.renew_ms = LQ_NEVER;
     }
-    params.limit = lq_cli_limit(run->cli);
-    params.user = lock;
-    lock->hint = lq_client_watch_hint(run->driver->cluster.core, &params, now_ms - age_ms);
+    params.limit = lq_cli_limit(cli);
+    lock->lease.hint = lq_client_watch_hint(core_of(supervisor), &params, now_ms - age_ms);
+    lock->lease.hinted_ms = LQ_NEVER;
 }
 
 void lq_supervisor_hold(struct lq_supervisor *supervisor)
@@ -60,64 +177,16 @@ void lq_supervisor_hold(struct lq_supervisor *supervisor)
     }
     supervisor->plan = supervisor->locks[0].plan;
     follow_weakest_lease(supervisor);
+    lq_core_on_notice(core_of(supervisor), on_notice, supervisor);
+    update_renewals(supervisor);
 }
 
-/* ---- Renewing. */
-
-void lq_supervisor_submit(struct lq_supervisor *supervisor, struct lq_supervisor_request *request,
-                          struct lq_request_params *params, uint64_t by_ms)
+void lq_supervisor_stop_renewing(struct lq_supervisor *supervisor)
 {
-    struct loquet_why unused;
-
-    params->deadline_ms = params->redial_until_ms = by_ms;
-    params->user = request;
-    request->operation = lq_driver_submit(supervisor->run->driver, params, &unused);
-    LQ_CHECK(request->operation != NULL);
-}
-
-static void renew_lock(struct lq_supervisor *supervisor, size_t index, uint64_t now_ms)
-{
-    struct lq_run *run = supervisor->run;
-    struct lq_supervisor_lock *lock = &supervisor->locks[index];
-    struct lq_request_params params =
-        lq_blocking_params(LQ_GOAL_RENEW, &run->locks.items[index], 0);
-
-    lock->is_hinted = false;
-    lock->is_check = run->cli->no_renew && now_ms < lock->plan.renew_ms;
-    if (!lock->is_check) {
-        params.lease_ms = lq_min_hold_lease_ms(&run->min_hold, params.lease_ms, now_ms);
-    } else if (lock->plan.ends_ms >= now_ms + LQ_LEASE_MIN_MS) {
-        /* With --no-renew, ask only for the time that the lock has left anyway. */
-        params.lease_ms = (uint32_t)(lock->plan.ends_ms - now_ms);
-    } else {
-        return;
+    for (size_t i = 0; i < supervisor->run->locks.n; i++) {
+        lq_core_stop_auto_renewal(core_of(supervisor), &supervisor->locks[i].lease);
+        record_renewals(supervisor, &supervisor->locks[i].lease);
     }
-    params.extends_only = true;
-    lock->plan.renew_ms = LQ_NEVER;
-    lock->renewal_error.text[0] = '\0';
-    lq_supervisor_submit(supervisor, &lock->renewal, &params, lock->plan.lease_kill_ms);
-}
-
-void lq_supervisor_renew(struct lq_supervisor *supervisor)
-{
-    uint64_t now_ms = lq_time_now_ms();
-
-    for (size_t i = 0; i < supervisor->run->locks.n && !supervisor->report.lost; i++) {
-        const struct lq_supervisor_lock *lock = &supervisor->locks[i];
-        if (lock->renewal.operation == NULL && (lock->is_hinted || now_ms >= lock->plan.renew_ms)) {
-            renew_lock(supervisor, i, now_ms);
-        }
-    }
-}
-
-uint64_t lq_supervisor_renew_ms(const struct lq_supervisor *supervisor)
-{
-    uint64_t renew_ms = LQ_NEVER;
-
-    for (size_t i = 0; i < supervisor->run->locks.n && !supervisor->report.lost; i++) {
-        renew_ms = lq_earlier(renew_ms, supervisor->locks[i].plan.renew_ms);
-    }
-    return renew_ms;
 }
 
 /* ---- Losing a lock. */
@@ -133,44 +202,40 @@ const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
     }
     if (!lq_error_text_stall(supervisor->stall_ms, supervisor->run->cli->lease_ms, error->text,
                              sizeof error->text) &&
-        lock->renewal.operation != NULL) {
-        lq_core_last_error(lock->renewal.operation, &outcome);
+        lock->lease.renewal != NULL) {
+        lq_core_last_error(lock->lease.renewal, &outcome);
         lq_server_set_explain(&supervisor->run->driver->cluster, &outcome, error);
     }
     return error->text[0] != '\0' ? error->text : "no renewal was confirmed in time";
-}
-
-void lq_supervisor_unwatch(struct lq_supervisor *supervisor)
-{
-    for (size_t i = 0; i < supervisor->run->locks.n; i++) {
-        lq_client_watch_free(supervisor->run->driver->cluster.core, supervisor->locks[i].hint);
-        supervisor->locks[i].hint = NULL;
-    }
 }
 
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, size_t index, const char *why)
 {
     struct lq_run_report *report = &supervisor->report;
 
-    if (!report->lost) {
-        report->lost = true;
-        report->subject = index;
-        (void)snprintf(report->why, sizeof report->why, "%s", why);
-        lq_supervisor_unwatch(supervisor);
+    if (report->lost) {
+        return;
+    }
+    report->lost = true;
+    report->subject = index;
+    (void)snprintf(report->why, sizeof report->why, "%s", why);
+    /* A renewal in flight may still show that another client can hold the lock already. */
+    for (size_t i = 0; i < supervisor->run->locks.n; i++) {
+        struct lq_lease *lease = &supervisor->locks[i].lease;
+        lq_core_cap_lease(core_of(supervisor), lease, lease->plan.lease_kill_ms);
     }
 }
 
 void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor)
 {
     lq_renewal_plan_forget_lease(&supervisor->plan);
+    lq_supervisor_stop_renewing(supervisor);
     supervisor->report.continued_unlocked = true;
     if (supervisor->run->cli->on_lost == LQ_CLI_SIGNAL) {
         lq_process_group_end(&supervisor->group, SIGTERM);
     }
     lq_supervisor_notify(supervisor, LQ_RUN_LOST, 0);
 }
-
-/* ---- Processing responses. */
 
 static void handle_not_held(struct lq_supervisor *supervisor, size_t index)
 {
@@ -183,60 +248,22 @@ static void handle_not_held(struct lq_supervisor *supervisor, size_t index)
     }
 }
 
-static void handle_renewed(struct lq_supervisor *supervisor, struct lq_supervisor_lock *lock,
-                           uint64_t sent_ms)
-{
-    const struct lq_run *run = supervisor->run;
-    uint32_t certain_ms = lq_min_hold_certain_ms(&run->min_hold, run->cli->lease_ms, sent_ms);
-
-    lq_renewal_plan_renewed(&lock->plan, run->cli->lease_ms, sent_ms,
-                            sent_ms + lq_renewal_plan_safe_ms(certain_ms));
-    if (run->cli->no_renew) {
-        lock->plan.renew_ms = LQ_NEVER;
-    }
-    if (sent_ms >= supervisor->stall_end_ms) {
-        supervisor->stall_ms = 0;
-    }
-    follow_weakest_lease(supervisor);
-}
-
-static void handle_renewal(struct lq_supervisor *supervisor, size_t index,
-                           const struct lq_operation_outcome *outcome)
-{
-    struct lq_supervisor_lock *lock = &supervisor->locks[index];
-
-    lq_server_set_explain(&supervisor->run->driver->cluster, outcome, &lock->renewal_error);
-    if (outcome->result == LOQUET_NOT_HELD) {
-        handle_not_held(supervisor, index);
-    } else if (lock->is_check) {
-        return;
-    } else if (outcome->result == LOQUET_RENEWED) {
-        handle_renewed(supervisor, lock, outcome->sent_ms);
-    } else {
-        lq_renewal_plan_retry(&lock->plan, supervisor->run->cli->lease_ms, lq_time_now_ms());
-    }
-}
-
 void lq_supervisor_step(struct lq_supervisor *supervisor)
 {
-    struct lq_core *core = supervisor->run->driver->cluster.core;
+    struct lq_driver *driver = supervisor->run->driver;
     struct lq_operation_outcome outcome;
-    struct lq_client_watch *hint;
+    const struct lq_lease *lease;
+    enum loquet_loss loss;
 
-    lq_driver_step(supervisor->run->driver);
-    while (lq_driver_take(supervisor->run->driver, &outcome)) {
-        struct lq_supervisor_request *request = outcome.user;
-        request->operation = NULL;
-        supervisor->report.has_stray |= outcome.n_stray > 0;
-        if (request == &supervisor->locks[request->index].release) {
-            lq_supervisor_released(supervisor, request->index, &outcome);
-        } else if (supervisor->state == LQ_SUPERVISOR_RUNNING &&
-                   !supervisor->report.continued_unlocked) {
-            handle_renewal(supervisor, request->index, &outcome);
-        } /* otherwise ignore the late response: a lost lock stays lost */
+    update_renewals(supervisor);
+    lq_driver_step(driver);
+    update_renewals(supervisor);
+    while (lq_driver_take(driver, &outcome)) {
+        lq_supervisor_released(supervisor, &outcome);
     }
-    while ((hint = lq_core_take_news(core)) != NULL) {
-        struct lq_supervisor_lock *lock = hint->user;
-        lock->is_hinted |= lq_client_watch_read(core, hint, NULL) == LQ_NEWS_EVENT;
+    while ((lease = lq_core_take_lost(core_of(supervisor), lq_time_now_ms(), &loss)) != NULL) {
+        if (loss == LOQUET_LOSS_CERTAIN) {
+            handle_not_held(supervisor, index_of(supervisor, lease));
+        }
     }
 }

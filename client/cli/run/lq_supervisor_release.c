@@ -1,5 +1,6 @@
 /* Releases the locks of `loquet run` in the supervisor process, all at the same time. */
 #include "lq_blocking_request.h"
+#include "lq_check.h"
 #include "lq_supervisor_impl.h"
 #include "lq_time.h"
 
@@ -35,24 +36,14 @@ static bool has_run(const struct lq_supervisor *supervisor)
     return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
-/* Finishes the run once no release is in flight. If a renewal still is, its response will never be
- * read, but a server may still execute it. Records that in `supervisor->report.has_stray`. */
+/* Finishes the run once no release is in flight. */
 static void end_if_released(struct lq_supervisor *supervisor)
 {
-    bool has_stray = false;
-
     for (size_t i = 0; i < supervisor->run->locks.n; i++) {
-        const struct lq_supervisor_lock *lock = &supervisor->locks[i];
-        struct lq_operation_outcome open = {.n_stray = 0};
-        if (lock->release.operation != NULL) {
+        if (supervisor->locks[i].is_releasing) {
             return;
         }
-        if (lock->renewal.operation != NULL) {
-            lq_core_last_error(lock->renewal.operation, &open);
-        }
-        has_stray |= open.n_stray > 0;
     }
-    supervisor->report.has_stray |= has_stray;
     supervisor->state = LQ_SUPERVISOR_DONE;
 }
 
@@ -63,10 +54,11 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
     uint32_t hold_ms = has_run(supervisor) && !supervisor->report.lost
                            ? lq_min_hold_left_ms(&run->min_hold, now_ms)
                            : 0;
+    struct loquet_why unused;
 
     supervisor->state = LQ_SUPERVISOR_RELEASING;
     supervisor->report.held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
-    lq_supervisor_unwatch(supervisor);
+    lq_supervisor_stop_renewing(supervisor);
     for (size_t i = 0; i < run->locks.n; i++) {
         struct lq_request_params params = lq_blocking_params(
             hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &run->locks.items[i], 0);
@@ -76,18 +68,24 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
             break;
         }
         params.lease_ms = hold_ms > 0 ? hold_ms : params.lease_ms;
-        lq_supervisor_submit(supervisor, &supervisor->locks[i].release, &params,
-                             last_by_ms(supervisor, i, now_ms));
+        params.deadline_ms = params.redial_until_ms = last_by_ms(supervisor, i, now_ms);
+        params.user = &supervisor->locks[i];
+        supervisor->locks[i].is_releasing = true;
+        LQ_CHECK(lq_driver_submit(run->driver, &params, &unused) != NULL);
     }
     end_if_released(supervisor);
 }
 
-void lq_supervisor_released(struct lq_supervisor *supervisor, size_t index,
+void lq_supervisor_released(struct lq_supervisor *supervisor,
                             const struct lq_operation_outcome *outcome)
 {
+    struct lq_supervisor_lock *lock = outcome->user;
+    size_t index = (size_t)(lock - supervisor->locks);
     struct lq_run_report *report = &supervisor->report;
     bool not_held = outcome->result == LOQUET_NOT_HELD;
 
+    lock->is_releasing = false;
+    report->has_stray |= outcome->n_stray > 0;
     report->releases[index] = outcome->result;
     if (not_held && outcome->repeated && report->held_until_ms == 0) {
         /* The first attempt released the lock, but its response was lost. */

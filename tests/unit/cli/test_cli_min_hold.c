@@ -22,8 +22,10 @@ START_TEST(renewals_cover_the_minimum)
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);
     ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 10000), KEEP - 10000);
     ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 569001), 31000);
+    lq_min_hold_record(&min_hold, 31000, BEGAN + 569001);
     ck_assert(lq_min_hold_expires_on_time(&min_hold));
     ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 580000), 30000);
+    lq_min_hold_record(&min_hold, 30000, BEGAN + 580000);
     ck_assert(!lq_min_hold_expires_on_time(&min_hold));
     ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + 590000), 10000);
     ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + KEEP), 0);
