@@ -82,6 +82,7 @@ void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request)
 {
     LQ_CHECK(channel->phase == LQ_CHANNEL_OPEN && request->phase == LQ_PHASE_QUEUED);
     request->channel = channel;
+    request->is_unsupported = false;
     lq_list_append(&channel->queued, &request->link);
     channel->n_queued++;
 }

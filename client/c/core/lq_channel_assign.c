@@ -26,25 +26,25 @@ static enum lq_channel_kind kind_of(const struct lq_operation *request)
 
 static bool supports(const struct lq_channel *channel, const struct lq_operation *request)
 {
+    if (lq_operation_needs_level_3(request)) {
+        return channel->knows_level_3;
+    }
     return channel->has_extensions || !lq_operation_needs_extensions(request) ||
            LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL);
 }
 
 /* Returns whether the request must stay queued although the channel has room for it. */
 static bool is_barred(struct lq_core *core, const struct lq_channel *channel,
-                      const struct lq_operation *request)
+                      struct lq_operation *request)
 {
     if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
         /* The servers may belong to two different clusters, which could both grant the lock. Leave
          * acquires in the queue for now. */
         return true;
     }
-    if (lq_operation_needs_level_3(request) && !channel->knows_level_3) {
-        core->lacks_level_3 = true;
-        return true;
-    }
-    core->has_unsupported |= !supports(channel, request);
-    return !supports(channel, request);
+    request->is_unsupported = !supports(channel, request);
+    core->has_unsupported |= request->is_unsupported;
+    return request->is_unsupported;
 }
 
 /* Returns whether the request must wait for the response to a PING, and if so sends the PING. */

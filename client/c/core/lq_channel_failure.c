@@ -307,82 +307,20 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
 
 /* ---- Servers that are too old. */
 
-/* Returns whether the client may search for a newer server. A lease could expire during the search,
- * so automatic renewal forbids it, unless a renewal itself needs the newer server. */
-static bool may_search(const struct lq_core *core)
+void lq_channel_pool_refuse_unsupported(struct lq_core *core, uint64_t now_ms)
 {
-    const struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
-
-    for (struct lq_list *at = queue->next; at != queue; at = at->next) {
-        const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-        if (request->role == LQ_OPERATION_LEASE && !request->is_plain) {
-            return true;
-        }
+    if (!core->has_unsupported) {
+        return;
     }
-    return core->leases.count == 0;
-}
-
-/* Returns the index of another address whose server may run a newer release, or SIZE_MAX if there
- * is none. */
-static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
-{
-    const struct lq_dial *dial = &core->dial;
-
-    for (size_t i = 1; i < dial->n; i++) {
-        size_t address = (dial->at + i) % dial->n;
-        uint64_t tried_ms = core->old_ms[address];
-        if (tried_ms == 0 || now_ms >= tried_ms + LQ_OLD_SERVER_TTL_MS) {
-            return address;
-        }
-    }
-    return SIZE_MAX;
-}
-
-/* Fails the queued requests for which `is_affected` returns true. */
-static void refuse_queued(struct lq_core *core, bool (*is_affected)(const struct lq_operation *),
-                          enum lq_why why, uint64_t now_ms)
-{
+    core->has_unsupported = false;
     for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
         struct lq_list *queue = &core->queues[kind], *at = queue->next;
         while (at != queue) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
             at = at->next;
-            if (is_affected(request)) {
-                lq_operation_unsupported(core, request, why, now_ms);
+            if (request->is_unsupported) {
+                lq_operation_unsupported(core, request, now_ms);
             }
         }
-    }
-}
-
-void lq_channel_pool_refuse_level_3(struct lq_core *core, uint64_t now_ms)
-{
-    if (core->lacks_level_3) {
-        core->lacks_level_3 = false;
-        refuse_queued(core, lq_operation_needs_level_3, LQ_WHY_FEATURE_LEVEL, now_ms);
-    }
-}
-
-void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
-{
-    size_t next;
-
-    if (!core->has_unsupported) {
-        return;
-    }
-    core->has_unsupported = false;
-    next = may_search(core) ? newer_address(core, now_ms) : SIZE_MAX;
-    if (next == SIZE_MAX) {
-        refuse_queued(core, lq_operation_needs_extensions, LQ_WHY_SERVER_TOO_OLD, now_ms);
-    } else {
-        /* Assume that the next server is also too old, until its handshake shows otherwise. */
-        core->old_ms[next] = now_ms;
-        lq_dial_try(&core->dial, next);
-        lq_channel_pool_stop_dialing(core);
-        if (core->common != NULL) {
-            lq_channel_pool_drain(core, core->common, now_ms);
-        }
-        /* Channels to the previous address may stay open for their waiting acquires. This call also
-         * stops those channels from taking new requests. */
-        lq_channel_pool_assign(core);
     }
 }

@@ -113,13 +113,9 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
  * new requests go to this channel's address. */
 void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Handles queued requests that the current server is too old to support. Switches to an address
- * that may have a newer server, or fails the requests if there is none. */
-void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms);
-
-/* Fails the queued requests that need feature level 3, if a server was found to lack it. All nodes of
- * a cluster have the same level, so no other server is tried. */
-void lq_channel_pool_refuse_level_3(struct lq_core *core, uint64_t now_ms);
+/* Fails the queued requests that a server was found not to support. All nodes of a cluster have the
+ * same feature level, and a cluster with a 0.1.0 node is at level 1, so no other server is tried. */
+void lq_channel_pool_refuse_unsupported(struct lq_core *core, uint64_t now_ms);
 
 /* Handles the expiry of the channel's timer. */
 void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);

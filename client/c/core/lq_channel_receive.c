@@ -52,9 +52,6 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
                                              .outcome = &outcome,
                                              .duration_ms = now_ms - channel->dialed_ms});
     lq_tls_backoff_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
-    if (channel->address != SIZE_MAX) {
-        core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
-    }
     if (!channel->has_extensions) {
         lq_client_watch_set_level(core, false);
     }

@@ -168,10 +168,6 @@
 #define LQ_RENEW_MAX_MS       60000
 #define LQ_RENEW_RETRY_MAX_MS 10000
 
-/* How long the client remembers that a server lacks the protocol extensions. The client then
- * forgets this, because the server may have been upgraded in the meantime. */
-#define LQ_OLD_SERVER_TTL_MS 60000
-
 /* Timeout for asking who holds the lock after an acquire has failed. A live server responds in
  * milliseconds. Callers that did not request this information are not delayed. */
 #define LQ_WHO_MS 250

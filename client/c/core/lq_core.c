@@ -97,7 +97,6 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_
 
     lq_dial_set(&core->dial, n_addresses, moved_to(moved, core->dial.at));
     lq_tls_backoff_reset(core);
-    memset(core->old_ms, 0, sizeof core->old_ms);
     while (at != &core->open) {
         struct lq_channel *channel = channel_at(at);
         at = at->next;
@@ -259,8 +258,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 
     core->now_ms = now_ms;
     lq_split_brain_guard_check(core, now_ms);
-    lq_channel_pool_refuse_level_3(core, now_ms);
-    lq_channel_pool_reroute_unsupported(core, now_ms);
+    lq_channel_pool_refuse_unsupported(core, now_ms);
     do {
         if (now_ms < lq_channel_pool_dial_ms(core)) {
             return NULL;
@@ -447,7 +445,7 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
     bool has_result = !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||
                       !lq_list_is_empty(&core->lost_members) || !lq_list_is_empty(&core->news);
 
-    if (must_close || has_result || core->lacks_level_3 || core->wants_instance_check ||
+    if (must_close || has_result || core->has_unsupported || core->wants_instance_check ||
         !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
         return 0;
     }

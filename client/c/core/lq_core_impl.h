@@ -92,11 +92,7 @@ struct lq_core {
     uint64_t owner;         /* owner ID assigned to the most recent acquire attempt */
     uint64_t n_begun;       /* number of requests created so far */
     bool wants_lookup;
-    /* For each address, the time at which its server was found to be too old for the protocol
-     * extensions; 0 if it was not. */
-    uint64_t old_ms[LQ_ADDRESSES_MAX];
-    bool has_unsupported; /* an open channel's server is too old for some queued request */
-    bool lacks_level_3;   /* some queued request needs feature level 3, which its server lacks */
+    bool has_unsupported;       /* some queued request may have `is_unsupported` set */
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
     /* Two channels report different cluster instance IDs, so acquires stay queued. */
     bool has_conflict;

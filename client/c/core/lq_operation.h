@@ -64,9 +64,10 @@ struct lq_operation {
     enum lq_phase phase;
     bool is_given_up;
     bool is_campaign;
-    bool has_paused;    /* the current attempt has been PAUSED */
-    bool owes_cancel;   /* the request's CANCEL has yet to fit in the channel's output buffer */
-    bool awaits_lookup; /* the request has found no server, and was given time for a DNS lookup */
+    bool is_unsupported; /* the server that would get the queued request cannot execute it */
+    bool has_paused;     /* the current attempt has been PAUSED */
+    bool owes_cancel;    /* the request's CANCEL has yet to fit in the channel's output buffer */
+    bool awaits_lookup;  /* the request has found no server, and was given time for a DNS lookup */
     /* the renewal must set the requested lease even if the current lease ends later */
     bool must_shorten;
     /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a
@@ -250,9 +251,8 @@ bool lq_operation_is_single_attempt(const struct lq_operation *request);
  * false if that limit does not apply. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
-/* Fails a queued request because no known server supports it. */
-void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, enum lq_why why,
-                              uint64_t now_ms);
+/* Fails a queued request because its server does not support it. */
+void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Retries or fails a request that was definitely not executed because of `fault`, such as a FAILED
  * response. The request must not be in any queue or channel. */

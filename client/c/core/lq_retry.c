@@ -177,10 +177,11 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
     queue_again(core, request);
 }
 
-void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, enum lq_why why,
-                              uint64_t now_ms)
+void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    const struct lq_fault fault = {.why = why, .address = core->dial.at};
+    const struct lq_fault fault = {
+        .why = lq_operation_needs_level_3(request) ? LQ_WHY_FEATURE_LEVEL : LQ_WHY_SERVER_TOO_OLD,
+        .address = core->dial.at};
 
     record_fault(request, &fault);
     lq_channel_pool_withdraw(core, request, now_ms);

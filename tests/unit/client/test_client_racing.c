@@ -307,24 +307,6 @@ START_TEST(slow_renewal_spares_the_waits_on_its_channel)
 }
 END_TEST
 
-/* A race has led the client to a server that cannot renew a lease of 1.5 s. */
-START_TEST(renewal_leaves_a_server_that_is_too_old)
-{
-    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
-    struct lq_lease lease = {0};
-    struct lq_channel *old = used_channel(0), *newer;
-
-    lock.lease_ms = 1500;
-    lq_core_start_auto_renewal(core, &lease, &lock,
-                               &(struct lq_lease_info){1000, 2470, UINT32_MAX});
-    run_at(1500);
-    expect_silence(old, 1500);
-    newer = connect_level_3(1, true, 1500);
-    ck_assert_int_eq(written(newer, 1500).op, 'X');
-    lq_core_stop_auto_renewal(core, &lease);
-}
-END_TEST
-
 /* ---- DNS lookups. */
 
 START_TEST(failure_waits_for_one_lookup)
@@ -385,7 +367,6 @@ int main(void)
     tcase_add_test(tcase, stall_moves_the_failover_but_not_the_deadline);
     tcase_add_loop_test(tcase, renewal_uses_the_channel_of_the_grant, 0, 2);
     tcase_add_test(tcase, slow_renewal_spares_the_waits_on_its_channel);
-    tcase_add_test(tcase, renewal_leaves_a_server_that_is_too_old);
     tcase_add_loop_test(tcase, failure_waits_for_one_lookup, 0, 3);
     tcase_add_test(tcase, late_name_does_not_abort_a_dial);
     suite_add_tcase(suite, tcase);

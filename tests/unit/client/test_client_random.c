@@ -63,19 +63,6 @@ static void hold(struct call *call, const struct lq_operation_outcome *outcome)
     }
 }
 
-/* Returns whether a race may have led the client to a 0.1.0 server that cannot renew the call's lease. Only
- * the model mixes the two: a real cluster with such a node is at level 1, and grants no such lease. */
-static bool is_stranded(const struct call *call)
-{
-    uint32_t lease_ms = call->params.lease_ms;
-    bool has_old = false;
-
-    for (size_t i = 0; i < model.n_addresses; i++) {
-        has_old |= model.is_old[i];
-    }
-    return has_old && (lease_ms % 1000 != 0 || lease_ms > LQ_LEASE_DIRECT_MAX_MS);
-}
-
 static void take_outcomes(void)
 {
     struct lq_operation_outcome outcome;
@@ -102,9 +89,8 @@ static void take_outcomes(void)
     }
     while ((lease = lq_core_take_lost(core, model.now_ms, &loss)) != NULL) {
         const struct call *call = LQ_CONTAINER(lease, struct call, lease);
-        LQ_FAST_ASSERT(loss == LOQUET_LOSS_POSSIBLE
-                           ? model.n_faults + model.n_outages > 0 || is_stranded(call)
-                           : !is_held(call));
+        LQ_FAST_ASSERT(loss == LOQUET_LOSS_POSSIBLE ? model.n_faults + model.n_outages > 0
+                                                    : !is_held(call));
     }
     take_news(core);
 }
@@ -330,12 +316,12 @@ static void reset(uint64_t round)
     memset(model.unready_ms, 0, sizeof model.unready_ms);
     memset(model.ready_from_ms, 0, sizeof model.ready_from_ms);
     memset(model.by_owner, 0, sizeof model.by_owner);
-    for (size_t i = 0; i < model.n_addresses; i++) {
-        model.is_old[i] = chance(4);
-    }
     model.n_outages = 0;
     model.outage_ms = 0;
     model.level = chance(2) ? 3 : 1 + (uint8_t)below(2);
+    for (size_t i = 0; i < model.n_addresses; i++) { /* a 0.1.0 node keeps its cluster at level 1 */
+        model.is_old[i] = model.level == 1 && chance(2);
+    }
     model.n_delayed = 0;
     model.is_renewing = chance(3);
     model.is_named = chance(2);

@@ -131,24 +131,7 @@ END_TEST
 
 /* ---- Old servers, which send no INFO and would close the session on a SHARE frame. */
 
-START_TEST(old_server_is_skipped)
-{
-    struct lq_channel *channel;
-    struct lq_frame frame;
-    use_addresses(3);
-    (void)want(_i == 0 ? 0 : 60000, 30000, 3, 1000);
-    channel = connect_now(1000);
-    expect_silence(channel, 1000);
-    expect_nothing(1000);
-    channel = connect_extended(1001);
-    frame = written(channel, 1001);
-    ck_assert_int_eq(frame.op, 'S');
-    answer(channel, frame, 'A', 1002);
-    expect(LOQUET_ACQUIRED, 1002);
-}
-END_TEST
-
-START_TEST(all_servers_are_old)
+START_TEST(an_old_server_stands_for_its_cluster)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW,
                                          LQ_GOAL_WHO};
@@ -159,11 +142,8 @@ START_TEST(all_servers_are_old)
     params.lease_ms = 1500;
     params.holder = &holder;
     (void)lq_core_submit(core, &params, 1000);
-    for (int i = 0; i < 3; i++) {
-        expect_nothing(1000);
-        expect_silence(connect_now(1000), 1000);
-        lq_core_tick(core, 1000);
-    }
+    expect_nothing(1000);
+    expect_silence(connect_now(1000), 1000);
     ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
     expect(LOQUET_INVALID, 1000);
     ck_assert_int_eq(outcome.why, LQ_WHY_SERVER_TOO_OLD);
@@ -171,45 +151,10 @@ START_TEST(all_servers_are_old)
 }
 END_TEST
 
-/* The connected server is too old for a request. Normally the client would look for a newer server.
- * It must not do so while it is auto-renewing a lease, because the lease could expire during the
- * search. The test also checks that the client avoids a server for a while after finding it too
- * old. */
-START_TEST(no_futile_search_for_newer_server)
-{
-    struct lq_lease lease = {0};
-    struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
-    struct lq_channel *channel = NULL;
-    size_t address;
-    use_addresses(2);
-    if (_i == 0) {
-        lq_core_start_auto_renewal(core, &lease, &lock,
-                                   &(struct lq_lease_info){1000, 30000, UINT32_MAX});
-    }
-    (void)want(0, 30000, 3, 1000);
-    for (int i = 0; i < 1 + _i; i++) {
-        channel = connect_now(1000);
-    }
-    ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
-    expect(LOQUET_INVALID, 1000);
-    (void)acquire(0, 30, 1001);
-    ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
-    ck_assert_int_eq(written(channel, 1001).op, 'A');
-    (void)want(0, 30000, 3, 1002);
-    ck_assert_ptr_null(lq_core_next_dial(core, 1002, &address));
-    expect(LOQUET_INVALID, 1002);
-    ck_assert(lq_core_is_open(channel));
-    lq_core_stop_auto_renewal(core, &lease);
-    /* the server may have been upgraded by now */
-    (void)want(0, 30000, 3, 1003 + LQ_OLD_SERVER_TTL_MS);
-    ck_assert_ptr_nonnull(lq_core_next_dial(core, 1003 + LQ_OLD_SERVER_TTL_MS, &address));
-}
-END_TEST
-
 /* An old server that is already connected gets only the requests that it supports. */
 START_TEST(old_server_in_use)
 {
-    struct lq_channel *channel, *other;
+    struct lq_channel *channel;
     use_addresses(2);
     (void)submit(LQ_GOAL_RELEASE, 1000);
     channel = connect_now(1000);
@@ -218,9 +163,9 @@ START_TEST(old_server_in_use)
     (void)want(0, 30000, 3, 1001);
     (void)acquire(0, 30, 1001);
     ck_assert_int_eq(written(channel, 1001).op, 'A');
-    other = connect_extended(1001);
-    ck_assert_uint_ne(other->address, channel->address);
-    ck_assert_int_eq(written(other, 1001).op, 'S');
+    expect_no_dial(1001);
+    expect(LOQUET_INVALID, 1001);
+    ck_assert(lq_core_is_open(channel));
 }
 END_TEST
 
@@ -556,9 +501,7 @@ int main(void)
     tcase_add_loop_test(tcase, renewals_use_the_most_compatible_frame, 0, 5);
     tcase_add_loop_test(tcase, deadline_of_shared_acquire, 0, 2);
     tcase_add_loop_test(tcase, refused_permanently, 0, 4);
-    tcase_add_loop_test(tcase, old_server_is_skipped, 0, 2);
-    tcase_add_loop_test(tcase, all_servers_are_old, 0, 4);
-    tcase_add_loop_test(tcase, no_futile_search_for_newer_server, 0, 2);
+    tcase_add_loop_test(tcase, an_old_server_stands_for_its_cluster, 0, 4);
     tcase_add_test(tcase, old_server_in_use);
     tcase_add_test(tcase, the_only_server_is_old);
     tcase_add_loop_test(tcase, long_lease_in_two_steps, 0, 2);

@@ -53,7 +53,12 @@ void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
     }
     if (!model.fault_free && chance(60)) {
         fault(6000);
+        /* Without its INFO, the rest of a handshake would pass for that of a 0.1.0 server. */
+        conn->is_handshake_lost |= ordered_ms == &conn->info_ms && !conn->probe_answered;
         return; /* the response is dropped */
+    }
+    if (conn->is_handshake_lost && frame.op == LQ_OP_PING) {
+        return;
     }
     answer.due_ms = model.now_ms + delay_ms;
     if (ordered_ms != NULL) {

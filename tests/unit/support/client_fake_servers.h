@@ -55,7 +55,6 @@ struct call {
     uint64_t wire_number;
     bool is_renewing;    /* a renewal of this grant is in progress */
     bool has_stray;      /* the network delayed a RENEW or EXTEND of this grant */
-    bool met_old;        /* a renewal was sent to a server that had not sent INFO */
     uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
     uint64_t claimed_ms; /* the lease expiry time that the client has promised to its caller */
 
@@ -109,15 +108,16 @@ struct conn {
     uint64_t number;            /* unique ID, since slots are reused */
     struct lq_channel *channel; /* NULL if closed by the client or never used */
     size_t address;
-    bool open;           /* the connection is established */
-    bool broken;         /* closed by the server; the client notices in its next iteration */
-    bool probed;         /* the client's handshake enabled INFO and FAILED frames */
-    bool probed_3;       /* the handshake also enabled INSTANCE frames and feature level 3 */
-    bool unready;        /* the last INFO that the client received said "not ready" */
-    bool probe_answered; /* the handshake PING was answered */
-    bool informed;       /* INFO arrived before the response to the handshake PING */
-    bool named;          /* the client has sent its name */
-    uint64_t ready_ms;   /* when the dial succeeds or fails */
+    bool open;              /* the connection is established */
+    bool broken;            /* closed by the server; the client notices in its next iteration */
+    bool probed;            /* the client's handshake enabled INFO and FAILED frames */
+    bool probed_3;          /* the handshake also enabled INSTANCE frames and feature level 3 */
+    bool unready;           /* the last INFO that the client received said "not ready" */
+    bool probe_answered;    /* the handshake PING was answered */
+    bool is_handshake_lost; /* a frame of the handshake was dropped, and so are its pongs */
+    bool informed;          /* INFO arrived before the response to the handshake PING */
+    bool named;             /* the client has sent its name */
+    uint64_t ready_ms;      /* when the dial succeeds or fails */
     uint64_t full_until_ms;
     size_t rest;         /* unwritten bytes of a partially written frame */
     size_t open_waits;   /* waiting acquires that are sent and unanswered */

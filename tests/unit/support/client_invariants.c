@@ -96,12 +96,9 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
     bool late = call->delivered_ms != 0 &&
                 (call->given_up || shut || model.now_ms >= call->deadline_ms ||
                  outcome->why == LQ_WHY_LEASE_OVER || outcome->why == LQ_WHY_LATE_GRANT);
-    /* A race may lead to a 0.1.0 server, which cannot extend the grant of a long lease. Only the model
-     * mixes the two: a real cluster with such a node is at level 1, and grants no long lease. */
-    bool met_old = call->delivered_ms != 0 && outcome->why == LQ_WHY_SERVER_TOO_OLD;
 
     MUST(call->begun, "nothing was sent, so it is not indeterminate");
-    MUST(late || met_old || had_fault(call) || (call->is_checked && had_outage(call)),
+    MUST(late || had_fault(call) || (call->is_checked && had_outage(call)),
          "indeterminate without a fault");
     /* If the response timed out, the client must have closed the connection (the "cancel at the
      * deadline" rule in docs/protocol.md). */
@@ -133,14 +130,12 @@ static void check_unasked(const struct call *call)
 /* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(const struct call *call, enum lq_why why)
 {
-    /* A fault may have dropped a server's INFO frame. The client may then mistake that server for
-     * an old release. */
-    bool has_old = model.n_faults > 0;
+    bool has_old = false;
 
     for (size_t i = 0; i < model.n_addresses; i++) {
         has_old |= model.is_old[i];
     }
-    if (call->params.value_len > 0 && why == LQ_WHY_FEATURE_LEVEL && (model.level < 3 || has_old)) {
+    if (call->params.value_len > 0 && why == LQ_WHY_FEATURE_LEVEL && model.level < 3) {
         return;
     }
     MUST((why == LQ_WHY_FEATURE_LEVEL && model.level < 2) ||

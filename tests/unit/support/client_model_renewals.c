@@ -56,7 +56,7 @@ void check_renewal(const struct call *call, const struct lq_operation_outcome *o
 {
     struct call *grant = call->of;
     uint32_t lease_ms = call->params.lease_ms;
-    bool could_use_x = model.level >= 3 && !grant->met_old;
+    bool could_use_x = model.level >= 3;
     bool is_renewed = outcome->result == LOQUET_RENEWED;
 
     grant->is_renewing = false;

@@ -37,8 +37,6 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
             conn->named = true;
         } else if (frame.op == LQ_OP_EXTEND && frame.token == 0) {
             note_check(&frame);
-        } else if (frame.op == LQ_OP_RENEW && !conn->informed) {
-            call_of_token(frame.token)->met_old = true;
         } else if (frame.op == LQ_OP_CANCEL) {
             call_of_owner(frame.owner)->cancel = true;
         }
