@@ -44,9 +44,31 @@ bool lq_channel_is_reached(const struct lq_channel *channel)
     return channel->phase == LQ_CHANNEL_PROBING || channel->is_secure;
 }
 
+bool lq_channel_is_suspended(const struct lq_channel *channel)
+{
+    return channel->readiness == LQ_READINESS_SUSPECT || channel->readiness == LQ_READINESS_UNREADY;
+}
+
+void lq_channel_check(const struct lq_channel *channel)
+{
+    bool is_open = channel->phase == LQ_CHANNEL_OPEN;
+
+    if (channel->phase == LQ_CHANNEL_CLOSED) {
+        return;
+    }
+    LQ_CHECK(is_open || (!lq_channel_is_busy(channel) && !lq_channel_is_suspended(channel) &&
+                         channel->liveness == LQ_LIVENESS_LIVE && !channel->is_idle));
+    LQ_CHECK(!is_open || !channel->is_parked);
+    LQ_CHECK(channel->readiness != LQ_READINESS_UNEXPLAINED || !is_open);
+    LQ_CHECK(channel->readiness != LQ_READINESS_RELEASES_ONLY);
+    LQ_CHECK(channel->readiness != LQ_READINESS_SUSPECT || channel->liveness == LQ_LIVENESS_QUIET);
+    LQ_CHECK(!channel->is_expired || channel->is_draining);
+}
+
 bool lq_channel_is_usable(const struct lq_channel *channel)
 {
-    return channel->phase == LQ_CHANNEL_OPEN && !channel->is_draining && !channel->is_suspended;
+    return channel->phase == LQ_CHANNEL_OPEN && !channel->is_draining &&
+           !lq_channel_is_suspended(channel);
 }
 
 /* ---- Tracking queued and sent requests. */
@@ -234,8 +256,8 @@ struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct l
 
 struct lq_operation *lq_channel_sole_request(struct lq_channel *channel)
 {
-    if (channel->n_sent != 1 || channel->n_placeholders > 0 || channel->ping_pending ||
-        !channel->is_probed) {
+    if (channel->n_sent != 1 || channel->n_placeholders > 0 ||
+        channel->liveness != LQ_LIVENESS_LIVE || channel->handshake == LQ_HANDSHAKE_PROBING) {
         return NULL;
     }
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
@@ -420,7 +442,7 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
     struct lq_frame inquiry = {
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
 
-    channel->is_probed = channel->is_inquiring = true;
+    channel->handshake = LQ_HANDSHAKE_INQUIRING;
     /* The frame always fits, because the buffer holds at most the handshake PINGs and the client's
      * name. */
     LQ_CHECK(lq_channel_put_control(channel, &inquiry));
@@ -437,17 +459,17 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
 
 bool lq_channel_is_stale(const struct lq_channel *channel, uint64_t now_ms)
 {
-    return channel->is_quiet || now_ms >= channel->heard_ms + LQ_QUIET_MS;
+    return channel->liveness == LQ_LIVENESS_QUIET || now_ms >= channel->heard_ms + LQ_QUIET_MS;
 }
 
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping = {.op = LQ_OP_PING, .owner = core->nonce + 1};
 
-    if (!channel->ping_pending) {
+    if (channel->liveness == LQ_LIVENESS_LIVE) {
         core->nonce++;
         channel->ping_nonce = ping.owner;
-        channel->ping_pending = true;
+        channel->liveness = LQ_LIVENESS_PINGED;
         channel->pinged_ms = now_ms;
         /* The PING may not fit in the output buffer. The connection is then stalled anyway, and
          * will be closed when the PING times out. */
@@ -457,10 +479,10 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
 
 bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce)
 {
-    if (!channel->ping_pending || nonce != channel->ping_nonce) {
+    if (channel->liveness == LQ_LIVENESS_LIVE || nonce != channel->ping_nonce) {
         return false;
     }
-    channel->ping_pending = channel->is_quiet = false;
+    channel->liveness = LQ_LIVENESS_LIVE;
     channel->stagger_ms = LQ_NEVER;
     channel->rtt_ms = lq_earlier(channel->rtt_ms, channel->heard_ms - channel->pinged_ms);
     return true;
@@ -471,7 +493,7 @@ uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
     if (channel->n_sent + channel->n_watches == 0) {
         return LQ_NEVER;
     }
-    if (channel->ping_pending) {
+    if (channel->liveness != LQ_LIVENESS_LIVE) {
         uint64_t received_ms = channel->received_ms, pinged_ms = channel->pinged_ms;
         uint64_t by_ms = (received_ms > pinged_ms ? received_ms : pinged_ms) + LQ_PING_TIMEOUT_MS;
         return by_ms > channel->excused_until_ms ? by_ms : channel->excused_until_ms;

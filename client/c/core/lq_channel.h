@@ -47,6 +47,54 @@ enum lq_channel_phase {
     LQ_CHANNEL_CLOSED,
 };
 
+/* The handshake may outlast the phase PROBING, because an INFO frame can suspend the channel. */
+enum lq_channel_handshake {
+    LQ_HANDSHAKE_PROBING,
+    LQ_HANDSHAKE_INQUIRING,
+    LQ_HANDSHAKE_DONE,
+};
+
+/* Whether the server takes requests. The channel is suspended while it is SUSPECT or UNREADY.
+ *
+ *                 INFO 0 in a handshake                inquiry: the server has a leader
+ *     .-> READY ------------------------> UNEXPLAINED ----------------------------> RELEASES_ONLY
+ *     |    |  |                                |                                         |
+ *     |    |  | INFO 0, or FAILED 4 to 6       | inquiry: it has none                    | at once
+ *     |    |  '--------------------------.     v                                         |
+ *     |    v  a PING is late             '-> UNREADY <-----------------------------------'
+ *     +-- SUSPECT -----------------------------^ |
+ *     |   pong                                   |
+ *     '------------------------------------------'  INFO 1 or 2, from any state */
+enum lq_channel_readiness {
+    LQ_READINESS_READY,
+    LQ_READINESS_UNEXPLAINED,   /* not ready, and the inquiry has yet to show why */
+    LQ_READINESS_RELEASES_ONLY, /* not ready, but about to get the queued releases */
+    LQ_READINESS_SUSPECT,       /* set aside until the server responds to a PING */
+    LQ_READINESS_UNREADY,
+};
+
+/* LIVE ---> PINGED ---> QUIET, and back to LIVE with the pong. */
+enum lq_channel_liveness {
+    LQ_LIVENESS_LIVE,
+    LQ_LIVENESS_PINGED, /* a PING awaits its response */
+    LQ_LIVENESS_QUIET,  /* like PINGED, and the channel takes no acquires until then */
+};
+
+/* UNPROVEN ---> PROVEN <---> REUSED. It decides whether a loss counts against the address. */
+enum lq_channel_history {
+    LQ_HISTORY_UNPROVEN,
+    LQ_HISTORY_PROVEN, /* the server has answered a request, or a PING after the handshake */
+    LQ_HISTORY_REUSED, /* no response since it was last without requests, so it may be dead */
+};
+
+/* The feature level in the server's last INFO frame. A level includes all that are below it. */
+enum lq_server_level {
+    LQ_SERVER_NO_INFO = 0, /* release 0.1.0, which disconnects on any protocol extension */
+    LQ_SERVER_LEVEL_1 = 1, /* responds with FAILED to SHARE, EXTEND and WHO */
+    LQ_SERVER_LEVEL_2 = 2, /* executes them */
+    LQ_SERVER_LEVEL_3 = 3, /* EXTEND_ONLY, VALUE and WATCH */
+};
+
 /* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are
  * looked up by their owner, token or nonce. */
 #define LQ_CHANNEL_BUCKETS 64
@@ -58,40 +106,23 @@ struct lq_channel {
     struct lq_heap_node timer; /* in the core's `channels` heap */
     enum lq_channel_kind kind;
     enum lq_channel_phase phase;
-    size_t address;    /* address index; SIZE_MAX if the address list has since been replaced */
-    uint64_t attempt;  /* the dial attempt that created this channel (lq_dial.h) */
-    bool is_full;      /* the socket's send buffer is full */
-    bool is_draining;  /* accepts no new requests, and closes when the current ones finish */
-    bool is_expired;   /* its certificate has expired, so any new request would end its waits */
-    bool is_suspended; /* the server is not ready */
-    bool is_secure;    /* a TLS handshake was started */
+    enum lq_channel_handshake handshake;
+    enum lq_channel_readiness readiness;
+    enum lq_channel_liveness liveness;
+    enum lq_channel_history history;
+    enum lq_server_level level;
+    size_t address;   /* address index; SIZE_MAX if the address list has since been replaced */
+    uint64_t attempt; /* the dial attempt that created this channel (lq_dial.h) */
+    bool is_full;     /* the socket's send buffer is full */
+    bool is_draining; /* accepts no new requests, and closes when the current ones finish */
+    bool is_expired;  /* its certificate has expired, so any new request would end its waits */
+    bool is_secure;   /* a TLS handshake was started */
     /* The attempt to connect is slow. It continues while other addresses are
      * tried (lq_dial_race.h). */
     bool is_parked;
-    /* the connection was quiet, so it takes no acquires until a PING is answered */
-    bool is_quiet;
-    /* the channel is suspended only because that PING was not answered within the stagger */
-    bool is_suspect;
     bool owes_cancels; /* a CANCEL did not fit in the output buffer */
-    bool is_probed;    /* the server has answered the handshake PING */
-    /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
-    bool has_extensions;
-    /* the server's last INFO frame reported feature level 3, so it supports EXTEND_ONLY, VALUE and WATCH */
-    bool knows_level_3;
-    /* the server (at feature level 3) is not ready, and has yet to be asked why */
-    bool needs_inquiry;
-    /* the client has asked why the server is not ready, and awaits the response */
-    bool is_inquiring;
-    /* The server is not ready, but the client may still send releases to it. This is the case if
-     * the server knows a leader, for example during a quarantine. */
-    bool accepts_releases;
-    bool has_responded; /* the server has answered a request, or a PING after the handshake */
-    /* the connection is being reused after an idle period and has had no response yet, so it may be
-     * dead */
-    bool is_reused;
     bool is_idle; /* the connection has no requests but is kept open (lq_channel_pool_set_idle) */
-    bool ping_pending; /* a PING is awaiting its response */
-    void *io;          /* opaque pointer for use by the I/O layer */
+    void *io;     /* opaque pointer for use by the I/O layer */
 
     uint64_t received_ms; /* when the last byte arrived, or when the wait for a response started */
     uint64_t dialed_ms;   /* when the attempt to connect began */
@@ -140,6 +171,12 @@ bool lq_channel_is_dialing(const struct lq_channel *channel);
 
 /* Returns whether the TCP connection of a dialing channel is established. */
 bool lq_channel_is_reached(const struct lq_channel *channel);
+
+/* Returns whether the channel is set aside, because its server is silent or not ready. */
+bool lq_channel_is_suspended(const struct lq_channel *channel);
+
+/* Aborts if the channel's states contradict each other. It holds between the driver's calls. */
+void lq_channel_check(const struct lq_channel *channel);
 
 /* Returns whether the channel is open and accepts new requests. */
 bool lq_channel_is_usable(const struct lq_channel *channel);

@@ -27,9 +27,9 @@ static enum lq_channel_kind kind_of(const struct lq_operation *request)
 static bool supports(const struct lq_channel *channel, const struct lq_operation *request)
 {
     if (lq_operation_needs_level_3(request)) {
-        return channel->knows_level_3;
+        return channel->level >= LQ_SERVER_LEVEL_3;
     }
-    return channel->has_extensions || !lq_operation_needs_extensions(request) ||
+    return channel->level != LQ_SERVER_NO_INFO || !lq_operation_needs_extensions(request) ||
            LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL);
 }
 
@@ -57,9 +57,9 @@ static bool hold_back(struct lq_core *core, struct lq_channel *channel,
         request->step_by_ms < now_ms + LQ_QUIET_RTTS * channel->rtt_ms) {
         return false;
     }
-    if (!channel->is_quiet) {
-        channel->is_quiet = true;
+    if (channel->liveness != LQ_LIVENESS_QUIET) {
         lq_channel_ping(core, channel, now_ms);
+        channel->liveness = LQ_LIVENESS_QUIET;
         lq_stagger_start(core, channel, now_ms);
         lq_channel_pool_refresh(core, channel);
     }
@@ -93,7 +93,9 @@ static size_t load_of(const struct lq_channel *channel)
     if (channel->kind == LQ_CHANNEL_COMMON) {
         return SIZE_MAX;
     }
-    return channel->is_quiet ? 0 : 1 + channel->n_queued + channel->n_sent_acquires;
+    return channel->liveness == LQ_LIVENESS_QUIET
+               ? 0
+               : 1 + channel->n_queued + channel->n_sent_acquires;
 }
 
 static struct lq_channel *least_loaded(struct lq_core *core)

@@ -9,7 +9,8 @@
  * long ago, so this says nothing about the server's current health. */
 static bool was_stale(const struct lq_channel *channel, enum lq_why why)
 {
-    return channel->phase == LQ_CHANNEL_OPEN && (channel->is_reused || channel->is_quiet) &&
+    return channel->phase == LQ_CHANNEL_OPEN &&
+           (channel->history == LQ_HISTORY_REUSED || channel->liveness == LQ_LIVENESS_QUIET) &&
            (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_CERT_WITHDRAWN);
 }
 
@@ -19,11 +20,11 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
                                    enum lq_why why, uint64_t now_ms)
 {
     if (was_stale(channel, why)) {
-        core->wants_lookup |= channel->is_quiet;
+        core->wants_lookup |= channel->liveness == LQ_LIVENESS_QUIET;
         return false;
     }
     lq_tls_backoff_add_jitter(core, channel, now_ms);
-    if (channel->phase == LQ_CHANNEL_OPEN && channel->has_responded) {
+    if (channel->phase == LQ_CHANNEL_OPEN && channel->history != LQ_HISTORY_UNPROVEN) {
         lq_channel_pool_avoid(core, channel);
         return false;
     }
@@ -139,8 +140,12 @@ static void assign_step(struct lq_core *core, struct lq_channel *channel, enum l
     }
 }
 
-static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+/* `readiness` is SUSPECT or UNREADY. */
+static void suspend(struct lq_core *core, struct lq_channel *channel,
+                    enum lq_channel_readiness readiness, uint64_t now_ms)
 {
+    bool accepts_releases = channel->readiness == LQ_READINESS_RELEASES_ONLY;
+
     if (channel->phase == LQ_CHANNEL_PROBING) {
         core->n_dialing[channel->kind]--;
         channel->phase = LQ_CHANNEL_OPEN;
@@ -149,14 +154,13 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
         core->common = NULL;
     }
     lq_channel_pool_set_idle(core, channel, false);
-    channel->is_suspended = true;
+    channel->readiness = readiness;
     channel->stagger_ms = LQ_NEVER;
     lq_channel_pool_requeue_unsent(core, channel);
-    if (!channel->is_suspect) {
+    if (readiness == LQ_READINESS_UNREADY) {
         assign_step(core, channel, LQ_OP_PING); /* pings do not need a leader */
     }
-    if (channel->accepts_releases) {
-        channel->accepts_releases = false;
+    if (accepts_releases) {
         assign_step(core, channel, LQ_OP_RELEASE);
     }
     lq_channel_pool_settle(core, channel, now_ms);
@@ -179,9 +183,10 @@ static void suspend_siblings(struct lq_core *core, struct lq_channel *channel, u
         if (other == channel || other->address != channel->address) {
             continue;
         }
-        is_spare |= other->is_suspended && !other->is_suspect && other->is_idle;
-        if (other->phase == LQ_CHANNEL_OPEN && !other->is_suspended && core->dial.n > 1) {
-            suspend(core, other, now_ms);
+        is_spare |= other->readiness == LQ_READINESS_UNREADY && other->is_idle;
+        if (other->phase == LQ_CHANNEL_OPEN && !lq_channel_is_suspended(other) &&
+            core->dial.n > 1) {
+            suspend(core, other, LQ_READINESS_UNREADY, now_ms);
         }
     }
     if (is_spare && channel->is_idle) {
@@ -194,13 +199,15 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
 {
     struct lq_fault fault = {.why = why, .address = channel->address};
 
-    channel->is_suspect = false; /* the response to a PING must not resume the channel now */
-    if (!lq_channel_is_connected(channel) || channel->is_suspended) {
+    if (channel->readiness == LQ_READINESS_SUSPECT) {
+        channel->readiness = LQ_READINESS_UNREADY; /* a pong must not resume the channel now */
+    }
+    if (!lq_channel_is_connected(channel) || lq_channel_is_suspended(channel)) {
         return;
     }
     lq_tls_backoff_record(core, &fault, now_ms);
     fault.is_counted = record_address_failure(core, channel, why, now_ms);
-    suspend(core, channel, now_ms);
+    suspend(core, channel, LQ_READINESS_UNREADY, now_ms);
     suspend_siblings(core, channel, now_ms);
     if (fault.is_counted) {
         lq_operation_notify_queued(core, &fault, now_ms);
@@ -210,11 +217,11 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
 
 void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (!channel->is_suspended) {
+    if (!lq_channel_is_suspended(channel)) {
         return;
     }
     lq_channel_pool_set_idle(core, channel, false);
-    channel->is_suspended = channel->is_suspect = false;
+    channel->readiness = LQ_READINESS_READY;
     if (!core->dial.is_proven && channel->address != SIZE_MAX) {
         lq_dial_use(&core->dial, channel->address);
         lq_channel_pool_stop_dialing(core);
@@ -248,9 +255,9 @@ static void suspect(struct lq_core *core, struct lq_channel *channel, uint64_t n
         at = at->next;
         if (other->address == address && lq_channel_is_usable(other) &&
             lq_channel_is_stale(other, now_ms)) {
-            other->is_quiet = other->is_suspect = true;
             lq_channel_ping(core, other, now_ms);
-            suspend(core, other, now_ms);
+            other->liveness = LQ_LIVENESS_QUIET;
+            suspend(core, other, LQ_READINESS_SUSPECT, now_ms);
         }
     }
     if (address == core->dial.at) {
@@ -276,7 +283,7 @@ void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint
 static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (now_ms >= lq_channel_silence_ms(channel)) {
-        if (channel->ping_pending) {
+        if (channel->liveness != LQ_LIVENESS_LIVE) {
             lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT},
                                  now_ms);
             return;

@@ -64,7 +64,7 @@ void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel)
 
 void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, bool idle)
 {
-    if (idle != channel->is_idle && !channel->is_suspended) {
+    if (idle != channel->is_idle && !lq_channel_is_suspended(channel)) {
         core->n_idle += idle ? 1 : (size_t)-1;
     }
     channel->is_idle = idle;
@@ -77,7 +77,7 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
  *   channel when it is ready again. */
 static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;
+    bool may_idle = channel->kind == LQ_CHANNEL_WAITING || lq_channel_is_suspended(channel);
     bool idle = may_idle && channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_busy(channel) &&
                 channel->n_watches == 0;
 
@@ -101,7 +101,7 @@ void lq_channel_pool_mark_closed(struct lq_core *core, struct lq_channel *channe
     if (core->common == channel) {
         core->common = NULL;
     }
-    if (channel->is_quiet) {
+    if (channel->liveness == LQ_LIVENESS_QUIET) {
         core->is_held_back[LQ_CHANNEL_COMMON] = core->is_held_back[LQ_CHANNEL_WAITING] = false;
     }
     core->scarce_until_ms = 0; /* this channel's descriptor becomes available */
@@ -134,7 +134,7 @@ void lq_channel_pool_close_unused(struct lq_core *core, struct lq_channel *chann
 void lq_channel_pool_promote(struct lq_core *core, struct lq_channel *channel)
 {
     if (core->common == NULL && channel->is_idle && lq_channel_is_usable(channel) &&
-        !channel->is_quiet && channel->address == core->dial.at) {
+        channel->liveness != LQ_LIVENESS_QUIET && channel->address == core->dial.at) {
         lq_channel_pool_set_idle(core, channel, false);
         channel->kind = LQ_CHANNEL_COMMON;
         core->common = channel;
@@ -155,11 +155,12 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     if (channel->phase == LQ_CHANNEL_CLOSED) {
         return;
     }
-    if (channel->phase == LQ_CHANNEL_OPEN && channel->n_sent == 0 && channel->has_responded) {
-        channel->is_reused = true;
+    if (channel->phase == LQ_CHANNEL_OPEN && channel->n_sent == 0 &&
+        channel->history != LQ_HISTORY_UNPROVEN) {
+        channel->history = LQ_HISTORY_REUSED;
     }
     /* A suspect channel is likely to resume, so it keeps its watches. */
-    if (channel->is_draining || (channel->is_suspended && !channel->is_suspect)) {
+    if (channel->is_draining || channel->readiness == LQ_READINESS_UNREADY) {
         lq_channel_evict_watches(core, channel);
     }
     update_idleness(core, channel, now_ms);
@@ -167,7 +168,8 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
         lq_channel_pool_promote(core, channel);
     }
     if ((channel->is_draining && !lq_channel_is_busy(channel)) ||
-        (channel->is_idle && !channel->is_suspended && core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
+        (channel->is_idle && !lq_channel_is_suspended(channel) &&
+         core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
         lq_channel_pool_close_unused(core, channel);
         return;
     }
@@ -192,9 +194,8 @@ const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *cor
 
 void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *channel)
 {
-    channel->has_responded = true;
-    channel->is_reused = false;
-    if (channel->address == core->dial.at && !channel->is_suspended) {
+    channel->history = LQ_HISTORY_PROVEN;
+    if (channel->address == core->dial.at && !lq_channel_is_suspended(channel)) {
         lq_dial_succeeded(&core->dial);
     }
 }

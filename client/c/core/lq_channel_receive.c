@@ -37,6 +37,7 @@ void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_
     }
     lq_channel_pool_settle(core, channel, now_ms);
     lq_channel_pool_assign(core);
+    lq_channel_check(channel);
 }
 
 /* Opens the channel for requests, because the server has answered the handshake PING. */
@@ -45,14 +46,14 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
     const struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE,
                                                  .address = channel->address};
 
-    channel->is_probed = true;
+    channel->handshake = LQ_HANDSHAKE_DONE;
     /* A longer time is more likely a pause of the client or the server than a round trip. */
     channel->rtt_ms = lq_earlier(now_ms - channel->pinged_ms, LQ_STAGGER_MS);
     lq_core_notify(core, &(struct lq_notice){.kind = LOQUET_EVENT_CONNECTED,
                                              .outcome = &outcome,
                                              .duration_ms = now_ms - channel->dialed_ms});
     lq_tls_backoff_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
-    if (!channel->has_extensions) {
+    if (channel->level == LQ_SERVER_NO_INFO) {
         lq_client_watch_set_level(core, false);
     }
     if (channel->phase == LQ_CHANNEL_PROBING) {
@@ -94,7 +95,7 @@ static void handle_error(struct lq_core *core, struct lq_channel *channel,
 
     /* Servers that support the protocol extensions respond to all executed requests before they
      * close the connection, so requests without a response were not executed. */
-    fault.is_not_executed = channel->has_extensions && fault.why != LQ_WHY_ERROR_FRAME;
+    fault.is_not_executed = channel->level != LQ_SERVER_NO_INFO && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
         struct lq_fault own = fault;
@@ -150,10 +151,10 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
     } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
                          fault.why == LQ_WHY_QUARANTINE)) {
         lq_channel_pool_suspend(core, channel, fault.why, now_ms);
-    } else {
+    } else if (channel->history == LQ_HISTORY_UNPROVEN) {
         /* The server did respond, so if the channel closes now, that must not count as a failure of
          * its address. */
-        channel->has_responded = true;
+        channel->history = LQ_HISTORY_PROVEN;
     }
     lq_operation_not_executed(core, request, now_ms, &fault);
 }
@@ -230,8 +231,8 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         handle_failed(core, channel, request, frame->code, now_ms);
         return true;
     }
-    request->outcome.may_lack_leader = !channel->has_extensions;
-    if (frame->op == LQ_OP_TIMEOUT && channel->has_extensions && !channel->is_expired &&
+    request->outcome.may_lack_leader = channel->level == LQ_SERVER_NO_INFO;
+    if (frame->op == LQ_OP_TIMEOUT && channel->level != LQ_SERVER_NO_INFO && !channel->is_expired &&
         lq_operation_wants_holder(core, request)) {
         lq_operation_query_holder(core, request, channel, now_ms);
     } else if (request->role == LQ_OPERATION_WATCH) {
@@ -245,20 +246,28 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
     return true;
 }
 
+static enum lq_server_level level_of(const struct lq_frame *info)
+{
+    return (enum lq_server_level)lq_earlier(lq_later(info->level, LQ_SERVER_LEVEL_1),
+                                            LQ_SERVER_LEVEL_3);
+}
+
 static void handle_info(struct lq_core *core, struct lq_channel *channel,
                         const struct lq_frame *frame, uint64_t now_ms)
 {
-    if (!channel->has_extensions && core->name[0] != '\0') {
+    if (channel->level == LQ_SERVER_NO_INFO && core->name[0] != '\0') {
         lq_channel_send_name(channel, core->name);
     }
-    channel->has_extensions = true;
-    channel->knows_level_3 = frame->level >= 3;
-    channel->needs_inquiry =
-        channel->phase == LQ_CHANNEL_PROBING && channel->knows_level_3 && frame->ready == 0;
+    channel->level = level_of(frame);
+    if (channel->readiness == LQ_READINESS_UNEXPLAINED) {
+        channel->readiness = LQ_READINESS_READY; /* this frame replaces the earlier one */
+    }
     if (frame->ready != 0) {
-        lq_client_watch_set_level(core, channel->knows_level_3);
+        lq_client_watch_set_level(core, channel->level >= LQ_SERVER_LEVEL_3);
         lq_channel_pool_resume(core, channel, now_ms);
-    } else if (!channel->needs_inquiry && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
+    } else if (channel->phase == LQ_CHANNEL_PROBING && channel->level >= LQ_SERVER_LEVEL_3) {
+        channel->readiness = LQ_READINESS_UNEXPLAINED;
+    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
         lq_channel_pool_suspend(core, channel, LQ_WHY_NO_LEADER, now_ms);
     }
     if (frame->ready == LQ_READY_EXPIRED && channel->phase == LQ_CHANNEL_OPEN) {
@@ -273,7 +282,8 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
 static void finish_probing(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
                            uint64_t now_ms)
 {
-    if (channel->needs_inquiry) {
+    if (channel->readiness == LQ_READINESS_UNEXPLAINED ||
+        channel->readiness == LQ_READINESS_RELEASES_ONLY) {
         lq_channel_pool_suspend(core, channel, why, now_ms);
     }
     if (lq_channel_is_connected(channel)) {
@@ -286,7 +296,7 @@ static void finish_probing(struct lq_core *core, struct lq_channel *channel, enu
 static void handle_probe_response(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_operation *keyed =
-        channel->needs_inquiry ? lq_channel_pool_first_keyed(core) : NULL;
+        channel->readiness == LQ_READINESS_UNEXPLAINED ? lq_channel_pool_first_keyed(core) : NULL;
 
     if (keyed != NULL) {
         lq_channel_inquire(channel, keyed);
@@ -302,9 +312,10 @@ static void handle_inquiry_response(struct lq_core *core, struct lq_channel *cha
 {
     enum lq_why why = why_not_done(frame->code);
 
-    channel->is_inquiring = false;
-    channel->accepts_releases =
-        channel->needs_inquiry && why != LQ_WHY_NO_LEADER && why != LQ_WHY_STOPPING;
+    if (channel->readiness == LQ_READINESS_UNEXPLAINED && why != LQ_WHY_NO_LEADER &&
+        why != LQ_WHY_STOPPING) {
+        channel->readiness = LQ_READINESS_RELEASES_ONLY;
+    }
     finish_probing(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
 }
 
@@ -320,19 +331,22 @@ static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
         lq_split_brain_guard_record(core, channel, frame->owner);
         return true;
     }
-    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE && !channel->is_probed) {
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE &&
+        channel->handshake == LQ_HANDSHAKE_PROBING) {
         return true;
     }
-    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE && !channel->is_probed) {
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE &&
+        channel->handshake == LQ_HANDSHAKE_PROBING) {
         handle_probe_response(core, channel, now_ms);
         return true;
     }
-    if (channel->is_inquiring && (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
+    if (channel->handshake == LQ_HANDSHAKE_INQUIRING &&
+        (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
         handle_inquiry_response(core, channel, frame, now_ms);
         return true;
     }
     if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {
-        if (channel->is_suspect) {
+        if (channel->readiness == LQ_READINESS_SUSPECT) {
             lq_channel_pool_resume(core, channel, now_ms);
         }
         lq_channel_pool_record_response(core, channel);
@@ -365,4 +379,5 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
     }
     lq_channel_pool_settle(core, channel, now_ms);
     lq_channel_pool_assign(core);
+    lq_channel_check(channel);
 }

@@ -325,6 +325,7 @@ const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, 
     if (!lq_channel_is_connected(channel)) {
         return NULL;
     }
+    lq_channel_check(channel);
     encode_queued(core, channel, now_ms);
     *ret_len = channel->out_len;
     lq_channel_pool_refresh(core, channel);

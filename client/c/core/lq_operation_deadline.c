@@ -144,7 +144,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
         lq_channel_pool_enqueue(core, request);
         return;
     }
-    if (channel->received_ms <= request->encoded_ms && channel->ping_pending &&
+    if (channel->received_ms <= request->encoded_ms && channel->liveness != LQ_LIVENESS_LIVE &&
         now_ms >= channel->pinged_ms + LQ_RESPONSE_MIN_MS) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
         return;

@@ -104,7 +104,7 @@ static uint8_t op_of(const struct lq_operation *request)
     if (request->step != LQ_OP_RENEW) {
         return (uint8_t)request->step;
     }
-    if (request->channel->knows_level_3 && !request->is_shortening &&
+    if (request->channel->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening &&
         !LQ_PLANTED(LQ_PLANT_CLIENT_NO_EXTEND_ONLY)) {
         return LQ_OP_EXTEND_ONLY;
     }

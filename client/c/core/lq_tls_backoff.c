@@ -59,7 +59,7 @@ bool lq_tls_backoff_all_refuse(const struct lq_core *core)
 void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                                uint64_t now_ms)
 {
-    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_suspended;
+    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_suspended(channel);
 
     if (channel->is_secure && was_used && core->n_queued_waits == 0) {
         core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
@@ -79,7 +79,7 @@ void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms)
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_suspended && !channel->is_suspect && channel->is_secure) {
+        if (channel->readiness == LQ_READINESS_UNREADY && channel->is_secure) {
             dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
             return;
         }

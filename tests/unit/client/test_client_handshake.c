@@ -22,7 +22,8 @@ static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping;
     ck_assert_ptr_eq(lq_core_next_output(core), channel);
-    ping = channel->is_probed ? written(channel, now_ms) : probes_written(channel, now_ms);
+    ping = channel->handshake != LQ_HANDSHAKE_PROBING ? written(channel, now_ms)
+                                                      : probes_written(channel, now_ms);
     ck_assert_int_eq(ping.op, 'P');
     expect_silence(channel, now_ms);
     ck_assert_ptr_null(lq_core_next_output(core));
