@@ -141,7 +141,7 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 	// The caller gave up. Keep the connection open for the other requests on it.
 	if contextErr(ctx) != nil || p.isClosing() {
 		p.awaitRunning(r, cancelMargin, nil, nil)
-		p.abandon(r)
+		p.giveUp(r)
 	} else {
 		p.closeOverdue(r)
 	}

@@ -189,10 +189,10 @@ func (c *conn) render(batch []byte) []byte {
 	return batch
 }
 
-// abandon reports a sent request to its caller as failed. The request stays in c.open, so a late response can still be
+// giveUp reports a sent request to its caller as failed. The request stays in c.open, so a late response can still be
 // matched.
-func (c *conn) abandon(r *request) {
-	r.abandoned = true
+func (c *conn) giveUp(r *request) {
+	r.givenUp = true
 	c.callers--
 	if r.acquires() {
 		c.pool.busy++ // Make Client.Close wait for the response, because a late grant would have to be released.
@@ -272,7 +272,7 @@ func (c *conn) close(why *Error) {
 	}
 	for _, requests := range c.open {
 		for _, r := range requests {
-			if !r.abandoned {
+			if !r.givenUp {
 				r.retry = why.Kind == ErrUnavailable
 				r.finish(why)
 			} else if r.acquires() {

@@ -68,7 +68,7 @@ func (p *pool) firstHolder(via *conn, key string) *Holder {
 	r := &request{requestFrame: requestFrame{op: opWho, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
 	p.submitTo(via, r)
 	if !r.await(holderQueryTimeout, nil, nil) {
-		p.abandon(r)
+		p.giveUp(r)
 	}
 	return r.response.holder
 }

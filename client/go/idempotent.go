@@ -68,13 +68,13 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	return got
 }
 
-// attempt sends r once and waits until it completes or is abandoned.
+// attempt sends r once and waits until it completes or is given up.
 func (p *pool) attempt(ctx context.Context, r *request) {
 	left := p.submit(r)
 	timeout := max(min(left, callTimeout)/3, minAttemptTimeout)
 	for pause := min(left, watchEvery); !r.await(pause, ctx.Done(), nil); {
 		if pause = p.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {
-			p.abandon(r)
+			p.giveUp(r)
 		}
 	}
 }

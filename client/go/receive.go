@@ -104,12 +104,12 @@ func (c *conn) handleResponse(a *response) {
 	switch r := c.match(a); {
 	case r == nil:
 		c.closeFailed(c.mismatchError())
-	case r.abandoned && r.acquires():
+	case r.givenUp && r.acquires():
 		if a.op == opAcquire {
 			c.pool.releaseInBackground(r.key, a.token, r.lease)
 		}
 		c.pool.ended()
-	case r.abandoned:
+	case r.givenUp:
 	case a.op == opFailed && !(r.acquires() && limitReasons[a.code] != ""):
 		c.callers--
 		c.handleFailed(r, a)
@@ -146,7 +146,7 @@ func (c *conn) handleError(a *response) {
 		for _, r := range requests {
 			// Before a server sends ERROR, it responds to every request that it executed, provided that it supports
 			// INFO frames. Request r got no response, so such a server did not execute it.
-			if c.hasInfo && !r.abandoned {
+			if c.hasInfo && !r.givenUp {
 				r.sent = false
 			}
 		}

@@ -1,4 +1,4 @@
-// The life cycle of a single request: submitting, canceling and abandoning it.
+// The life cycle of a single request: submitting, canceling and giving it up.
 
 package loquet
 
@@ -11,13 +11,13 @@ import (
 // A request is one attempt to send a frame and receive its response. It is sent at most once.
 //
 //	in a queue of the pool <-> in the queue of a conn -> sent -> done
-//	                                                      `-> abandoned
+//	                                                      `-> given up
 //
 // An unsent request can be withdrawn, and moves to another conn automatically if its conn fails. A sent request can
-// only be abandoned. An abandoned request stays registered, so that its response is not mistaken for another's and a
+// only be given up. Such a request stays registered, so that its response is not mistaken for another's and a
 // late grant is released.
 //
-// From submit until the request is done or abandoned, its fields are guarded by pool.mu.
+// From submit until the request is done or given up, its fields are guarded by pool.mu.
 type request struct {
 	requestFrame
 	deadline time.Time     // the request is not sent after this time, and an acquire stops waiting at this time
@@ -34,14 +34,14 @@ type request struct {
 
 	beganRun time.Duration // when the first attempt was submitted, in running time
 
-	done      chan struct{}
-	due       time.Time // the deadline, or the end of the timeout if that is earlier and the process does not stall
-	since     uint64    // pool.failures (the count of server failures) when the request was submitted
-	conn      *conn
-	abandoned bool
-	sent      bool          // a server may have executed the request, or may execute it later
-	sentAt    time.Duration // when the request was sent, read from leaseClock
-	sentRun   time.Duration // the same moment in running time
+	done    chan struct{}
+	due     time.Time // the deadline, or the end of the timeout if that is earlier and the process does not stall
+	since   uint64    // pool.failures (the count of server failures) when the request was submitted
+	conn    *conn
+	givenUp bool
+	sent    bool          // a server may have executed the request, or may execute it later
+	sentAt  time.Duration // when the request was sent, read from leaseClock
+	sentRun time.Duration // the same moment in running time
 
 	element        *list.Element // position in a requestQueue
 	heapIndex      int           // position in the heap of that requestQueue
@@ -203,21 +203,21 @@ func (p *pool) closeOverdue(r *request) {
 	}
 }
 
-// abandon fails r without affecting other requests on its connection.
-func (p *pool) abandon(r *request) {
+// giveUp fails r without affecting other requests on its connection.
+func (p *pool) giveUp(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
 	if p.withdraw(r) {
 		return
 	}
-	r.conn.abandon(r)
+	r.conn.giveUp(r)
 	if r.acquires() { // The server did not respond to the cancellation in time, so stop using it.
 		p.drainServer(r.conn.server)
 	}
 }
 
 // checkProgress checks a pending idempotent request, and returns the delay until the next check. The delay is not
-// positive if r has no time left. If there has been no response within timeout in running time, checkProgress abandons
+// positive if r has no time left. If there has been no response within timeout in running time, checkProgress gives up
 // the request so that another server can be tried. If there is no other server, it keeps the request and sends a ping
 // to find out whether the connection is dead.
 func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
@@ -234,7 +234,7 @@ func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	case c.hasBacklog():
 	case len(p.servers) > 1:
 		r.retry = true
-		c.abandon(r)
+		c.giveUp(r)
 		p.drainServer(c.server)
 	case c.pongOverdue(now, minAttemptTimeout):
 		c.closeUnresponsive()
