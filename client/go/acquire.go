@@ -5,6 +5,7 @@ package loquet
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 )
 
@@ -14,6 +15,8 @@ import (
 // ctx limits only the acquisition, not how long the lock is held. If ctx is done, Acquire leaves the server's queue,
 // which can take half a second if the server is unresponsive, and returns an error that matches ctx.Err(). A grant that
 // arrives too late is released.
+//
+// From feature level 4, a wait continues on another server if its own fails, and keeps its position in the queue.
 func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	lock, err := (&acquisition{Client: c, wantsHolder: true}).call(ctx, key, options)
 	return lock, err.withKey(key)
@@ -33,7 +36,7 @@ func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) 
 //
 //  1. If the lease is too long to request directly, check that the server allows its length. The acquire then asks
 //     for a short lease.
-//  2. Send the acquire. Retry only if it was definitely not executed.
+//  2. Send the acquire. Retry if it was definitely not executed, or if the retry can supersede it (see claim.go).
 //  3. Renew the grant if its short lease must be extended, or if a long wait makes it uncertain when the lease began.
 //  4. Return the lock if the call's deadline has not passed; otherwise release it.
 type acquisition struct {
@@ -43,6 +46,8 @@ type acquisition struct {
 	isCampaign  bool      // the caller repeats a wait that times out, after a pause
 	deadline    time.Time // one deadline for the whole Acquire call, including retries (the "one deadline" rule)
 	server      *server   // the server to which the last attempt went; nil if none
+	claim       claim
+	pauses      backoff // see pauseAfter
 }
 
 // call validates the arguments, acquires the lock and reports the outcome.
@@ -103,22 +108,50 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 			return nil, got.err
 		}
 	}
-	if a.fake != nil && a.fake.DropsAcquire() {
+	if a.fake != nil && a.fake.FailsAcquire() {
 		return nil, a.unknown(fail(ErrUnavailable, "loquettest did not respond"))
 	}
-	r := a.send(ctx, 0)
-	for !a.isOver(ctx) && (r.err == errInstanceConflict || a.shouldRetry(r)) {
-		if r.err == errInstanceConflict {
-			if r.err = a.pool.checkInstances(func() bool { return a.isOver(ctx) }); r.err != nil {
-				break
-			}
-		}
-		r = a.send(ctx, r.tries+1)
+	if err := a.claim.draw(); err != nil {
+		return nil, err
 	}
-	if a.server = r.server(); r.response.op == opAcquire {
+	r := a.sendAttempts(ctx)
+	switch a.server = r.server(); {
+	case r.response.op == opAcquire:
 		return a.accept(ctx, r)
+	case a.claim.unknown != nil:
+		return nil, withContextErr(ctx, a.abandon(ctx, r))
 	}
 	return nil, withContextErr(ctx, a.explain(ctx, r))
+}
+
+// sendAttempts sends acquires until one is final or the call is over, and returns the last.
+func (a *acquisition) sendAttempts(ctx context.Context) *request {
+	for tries := 0; ; tries++ {
+		r := a.send(ctx, tries)
+		a.pool.recordOutcome(r)
+		switch {
+		case a.isOver(ctx):
+			return r
+		case r.err == errInstanceConflict:
+			if r.err = a.pool.checkInstances(func() bool { return a.isOver(ctx) }); r.err != nil {
+				return r
+			}
+		case !a.shouldRetry(r) || !a.pauseAfter(ctx, r):
+			return r
+		}
+	}
+}
+
+// pauseAfter keeps a ready server that refuses one attempt after another from causing a busy loop; the pool backs off
+// only from servers that have failed. The first refusal causes no pause. It returns false if the call is over.
+func (a *acquisition) pauseAfter(ctx context.Context, r *request) bool {
+	if r.response.op != opFailed {
+		return true
+	}
+	if pause := a.pauses.next(); pause > minBackoff {
+		a.pool.pause(ctx, min(pause, time.Until(a.deadline)))
+	}
+	return !a.isOver(ctx)
 }
 
 func (a *acquisition) isOver(ctx context.Context) bool {
@@ -128,7 +161,7 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 // send sends one acquire and returns the completed request.
 func (a *acquisition) send(ctx context.Context, tries int) *request {
 	p := a.pool
-	r := &request{requestFrame: a.acquireFrame(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, tries: tries}
+	r := &request{requestFrame: a.acquireFrame(a.newOwner()), claim: &a.claim, deadline: a.deadline, once: a.wait == 0, tries: tries}
 	if r.await(p.submit(r), ctx.Done(), p.closing) {
 		return r
 	}
@@ -149,17 +182,40 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 }
 
 // shouldRetry reports whether to send another acquire now that request r has completed. It follows the "never resend an
-// acquire" and "prefer a ready server" rules of docs/protocol.md. With [WaitForever] it also retries after a timeout,
-// because the server supports only waits of limited length.
+// acquire", "prefer a ready server" and "supersede an unknown attempt" rules of docs/protocol.md. With [WaitForever] it
+// also retries after a timeout, because the server supports only waits of limited length.
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
+	case a.claim.attempts == math.MaxUint32:
+		return false
 	case r.err == nil:
 		return a.endless && !a.isCampaign && r.response.op == opTimeout
 	case a.endless && a.wait > maxBasic && a.value == "" && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true
 	}
-	return r.retry && !r.sent && !r.once
+	return r.retry && !r.once && (!r.sent || r.op == opClaim)
+}
+
+// abandon ends a call that has had an unknown attempt, and whose last request r was not granted. It returns the error of
+// the call.
+func (a *acquisition) abandon(ctx context.Context, r *request) *Error {
+	why := *a.claim.unknown
+	switch {
+	case r.err == nil && r.response.op == opTimeout:
+		why.text += ", and the next attempt timed out"
+	case r.err == nil:
+		why.text += ", and the next attempt found the server at a resource limit"
+	case !r.sent:
+		why.text += ", and then " + r.err.text
+	}
+	if a.pool.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner) {
+		why.text += "; the client is abandoning the attempt"
+	}
+	if ctx.Err() == context.Canceled && (r.err == nil || !r.sent) {
+		return a.explain(ctx, r)
+	}
+	return a.unknown(&why)
 }
 
 // explain returns the error for a request that was not granted. A timeout (T) or busy (B) response is trusted however

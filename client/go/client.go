@@ -86,7 +86,7 @@ type Client struct {
 	pool      *pool
 	events    *reporter       // nil if there is no hook or logger
 	fake      inmemory.Server // nil unless package loquettest created the client
-	owner     atomic.Uint64   // owner ID of the most recent acquire
+	owner     atomic.Uint64   // owner ID of the most recent acquire or abandon
 	locks     heldLocks
 	isClosing atomic.Bool
 	closed    chan struct{}
@@ -115,8 +115,10 @@ func newClient(config Config, endpoints []endpoint, credentials *credentials) *C
 	return c
 }
 
-// Close stops all calls, observers, connections and goroutines of the client within about two seconds. It always
-// returns nil.
+func (c *Client) newOwner() uint64 { return c.owner.Add(1) }
+
+// Close stops all calls, observers, connections and goroutines of the client within about two seconds. In that time it
+// also finishes abandoning attempts whose outcome is unknown. It always returns nil.
 //
 // Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
 // because the work that they protect may need time to stop. They are freed when their leases expire.

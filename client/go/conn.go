@@ -1,4 +1,4 @@
-// One connection to a server: sends requests, detects timeouts, and closes.
+// One connection to a server: sends requests, tracks its server's readiness, and closes.
 
 package loquet
 
@@ -29,31 +29,36 @@ type conn struct {
 	hasInfo   bool        // the server supports INFO and FAILED frames (it is newer than 0.1.0)
 	handling  atomic.Bool // the reader goroutine is handling input rather than waiting for it
 	openedAt  time.Time
+	probeTrip time.Duration // the round trip of the handshake's probe
 	wake      chan struct{} // wakes the writer goroutine
 
 	// The fields below are guarded by pool.mu. All methods except read, write and watch must be called with pool.mu
 	// held.
 	ready, draining, closed bool
 
-	suspected   bool                // an acquire could not wait any longer for the pong; see routing.go
-	announced   bool                // EventConnected was reported, and EventDisconnected was not
-	writing     bool                // a goroutine is in flush
-	batch       []byte              // write buffer, owned by the goroutine in flush
-	level       byte                // the cluster's feature level
-	instance    uint64              // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
-	received    time.Time           // when the last frame arrived
-	answered    bool                // at least one request has received a response other than FAILED
-	queue       sendQueue           // requests not yet sent
-	control     []byte              // unsent control frames: pings, cancels and the client's name
-	open        map[tag][]*request  // sent requests awaiting a response, oldest first
-	watches     map[uint64]*request // live watches, by ID
-	callers     int                 // number of unsent or unanswered requests that a caller is still waiting for
-	silentSince time.Time           // when a frame last arrived, or when the connection last went from idle to busy
-	pinged      time.Time           // when the unanswered ping was sent; zero if there is none
-	pingedRun   time.Duration       // the same moment in running time
-	roundTrip   time.Duration       // the shortest time that a ping has taken
-	idle        time.Duration       // how long the connection has had no caller
-	watchdog    *time.Timer         // timer that runs the watch method; nil while no run is scheduled
+	suspected    bool                // an acquire could not wait any longer for the pong; see routing.go
+	barred       bool                // suspected, and not even used as a last resort, because its server is in doubt
+	inDoubt      bool                // the connection is in pool.inDoubt
+	announced    bool                // EventConnected was reported, and EventDisconnected was not
+	writing      bool                // a goroutine is in flush
+	batch        []byte              // write buffer, owned by the goroutine in flush
+	level        byte                // the cluster's feature level
+	instance     uint64              // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
+	received     time.Time           // when the last frame arrived
+	wroteAt      time.Time           // when the last frame was sent
+	suspendedRun time.Duration       // when the server ceased to be ready, in running time
+	answered     bool                // at least one request has received a response other than FAILED
+	queue        sendQueue           // requests not yet sent
+	control      []byte              // unsent control frames: pings, cancels and the client's name
+	open         map[tag][]*request  // sent requests awaiting a response, oldest first
+	watches      map[uint64]*request // live watches, by ID
+	callers      int                 // number of unsent or unanswered requests that a caller is still waiting for
+	silentSince  time.Time           // when a frame last arrived, or when the connection last went from idle to busy
+	pinged       time.Time           // when the oldest unanswered ping was sent; zero if there is none
+	pingedRun    time.Duration       // the same moment in running time
+	roundTrip    time.Duration       // the shortest time that a ping has taken
+	idle         time.Duration       // how long the connection has had no caller
+	watchdog     *time.Timer         // timer that runs the watch method; nil while no run is scheduled
 }
 
 // A tag holds the fields that match a response to its request.
@@ -90,10 +95,16 @@ func (c *conn) sendControl(q requestFrame) {
 // ping sends a ping, unless one is unanswered.
 func (c *conn) ping(now time.Time) {
 	if c.pinged.IsZero() {
-		c.pinged, c.pingedRun = now, c.pool.running.read(now)
-		c.sendControl(requestFrame{op: opPing, number: watchNonce})
+		c.sendPing(now)
 		c.armWatchdog()
 	}
+}
+
+func (c *conn) sendPing(now time.Time) {
+	if c.wroteAt = now; c.pinged.IsZero() {
+		c.pinged, c.pingedRun = now, c.pool.running.read(now)
+	}
+	c.sendControl(requestFrame{op: opPing, number: watchNonce})
 }
 
 // pongOverdue reports whether a ping has been unanswered for timeout in running time.
@@ -162,17 +173,10 @@ func (c *conn) render(batch []byte) []byte {
 			continue
 		}
 		c.queue.remove(r)
-		if r.acquires() && c.pool.hasConflict() {
+		if err := c.prepare(r); err != nil {
 			c.callers--
-			r.finish(errInstanceConflict)
+			r.finish(err)
 			continue
-		}
-		if r.extend > 0 && c.level >= 3 {
-			r.op, r.lease = opExtendOnly, r.extend
-		}
-		if r.op == opWatch { // A fresh ID keeps late events from matching another watch.
-			c.pool.lastWatchID++
-			r.number = c.pool.lastWatchID
 		}
 		q := r.requestFrame
 		// Shorten the wait to the time left until the deadline (the "recompute the wait" rule in docs/protocol.md).
@@ -186,7 +190,31 @@ func (c *conn) render(batch []byte) []byte {
 			c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
 		}
 	}
+	if len(batch) > 0 {
+		c.wroteAt = now
+	}
 	return batch
+}
+
+// prepare chooses the frame of r for this server, just before it is written. It returns an error if r must not be sent.
+func (c *conn) prepare(r *request) *Error {
+	if r.claim != nil {
+		if err := r.claim.checkServer(c); err != nil {
+			return err
+		}
+	}
+	switch {
+	case r.acquires() && c.pool.hasConflict():
+		return errInstanceConflict
+	case r.acquires() && c.level >= 4:
+		r.claim.nextAttempt(&r.requestFrame)
+	case r.extend > 0 && c.level >= 3:
+		r.op, r.lease = opExtendOnly, r.extend
+	case r.op == opWatch: // A fresh ID keeps late events from matching another watch.
+		c.pool.lastWatchID++
+		r.number = c.pool.lastWatchID
+	}
+	return nil
 }
 
 // giveUp reports a sent request to its caller as failed. The request stays in c.open, so a late response can still be
@@ -221,7 +249,9 @@ func (c *conn) drain(why *Error) {
 
 // suspend stops using the connection because its server is not ready.
 func (c *conn) suspend(why *Error) {
-	c.ready = false
+	if c.ready {
+		c.ready, c.suspendedRun = false, c.pool.running.read(time.Now())
+	}
 	c.requeue()
 	c.endWatches(why)
 	c.armWatchdog()
@@ -261,6 +291,7 @@ func (c *conn) close(why *Error) {
 		return
 	}
 	c.closed, c.draining = true, true
+	c.endDoubt()
 	c.announce(false, why)
 	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
 	c.requeue()
@@ -304,37 +335,4 @@ func (c *conn) closeUnresponsive() {
 		c.pool.drainServer(c.server)
 	}
 	c.close(c.timeoutError())
-}
-
-func (c *conn) armWatchdog() {
-	if c.watchdog == nil && !c.closed {
-		c.watchdog = time.AfterFunc(watchEvery, c.watch)
-	}
-}
-
-// watch runs periodically. It pings the server if the server has been silent. It closes the connection if the
-// connection is dead or no longer needed.
-func (c *conn) watch() {
-	c.pool.mu.Lock()
-	defer c.pool.unlock()
-	c.watchdog = nil
-	now := time.Now()
-	c.pool.running.read(now)
-	if c.callers == 0 && len(c.watches) == 0 {
-		c.idle += watchEvery
-	}
-	switch due := c.expectsInput(); {
-	case c.closed:
-	case due && c.pongOverdue(now, pingTimeout):
-		c.closeUnresponsive()
-	case c.pongOverdue(now, pingTimeout):
-		c.close(c.timeoutError())
-	case !due && c.callers == 0 && c.pinged.IsZero() && c.pool.idempotentConn(now, true) == c:
-		return // Keep the connection that the next renewal will use. It needs no timer until it is used again.
-	case c.idle > idleTimeout && (due || c.pinged.IsZero()) || c.draining && c.callers == 0 && !due:
-		c.closeUnneeded(c.timeoutError())
-	case due && now.Sub(c.silentSince) >= pingAfter:
-		c.ping(now)
-	}
-	c.armWatchdog()
 }

@@ -140,7 +140,8 @@ func (c *conn) handshake() (reason byte, err error) {
 			c.instance = a.number
 		case a.op == opPing && a.number == probe3Nonce:
 		case a.op == opPing && a.number == probeNonce:
-			c.roundTrip = time.Since(sentAt)
+			c.probeTrip = time.Since(sentAt)
+			c.roundTrip = c.probeTrip
 			if !c.ready && c.level >= 3 {
 				reasonQuery.key = c.pool.queuedKey()
 			}

@@ -43,13 +43,7 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, err
 		if !isTransient || contextErr(ctx) != nil {
 			return nil, withContextErr(ctx, err).withKey(e.key)
 		}
-		timer := time.NewTimer(pauses.next())
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		case <-e.client.pool.closing:
-		}
-		timer.Stop()
+		e.client.pool.pause(ctx, pauses.next())
 	}
 }
 

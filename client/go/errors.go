@@ -18,7 +18,7 @@ var (
 	// ErrUnavailable means that the request was not executed because no server was reachable and ready.
 	ErrUnavailable = errors.New("loquet: unavailable")
 	// ErrUnknown means that a request was sent but no response arrived in time. Do not start the work. It is safe to
-	// try again.
+	// try again. From feature level 4, the client abandons such an acquire, so that it does not block the key.
 	ErrUnknown = errors.New("loquet: outcome unknown")
 	// ErrLost means that the lock can no longer be relied on. Stop the work.
 	ErrLost = errors.New("loquet: lost")

@@ -25,6 +25,7 @@ const (
 	opNotHeld    = 'N'
 	opWatch      = 'O'
 	opPing       = 'P'
+	opClaim      = 'Q'
 	opRelease    = 'R'
 	opShare      = 'S'
 	opTimeout    = 'T'
@@ -32,6 +33,7 @@ const (
 	opValue      = 'V'
 	opWho        = 'W'
 	opExtendOnly = 'X'
+	opAbandon    = 'Z'
 )
 
 // Modes of a watch.
@@ -53,6 +55,8 @@ const (
 	reasonStopping   = 5
 	reasonQuarantine = 6
 	reasonWatches    = 13
+	reasonSuperseded = 14
+	reasonSilent     = 15
 )
 
 // A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
@@ -95,8 +99,10 @@ type requestFrame struct {
 	key         string // the key; for opInfo, the client's name
 	wait, lease time.Duration
 	limit       uint16
-	mode        byte   // opWatch
-	value       string // opValue
+	mode        byte      // opWatch
+	value       string    // opValue and opClaim
+	claimID     *[16]byte // opClaim and opAbandon
+	attempt     uint32    // opClaim and opAbandon
 	// extend applies only to renewals. If it is nonzero and the server is at feature level 3, the renewal is sent as
 	// opExtendOnly, with extend as its lease.
 	extend time.Duration
@@ -129,7 +135,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		b = append(b, byte(units(q.lease, time.Second)))
 	case opWatch:
 		b = append(b, q.mode)
-	case opShare, opValue:
+	case opShare, opValue, opClaim:
 		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
 		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
 		b = wire.AppendUint16(b, q.limit)
@@ -141,14 +147,20 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 	} else if q.op != opInfo {
 		b = wire.AppendUint64(b, q.number)
 	}
-	if q.op == opValue {
+	if q.op == opClaim || q.op == opAbandon {
+		b = wire.AppendUint32(append(b, q.claimID[:]...), q.attempt)
+	}
+	if q.op == opClaim {
+		b = wire.AppendUint64(b, 0) // reserved
+	}
+	if q.op == opValue || q.op == opClaim {
 		b = append(wire.AppendUint16(b, uint16(len(q.value))), q.value...)
 	}
 	return append(append(b, q.key...), '\n')
 }
 
 func (q *requestFrame) acquires() bool {
-	return q.op == opAcquire || q.op == opShare || q.op == opValue
+	return q.op == opAcquire || q.op == opShare || q.op == opValue || q.op == opClaim
 }
 
 // reads reports whether the request asks for the state of a key, which needs the permission 'see'.
@@ -190,6 +202,7 @@ func (q *requestFrame) matches(a *response) bool {
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
+	opAbandon: 9,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is

@@ -27,10 +27,11 @@ type vector struct {
 
 type goldenFrame struct {
 	Op, Failed, Owner, Token, Nonce, Number, Instance, Held, Name, Key, Text string
-	ID, Revision, Value                                                      string
+	ID, Revision, Value, Claim                                               string
 
 	Code, Level, Ready, Reason, Mode byte
 	Limit, Index, Holders, Waiters   int
+	Attempt                          uint32
 	Wait, Lease, Left                time.Duration
 	FineWait                         time.Duration `json:"wait_ms"`
 	FineLease                        time.Duration `json:"lease_ms"`
@@ -108,6 +109,9 @@ func TestGoldenRequests(t *testing.T) {
 				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit), mode: f.Mode, value: f.value(),
 				wait: f.Wait*time.Second + f.FineWait*time.Millisecond, lease: f.Lease*time.Second + f.FineLease*time.Millisecond,
 			}
+			q.claimID, q.attempt = new([16]byte), f.Attempt
+			_, err := hex.Decode(q.claimID[:], []byte(f.Claim))
+			ok(t, err)
 			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
 				t.Errorf("%s: got %s, want %s", v.Name, got, v.Hex)
 			}

@@ -45,7 +45,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	}
 	for ; ; q.tries++ {
 		r := q
-		p.attempt(ctx, &r)
+		p.awaitIdempotent(ctx, &r, p.submit(&r))
 		q.beganRun = r.beganRun
 		got.response, got.sentAt, got.err, got.server = r.response, r.sentAt, r.err, r.server()
 		if r.err == nil && r.response.op == opExtendOnly && q.mustShorten {
@@ -68,9 +68,8 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	return got
 }
 
-// attempt sends r once and waits until it completes or is given up.
-func (p *pool) attempt(ctx context.Context, r *request) {
-	left := p.submit(r)
+// awaitIdempotent waits until r, which was submitted with the given time left, completes or is given up.
+func (p *pool) awaitIdempotent(ctx context.Context, r *request, left time.Duration) {
 	timeout := max(min(left, callTimeout)/3, minAttemptTimeout)
 	for pause := min(left, watchEvery); !r.await(pause, ctx.Done(), nil); {
 		if pause = p.checkProgress(r, timeout); pause <= 0 || ctx.Err() != nil {

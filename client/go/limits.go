@@ -35,8 +35,10 @@ const (
 	// longest renewal interval, which bounds how long a forced release goes unnoticed
 	maxRenewGap = time.Minute
 	// An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule).
-	watchAfter  = time.Second
-	maxKeys     = 64               // keys in one call; they are acquired one at a time, and each is renewed separately
+	watchAfter = time.Second
+	maxKeys    = 64 // keys in one call; they are acquired one at a time, and each is renewed separately
+	// Abandons that may be pending at once. Each has a goroutine, and an outage must not let them pile up.
+	maxAbandons = 4096
 	maxRetryGap = 10 * time.Second // longest delay after a failed renewal
 	// Longest delay of any timer. Timers stop while the machine is suspended, so the client must reread its clock this
 	// often to notice an expired lease.
@@ -64,6 +66,11 @@ const (
 	keepAlive        = 5 * time.Second  // TCP keepalive interval
 	pingAfter        = 2 * time.Second  // a server that owes a response is pinged after this much silence
 	pingTimeout      = 5 * time.Second  // how long to wait for the pong; tolerates a server that stalls for a few seconds
+	// While a claim waits, a ping is sent whenever nothing was sent for this long, so that the server keeps the waiter.
+	claimPingAfter = time.Second
+	// The claim moves to another server once its own has sent no pong, or has not been ready, for this long.
+	doubtAfter      = time.Second
+	doubtRoundTrips = 4 // on a slow link, the pong may instead take this many round trips
 	// If servers report different cluster instance IDs, the client pings them all. This is the timeout of that ping.
 	instanceCheck   = 2 * time.Second
 	instancePoll    = 5 * time.Millisecond   // how often to check for ping responses during instanceCheck

@@ -43,7 +43,7 @@ type pool struct {
 	goroutines sync.WaitGroup
 
 	mu            sync.Mutex
-	busy          int // number of calls and background releases that Close must wait for, plus 1 until Close is called
+	busy          int // number of calls, background releases and abandons that Close must wait for, plus 1 until Close is called
 	queues        [numKinds]requestQueue
 	conns         [numClasses][]*conn
 	servers       []*server
@@ -55,6 +55,8 @@ type pool struct {
 	scarceUntil   time.Time            // until this time, requests share the existing connections because a new one was refused
 	timer         *time.Timer          // starts the next dial while requests are queued
 	running       runClock
+	inDoubt       []*conn // connections whose waiting claims need another one; see doubt.go
+	abandons      int     // number of pending abandons
 
 	watches     map[*watch]struct{} // all watches that have not ended
 	parked      map[*watch]struct{} // those that wait for feature level 3
@@ -91,7 +93,7 @@ func newPool(endpoints []endpoint, name string, tls *credentials, events *report
 func (p *pool) unlock() {
 	defer p.mu.Unlock()
 	switch {
-	case !p.hasQueued():
+	case !p.hasQueued() && len(p.inDoubt) == 0:
 	case p.lifetime.Err() == nil:
 		p.dispatch()
 	default:
@@ -153,10 +155,21 @@ func (p *pool) ended() {
 
 func (p *pool) isClosing() bool { return isClosed(p.closing) }
 
+// pause waits until d has passed, ctx is done or Close starts.
+func (p *pool) pause(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	case <-p.closing:
+	}
+}
+
 func closedError() *Error { return fail(ErrClosed, "the client is closed") }
 
-// close waits briefly for pending calls and background releases, then closes all connections and waits for all
-// goroutines.
+// close waits briefly for pending calls, background releases and abandons, then closes all connections and waits for
+// all goroutines.
 func (p *pool) close() {
 	close(p.closing)
 	p.mu.Lock()

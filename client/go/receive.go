@@ -55,7 +55,7 @@ func (c *conn) handle(a *response) {
 	if c.suspected && c.isUsable() {
 		c.pool.reached(c.server)
 	}
-	c.silentSince, c.received, c.pinged, c.suspected = now, now, time.Time{}, false
+	c.silentSince, c.received, c.pinged, c.suspected, c.barred = now, now, time.Time{}, false, false
 	if a.op == opInfo {
 		c.level = a.level
 	}
@@ -76,6 +76,9 @@ func (c *conn) handle(a *response) {
 		c.handleWatch(a)
 	default:
 		c.handleResponse(a)
+	}
+	if c.inDoubt && c.timeUntilDoubt(now) > 0 {
+		c.endDoubt()
 	}
 }
 
@@ -128,6 +131,9 @@ func (c *conn) handleResponse(a *response) {
 func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
+	case r.op == opClaim && (a.code == reasonSuperseded || a.code == reasonSilent):
+		// The server is healthy. After reasonSuperseded, another attempt of the claim may hold the key.
+		r.response, r.retry, r.sent = *a, true, a.code == reasonSuperseded
 	case r.once || why.Kind != ErrUnavailable:
 	case a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && !r.reads():
 		r.retry = true
@@ -187,6 +193,10 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 		return c.quarantine()
 	case reasonWatches:
 		return fail(ErrBusy, "%s has reached its limit on watches", c.server)
+	case reasonSuperseded:
+		return fail(ErrUnavailable, "%s reported that the attempt was superseded", c.server)
+	case reasonSilent:
+		return fail(ErrUnavailable, "%s removed the waiter from the queue, because this process was blocked or cut off", c.server)
 	}
 	return fail(ErrUnavailable, "%s refused the request (reason %d)", c.server, reason)
 }

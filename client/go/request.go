@@ -30,6 +30,7 @@ type request struct {
 	// whose purpose is to shorten a lease.
 	noResend bool
 	watch    *watch // set if the request starts a watch; it is then done only when that watch is interrupted
+	claim    *claim // set for an acquire or abandon
 	tries    int    // number of earlier attempts in the same call
 
 	beganRun time.Duration // when the first attempt was submitted, in running time

@@ -51,6 +51,9 @@ func (p *pool) dispatch() {
 	now, pause := time.Now(), maxTimerDelay
 	stagger := p.stagger(now, maxStagger)
 	p.suspectSilent(now, stagger)
+	if len(p.inDoubt) > 0 {
+		pause = min(pause, p.replaceDoubted(now, stagger))
+	}
 	for kind := range p.queues {
 		q, kind := &p.queues[kind], requestKind(kind)
 		for q.len() > 0 {
@@ -62,13 +65,8 @@ func (p *pool) dispatch() {
 			q.remove(r)
 			c.enqueue(r)
 		}
-		if q.len() == 0 {
-			continue
-		}
-		if next := p.probe(kind, now, stagger); next > 0 {
-			pause = min(pause, next)
-		} else {
-			pause = min(pause, p.race(kind.class(), now))
+		if q.len() > 0 {
+			pause = min(pause, p.findConn(kind, now, stagger))
 		}
 	}
 	if p.timer == nil {
@@ -81,20 +79,33 @@ func (p *pool) dispatch() {
 	}
 }
 
-// route returns the connection on which to send r now, or nil if there is none. If timeLeft is too short for a ping, an
-// acquire may use a stale connection.
+// findConn probes or dials for requests of the given kind, and returns the delay until it should be called again.
+func (p *pool) findConn(kind requestKind, now time.Time, stagger time.Duration) time.Duration {
+	if next := p.probe(kind, now, stagger); next > 0 {
+		return next
+	}
+	return p.race(kind.class(), now)
+}
+
+// route returns the connection on which to send r now, or nil if there is none.
 func (p *pool) route(r *request, now time.Time, timeLeft time.Duration) *conn {
 	if r.kind() == idempotentKind {
 		return p.idempotentConn(now, r.tries == 0)
 	}
-	var best *conn
-	conns, shared := p.candidates(r.kind(), now)
 	if r.kind() == watchKind { // It may be repeated, so a stale connection will do.
+		conns, _ := p.candidates(watchKind, now)
 		if i := slices.IndexFunc(conns, (*conn).isResponsive); i >= 0 {
 			return conns[i]
 		}
 		return nil
 	}
+	return p.acquireConn(r.kind(), now, timeLeft)
+}
+
+// acquireConn returns the connection for an acquire. If timeLeft is too short for a ping, it may be a stale one.
+func (p *pool) acquireConn(kind requestKind, now time.Time, timeLeft time.Duration) *conn {
+	var best *conn
+	conns, shared := p.candidates(kind, now)
 	for _, c := range conns {
 		switch {
 		case !c.accepts(shared):
@@ -124,7 +135,7 @@ func (p *pool) idempotentConn(now time.Time, isFirstTry bool) *conn {
 			best = c
 		}
 	}
-	if i := slices.IndexFunc(own, (*conn).isUsable); i >= 0 && best == nil {
+	if i := slices.IndexFunc(own, func(c *conn) bool { return c.isUsable() && !c.barred }); i >= 0 && best == nil {
 		return own[i]
 	}
 	return best

@@ -4,6 +4,7 @@ package loquettest
 
 import (
 	"bytes"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -30,7 +31,7 @@ func (t transport) Holds(key string, token uint64) bool {
 	return t.server.table.find(key, token) != nil
 }
 
-func (t transport) DropsAcquire() bool {
+func (t transport) FailsAcquire() bool {
 	t.server.mu.Lock()
 	defer t.server.mu.Unlock()
 	return t.server.takeFailure(loquet.ErrUnknown)
@@ -46,6 +47,7 @@ type conn struct {
 	watches          map[uint64]request // by ID
 	name             string
 	isProbed, closed bool
+	broken           bool // the server's side has ended; see FakeServer.LoseNextResponse
 	hasUnhandledInfo bool // the client has not yet handled the last INFO frame
 }
 
@@ -53,6 +55,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()
 	for c.output.Len() == 0 && !c.closed {
+		if c.broken {
+			return 0, io.EOF
+		}
 		// The client reads again only after it has handled all earlier frames.
 		c.hasUnhandledInfo = false
 		c.server.changed.Broadcast()
@@ -71,7 +76,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	if c.closed {
 		return 0, net.ErrClosed
 	}
-	for rest := b; len(rest) > 0; {
+	for rest := b; len(rest) > 0 && !c.broken; {
 		var q request
 		q, rest = parseRequest(rest)
 		c.execute(q)
@@ -85,7 +90,7 @@ func (c *conn) Close() error {
 	defer s.mu.Unlock()
 	c.closed = true
 	delete(s.conns, c)
-	s.table.withdraw(func(w *claim) bool { return w.conn == c }, func(*claim) {})
+	s.table.withdraw(func(w *waiter) bool { return w.conn == c }, func(*waiter) {})
 	c.readable.Broadcast()
 	s.changed.Broadcast()
 	return nil

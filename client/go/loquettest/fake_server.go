@@ -5,7 +5,7 @@
 //	err := runReport(ctx, server.Client()) // errors.Is(err, loquet.ErrHeld)
 //
 // Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, fencing
-// tokens, leases, values and watches of a real server with the default settings, but no ACLs or quotas.
+// tokens, leases, values, watches and claims of a real server with the default settings, but no ACLs or quotas.
 //
 // Inside a testing/synctest bubble, waits and leases follow the bubble's fake clock. Create the server in the bubble.
 package loquettest
@@ -34,13 +34,14 @@ type FakeServer struct {
 	t        TB
 	instance uint64
 
-	mu          sync.Mutex
-	changed     sync.Cond // signaled when a client has handled all responses on a connection
-	table       table
-	conns       map[*conn]struct{}
-	clients     []*loquet.Client
-	unavailable bool
-	failures    []error // outcomes of the next acquires, from FailNextAcquire
+	mu            sync.Mutex
+	changed       sync.Cond // signaled when a client has handled all responses on a connection
+	table         table
+	conns         map[*conn]struct{}
+	clients       []*loquet.Client
+	unavailable   bool
+	failures      []error // outcomes of the next acquires, from FailNextAcquire
+	lostResponses int     // number of acquires whose response will be lost, from LoseNextResponse
 }
 
 // NewFakeServer returns a server that is closed, with all its clients, when the test ends. Outside a test, pass nil and
@@ -51,7 +52,7 @@ func NewFakeServer(t TB) *FakeServer {
 	}
 	s := &FakeServer{t: t, instance: rand.Uint64() | 1, conns: map[*conn]struct{}{}}
 	s.changed.L = &s.mu
-	s.table = table{mu: &s.mu, keys: map[string]*entry{}, revision: 1, onChange: s.notify}
+	s.table = table{mu: &s.mu, keys: map[string]*entry{}, records: map[claimKey]record{}, revision: 1, onChange: s.notify}
 	t.Cleanup(s.Close)
 	return s
 }
@@ -111,7 +112,7 @@ func (s *FakeServer) Hold(key string) (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var token uint64
-	s.table.acquire(key, &claim{name: "another client", limit: 1, respond: func(granted uint64) { token = granted }}, 0)
+	s.table.acquire(key, &waiter{name: "another client", limit: 1, respond: func(granted uint64) { token = granted }}, 0)
 	if token == 0 {
 		s.t.Fatalf("loquettest: cannot hold %q: it is already held", key)
 	}
@@ -140,7 +141,7 @@ func (s *FakeServer) ForceRelease(key string) int { return s.Expire(key) }
 
 // SetAvailable starts or ends an outage, in which the server behaves like a cluster without a leader. An acquire that
 // does not wait fails with [loquet.ErrUnavailable] at once. Other calls retry until their deadline or timeout, and
-// leases keep running out.
+// leases keep running out. Waiters keep their order.
 func (s *FakeServer) SetAvailable(available bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,7 +156,7 @@ func (s *FakeServer) SetAvailable(available bool) {
 		}
 	}
 	if !available {
-		s.table.withdraw(func(w *claim) bool { return true }, func(w *claim) { w.refuse() })
+		s.table.withdraw(func(w *waiter) bool { return true }, func(w *waiter) { w.refuse(reasonNoLeader) })
 	}
 	// Wait until the clients have noticed, so that the next call sees the new state.
 	for s.hasUnhandledResponses() {
@@ -183,6 +184,15 @@ func (s *FakeServer) FailNextAcquire(kind error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failures = append(s.failures, kind)
+}
+
+// LoseNextResponse makes the server execute the next acquire of any client, and break its connection in place of the
+// grant or timeout. As in production, a call that waits recovers with another attempt. A call that does not wait fails
+// with [loquet.ErrUnknown], and the client frees the key in the background. Repeated calls apply to successive attempts.
+func (s *FakeServer) LoseNextResponse() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lostResponses++
 }
 
 // takeFailure reports whether the next acquire must fail with kind, and if so, consumes that failure. The caller must

@@ -160,3 +160,34 @@ func TestMisuseWithoutATestPanics(t *testing.T) {
 		}()
 	}
 }
+
+func TestLoseNextResponse(t *testing.T) {
+	s := loquettest.NewFakeServer(t)
+	c := s.Client()
+	s.LoseNextResponse()
+	is(t, receive(t, begin(background, c, "k", loquet.Lease(4*time.Minute))).err, loquet.ErrUnknown)
+	lock := acquire(t, c, "k") // The abandon is ahead of this acquire.
+	is(t, lock.Release(), nil)
+	s.LoseNextResponse()
+	s.LoseNextResponse()
+	if next := acquire(t, c, "k", loquet.Wait(timeout)); next.Token() != lock.Token()+3 || len(s.Holders("k")) != 1 {
+		t.Fatal(lock.Token(), next.Token(), s.Holders("k"))
+	}
+}
+
+func TestWaitersKeepTheirOrderThroughAnOutage(t *testing.T) {
+	s := loquettest.NewFakeServer(t)
+	s.Hold("k")
+	var want []string
+	for i := 1; i <= 6; i++ {
+		begin(background, s.Client(), "k", loquet.WaitForever())
+		want = append(want, fmt.Sprint("client-", i))
+		until(t, "a waiter", func() bool { return len(s.Waiters("k")) == i })
+	}
+	s.SetAvailable(false)
+	s.SetAvailable(true)
+	until(t, "the waiters", func() bool { return len(s.Waiters("k")) == len(want) })
+	if got := s.Waiters("k"); !slices.Equal(got, want) {
+		t.Fatal(got)
+	}
+}

@@ -17,14 +17,15 @@ const (
 	maxLease     = time.Hour // the default of max_lease
 	maxName      = 200       // bytes, including the address
 	address      = "loquettest"
-	featureLevel = 3
+	featureLevel = 4
 	probeNonce   = 0x6c6f717565743f32 // "loquet?2"
 
 	watchChanges = 0
 	watchOnce    = 2
 
-	reasonRange    = 2
-	reasonNoLeader = 4
+	reasonRange      = 2
+	reasonNoLeader   = 4
+	reasonSuperseded = 14
 )
 
 // A request is a decoded frame from a client.
@@ -35,6 +36,7 @@ type request struct {
 	mode        byte
 	wait, lease time.Duration
 	limit       int
+	attempt     attempt
 }
 
 // parseRequest decodes the frame at the start of b, and returns the bytes after it. The frames come from package loquet,
@@ -50,15 +52,26 @@ func parseRequest(b []byte) (q request, rest []byte) {
 	}
 	seconds := func() time.Duration { return time.Duration(take(1)) * time.Second }
 	milliseconds := func() time.Duration { return time.Duration(take(4)) * time.Millisecond }
+	takeAttempt := func() {
+		rest = rest[copy(q.attempt.claim[:], rest):]
+		q.attempt.number = uint32(take(4))
+	}
 	switch q.op {
 	case 'A':
 		q.wait, q.lease, q.number = seconds(), seconds(), take(8)
-	case 'S', 'V':
+	case 'S', 'V', 'Q':
 		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
-		if q.op == 'V' {
+		if q.op == 'Q' {
+			takeAttempt()
+			take(8) // reserved
+		}
+		if q.op != 'S' {
 			size := take(2)
 			q.value, rest = string(rest[:size]), rest[size:]
 		}
+	case 'Z':
+		q.number = take(8)
+		takeAttempt()
 	case 'O':
 		q.mode, q.number = byte(take(1)), take(8)
 	case 'K':
@@ -80,6 +93,9 @@ func parseRequest(b []byte) (q request, rest []byte) {
 
 // send queues a response. The header fields must be integers of fixed size, or byte slices.
 func (c *conn) send(op byte, key string, header ...any) {
+	if c.broken {
+		return
+	}
 	c.output.WriteByte(op)
 	for _, field := range header {
 		_ = binary.Write(&c.output, binary.BigEndian, field) // Writing to a buffer cannot fail.
@@ -110,15 +126,18 @@ func (c *conn) execute(q request) {
 		}
 		c.send('P', "", q.number)
 	case q.op == 'C':
-		t.cancel(q.key, func(w *claim) bool { return w.conn == c && w.owner == q.number })
+		t.cancel(q.key, func(w *waiter) bool { return w.conn == c && w.owner == q.number })
 	case q.op == 'U':
 		delete(c.watches, q.number)
 	case c.server.unavailable:
 		c.fail(q, reasonNoLeader)
 	case q.lease > maxLease:
 		c.fail(q, reasonRange)
-	case q.op == 'A' || q.op == 'S' || q.op == 'V':
+	case q.op == 'A' || q.op == 'S' || q.op == 'V' || q.op == 'Q':
 		c.acquire(q)
+	case q.op == 'Z':
+		t.abandon(q.key, q.attempt)
+		c.send('Z', q.key, q.number)
 	case q.op == 'O':
 		c.watch(q)
 	case q.op == 'W':
@@ -137,12 +156,20 @@ func (c *conn) acquire(q request) {
 		c.send('B', q.key, q.number)
 		return
 	}
-	w := &claim{name: c.name, value: q.value, limit: q.limit, lease: q.lease, conn: c, owner: q.number}
-	w.refuse = func() { c.fail(q, reasonNoLeader) }
+	w := &waiter{name: c.name, value: q.value, limit: q.limit, lease: q.lease, conn: c, owner: q.number, attempt: q.attempt}
+	isLost := c.server.lostResponses > 0
+	if isLost {
+		c.server.lostResponses--
+	}
+	w.refuse = func(reason byte) { c.fail(q, reason) }
 	w.respond = func(token uint64) {
-		if token == 0 {
+		switch {
+		case isLost:
+			c.broken = true
+			c.readable.Broadcast()
+		case token == 0:
 			c.send('T', q.key, q.number)
-		} else {
+		default:
 			c.send('A', q.key, token, q.number)
 		}
 	}
@@ -155,7 +182,7 @@ func (c *conn) renew(q request) byte {
 	if h == nil {
 		return 'N'
 	}
-	if q.lease == 0 {
+	if h.isRenewed = true; q.lease == 0 {
 		q.lease = h.lease
 	}
 	if q.op == 'X' && h.left() > q.lease {

@@ -110,3 +110,15 @@ func TestConcurrentCallsDoNotStopTheClock(t *testing.T) {
 		<-errs
 	})
 }
+
+func TestAWaitNeverTimesOutAfterAnUnknownAttempt(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+		s.Hold("k")
+		c := s.Client()
+		s.LoseNextResponse()
+		begin(background, c, "k", loquet.Wait(time.Second)) // Its lost timeout breaks the connection of both waits.
+		synctest.Wait()
+		is(t, (<-begin(background, c, "k", loquet.Wait(time.Minute))).err, loquet.ErrUnknown)
+		after(time.Minute)
+	})
+}

@@ -10,38 +10,44 @@ import (
 
 // A table holds the state of all keys. Its methods require mu to be held.
 type table struct {
-	mu        *sync.Mutex
-	keys      map[string]*entry
-	lastToken uint64
-	revision  uint64                     // increases with each change of any key's holders
-	onChange  func(key string, e *entry) // called after such a change
+	mu          *sync.Mutex
+	keys        map[string]*entry
+	records     map[claimKey]record
+	lastToken   uint64
+	lastArrival uint64
+	revision    uint64                     // increases with each change of any key's holders
+	onChange    func(key string, e *entry) // called after such a change
 }
 
 // An entry is the state of one key. A key without holders has no entry.
 type entry struct {
 	holders []*holder // oldest first
-	waiters []*claim
+	waiters []*waiter
 	changed bool // the holders have changed since onChange was called
 	forced  bool // one of those changes was a forced release
 }
 
-// A claim is an acquire that has not been granted.
-type claim struct {
+// A waiter is an acquire that has not been granted.
+type waiter struct {
 	name, value string
 	limit       int
 	lease       time.Duration // 0 if the lease never ends
 	conn        *conn
 	owner       uint64
+	attempt     attempt
+	arrival     uint64      // orders the queue
 	timer       *time.Timer // ends the wait
 
 	respond func(token uint64) // reports a grant, or a timeout if token is 0
-	refuse  func()             // reports that the server is unavailable
+	refuse  func(reason byte)  // reports that the request has failed
 }
 
 type holder struct {
 	name, value       string
 	limit             int
 	token             uint64
+	attempt           attempt
+	isRenewed         bool          // its claim can no longer end it
 	lease             time.Duration // 0 if the lease never ends
 	grantedAt, endsAt time.Time
 	timer             *time.Timer // ends the lease
@@ -63,7 +69,7 @@ func (e *entry) limit() int {
 	return limit
 }
 
-func (e *entry) admits(w *claim) bool { return len(e.holders) < min(e.limit(), w.limit) }
+func (e *entry) admits(w *waiter) bool { return len(e.holders) < min(e.limit(), w.limit) }
 
 func (e *entry) remove(matches func(*holder) bool) {
 	before := len(e.holders)
@@ -109,9 +115,9 @@ func (t *table) lookUp(key string) *entry {
 	return e
 }
 
-func (t *table) grant(key string, e *entry, w *claim) {
+func (t *table) grant(key string, e *entry, w *waiter) {
 	t.lastToken++
-	h := &holder{name: w.name, value: w.value, limit: w.limit, token: t.lastToken, grantedAt: time.Now()}
+	h := &holder{name: w.name, value: w.value, limit: w.limit, token: t.lastToken, attempt: w.attempt, grantedAt: time.Now()}
 	e.holders, e.changed, t.keys[key] = append(e.holders, h), true, e
 	t.startLease(key, h, w.lease)
 	w.respond(h.token)
@@ -124,21 +130,36 @@ func (t *table) startLease(key string, h *holder, lease time.Duration) {
 	}
 }
 
-func (t *table) acquire(key string, w *claim, wait time.Duration) {
-	switch e := t.lookUp(key); {
-	case len(e.waiters) == 0 && e.admits(w):
-		t.grant(key, e, w)
-		t.lookUp(key)
-	case wait == 0:
-		w.respond(0)
-	default:
-		e.waiters = append(e.waiters, w)
-		w.timer = t.after(wait, func() { t.cancel(key, func(other *claim) bool { return other == w }) })
+func (t *table) acquire(key string, w *waiter, wait time.Duration) {
+	if e := t.lookUp(key); w.attempt.number == 0 || t.supersede(key, e, w) {
+		t.grantOrQueue(key, e, w, wait)
 	}
 }
 
+// grantOrQueue decides an acquire. A waiter that has no arrival number joins the end of the queue.
+func (t *table) grantOrQueue(key string, e *entry, w *waiter, wait time.Duration) {
+	if w.arrival == 0 {
+		t.lastArrival++
+		w.arrival = t.lastArrival
+	}
+	position := 0
+	for position < len(e.waiters) && e.waiters[position].arrival < w.arrival {
+		position++
+	}
+	switch {
+	case position == 0 && e.admits(w):
+		t.grant(key, e, w)
+	case wait == 0:
+		w.respond(0)
+	default:
+		e.waiters = slices.Insert(e.waiters, position, w)
+		w.timer = t.after(wait, func() { t.cancel(key, func(other *waiter) bool { return other == w }) })
+	}
+	t.lookUp(key)
+}
+
 // cancel ends the oldest matching wait for key with a timeout.
-func (t *table) cancel(key string, matches func(*claim) bool) {
+func (t *table) cancel(key string, matches func(*waiter) bool) {
 	e := t.keys[key]
 	if e == nil {
 		return
@@ -151,14 +172,15 @@ func (t *table) cancel(key string, matches func(*claim) bool) {
 	}
 }
 
-// withdraw removes the matching waiters of all keys, and calls notify for each.
-func (t *table) withdraw(matches func(*claim) bool, notify func(*claim)) {
+// withdraw removes the matching waiters of all keys, and calls notify for each. Their claims keep their positions.
+func (t *table) withdraw(matches func(*waiter) bool, notify func(*waiter)) {
 	for key, e := range t.keys {
-		e.waiters = slices.DeleteFunc(e.waiters, func(w *claim) bool {
+		e.waiters = slices.DeleteFunc(e.waiters, func(w *waiter) bool {
 			if !matches(w) {
 				return false
 			}
 			stop(w.timer)
+			t.remember(key, w.attempt, w.arrival)
 			notify(w)
 			return true
 		})

@@ -9,9 +9,9 @@ type Server interface {
 	Dial() net.Conn
 	// Holds reports whether token holds key.
 	Holds(key string, token uint64) bool
-	// DropsAcquire reports whether the acquire that is about to be sent gets no response. Breaking its connection
-	// would have the same result, but would also affect other requests.
-	DropsAcquire() bool
+	// FailsAcquire reports whether the call that is about to send an acquire must end with an unknown outcome instead.
+	// Breaking its connection would not do, because a call that waits recovers from that.
+	FailsAcquire() bool
 }
 
 // Package loquet sets these functions. It imports this package, so its types appear here as any.

@@ -1,0 +1,104 @@
+// Claims, with which an acquire recovers from an attempt whose response was lost (the "claim each acquisition",
+// "supersede an unknown attempt" and "abandon what stays unknown" rules in docs/protocol.md).
+//
+// Each call has one claim. An acquire becomes an attempt of that claim when it is written to a server at feature
+// level 4. If the attempt gets no response, a waiting call sends the next one, which takes over its grant or its position
+// in the queue. A call that ends without a grant after that abandons its attempts in the background.
+
+package loquet
+
+import (
+	"crypto/rand"
+	"time"
+)
+
+// A claim identifies one acquisition of one key. While a request refers to it, pool.mu guards its fields.
+type claim struct {
+	id       [16]byte // a secret, like a token
+	attempts uint32   // the number of the last attempt that may have been sent
+	unknown  *Error   // why the outcome of an attempt is unknown; nil if all outcomes are known
+	instance uint64   // the cluster instance that received that attempt
+}
+
+func (k *claim) draw() *Error {
+	if _, err := rand.Read(k.id[:]); err != nil {
+		return fail(ErrUnavailable, "request not sent: the system's random generator failed: %v", err).because(err)
+	}
+	return nil
+}
+
+// nextAttempt turns the acquire q into the next attempt of the claim.
+func (k *claim) nextAttempt(q *requestFrame) {
+	k.attempts++
+	q.op, q.claimID, q.attempt = opClaim, &k.id, k.attempts
+}
+
+// checkServer returns an error if an attempt is unknown and the server of c cannot end it.
+func (k *claim) checkServer(c *conn) *Error {
+	switch {
+	case k.unknown == nil:
+		return nil
+	case c.instance != k.instance:
+		return fail(ErrUnavailable, "%s belongs to another cluster instance", c.server)
+	case c.level < 4:
+		return fail(ErrUnavailable, "%s is below feature level 4", c.server)
+	}
+	return nil
+}
+
+// recordOutcome notes whether r, a completed acquire, is an unknown attempt of its claim.
+func (p *pool) recordOutcome(r *request) {
+	if r.op == opClaim && r.err != nil && r.sent {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		r.claim.unknown, r.claim.instance = r.err, r.conn.instance
+	}
+}
+
+// abandonInBackground ends whatever the attempts of k have left on the servers, and tries for one lease. It returns
+// false if too many abandons are pending. The calling goroutine must have entered the pool.
+func (p *pool) abandonInBackground(k *claim, key string, lease time.Duration, newOwner func() uint64) bool {
+	p.mu.Lock()
+	if p.abandons == maxAbandons {
+		p.mu.Unlock()
+		return false
+	}
+	p.abandons++
+	p.busy++
+	p.mu.Unlock()
+
+	deadline := time.Now().Add(lease)
+	submit := func(tries int) (*request, time.Duration) {
+		q := requestFrame{op: opAbandon, number: newOwner(), key: key, claimID: &k.id, attempt: k.attempts}
+		r := &request{requestFrame: q, claim: k, deadline: deadline, tries: tries}
+		return r, p.submit(r)
+	}
+	// Submit before the call returns, so that the abandon is ahead of the application's next acquire.
+	r, left := submit(0)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.spawn(func() {
+		for pauses := (backoff{}); ; r, left = submit(r.tries + 1) {
+			if p.awaitIdempotent(p.lifetime, r, left); !p.shouldResendAbandon(r) {
+				break
+			}
+			if (r.tries > 0 || !r.retry) && !sleep(p.lifetime, pauses.next()) {
+				break
+			}
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.abandons--
+		p.ended()
+	})
+	return true
+}
+
+// shouldResendAbandon reports whether another abandon should follow r. Close does not wait for a failure that is likely
+// to last, such as a server of another cluster instance.
+func (p *pool) shouldResendAbandon(r *request) bool {
+	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || p.lifetime.Err() != nil {
+		return false
+	}
+	return (r.retry || !p.isClosing()) && p.hasTimeLeft(r)
+}

@@ -1,0 +1,215 @@
+// Tests claims against a real server, which the client reaches by two addresses whose connections can fail.
+
+package loquet
+
+import (
+	"context"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// A route is one address of a server.
+type route struct {
+	target string
+	deaf   atomic.Bool // responses are dropped
+	frozen atomic.Bool // requests are dropped as well
+
+	mu      sync.Mutex
+	sockets []net.Conn
+	down    bool
+	written []byte // the opcode at the start of each write
+}
+
+type routedConn struct {
+	net.Conn
+	route *route
+}
+
+func (c routedConn) Read(b []byte) (int, error) {
+	for {
+		if n, err := c.Conn.Read(b); err != nil || !c.route.deaf.Load() && !c.route.frozen.Load() {
+			return n, err
+		}
+	}
+}
+
+func (c routedConn) Write(b []byte) (int, error) {
+	c.route.mu.Lock()
+	c.route.written = append(c.route.written, b[:min(len(b), 1)]...)
+	c.route.mu.Unlock()
+	if c.route.frozen.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func (r *route) dial(ctx context.Context) (net.Conn, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.down {
+		return nil, net.ErrClosed
+	}
+	socket, err := dialTCP(ctx, r.target)
+	if err != nil {
+		return nil, err
+	}
+	r.sockets = append(r.sockets, socket)
+	return routedConn{socket, r}, nil
+}
+
+// setDown breaks all connections and refuses new ones, or accepts them again.
+func (r *route) setDown(down bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.down = down; down {
+		for _, socket := range r.sockets {
+			socket.Close()
+		}
+	}
+}
+
+// takeWritten returns the opcodes that were written since the last call.
+func (r *route) takeWritten() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	written := string(r.written)
+	r.written = nil
+	return written
+}
+
+// setUpRoutes returns a direct client of a new server, and a client whose connections of both classes use the first of
+// two routes. The second route is down.
+func setUpRoutes(t *testing.T) (direct, c *Client, first, second *route) {
+	t.Parallel()
+	endpoint, _ := serve(t)
+	first, second = &route{target: endpoint}, &route{target: endpoint, down: true}
+	c = open(t, Config{Endpoints: "127.0.0.1:1,127.0.0.1:2"})
+	c.pool.dialSocket = func(ctx context.Context, address string) (net.Conn, error) {
+		return map[string]*route{"127.0.0.1:1": first, "127.0.0.1:2": second}[address].dial(ctx)
+	}
+	ok(t, acquire(t, c, "warm-up").Release())
+	ok(t, acquire(t, c, "warm-up", WaitForever()).Release())
+	return open(t, Config{Endpoints: endpoint}), c, first, second
+}
+
+// loseGrant starts a wait on "k" and has it granted, without the client receiving the grant.
+func loseGrant(ctx context.Context, t *testing.T, direct, c *Client, through *route) <-chan error {
+	lock := acquire(t, direct, "k")
+	waits := begin(ctx, c, "k", WaitForever(), Lease(4*time.Minute))
+	waitForCounts(t, direct, "k", 1, 1)
+	through.deaf.Store(true)
+	ok(t, lock.Release())
+	return waits
+}
+
+func TestAWaitSupersedesItsLostGrant(t *testing.T) {
+	direct, c, first, second := setUpRoutes(t)
+	waits := loseGrant(background, t, direct, c, first)
+	second.setDown(false)
+	first.setDown(true)
+	ok(t, receive(t, waits))
+}
+
+func TestAWaitKeepsItsPosition(t *testing.T) {
+	direct, c, first, second := setUpRoutes(t)
+	lock := acquire(t, direct, "k")
+	waits := begin(background, c, "k", WaitForever())
+	waitForCounts(t, direct, "k", 1, 1)
+	begin(background, direct, "k", WaitForever())
+	waitForCounts(t, direct, "k", 1, 2)
+	first.setDown(true)
+	waitForCounts(t, direct, "k", 1, 1)
+	second.setDown(false)
+	waitForCounts(t, direct, "k", 1, 2)
+	ok(t, lock.Release())
+	ok(t, receive(t, waits))
+}
+
+func TestAWaitLeavesAFrozenServerAndAvoidsItsOtherConnections(t *testing.T) {
+	direct, c, first, second := setUpRoutes(t)
+	waits := loseGrant(background, t, direct, c, first)
+	first.frozen.Store(true)
+	second.setDown(false)
+	ok(t, receive(t, waits))
+	first.takeWritten()
+	ok(t, c.locks.on("k")[0].Release())
+	acquire(t, c, "k")
+	if written := first.takeWritten(); strings.ContainsAny(written, "QR") {
+		t.Fatalf("%q was written to the frozen server", written)
+	}
+}
+
+func TestAWaitStaysWithAServerThatRecoversFirst(t *testing.T) {
+	direct, c, first, _ := setUpRoutes(t)
+	lock := acquire(t, direct, "k")
+	waits := begin(background, c, "k", WaitForever())
+	waitForCounts(t, direct, "k", 1, 1)
+	first.mu.Lock()
+	first.down = true // The existing connections stay open.
+	first.mu.Unlock()
+	for _, isDeaf := range []bool{true, false} {
+		first.deaf.Store(isDeaf)
+		if !eventually(timeout, func() bool {
+			c.pool.mu.Lock()
+			defer c.pool.mu.Unlock()
+			return len(c.pool.inDoubt) > 0 == isDeaf
+		}) {
+			t.Fatal("the connection's doubt did not become", isDeaf)
+		}
+	}
+	ok(t, lock.Release())
+	ok(t, receive(t, waits))
+}
+
+func TestOneAttemptWithoutAWaitIsAbandoned(t *testing.T) {
+	direct, c, first, second := setUpRoutes(t)
+	ok(t, acquire(t, c, "k").Release()) // An idle connection would be pinged first.
+	first.deaf.Store(true)
+	tries := begin(background, c, "k", Lease(4*time.Minute))
+	waitForCounts(t, direct, "k", 1, 0)
+	second.setDown(false)
+	first.setDown(true)
+	failsWith(t, receive(t, tries), "; the client is abandoning the attempt", ErrUnknown)
+	waitForCounts(t, direct, "k", 0, 0)
+}
+
+func TestCloseFinishesAnAbandon(t *testing.T) {
+	direct, c, first, second := setUpRoutes(t)
+	ctx, cancel := context.WithCancel(background)
+	waits := loseGrant(ctx, t, direct, c, first)
+	first.setDown(true)
+	cancel()
+	failsWith(t, receive(t, waits), "", context.Canceled)
+	second.setDown(false)
+	ok(t, c.Close())
+	acquire(t, direct, "k")
+}
+
+func TestAnUnknownAttemptGoesOnlyToItsOwnInstance(t *testing.T) {
+	k := claim{unknown: closedError(), instance: 7}
+	for c, text := range map[*conn]string{{instance: 8, level: 4}: "another cluster instance", {instance: 7, level: 3}: "below feature level 4"} {
+		for _, op := range []byte{opAcquire, opAbandon} {
+			failsWith(t, c.prepare(&request{requestFrame: requestFrame{op: op}, claim: &k}), text, ErrUnavailable)
+		}
+	}
+}
+
+func TestPendingAbandonsAreBounded(t *testing.T) {
+	direct, c, first, _ := setUpRoutes(t)
+	c.pool.mu.Lock()
+	c.pool.abandons = maxAbandons
+	c.pool.mu.Unlock()
+	ok(t, acquire(t, c, "k").Release())
+	first.deaf.Store(true)
+	tries := begin(background, c, "k")
+	waitForCounts(t, direct, "k", 1, 0)
+	first.setDown(true)
+	err := receive(t, tries)
+	if failsWith(t, err, "", ErrUnknown); strings.Contains(err.Error(), "abandoning") {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,41 @@
+// The timer of a connection, which pings its server and closes it once it is dead or unneeded.
+
+package loquet
+
+import "time"
+
+// armWatchdog makes sure that watch will run. The caller must hold pool.mu.
+func (c *conn) armWatchdog() {
+	if c.watchdog == nil && !c.closed {
+		c.watchdog = time.AfterFunc(watchEvery, c.watch)
+	}
+}
+
+// watch runs periodically. It pings the server if the server has been silent. It closes the connection if the
+// connection is dead or no longer needed.
+func (c *conn) watch() {
+	c.pool.mu.Lock()
+	defer c.pool.unlock()
+	c.watchdog = nil
+	now := time.Now()
+	c.pool.running.read(now)
+	if c.callers == 0 && len(c.watches) == 0 {
+		c.idle += watchEvery
+	}
+	switch due := c.expectsInput(); {
+	case c.closed:
+	case due && c.pongOverdue(now, pingTimeout):
+		c.closeUnresponsive()
+	case c.pongOverdue(now, pingTimeout):
+		c.close(c.timeoutError())
+	case !due && c.callers == 0 && c.pinged.IsZero() && c.pool.idempotentConn(now, true) == c:
+		return // Keep the connection that the next renewal will use. It needs no timer until it is used again.
+	case c.idle > idleTimeout && (due || c.pinged.IsZero()) || c.draining && c.callers == 0 && !due:
+		c.closeUnneeded(c.timeoutError())
+	case due && now.Sub(c.silentSince) >= pingAfter:
+		c.ping(now)
+	}
+	if pause := c.watchClaims(now); c.watchdog == nil && !c.closed {
+		c.watchdog = time.AfterFunc(pause, c.watch)
+	}
+}
