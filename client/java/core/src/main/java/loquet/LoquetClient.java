@@ -70,7 +70,8 @@ public final class LoquetClient implements AutoCloseable {
      * @throws LockHeldException if the key is still held when the wait ends
      * @throws ServerBusyException if a server has reached a limit or quota
      * @throws UnavailableException if no server was ready
-     * @throws UnknownOutcomeException if no response arrived in time. If the lock was granted, it ends with its lease
+     * @throws UnknownOutcomeException if an attempt got no response and no later one was granted. At feature level 4, the client
+     *     abandons the attempt in the background. Below it, a grant ends with its lease
      * @throws DeniedException if a permission is missing or TLS failed
      * @throws InvalidRequestException if the key is invalid, or the servers do not allow the options
      * @throws ClientClosedException if the client is closed

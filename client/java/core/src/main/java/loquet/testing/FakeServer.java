@@ -25,7 +25,7 @@ import loquet.internal.wire.Text;
 
 /**
  * A lock server inside the JVM, for the tests of applications. It serves real clients on a free loopback port, with the queues, limits,
- * tokens, leases, values and watches of a real server. It is thread-safe, and its threads are daemon threads.
+ * tokens, leases, claims, values and watches of a real server. It is thread-safe, and its threads are daemon threads.
  *
  * <pre>{@code
  * try (FakeServer server = FakeServer.start()) {
@@ -35,12 +35,17 @@ import loquet.internal.wire.Text;
  * }</pre>
  */
 public final class FakeServer implements AutoCloseable {
-    /** How {@link #failNextAcquire} fails. Neither grants the lock. */
+    /** How {@link #failNextAcquire} fails. */
     public enum Fault {
         /** The acquire throws ServerBusyException. */
         BUSY,
-        /** The acquire's connection breaks, so it throws UnknownOutcomeException. */
-        UNKNOWN
+        /**
+         * The connection breaks before the acquire is executed. A waiting call continues with another attempt, and any other throws
+         * UnknownOutcomeException.
+         */
+        UNKNOWN,
+        /** Like {@link #UNKNOWN}, but the acquire is executed and its response is lost. The client takes over or abandons the grant. */
+        LOST_RESPONSE
     }
 
     /**
@@ -57,21 +62,21 @@ public final class FakeServer implements AutoCloseable {
     /** A lock that a simulated other client holds. Closing releases it. */
     public final class Hold implements AutoCloseable {
         private final String key;
-        private final Claim claim;
+        private final Attempt attempt;
 
-        private Hold(String key, Claim claim) {
+        private Hold(String key, Attempt attempt) {
             this.key = key;
-            this.claim = claim;
+            this.attempt = attempt;
         }
 
         /** Returns the fencing token. */
         public long token() {
-            return claim.token;
+            return attempt.token;
         }
 
         @Override
         public void close() {
-            run(() -> service.table.remove(key, List.of(claim)));
+            run(() -> service.table.remove(key, List.of(attempt)));
         }
     }
 
@@ -134,14 +139,14 @@ public final class FakeServer implements AutoCloseable {
      * @throws LockHeldException if the key is held
      */
     public Hold hold(String key, String name, int limit, String value) {
-        Claim claim = new Claim(name, limit, Double.POSITIVE_INFINITY, value.getBytes(UTF_8), token -> { });
-        if (limit < 1 || limit > Protocol.LIMIT_MAX || claim.value.length > Protocol.VALUE_MAX) {
+        Attempt attempt = new Attempt(name, limit, Double.POSITIVE_INFINITY, value.getBytes(UTF_8), token -> { });
+        if (limit < 1 || limit > Protocol.LIMIT_MAX || attempt.value.length > Protocol.VALUE_MAX) {
             throw new InvalidRequestException("the limit must be from 1 to 65535, and the value at most 1024 bytes", key);
         }
-        if (!call(() -> service.table.acquire(key, claim, false))) {
+        if (!call(() -> service.table.acquire(key, attempt, false))) {
             throw new LockHeldException("cannot hold " + Text.quoted(key) + ": it is already held", key, null);
         }
-        return new Hold(key, claim);
+        return new Hold(key, attempt);
     }
 
     /**
@@ -150,14 +155,14 @@ public final class FakeServer implements AutoCloseable {
      */
     public int forceRelease(String key) {
         return call(() -> {
-            List<Claim> claims = List.copyOf(service.table.entry(key).holders());
-            Set<Long> tokens = claims.stream().map(claim -> claim.token).collect(Collectors.toSet());
+            List<Attempt> attempts = List.copyOf(service.table.entry(key).holders());
+            Set<Long> tokens = attempts.stream().map(attempt -> attempt.token).collect(Collectors.toSet());
             Driver.using(endpoint()).forEach(driver -> driver.runCaughtUp(() -> driver.core().revoke(key, tokens)));
-            service.table.remove(key, claims);
-            if (!claims.isEmpty()) {
+            service.table.remove(key, attempts);
+            if (!attempts.isEmpty()) {
                 service.announce(key, Protocol.WATCH_FORCED);
             }
-            return claims.size();
+            return attempts.size();
         });
     }
 
@@ -182,7 +187,7 @@ public final class FakeServer implements AutoCloseable {
     /** Returns the holders of the key, oldest first. */
     public List<Grant> holders(String key) {
         return call(() -> service.table.entry(key).holders().stream()
-                .map(claim -> new Grant(claim.name, claim.token, claim.limit, new String(claim.value, UTF_8))).toList());
+                .map(attempt -> new Grant(attempt.name, attempt.token, attempt.limit, new String(attempt.value, UTF_8))).toList());
     }
 
     /** Returns the number of waiters for the key. */

@@ -10,6 +10,7 @@ import loquet.internal.wire.Protocol;
 /** What the sessions of a fake server share. It performs no I/O, and the server's mutex guards it. */
 final class Service {
     final Table table = new Table(key -> announce(key, Protocol.WATCH_CHANGES));
+    final Claims claims = new Claims(table);
     final List<Session> sessions = new ArrayList<>();
     /** The outcomes of the next acquires. */
     final Queue<FakeServer.Fault> faults = new ArrayDeque<>();
@@ -30,6 +31,7 @@ final class Service {
 
     void advance(double now) {
         table.advance(now);
+        claims.expireRecords();
         sessions.forEach(Session::expireWaits);
     }
 }

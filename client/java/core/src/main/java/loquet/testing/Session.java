@@ -2,9 +2,11 @@ package loquet.testing;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import loquet.internal.wire.Frame;
@@ -13,13 +15,15 @@ import loquet.internal.wire.Protocol;
 /** The fake server's side of one connection. It applies requests to the table and produces responses, without any I/O. */
 final class Session {
     private static final String IDENTITY = "127.0.0.1";
-    private static final int LEVEL = 3;
+    private static final int LEVEL = Protocol.LEVEL_CLAIMS;
+    /** The shortest silence, in seconds, after which a waiting Q leaves the queue. */
+    private static final double SILENCE_MIN = 3;
 
     /** Identifies a wait by its owner, or a watch by its ID. */
     private record Id(long number, String key) {
     }
 
-    private record Wait(Frame request, Claim claim, double deadline) {
+    private record Wait(Frame request, Attempt attempt, double deadline) {
     }
 
     private final Service service;
@@ -31,6 +35,9 @@ final class Session {
     private final Map<Id, Integer> watches = new LinkedHashMap<>();
     private String name = "";
     private boolean probed;
+    private double heardAt;
+    /** The acquires whose responses are to be lost. */
+    private final Set<Id> doomed = new HashSet<>();
 
     Session(Service service, Consumer<Frame> output, Runnable hangUp) {
         this.service = service;
@@ -40,7 +47,8 @@ final class Session {
     }
 
     void handle(Frame request) {
-        Id id = request.op() == 'I' ? null : new Id(request.lastField(), request.key());
+        heardAt = table.now();
+        Id id = request.op() == 'I' ? null : idOf(request);
         switch (request.op()) {
             case 'I' -> name = request.key();
             case 'P' -> pong(request.field(0));
@@ -52,13 +60,15 @@ final class Session {
 
     void close() {
         watches.clear();
-        endWaits(wait -> true, wait -> { });
+        endWaits(wait -> true, wait -> service.claims.keepPosition(wait.attempt));
         service.sessions.remove(this);
         hangUp.run();
     }
 
     void expireWaits() {
         endWaits(wait -> wait.deadline <= table.now(), wait -> respond('T', wait.request));
+        endWaits(wait -> wait.attempt.claim != null && table.now() - heardAt >= Math.max(wait.attempt.lease / 2, SILENCE_MIN),
+                wait -> evict(wait, Protocol.F_SILENT));
     }
 
     /** Reports the server's readiness. An outage ends all waits and watches. */
@@ -69,7 +79,7 @@ final class Session {
         if (!service.available) {
             watches.keySet().forEach(id -> output.accept(Frame.of('F', id.key, 'O', Protocol.F_NO_LEADER, id.number)));
             watches.clear();
-            endWaits(wait -> true, wait -> refuse(wait.request, Protocol.F_NO_LEADER));
+            endWaits(wait -> true, wait -> evict(wait, Protocol.F_NO_LEADER));
         }
     }
 
@@ -96,7 +106,11 @@ final class Session {
         }
         switch (request.op()) {
             case 'A' -> acquire(request, id, request.field(0) * 1000, request.field(1) * 1000, 1);
-            case 'S', 'V' -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
+            case 'S', 'V', 'Q' -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
+            case 'Z' -> {
+                service.claims.abandon(new Claims.Id(id.key, request.field(1), request.field(2)), request.field(3));
+                respond('Z', request);
+            }
             case 'R' -> release(request);
             case 'W' -> describe(request.key(), (int) request.field(0));
             case 'O' -> {
@@ -119,16 +133,40 @@ final class Session {
         } else if (fault == FakeServer.Fault.UNKNOWN) {
             close();
         } else {
-            Claim claim = new Claim(name, limit, leaseMs / 1000.0, request.value(), token -> {
+            if (fault == FakeServer.Fault.LOST_RESPONSE) {
+                doomed.add(id);
+            }
+            enter(request, new Attempt(name, limit, leaseMs / 1000.0, request.value(), token -> {
                 waits.remove(id);
-                output.accept(Frame.of('A', id.key, token, id.number));
-            });
-            waits.put(id, new Wait(request, claim, table.now() + waitMs / 1000.0));
-            if (!table.acquire(id.key, claim, waitMs > 0)) {
+                conclude(id, Frame.of('A', id.key, token, id.number));
+            }), waitMs);
+        }
+    }
+
+    private void enter(Frame request, Attempt attempt, long waitMs) {
+        Id id = idOf(request);
+        if (request.op() == 'Q') {
+            attempt.claim = new Claims.Id(id.key, request.field(4), request.field(5));
+            attempt.number = request.field(6);
+            attempt.onSuperseded = () -> {
                 waits.remove(id);
-                respond('T', request);
+                refuse(request, Protocol.F_SUPERSEDED);
+            };
+            if (service.claims.hasHad(attempt.claim, attempt.number)) {
+                refuse(request, Protocol.F_SUPERSEDED);
+                return;
             }
         }
+        waits.put(id, new Wait(request, attempt, table.now() + waitMs / 1000.0));
+        if (!(attempt.claim == null ? table.acquire(id.key, attempt, waitMs > 0) : service.claims.acquire(attempt, waitMs > 0))) {
+            waits.remove(id);
+            respond('T', request);
+        }
+    }
+
+    private void evict(Wait wait, int reason) {
+        service.claims.keepPosition(wait.attempt);
+        refuse(wait.request, reason);
     }
 
     private void endWaits(Predicate<Wait> isOver, Consumer<Wait> respond) {
@@ -136,30 +174,32 @@ final class Session {
         waits.values().removeAll(over);
         over.forEach(respond);
         // All are withdrawn at once, since withdrawing one could grant another.
-        List<Claim> claims = over.stream().map(Wait::claim).toList();
-        over.forEach(wait -> table.remove(wait.request.key(), claims));
+        List<Attempt> attempts = over.stream().map(Wait::attempt).toList();
+        over.forEach(wait -> table.remove(wait.request.key(), attempts));
     }
 
     private void release(Frame request) {
-        Claim claim = table.holder(request.key(), request.lastField());
-        respond(claim == null ? 'N' : 'R', request);
-        if (claim != null) {
-            table.remove(request.key(), List.of(claim));
+        Attempt attempt = table.holder(request.key(), request.lastField());
+        respond(attempt == null ? 'N' : 'R', request);
+        if (attempt != null) {
+            table.remove(request.key(), List.of(attempt));
         }
     }
 
     private void renew(Frame request, long leaseMs) {
-        Claim claim = table.holder(request.key(), request.lastField());
-        double lease = leaseMs == 0 && claim != null ? claim.lease : leaseMs / 1000.0;
+        Attempt attempt = table.holder(request.key(), request.lastField());
+        double lease = leaseMs == 0 && attempt != null ? attempt.lease : leaseMs / 1000.0;
         if (leaseMs > service.maxLeaseMs) {
             refuse(request, Protocol.F_RANGE);
-        } else if (claim == null) {
+        } else if (attempt == null) {
             respond('N', request);
-        } else if (request.op() == 'X' && claim.expiresAt > table.now() + lease) {
+        } else if (request.op() == 'X' && attempt.expiresAt > table.now() + lease) {
+            attempt.renewed = true;
             respond('X', request);
         } else {
-            claim.lease = lease;
-            claim.expiresAt = table.now() + lease;
+            attempt.renewed = true;
+            attempt.lease = lease;
+            attempt.expiresAt = table.now() + lease;
             respond('K', request);
         }
     }
@@ -171,32 +211,50 @@ final class Session {
             output.accept(Frame.of('W', key, index, holders, 0, entry.waiters().size(), 0, 0));
             return;
         }
-        Claim claim = entry.holders().get(index);
-        long heldMs = (long) ((table.now() - claim.grantedAt) * 1000);
-        long leftMs = Math.min((long) ((claim.expiresAt - table.now()) * 1000), service.maxLeaseMs);
+        Attempt attempt = entry.holders().get(index);
+        long heldMs = (long) ((table.now() - attempt.grantedAt) * 1000);
+        long leftMs = Math.min((long) ((attempt.expiresAt - table.now()) * 1000), service.maxLeaseMs);
         Frame response = Frame.of('W', key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs);
-        output.accept(response.with(nameOf(claim), new byte[0]));
+        output.accept(response.with(nameOf(attempt), new byte[0]));
     }
 
     private void sendEvent(Id id) {
-        List<Claim> holders = table.entry(id.key).holders();
+        List<Attempt> holders = table.entry(id.key).holders();
         Frame event = Frame.of('O', id.key, id.number, service.instance, service.revision, holders.size());
         output.accept(holders.isEmpty() ? event : event.with(nameOf(holders.get(0)), holders.get(0).value));
     }
 
-    private static String nameOf(Claim claim) {
-        String whole = (IDENTITY + " " + claim.name).strip();
+    private static String nameOf(Attempt attempt) {
+        String whole = (IDENTITY + " " + attempt.name).strip();
         while (whole.getBytes(UTF_8).length > Protocol.NAME_MAX) {
             whole = whole.substring(0, whole.offsetByCodePoints(whole.length(), -1));
         }
         return whole;
     }
 
+    private static Id idOf(Frame request) {
+        return new Id(switch (request.op()) {
+            case 'Q' -> request.field(3);
+            case 'Z' -> request.field(0);
+            default -> request.lastField();
+        }, request.key());
+    }
+
     private void respond(char op, Frame request) {
-        output.accept(Frame.of(op, request.key(), request.lastField()));
+        Id id = idOf(request);
+        conclude(id, Frame.of(op, id.key, id.number));
     }
 
     private void refuse(Frame request, int reason) {
-        output.accept(Frame.of('F', request.key(), request.op(), reason, request.lastField()));
+        Id id = idOf(request);
+        conclude(id, Frame.of('F', id.key, request.op(), reason, id.number));
+    }
+
+    private void conclude(Id id, Frame response) {
+        if (doomed.remove(id)) {
+            hangUp.run(); // The table may be in the middle of a change, so the session closes later, when its link ends.
+        } else {
+            output.accept(response);
+        }
     }
 }

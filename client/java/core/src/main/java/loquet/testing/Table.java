@@ -10,13 +10,13 @@ import java.util.function.Consumer;
 /** The lock table of the fake server: the rules of docs/protocol.md, without any I/O. */
 final class Table {
     /** The holders and waiters of a key, oldest first. */
-    record Entry(List<Claim> holders, List<Claim> waiters) {
+    record Entry(List<Attempt> holders, List<Attempt> waiters) {
         int limit() {
             return holders.stream().mapToInt(each -> each.limit).min().orElse(Integer.MAX_VALUE);
         }
 
-        boolean admits(Claim claim) {
-            return holders.size() < Math.min(limit(), claim.limit);
+        boolean admits(Attempt attempt) {
+            return holders.size() < Math.min(limit(), attempt.limit);
         }
     }
 
@@ -24,6 +24,7 @@ final class Table {
     private final Consumer<String> onChange;
     private double now;
     private long lastToken;
+    private long lastArrival;
 
     /** {@code onChange} receives a key after its holders have changed. */
     Table(Consumer<String> onChange) {
@@ -47,29 +48,39 @@ final class Table {
     }
 
     /** Returns the holder with this token, or null. */
-    Claim holder(String key, long token) {
+    Attempt holder(String key, long token) {
         return entry(key).holders.stream().filter(each -> each.token == token).findAny().orElse(null);
     }
 
-    /** Grants or queues the claim. Returns false if it can do neither. */
-    boolean acquire(String key, Claim claim, boolean waits) {
+    /** Grants or queues the attempt, at the position of its arrival if it has one. Returns false if it can do neither. */
+    boolean acquire(String key, Attempt attempt, boolean waits) {
         Entry entry = entries.computeIfAbsent(key, unused -> new Entry(new ArrayList<>(), new ArrayList<>()));
-        if (entry.waiters.isEmpty() && entry.admits(claim)) {
-            grant(entry, claim);
-            onChange.accept(key);
-            return true;
+        attempt.arrival = attempt.arrival == 0 ? ++lastArrival : attempt.arrival;
+        int position = (int) entry.waiters.stream().filter(each -> each.arrival < attempt.arrival).count();
+        boolean isAccepted = waits || position == 0 && entry.admits(attempt);
+        if (isAccepted) {
+            entry.waiters.add(position, attempt);
         }
-        return waits && entry.waiters.add(claim);
+        remove(key, List.of()); // This grants the key to the waiters that it admits.
+        return isAccepted;
     }
 
-    /** Releases or withdraws the claims, and grants the key to the waiters that it then admits. */
-    void remove(String key, Collection<Claim> claims) {
+    /** Passes a grant to another attempt with the same limit, ahead of all waiters. */
+    void replace(String key, Attempt holder, Attempt successor) {
+        Entry entry = entries.get(key);
+        entry.holders.remove(holder);
+        grant(entry, successor);
+        onChange.accept(key);
+    }
+
+    /** Releases or withdraws the attempts, and grants the key to the waiters that it then admits. */
+    void remove(String key, Collection<Attempt> attempts) {
         Entry entry = entries.get(key);
         if (entry == null) {
             return;
         }
-        entry.waiters.removeAll(claims);
-        boolean changed = entry.holders.removeAll(claims);
+        entry.waiters.removeAll(attempts);
+        boolean changed = entry.holders.removeAll(attempts);
         while (!entry.waiters.isEmpty() && entry.admits(entry.waiters.get(0))) {
             grant(entry, entry.waiters.remove(0));
             changed = true;
@@ -82,11 +93,11 @@ final class Table {
         }
     }
 
-    private void grant(Entry entry, Claim claim) {
-        claim.token = ++lastToken;
-        claim.grantedAt = now;
-        claim.expiresAt = now + claim.lease;
-        entry.holders.add(claim);
-        claim.onGrant.accept(claim.token);
+    private void grant(Entry entry, Attempt attempt) {
+        attempt.token = ++lastToken;
+        attempt.grantedAt = now;
+        attempt.expiresAt = now + attempt.lease;
+        entry.holders.add(attempt);
+        attempt.onGrant.accept(attempt.token);
     }
 }

@@ -13,13 +13,17 @@ import loquet.internal.wire.Text;
  * <pre>
  * [check a long lease] --&gt; attempt --&gt; [cancel at the deadline] --A--&gt; [confirm] --&gt; deliver
  *                             ^                 |      +--T--&gt; [query the holder] --&gt; fail
- *                             +----no effect----+
+ *                             +-----------------+ no effect, or an unknown attempt that the next one can supersede
  * </pre>
  *
- * <p>Every failure withdraws the request, or releases the lock if it was granted.
+ * <p>Every failure withdraws the request, releases the lock if it was granted, or abandons the claim if it may have been.
  */
 public final class Acquire extends Operation<Lease> {
+    /** Whether the wait may end early on servers that know only the A frame. The creator may set it before the start. */
+    boolean mayShortenWait;
+
     private final Terms terms;
+    private final Claim claim = new Claim();
     private final Lease lease;
     private final boolean waits;
     private final Request.Retry retry;
@@ -27,6 +31,8 @@ public final class Acquire extends Operation<Lease> {
     private double deadline;
     private Request request;
     private Request holderQuery;
+    /** Null until a ready server has refused an attempt. */
+    private Backoff backoff;
     private boolean undone;
 
     public Acquire(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
@@ -62,7 +68,7 @@ public final class Acquire extends Operation<Lease> {
     private void attemptAfter(Operation<?> check) {
         call(check, () -> {
             if (check.failure() != null) {
-                fail(check.failure());
+                giveUp(check.failure());
             } else {
                 attempt();
             }
@@ -74,8 +80,11 @@ public final class Acquire extends Operation<Lease> {
             fail(core.closure);
             return;
         }
-        boolean isBasic = terms.limit() == 1 && terms.waitMs() <= Protocol.BASIC_MAX_MS && Lease.fitsBasicFrame(terms.leaseMs());
-        request = new Request(this, terms.value().length > 0 ? 'V' : isBasic ? 'A' : 'S', core.nextId(), deadline);
+        boolean isBasic = terms.limit() == 1 && terms.value().length == 0 && Lease.fitsBasicFrame(terms.leaseMs());
+        char op = isBasic && terms.waitMs() <= Protocol.BASIC_MAX_MS ? 'A' : terms.value().length > 0 ? 'V' : 'S';
+        request = new Request(this, op, core.nextId(), deadline);
+        request.claim = claim;
+        request.mayShortenWait = mayShortenWait && isBasic;
         request.retry = retry;
         request.leaseMs = lease.leaseMs;
         request.limit = terms.limit();
@@ -117,27 +126,56 @@ public final class Acquire extends Operation<Lease> {
     private void conclude() {
         if (request.response == null) {
             retryOrFail(request.failure);
-        } else if (request.response.op() == 'A') {
+        } else if (request.isGranted()) {
             confirm();
+        } else if (request.response.op() == 'T' && claim.isUnknown()) {
+            giveUp(Failure.of(Kind.HELD, "the wait ended"));
         } else if (request.response.op() == 'T') {
             queryHolder();
         } else {
             String limit = request.response.op() == 'F' ? ": " + Refusals.limit((int) request.response.field(1)) : "";
-            fail(Failure.of(Kind.BUSY,
+            giveUp(Failure.of(Kind.BUSY,
                     request.connection.describe("is at a resource limit and cannot accept " + Text.quoted(key) + limit)));
         }
     }
 
     private void retryOrFail(Failure failure) {
+        claim.giveUp(request, failure);
+        // The "prefer a ready server", "never resend an acquire" and "supersede an unknown attempt" rules.
+        boolean mayRetry = failure.kind() == Kind.UNAVAILABLE || failure.kind() == Kind.UNKNOWN && claim.isUnknown();
         if (failure == Failure.INSTANCE_CONFLICT) {
             attemptAfter(new InstanceCheck(core, key, deadline));
-        } else if (failure.kind() == Kind.UNKNOWN) { // the "never resend an acquire" rule
-            fail(failure.withText("it is unknown whether " + Text.quoted(key) + " was acquired: " + failure.text()));
-        } else if (failure.kind() == Kind.UNAVAILABLE && waits && scheduler.now < deadline) { // the "prefer a ready server" rule
+        } else if (mayRetry && waits && scheduler.now < deadline) {
+            retry();
+        } else {
+            giveUp(failure);
+        }
+    }
+
+    /** The pool backs off from a server that has failed. One that stays ready gets the next attempt at once, unless it keeps refusing. */
+    private void retry() {
+        if (request.connection == null || !request.connection.isUsable()) {
+            attempt();
+        } else if (backoff == null || scheduler.now - request.sentAt > Limits.BACKOFF_MAX) {
+            backoff = new Backoff();
             attempt();
         } else {
-            fail(failure);
+            attemptAt(Math.min(scheduler.now + backoff.next(core.random), deadline));
         }
+    }
+
+    private void attemptAt(double time) {
+        if (scheduler.now < time) {
+            await(time, () -> attemptAt(time));
+        } else if (scheduler.now < deadline) {
+            attempt();
+        } else {
+            giveUp(request.failure);
+        }
+    }
+
+    private void giveUp(Failure failure) {
+        fail(claim.explain(key, failure));
     }
 
     /** Asks the server that refused the acquire who holds the key, and waits briefly for the response. */
@@ -219,13 +257,14 @@ public final class Acquire extends Operation<Lease> {
         }
         undone = true;
         request.unwanted = true;
-        if (request.response != null && request.response.op() == 'A') {
+        if (request.isGranted()) {
             lease.token = request.response.field(0);
             lease.releaseInBackground();
         } else if (request.connection != null && request.isOpen()) {
             new Withdrawal(core, request).detach();
         } else {
             core.pool.withdraw(request);
+            Abandon.ifUnknown(core, request);
         }
     }
 }

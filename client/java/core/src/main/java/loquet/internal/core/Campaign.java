@@ -12,9 +12,8 @@ public final class Campaign extends Operation<Lease> {
 
     public Campaign(Core core, String key, long leaseMs, byte[] value, Consumer<Failure> onLoss) {
         super(core, key);
-        // Without a value, a campaign also works on servers that know only the A frame.
-        long waitMs = value.length == 0 && Lease.fitsBasicFrame(leaseMs) ? Protocol.BASIC_MAX_MS : Limits.CAMPAIGN_WAIT_MS;
-        this.terms = new Terms(waitMs, leaseMs, 1, true, value, false);
+        // The wait is the longest possible, because a new acquire joins the end of the queue.
+        this.terms = new Terms(Protocol.DAY_MS, leaseMs, 1, true, value, false);
         this.onLoss = onLoss;
     }
 
@@ -30,6 +29,7 @@ public final class Campaign extends Operation<Lease> {
     void begin() {
         double began = scheduler.now;
         acquire = new Acquire(core, key, terms, onLoss);
+        acquire.mayShortenWait = true;
         call(acquire, () -> {
             if (acquire.failure() == null) {
                 succeed(acquire.result());

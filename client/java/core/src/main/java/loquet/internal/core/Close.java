@@ -1,6 +1,6 @@
 package loquet.internal.core;
 
-/** Closes the client, after a brief wait for pending cancels and releases. Unreleased locks are lost and left to expire. */
+/** Closes the client, after a brief wait for pending cancels, abandons and releases. Unreleased locks are lost and left to expire. */
 public final class Close extends Operation<Void> {
     private static final String WHY = "the client was closed";
 

@@ -17,11 +17,7 @@ import loquet.internal.wire.Text;
  */
 public final class Connection {
     final Server server;
-    double receivedAt = Limits.LONG_AGO;
-    /** The duration of the last ping or probe. */
-    double roundTrip;
-    /** When data last arrived, or the connection last went from idle to busy, by the running clock. */
-    double silentSince;
+    final Liveness liveness;
     /** The end of the current stage of connecting, by the running clock. */
     double opensBy;
     /** The cluster's instance ID, or 0. */
@@ -29,10 +25,14 @@ public final class Connection {
     int level;
     /** The number of sent requests that somebody is still waiting for, including watches. */
     int load;
+    /** The part of the load that consists of waiting Q frames. */
+    int waitingClaims;
     boolean established;
+    /** Whether the server responded to the probe with I, which means that it is 0.2.0 or later. */
+    boolean hasInfo;
     /** Whether the server reports that it can commit requests. */
     boolean ready = true;
-    /** A ping after idleness is overdue. Any data clears the suspicion. */
+    /** A ping to this server is overdue. Any data clears the suspicion. */
     boolean suspect;
     /** A retired connection accepts no new requests, and closes after the last response. */
     boolean retired;
@@ -45,13 +45,9 @@ public final class Connection {
     private final PendingRequests pending = new PendingRequests();
     private ByteBuffer output = ByteBuffer.allocate(2 * Codec.FRAME_MAX);
     private String identity;
-    /** When the unanswered ping was sent, by the running clock. */
-    private double pingedAt = Limits.NEVER;
     /** The part of the load that consists of watches, and the part of those that serves early notice. */
     private int watches;
     private int hints;
-    /** Whether the server responded to the probe with I, which means that it is 0.2.0 or later. */
-    private boolean hasInfo;
     /** True while the handshake waits for the server to say why it is not ready. */
     private boolean queryingReason;
     private boolean closed;
@@ -61,7 +57,7 @@ public final class Connection {
         this.pool = core.pool;
         this.scheduler = core.scheduler;
         this.server = server;
-        silentSince = scheduler.running;
+        liveness = new Liveness(core, this);
         opensBy = scheduler.running + Limits.DIAL;
     }
 
@@ -92,7 +88,8 @@ public final class Connection {
     /** Reports that the transport can carry frames. {@code certificateName} is the name in the client's certificate, or null. */
     public void opened(String certificateName) {
         identity = Objects.requireNonNullElse(certificateName, "this client");
-        pingedAt = scheduler.running;
+        core.secrets.discard(); // Copies of a process that is restored from a snapshot must connect anew, and must not share claims.
+        liveness.probed();
         write(Frame.of('P', "", Protocol.PROBE_3));
         write(Frame.of('P', "", Protocol.PROBE));
     }
@@ -125,15 +122,10 @@ public final class Connection {
 
     /** Consumes the complete frames in a heap buffer. */
     public void receive(ByteBuffer input) {
-        silentSince = scheduler.running;
-        receivedAt = scheduler.now;
-        if (isPinging()) {
-            roundTrip = scheduler.running - pingedAt;
-            pingedAt = Limits.NEVER;
-            if (suspect) {
-                suspect = false;
-                reportState(Refusals.NOT_READY);
-            }
+        liveness.received();
+        if (suspect) {
+            suspect = false;
+            reportState(Refusals.NOT_READY);
         }
         try {
             while (!closed) {
@@ -149,7 +141,7 @@ public final class Connection {
         if (retired) {
             retire();
         }
-        if (pool.hasUnsent()) {
+        if (pool.needsConnection()) {
             pool.dispatch();
         }
     }
@@ -167,6 +159,22 @@ public final class Connection {
     /** Closes the connection and marks its server as failed. The outcome of the pending requests is unknown. */
     void fail(String text) {
         end(Failure.of(Kind.UNKNOWN, describe(text)));
+    }
+
+    void failForSilence() {
+        if (suspect && load == hints) {
+            lost("no response to a ping"); // The race has replaced this connection, perhaps at the same server.
+        } else {
+            fail("did not respond to a ping");
+        }
+    }
+
+    /** Moves on to another server because a response is overdue. The other pending requests may still get theirs. */
+    void blame(Failure failure) {
+        if (!retired) {
+            retire();
+            pool.reportFailure(this, failure);
+        }
     }
 
     private void end(Failure failure) {
@@ -233,47 +241,20 @@ public final class Connection {
         }
     }
 
-    // Pinging.
-
-    boolean isPinging() {
-        return pingedAt < Limits.NEVER;
-    }
-
-    void ping() {
-        if (!isPinging()) {
-            pingedAt = scheduler.running;
-            write(Frame.of('P', "", 1));
-            pool.sweepSoon();
-        }
-    }
-
-    /** Pings the server after {@code silence} without data, and fails the connection if no pong arrives within {@code timeout}. */
-    void checkAlive(double silence, double timeout) {
-        if (scheduler.running >= pingedAt + timeout) {
-            if (suspect && load == hints) {
-                lost("no response to a ping"); // The race has replaced this connection, perhaps at the same server.
-            } else {
-                fail("did not respond to a ping");
-            }
-        } else if (scheduler.running >= silentSince + silence) {
-            ping();
-        }
-    }
-
     // Sending requests.
 
     void send(Request request) {
-        Failure obstacle = obstacle(request);
+        request.adaptTo(level);
+        Failure obstacle = scheduler.now >= request.deadline ? pool.servers.explain() : request.obstacle(this, pool);
         if (obstacle != null) {
             request.fail(obstacle);
             return;
         }
-        if (request.extendMs > 0 && level >= 3) {
-            request.op = 'X';
-            request.leaseMs = request.extendMs;
+        if (request.op == 'Q') {
+            request.claim.advance(core.secrets);
         }
         if (load == 0) {
-            silentSince = scheduler.running;
+            liveness.silentSince = scheduler.running;
             pool.sweepSoon();
         }
         count(request, 1);
@@ -284,25 +265,9 @@ public final class Connection {
         write(request.frame());
     }
 
-    /** Returns why the request must not be sent, or null. */
-    private Failure obstacle(Request request) {
-        char op = request.op;
-        if (scheduler.now >= request.deadline) {
-            return pool.servers.explain();
-        }
-        if (level < 3 && (op == 'V' || op == 'O')) {
-            return Failure.of(Kind.INVALID, describe("does not support values and watches, which require feature level 3: "
-                    + "upgrade all servers, then raise the level"));
-        }
-        if (!hasInfo && (op == 'S' || op == 'L' || op == 'W')) {
-            return Failure.of(Kind.INVALID, describe("is too old: shared locks, holder queries, fractional leases "
-                    + "and times above 255 s require Loquet 0.2.0"));
-        }
-        return request.isAcquire() && pool.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
-    }
-
     void write(Frame frame) {
         output = Codec.REQUESTS.encode(frame, output);
+        liveness.wroteAt = scheduler.now;
         core.changed.add(this);
     }
 
@@ -332,6 +297,7 @@ public final class Connection {
     private void count(Request request, int change) {
         load += change;
         watches += request.isWatch() ? change : 0;
+        waitingClaims += request.op == 'Q' && request.waits ? change : 0;
         hints += request.isHint ? change : 0;
     }
 
@@ -360,6 +326,7 @@ public final class Connection {
         hasInfo = true;
         level = newLevel;
         ready = readiness != 0;
+        liveness.unreadySince = ready ? Limits.NEVER : Math.min(liveness.unreadySince, scheduler.running);
         if (established && readiness == Protocol.READY_EXPIRED) {
             expired = true;
             retired = true;
@@ -454,17 +421,10 @@ public final class Connection {
     }
 
     private void handleFailed(Request request, int reason) {
-        String right = request.op == 'W' || request.op == 'O' ? "see" : "lock";
-        Failure failure = switch (reason) {
-            case Protocol.F_DENIED -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
-            case Protocol.F_RANGE -> Failure.of(Kind.INVALID, describe(request.op == 'O' ? "does not support this kind of watch"
-                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
-            case Protocol.F_LEVEL -> Failure.of(Kind.INVALID, Refusals.LEVEL_TOO_LOW);
-            case Protocol.F_MAX_WATCHES -> Failure.of(Kind.BUSY, describe("has reached its limit on watches (max_watches)"));
-            default -> Failure.reported(Kind.UNAVAILABLE, describe(Refusals.outage(reason)));
-        };
+        Failure failure = Refusals.failure(request, reason, identity);
         request.fail(failure);
-        if (failure.kind() == Kind.UNAVAILABLE && request.retry != Request.Retry.ONE_ROUND && !request.isHint && isUsable()) {
+        boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Protocol.F_SILENT;
+        if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isHint && isUsable()) {
             ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
             pool.reportFailure(this, failure);
         }

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -30,11 +31,14 @@ public final class Core {
 
     final Config config;
     final SplittableRandom random;
+    final Secrets secrets;
     final Scheduler scheduler = new Scheduler();
     final Pool pool;
     final Set<Operation<?>> operations = new LinkedHashSet<>();
     /** The monitored leases, by key. */
     final Map<String, Set<Lease>> leases = new HashMap<>();
+    /** The pending abandons, oldest first. */
+    final Set<Abandon> abandons = new LinkedHashSet<>();
     final Set<Connection> changed = new LinkedHashSet<>();
     final ArrayDeque<Endpoint> lookups = new ArrayDeque<>();
     /** Whether the client accepts no more acquires. Releases continue until the pool is closed too. */
@@ -44,9 +48,11 @@ public final class Core {
 
     private long nextId;
 
-    public Core(Config config, long seed) {
+    /** {@code entropy} returns the given number of bytes from the operating system's random generator. */
+    public Core(Config config, long seed, IntFunction<byte[]> entropy) {
         this.config = config;
         random = new SplittableRandom(seed);
+        secrets = new Secrets(entropy);
         nextId = random.nextLong(1, 1L << 62);
         pool = new Pool(this);
     }
@@ -106,6 +112,7 @@ public final class Core {
     void abort(String why) {
         beginClosing(why);
         pool.close();
+        List.copyOf(abandons).forEach(Abandon::abandon);
         operations.stream().filter(Close.class::isInstance).toList().forEach(close -> close.succeed(null));
     }
 

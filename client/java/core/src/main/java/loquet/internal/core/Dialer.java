@@ -31,15 +31,15 @@ final class Dialer {
     }
 
     boolean isIdle(Connection connection) {
-        return scheduler.now - connection.receivedAt > Limits.PROBE_AFTER;
+        return scheduler.now - connection.liveness.receivedAt > Limits.PROBE_AFTER;
     }
 
     /** Returns whether an acquire must wait for a pong before it uses the connection, and if so sends the ping. */
     boolean mustProbe(Connection connection, double deadline) {
-        if (!isIdle(connection) || deadline - scheduler.now < 3 * connection.roundTrip && !probes.contains(connection)) {
+        if (!isIdle(connection) || deadline - scheduler.now < 3 * connection.liveness.roundTrip && !probes.contains(connection)) {
             return false;
         }
-        connection.ping();
+        connection.liveness.ping();
         probes.add(connection);
         probingSince = Math.min(probingSince, scheduler.running);
         return true;
@@ -51,14 +51,14 @@ final class Dialer {
         probingSince = Limits.NEVER;
     }
 
-    /** Starts the dials that are due. Returns the time at which to call this method again. */
-    double dialNext(boolean standby) {
+    /** Starts the dials that are due, with one to spare if asked. Returns the time at which to call this method again. */
+    double dialNext(boolean needsSpare) {
         double now = scheduler.now;
         double probesLeft = awaitProbes();
         if (probesLeft > 0) {
             return now + probesLeft;
         }
-        boolean needsShared = standby || !pool.queue.hasOnlyWaits();
+        boolean needsShared = needsSpare || !pool.queue.hasOnlyWaits();
         if (!needsShared && now < waitsNotBefore) {
             return waitsNotBefore;
         }
@@ -98,7 +98,7 @@ final class Dialer {
 
     /** Returns how much longer to wait for pongs before dialing. Stops relying on connections whose pong is overdue. */
     private double awaitProbes() {
-        probes.removeIf(each -> !each.isUsable() || !each.isPinging());
+        probes.removeIf(each -> !each.isUsable() || !each.liveness.isPinging());
         if (probes.isEmpty()) {
             probingSince = Limits.NEVER;
             return 0;
@@ -110,7 +110,7 @@ final class Dialer {
         for (Connection connection : pool.connections) {
             // The other idle connections to the same server are no better, and probing them in turn would take too long.
             if (connection.isUsable() && isIdle(connection) && probes.stream().anyMatch(each -> each.server == connection.server)) {
-                connection.ping();
+                connection.liveness.ping();
                 connection.suspect = true;
             }
         }

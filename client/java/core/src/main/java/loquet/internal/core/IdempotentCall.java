@@ -4,7 +4,7 @@ import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
-/** A release, renewal or query. It is safe to repeat, so it is retried until a server responds. The result is the answered request. */
+/** A release, renewal, abandon or query. It is safe to repeat, so it is retried until it is answered. The result is that request. */
 final class IdempotentCall extends Operation<Request> {
     // Parameters, which the creator may set before the start.
     Request.Retry retry = Request.Retry.UNLESS_DENIED;
@@ -15,11 +15,14 @@ final class IdempotentCall extends Operation<Request> {
     long extendMs;
     /** If X leaves a longer lease than requested, whether to follow it with one L, which is not retried. */
     boolean mustShorten;
+    Claim claim;
 
     /** Whether an attempt got no response, so that it may have been executed or may be executed later. */
     boolean unanswered;
     /** Whether that attempt was a K or L, which may shorten the lease if it arrives late. */
     boolean mayShorten;
+    /** The latest attempt. */
+    Request request;
 
     private final long number;
     private final double seconds;
@@ -29,7 +32,6 @@ final class IdempotentCall extends Operation<Request> {
     /** How long to wait for one server. */
     private double patience;
     private boolean shortening;
-    private Request request;
 
     IdempotentCall(Core core, char op, long number, String key, double seconds) {
         super(core, key);
@@ -40,7 +42,7 @@ final class IdempotentCall extends Operation<Request> {
 
     @Override
     boolean delaysClose() {
-        return op == 'R';
+        return op == 'R' || op == 'Z';
     }
 
     @Override
@@ -56,10 +58,11 @@ final class IdempotentCall extends Operation<Request> {
     }
 
     private void attempt() {
-        request = new Request(this, op, op == 'O' ? core.nextId() : number, realDeadline());
+        request = new Request(this, op, op == 'O' || op == 'Z' ? core.nextId() : number, realDeadline());
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
+        request.claim = claim;
         request.mode = Protocol.WATCH_ONCE;
         core.pool.submit(request);
         poll();
@@ -79,7 +82,7 @@ final class IdempotentCall extends Operation<Request> {
             return;
         }
         if (isSlow) { // There is no other server, so keep waiting, but ping in case this connection is dead.
-            request.connection.checkAlive(Limits.RESPONSE_MIN, Limits.RESPONSE_MIN);
+            request.connection.liveness.check(Limits.RESPONSE_MIN, Limits.RESPONSE_MIN);
             left = Math.max((request.deadline - scheduler.now) / 3, Limits.RESPONSE_MIN);
         }
         await(Math.min(scheduler.now + left, request.deadline), this::poll);
@@ -116,9 +119,8 @@ final class IdempotentCall extends Operation<Request> {
     private Failure blameServer() {
         Connection connection = request.connection;
         Failure failure = Failure.of(Kind.UNKNOWN, connection.describe("did not respond in time"));
-        if (!connection.retired && scheduler.running >= request.sentRunning + Limits.RESPONSE_MIN - Limits.EPSILON) {
-            connection.retire();
-            core.pool.reportFailure(connection, failure);
+        if (scheduler.running >= request.sentRunning + Limits.RESPONSE_MIN - Limits.EPSILON) {
+            connection.blame(failure);
         }
         return failure;
     }

@@ -44,15 +44,15 @@ final class InstanceCheck extends Operation<Void> {
     private void check() {
         List<Connection> connections = List.copyOf(core.pool.connections);
         String conflict = describeConflict(connections);
-        String live = describeConflict(connections.stream().filter(each -> each.receivedAt > began).toList());
+        String live = describeConflict(connections.stream().filter(each -> each.liveness.receivedAt > began).toList());
         if (conflict == null) {
             succeed(null);
         } else if (live != null || scheduler.now >= deadline) {
             fail(Failure.of(Failure.Kind.UNAVAILABLE, live != null ? live : conflict));
         } else {
             for (Connection connection : connections) {
-                if (connection.instance != 0 && connection.receivedAt <= began) {
-                    connection.checkAlive(0, Limits.INSTANCE_CHECK);
+                if (connection.instance != 0 && connection.liveness.receivedAt <= began) {
+                    connection.liveness.check(0, Limits.INSTANCE_CHECK);
                 }
             }
             await(scheduler.now + Limits.RECHECK, this::check);

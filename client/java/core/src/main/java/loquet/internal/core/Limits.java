@@ -22,7 +22,7 @@ public final class Limits {
     static final double RESPONSE_MIN = 0.5;
     /** How long a failed acquire waits to learn the holder, or for the release of its other keys. */
     static final double AFTERMATH = 0.25;
-    /** How long closing the client waits for pending releases and cancels. */
+    /** How long closing the client waits for pending releases, cancels and abandons. */
     static final double CLOSE = 2;
 
     /** The connect timeout, which allows for one lost SYN. */
@@ -47,6 +47,13 @@ public final class Limits {
     /** A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT. */
     static final double PING_AFTER = 2;
     static final double PING_TIMEOUT = 5;
+    /** A connection with a waiting claim sends something this often. Servers allow at least 3 s of silence. */
+    static final double KEEP_ALIVE = 1;
+    /** Such a connection is in doubt if a pong is this late, or the server is not ready for this long. Slow links get more time. */
+    static final double DOUBT_AFTER = 1;
+    static final int DOUBT_ROUND_TRIPS = 4;
+    /** The most pending abandons, which pile up in an outage. Beyond it, the oldest is dropped, and its grant ends with its lease. */
+    static final int ABANDONS = 4096;
     /** If servers report different cluster instances, each has this long to respond to a ping. */
     static final double INSTANCE_CHECK = 2;
     /** The interval between checks for silent servers and idle connections. */
@@ -70,8 +77,6 @@ public final class Limits {
 
     /** The initial lease of an acquire that wants more than the A frame can express. */
     static final long FIRST_LEASE_MS = 60_000;
-    /** The wait of each acquire of a campaign. It is long because a new acquire joins the end of the queue. */
-    static final long CAMPAIGN_WAIT_MS = 3_600_000;
     /** The longest interval between renewals, and the longest delay after a failed one. */
     static final double RENEW_MAX = 60;
     static final double RETRY_MAX = 10;

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import loquet.Event;
+import loquet.internal.wire.Protocol;
 
 /**
  * Routes requests to a ready server.
@@ -25,6 +26,7 @@ final class Pool {
     private final Scheduler scheduler;
     /** The watches for early notice that are waiting for a connection at level 3. */
     private final Set<Request> hints = new LinkedHashSet<>();
+    private final Doubts doubts;
     private final Timer redial = new Timer(this::dispatch);
     private final Timer sweeper = new Timer(this::sweep);
     private Connection shared;
@@ -40,6 +42,7 @@ final class Pool {
         scheduler = core.scheduler;
         servers = new Servers(core.config.endpoints(), core.random);
         dialer = new Dialer(core, this);
+        doubts = new Doubts(core, this);
     }
 
     void close() {
@@ -83,8 +86,8 @@ final class Pool {
         }
     }
 
-    boolean hasUnsent() {
-        return !queue.isEmpty() || !hints.isEmpty();
+    boolean needsConnection() {
+        return !queue.isEmpty() || !hints.isEmpty() || !doubts.isEmpty();
     }
 
     /** Sends queued requests on the available connections, and dials new connections for any that are left. */
@@ -92,11 +95,13 @@ final class Pool {
         sendQueued();
         boolean hintsNeedConnection = sendHints();
         standby = (standby || hintsNeedConnection) && renewing > 0 && chooseShared() == null;
-        if (closed || queue.isEmpty() && !standby) {
+        doubts.review();
+        boolean needsSpare = standby || !doubts.isEmpty();
+        if (closed || queue.isEmpty() && !needsSpare) {
             dialer.rest();
             scheduler.cancel(redial);
         } else {
-            scheduler.set(redial, dialer.dialNext(standby));
+            scheduler.set(redial, dialer.dialNext(needsSpare));
         }
     }
 
@@ -161,7 +166,7 @@ final class Pool {
         }
         shared = null;
         for (Connection each : connections) {
-            if (each.load == 0 && each.isUsable() && (shared == null || each.receivedAt > shared.receivedAt)) {
+            if (each.load == 0 && each.isUsable() && (shared == null || each.liveness.receivedAt > shared.liveness.receivedAt)) {
                 shared = each;
             }
         }
@@ -222,7 +227,7 @@ final class Pool {
         if (queue.isEmpty()) {
             return;
         }
-        boolean mayRespond = connections.stream().anyMatch(each -> each.isPinging() && each.established && !each.retired);
+        boolean mayRespond = connections.stream().anyMatch(each -> each.liveness.isPinging() && each.established && !each.retired);
         double roundBegan = mayRespond ? Limits.LONG_AGO : servers.roundBegan();
         boolean mayDeny = servers.allDeny(Limits.LONG_AGO);
         failQueued(servers.explain(),
@@ -296,7 +301,8 @@ final class Pool {
                     other.retire();
                 }
             }
-            if (core.config.tls() && connection.load > 0) {
+            // A claim must move at once, since its unseen grant may be blocking the key.
+            if (core.config.tls() && connection.load > 0 && connection.level < Protocol.LEVEL_CLAIMS) {
                 dialer.spreadReconnects();
             }
         }
@@ -318,8 +324,12 @@ final class Pool {
     // Periodic checks for unresponsive and spare connections. An idle client runs no timer.
 
     void sweepSoon() {
-        if (!sweeper.isSet() && !closed) {
-            scheduler.set(sweeper, scheduler.now + Limits.SWEEP);
+        sweepWithin(Limits.SWEEP);
+    }
+
+    private void sweepWithin(double seconds) {
+        if (scheduler.now + seconds < sweeper.when && !closed) {
+            scheduler.set(sweeper, scheduler.now + seconds);
         }
     }
 
@@ -333,13 +343,14 @@ final class Pool {
                 if (scheduler.running >= connection.opensBy) {
                     connection.fail("did not respond in time");
                 }
-            } else if (connection.load > 0 || connection.isPinging()) {
-                connection.checkAlive(Limits.PING_AFTER, Limits.PING_TIMEOUT);
+            } else if (connection.load > 0 || connection.liveness.isPinging()) {
+                connection.liveness.check(Limits.PING_AFTER, Limits.PING_TIMEOUT);
+                sweepWithin(doubts.check(connection));
             } else if (connection == shared) {
                 continue;
             } else {
                 spares += connection.ready ? 1 : 0;
-                if (connection.ready && spares > Limits.IDLE_MAX || scheduler.running >= connection.silentSince + Limits.IDLE) {
+                if (connection.ready && spares > Limits.IDLE_MAX || scheduler.running >= connection.liveness.silentSince + Limits.IDLE) {
                     connection.close();
                 }
             }

@@ -1,6 +1,8 @@
 package loquet.internal.core;
 
+import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
 
 /** The texts for the reasons of F and the codes of E. Most are meant to follow the server's name. */
 final class Refusals {
@@ -8,6 +10,23 @@ final class Refusals {
     static final String LEVEL_TOO_LOW = "the cluster's feature level is too low: upgrade all servers, then raise the level";
 
     private Refusals() {
+    }
+
+    /** Returns the failure for an F that is not a limit on acquires. {@code identity} names this client. */
+    static Failure failure(Request request, int reason, String identity) {
+        Connection connection = request.connection;
+        String right = request.op == 'W' || request.op == 'O' ? "see" : "lock";
+        if (request.op == 'Q' && reason == Protocol.F_SUPERSEDED) { // Another attempt of the claim may hold the key.
+            return Failure.reported(Kind.UNKNOWN, connection.describe("reports that the attempt was superseded"));
+        }
+        return switch (reason) {
+            case Protocol.F_DENIED -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
+            case Protocol.F_RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == 'O' ? "does not support this kind of watch"
+                    : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
+            case Protocol.F_LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
+            case Protocol.F_MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe("has reached its limit on watches (max_watches)"));
+            default -> Failure.reported(Kind.UNAVAILABLE, connection.describe(outage(reason)));
+        };
     }
 
     /** Returns the limit that an F reports instead of B, or null if the reason is not a limit on acquires. */
@@ -29,6 +48,7 @@ final class Refusals {
             case Protocol.F_STOPPING -> "is stopping";
             case Protocol.F_QUARANTINE ->
                 "reports that the cluster is in quarantine: locks granted before its restore or restart may still be held";
+            case Protocol.F_SILENT -> "removed this client from the queue because it was silent";
             default -> "refused the request (reason " + reason + ")";
         };
     }

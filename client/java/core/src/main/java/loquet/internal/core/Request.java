@@ -1,7 +1,9 @@
 package loquet.internal.core;
 
 import java.util.function.Consumer;
+import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
 
 /**
  * A single request frame and its outcome. A request is sent at most once, so a retry uses a new one.
@@ -39,6 +41,10 @@ final class Request {
     int limit = 1;
     byte[] value;
     boolean waits;
+    /** Whether an S is sent as A, with a shorter wait, to a server that does not support it. */
+    boolean mayShortenWait;
+    /** The claim of an acquire or abandon. */
+    Claim claim;
     int mode;
     /** Receives the events of a watch that stays open after its first event. */
     Consumer<Frame> onEvent;
@@ -70,7 +76,11 @@ final class Request {
     }
 
     boolean isAcquire() {
-        return op == 'A' || op == 'S' || op == 'V';
+        return op == 'A' || op == 'S' || op == 'V' || op == 'Q';
+    }
+
+    boolean isGranted() {
+        return response != null && response.op() == 'A';
     }
 
     boolean isWatch() {
@@ -87,12 +97,42 @@ final class Request {
         };
     }
 
+    /** Chooses the best frame that a server of this feature level supports. */
+    void adaptTo(int level) {
+        if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
+            op = 'Q';
+        } else if (level >= 3 && extendMs > 0) {
+            op = 'X';
+            leaseMs = extendMs;
+        } else if (level < 2 && mayShortenWait) {
+            op = 'A';
+        }
+    }
+
+    /** Returns why the request must not be sent on a connection, or null. */
+    Failure obstacle(Connection target, Pool pool) {
+        if (claim != null && !claim.mayUse(target)) {
+            return Claim.OUT_OF_REACH;
+        }
+        if (target.level < 3 && (op == 'V' || op == 'O')) {
+            return Failure.of(Kind.INVALID, target.describe("does not support values and watches, which require feature level 3: "
+                    + "upgrade all servers, then raise the level"));
+        }
+        if (!target.hasInfo && (op == 'S' || op == 'L' || op == 'W')) {
+            return Failure.of(Kind.INVALID, target.describe("is too old: shared locks, holder queries, fractional leases "
+                    + "and times above 255 s require Loquet 0.2.0"));
+        }
+        return isAcquire() && pool.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
+    }
+
     Frame frame() {
         // Send only the part of the wait that is left (the "recompute the wait" rule).
         long waitMs = waits ? Math.max(1, (long) Math.ceil((deadline - sentAt) * 1000 - 0.001)) : 0;
         return switch (op) {
-            case 'A' -> Frame.of(op, key, (waitMs + 999) / 1000, leaseMs / 1000, number);
+            case 'A' -> Frame.of(op, key, (Math.min(waitMs, Protocol.BASIC_MAX_MS) + 999) / 1000, leaseMs / 1000, number);
             case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
+            case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, 0).with("", value);
+            case 'Z' -> Frame.of(op, key, number, claim.high, claim.low, claim.attempt);
             case 'K' -> Frame.of(op, key, leaseMs / 1000, number);
             case 'L', 'X' -> Frame.of(op, key, leaseMs, number);
             case 'O' -> Frame.of(op, key, mode, number);

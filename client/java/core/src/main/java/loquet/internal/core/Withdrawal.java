@@ -2,7 +2,10 @@ package loquet.internal.core;
 
 import loquet.internal.wire.Frame;
 
-/** Cancels a sent acquire whose caller has gone. The connection releases the lock if a grant arrives. */
+/**
+ * Cancels a sent acquire whose caller has gone. The connection releases the lock if a grant arrives. A claim is abandoned if any of its
+ * attempts stays unknown.
+ */
 final class Withdrawal extends Operation<Void> {
     private final Request request;
     /** By the running clock. */
@@ -22,7 +25,8 @@ final class Withdrawal extends Operation<Void> {
     void begin() {
         request.operation = this;
         request.connection.write(Frame.of('C', key, request.number));
-        ends = scheduler.running + Limits.REQUEST_TIMEOUT;
+        // A claim need not wait long for a grant, and closing the client must leave time to abandon it.
+        ends = scheduler.running + (request.op == 'Q' ? Limits.CANCEL_MARGIN : Limits.REQUEST_TIMEOUT);
         poll();
     }
 
@@ -33,9 +37,23 @@ final class Withdrawal extends Operation<Void> {
             return;
         }
         if (request.isOpen()) {
-            request.connection.abandon(request);
-            request.connection.retire();
+            stopWaiting();
+        }
+        if (!request.isGranted()) {
+            Abandon.ifUnknown(core, request);
         }
         succeed(null);
+    }
+
+    private void stopWaiting() {
+        Connection connection = request.connection;
+        connection.abandon(request);
+        if (request.op == 'Q') {
+            Failure failure = Failure.of(Failure.Kind.UNKNOWN, connection.describe("did not respond in time"));
+            request.claim.giveUp(request, failure);
+            connection.blame(failure); // The abandon must go to another server.
+        } else {
+            connection.retire();
+        }
     }
 }

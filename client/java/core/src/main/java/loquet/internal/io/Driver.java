@@ -67,7 +67,7 @@ public final class Driver implements Executor {
         this.endpoints = List.copyOf(endpoints);
         reporter = new Reporter(hook, this);
         Core.Config config = new Core.Config(this.endpoints, name, credentials != null, reporter::submit);
-        core = new Core(config, ThreadLocalRandom.current().nextLong());
+        core = new Core(config, ThreadLocalRandom.current().nextLong(), Entropy.open());
         network = new Network(this, core, credentials);
         selectorThread = workers.newThread("loquet-selector", this::loop);
     }

@@ -22,7 +22,9 @@ public enum Codec {
             new Layout('W', Body.KEY, 2),
             new Layout('V', Body.VALUE_KEY, 4, 4, 2, 8),
             new Layout('O', Body.KEY, 1, 8),
-            new Layout('U', Body.KEY, 8)),
+            new Layout('U', Body.KEY, 8),
+            new Layout('Q', Body.VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8), // A claim is two fields.
+            new Layout('Z', Body.KEY, 8, 8, 8, 4)),
     RESPONSES(
             new Layout('A', Body.KEY, 8, 8),
             new Layout('T', Body.KEY, 8),
@@ -37,7 +39,8 @@ public enum Codec {
             new Layout('D', Body.NONE, 8),
             new Layout('F', Body.KEY, 1, 1, 8),
             new Layout('W', Body.NAME_KEY, 2, 2, 2, 4, 8, 4),
-            new Layout('O', Body.NAME_VALUE_KEY, 8, 8, 8, 2));
+            new Layout('O', Body.NAME_VALUE_KEY, 8, 8, 8, 2),
+            new Layout('Z', Body.KEY, 8));
 
     /** An upper bound on the size of a frame. */
     public static final int FRAME_MAX = 32 + Protocol.NAME_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;

@@ -7,7 +7,7 @@ package loquet.internal.wire;
  * @param fields the integers of the header in wire order, without the lengths of the name and value
  * @param key the key, or the text of an E or I frame
  * @param name the holder's name in the response to W or O, and otherwise empty
- * @param value the value of a V request or an event, and otherwise empty
+ * @param value the value of a V or Q request or an event, and otherwise empty
  */
 public record Frame(char op, long[] fields, String key, String name, byte[] value) {
     private static final byte[] NO_VALUE = {};

@@ -13,6 +13,8 @@ public final class Protocol {
     public static final long DAY_MS = 86_400_000;
     /** The longest wait or lease of the A and K frames. */
     public static final long BASIC_MAX_MS = 255_000;
+    /** The feature level that has the Q and Z frames. */
+    public static final int LEVEL_CLAIMS = 4;
 
     /** The nonces "loquet?2" and "loquet?3". */
     public static final long PROBE = 0x6c6f717565743f32L;
@@ -31,6 +33,8 @@ public final class Protocol {
     public static final int F_STOPPING = 5;
     public static final int F_QUARANTINE = 6;
     public static final int F_MAX_WATCHES = 13;
+    public static final int F_SUPERSEDED = 14;
+    public static final int F_SILENT = 15;
 
     public static final int E_STOPPING = 6;
     public static final int E_NO_LEADER = 7;

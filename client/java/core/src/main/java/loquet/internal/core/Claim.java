@@ -1,0 +1,61 @@
+package loquet.internal.core;
+
+import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
+
+/**
+ * The attempts of one acquisition of one key (the "claim each acquisition" rule). Its bits are a secret, so it has no text form.
+ *
+ * <p>An attempt is unknown if it was given up without a definite response. It may then hold the key, until a later attempt supersedes it or
+ * an {@link Abandon} ends it.
+ */
+final class Claim {
+    /** The failure of a request that was not sent because its server cannot end the unknown attempt. */
+    static final Failure OUT_OF_REACH = Failure.of(Kind.INVALID, "the ready server has another cluster instance or a lower feature level");
+
+    long high;
+    long low;
+    /** The number of the last attempt that may have been sent. Backoff keeps it far below 2^32 in the longest wait. */
+    long attempt;
+
+    /** Why the latest unknown attempt was given up, or null if there was none. */
+    private Failure unknown;
+    private long instance;
+
+    /** Numbers an attempt that is about to be sent. */
+    void advance(Secrets secrets) {
+        while (high == 0 && low == 0) {
+            high = secrets.next();
+            low = secrets.next();
+        }
+        attempt++;
+    }
+
+    /** Records that nobody waits for the response to an acquire any longer. */
+    void giveUp(Request request, Failure why) {
+        if (request.op == 'Q' && request.connection != null && why.kind() == Kind.UNKNOWN) {
+            unknown = why;
+            instance = request.connection.instance;
+        }
+    }
+
+    boolean isUnknown() {
+        return unknown != null;
+    }
+
+    /** Returns whether the next attempt or an abandon may be sent on this connection. */
+    boolean mayUse(Connection connection) {
+        return unknown == null || connection.level >= Protocol.LEVEL_CLAIMS && connection.instance == instance;
+    }
+
+    /** Returns the outcome of a call that would otherwise end with {@code last}. */
+    Failure explain(String key, Failure last) {
+        if (unknown == null && last.kind() != Kind.UNKNOWN) {
+            return last;
+        }
+        String cause = unknown == null || unknown == last ? last.text() : unknown.text() + ", and then " + last.text();
+        String remedy = unknown == null || last == OUT_OF_REACH ? "" : "; the client is abandoning the attempt";
+        return Failure.of(Kind.UNKNOWN, "it is unknown whether " + Text.quoted(key) + " was acquired: " + cause + remedy);
+    }
+}

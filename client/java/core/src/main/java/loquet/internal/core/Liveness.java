@@ -1,0 +1,94 @@
+package loquet.internal.core;
+
+import loquet.internal.wire.Frame;
+
+/** Pings the server of one connection, and tracks how long it has been silent. Times are by the running clock unless noted. */
+final class Liveness {
+    /** In real time. */
+    double receivedAt = Limits.LONG_AGO;
+    /** In real time, because the server counts a stall of this process as silence. */
+    double wroteAt;
+    /** The duration of the last ping or probe. */
+    double roundTrip;
+    /** When data last arrived, or the connection last went from idle to busy. */
+    double silentSince;
+    /** Since when the server has been reporting that it is not ready. */
+    double unreadySince = Limits.NEVER;
+
+    private final Connection connection;
+    private final Pool pool;
+    private final Scheduler scheduler;
+    /** When the oldest unanswered ping was sent. */
+    private double pingedAt = Limits.NEVER;
+    private double probeRoundTrip;
+
+    Liveness(Core core, Connection connection) {
+        this.connection = connection;
+        pool = core.pool;
+        scheduler = core.scheduler;
+        silentSince = scheduler.running;
+    }
+
+    /** Records that the probe was sent, which is the first ping. */
+    void probed() {
+        pingedAt = scheduler.running;
+    }
+
+    /** Records that data has arrived. Any data counts as the response to a ping. */
+    void received() {
+        if (isPinging()) {
+            roundTrip = scheduler.running - pingedAt;
+            pingedAt = Limits.NEVER;
+        }
+        if (receivedAt == Limits.LONG_AGO) {
+            probeRoundTrip = roundTrip;
+        }
+        silentSince = scheduler.running;
+        receivedAt = scheduler.now;
+    }
+
+    boolean isPinging() {
+        return pingedAt < Limits.NEVER;
+    }
+
+    void ping() {
+        if (!isPinging()) {
+            writePing();
+        }
+    }
+
+    /** Pings the server after {@code silence} without data, and fails the connection if no pong arrives within {@code timeout}. */
+    void check(double silence, double timeout) {
+        if (scheduler.running >= pingedAt + timeout) {
+            connection.failForSilence();
+        } else if (scheduler.running >= silentSince + silence) {
+            ping();
+        }
+    }
+
+    /** Sends the ping that a waiting claim needs, if it is due. Returns the time until the next one. */
+    double keepAlive() {
+        if (untilKeepAlive() <= Limits.EPSILON) {
+            writePing();
+        }
+        return untilKeepAlive();
+    }
+
+    /** Returns the time until the connection is in doubt, unless the server recovers. It is negative from then on. */
+    double untilDoubt() {
+        double patience = Math.max(Limits.DOUBT_AFTER, Limits.DOUBT_ROUND_TRIPS * probeRoundTrip);
+        return Math.min(pingedAt + patience, unreadySince + Limits.DOUBT_AFTER) - scheduler.running;
+    }
+
+    private double untilKeepAlive() {
+        // Other requests show the server that this client is alive, but must not hide that the server is silent.
+        double silence = isPinging() ? 0 : scheduler.running - silentSince;
+        return Limits.KEEP_ALIVE - Math.max(scheduler.now - wroteAt, silence);
+    }
+
+    private void writePing() {
+        pingedAt = Math.min(pingedAt, scheduler.running);
+        connection.write(Frame.of('P', "", 1));
+        pool.sweepSoon();
+    }
+}

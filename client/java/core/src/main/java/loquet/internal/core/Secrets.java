@@ -1,0 +1,28 @@
+package loquet.internal.core;
+
+import java.nio.ByteBuffer;
+import java.util.function.IntFunction;
+
+/** Random numbers for claims. They are drawn in batches, because a system call for each acquire would be measurable. */
+final class Secrets {
+    private static final int BATCH_BYTES = 1024;
+
+    private final IntFunction<byte[]> entropy;
+    private ByteBuffer batch = ByteBuffer.allocate(0);
+
+    Secrets(IntFunction<byte[]> entropy) {
+        this.entropy = entropy;
+    }
+
+    long next() {
+        if (!batch.hasRemaining()) {
+            batch = ByteBuffer.wrap(entropy.apply(BATCH_BYTES));
+        }
+        return batch.getLong();
+    }
+
+    /** Drops the rest of the batch. */
+    void discard() {
+        batch.limit(0);
+    }
+}
