@@ -69,8 +69,17 @@ class ClientIT {
         assertThrows(ServerBusyException.class, () -> other.tryLock("job", PATIENT));
 
         server.kill();
-        assertInstanceOf(UnknownOutcomeException.class, assertThrows(ExecutionException.class, waiter::get).getCause());
         assertThrows(UnavailableException.class, () -> server.client("third").tryLock("job"));
+        assertFalse(waiter.isDone());
+    }
+
+    @Test
+    void aWaitThatEndsAfterItsServerWasKilledIsUnknown() throws Exception {
+        client.lock("job");
+        CompletableFuture<LoquetLock> waiter = other.lockAsync("job", PATIENT.withWait(Duration.ofSeconds(2)));
+        awaitCounts(client, "job", 1, 1);
+        server.kill();
+        assertInstanceOf(UnknownOutcomeException.class, assertThrows(ExecutionException.class, waiter::get).getCause());
     }
 
     @Test

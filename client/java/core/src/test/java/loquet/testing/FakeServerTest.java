@@ -88,6 +88,28 @@ class FakeServerTest {
     }
 
     @Test
+    void aGrantWhoseResponseIsLostIsAbandoned() throws Exception {
+        long before = client.lock("other").token();
+        server.failNextAcquire(FakeServer.Fault.LOST_RESPONSE);
+        LockOptions longLease = LockOptions.defaults().withLease(Duration.ofMinutes(4));
+        assertContains("abandoning", assertThrows(UnknownOutcomeException.class, () -> client.lock("job", longLease)).getMessage());
+        assertEquals(before + 2, server.client().lock("job", PATIENT).token());
+    }
+
+    @Test
+    void aWaiterTakesOverAGrantWhoseResponseIsLost() throws Exception {
+        FakeServer.Hold hold = server.hold("job");
+        server.failNextAcquire(FakeServer.Fault.LOST_RESPONSE);
+        CompletableFuture<LoquetLock> first = client.lockAsync("job", PATIENT);
+        eventually("the first waiter", () -> server.waiters("job") == 1);
+        server.client().lockAsync("job", PATIENT);
+        eventually("the second waiter", () -> server.waiters("job") == 2);
+        hold.close();
+        assertEquals(hold.token() + 2, first.get().token());
+        assertEquals(1, server.waiters("job"));
+    }
+
+    @Test
     void aLeaseBeyondTheMaximumIsRefusedAndNeverShortened() throws Exception {
         Duration tooLong = Duration.ofMinutes(11);
         assertContains("max_lease",

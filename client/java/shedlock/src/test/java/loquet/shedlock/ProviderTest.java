@@ -99,6 +99,13 @@ class ProviderTest {
     }
 
     @Test
+    void aLostResponseDoesNotSkipTheNextRun() {
+        server.failNextAcquire(FakeServer.Fault.LOST_RESPONSE);
+        assertInstanceOf(UnknownOutcomeException.class, causeOfFailure());
+        assertTrue(provider.lock(configuration("job", ofMinutes(1), ZERO)).isPresent());
+    }
+
+    @Test
     void anInterruptIsAnErrorButDoesNotPreventAnUnlock() {
         SimpleLock lock = lock(ofMinutes(1), ZERO);
         Thread.currentThread().interrupt();

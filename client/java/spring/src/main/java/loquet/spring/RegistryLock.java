@@ -171,7 +171,7 @@ class RegistryLock implements Lock {
                 grant = registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, WAIT_MAX_NANOS))));
                 left = deadline.nanosLeft();
             } catch (UnavailableException | UnknownOutcomeException e) {
-                // A new acquire is safe. If the failed one was granted, nobody uses that lock, and it ends with its lease.
+                // A new acquire is safe. If the failed one was granted, nobody uses that lock, and it is abandoned or expires.
                 TimeUnit.NANOSECONDS.sleep(Math.min(deadline.nanosLeft(), RETRY_NANOS));
                 left = deadline.nanosLeft();
                 if (left <= 0) {

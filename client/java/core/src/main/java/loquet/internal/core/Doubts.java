@@ -29,6 +29,10 @@ final class Doubts {
         return doubted.isEmpty();
     }
 
+    boolean lackAlternative() {
+        return !doubted.isEmpty() && alternatives().isEmpty();
+    }
+
     /** Pings a connection with waiting claims, or starts to doubt it. Returns the longest time until the next call. */
     double check(Connection connection) {
         if (connection.waitingClaims == 0 || connection.isClosed()) {
@@ -63,10 +67,15 @@ final class Doubts {
         pool.servers.avoid(connection.server);
     }
 
+    /** Returns the ready connections that have responded since the race began. */
+    private List<Connection> alternatives() {
+        return pool.connections.stream().filter(each -> each.isUsable() && !each.liveness.isPinging()).toList();
+    }
+
     private void decide() {
         boolean changed = doubted.removeIf(each -> each.isClosed() || each.waitingClaims == 0
                 || each.liveness.untilDoubt() > Limits.EPSILON);
-        List<Connection> winners = pool.connections.stream().filter(each -> each.isUsable() && !each.liveness.isPinging()).toList();
+        List<Connection> winners = alternatives();
         if (!winners.isEmpty() && !doubted.isEmpty()) {
             List<Connection> losers = List.copyOf(doubted);
             doubted.clear();

@@ -96,7 +96,7 @@ final class Pool {
         boolean hintsNeedConnection = sendHints();
         standby = (standby || hintsNeedConnection) && renewing > 0 && chooseShared() == null;
         doubts.review();
-        boolean needsSpare = standby || !doubts.isEmpty();
+        boolean needsSpare = standby || doubts.lackAlternative();
         if (closed || queue.isEmpty() && !needsSpare) {
             dialer.rest();
             scheduler.cancel(redial);
@@ -145,6 +145,9 @@ final class Pool {
     /** Returns false if the request must wait for a dial or a pong. */
     private boolean trySend(Request request) {
         Connection connection = request.waits ? findForWait() : findShared(isSharing() || !request.isAcquire() && !request.isWatch());
+        if (connection != null && request.op == 'Z' && !request.claim.mayUse(connection)) {
+            connection = connections.stream().filter(each -> each.isUsable() && request.claim.mayUse(each)).findAny().orElse(connection);
+        }
         if (connection == null || request.isAcquire() && dialer.mustProbe(connection, request.deadline)) {
             return false;
         }

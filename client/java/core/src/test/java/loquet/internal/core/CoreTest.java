@@ -193,7 +193,7 @@ class CoreTest {
     void aCampaignOutlastsItsWaitWithANewOwner() {
         Campaign campaign = scene.start(new Campaign(core, "job", 30_000, new byte[] {1}, scene.losses::add));
         Sent first = scene.take('V');
-        scene.pass(3600.1);
+        scene.pass(86_400.1);
         scene.take('C');
         scene.respond(first, 'T');
         scene.pass(1);

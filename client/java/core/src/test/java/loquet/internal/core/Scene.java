@@ -9,27 +9,48 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import loquet.internal.wire.Codec;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
 
-/** Drives a core with a fake clock and a scripted server, which handles the handshake and pings by itself. */
+/** Drives a core with a fake clock and scripted servers, which handle the handshake and pings by themselves. */
 final class Scene {
     /** A request that the server has received. */
     record Sent(Connection connection, Frame frame) {
+        /** Returns the number that the response repeats. */
+        long number() {
+            return frame.op() == 'Q' ? frame.field(3) : frame.op() == 'Z' ? frame.field(0) : frame.lastField();
+        }
     }
 
-    final Core core = new Core(new Core.Config(List.of(new Endpoint("server", 1, InetAddress.getLoopbackAddress())), "", false,
-            report -> { }), 1);
+    final Core core;
     final List<Sent> inbox = new ArrayList<>();
     final List<Failure> losses = new ArrayList<>();
+    /** The servers that respond to nothing. */
+    final Set<Endpoint> frozen = new HashSet<>();
+    /** When the servers received pings. */
+    final List<Double> pings = new ArrayList<>();
     int level = 3;
+    long instance;
     double now = 100;
 
     private final Set<Connection> opened = new HashSet<>();
+    private final Random entropy = new Random(1);
     private long lastToken;
+
+    Scene() {
+        this(1);
+    }
+
+    Scene(int servers) {
+        List<Endpoint> endpoints = IntStream.rangeClosed(1, servers)
+                .mapToObj(port -> new Endpoint("server", port, InetAddress.getLoopbackAddress())).toList();
+        core = new Core(new Core.Config(endpoints, "", false, report -> { }), 1, this::draw);
+    }
 
     static Terms terms(long waitMs, long leaseMs, boolean renews) {
         return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false);
@@ -85,15 +106,15 @@ final class Scene {
     }
 
     void respond(Sent request, char op) {
-        send(request.connection, Frame.of(op, request.frame.key(), request.frame.lastField()));
+        send(request.connection, Frame.of(op, request.frame.key(), request.number()));
     }
 
     void refuse(Sent request, int reason) {
-        send(request.connection, Frame.of('F', request.frame.key(), request.frame.op(), reason, request.frame.lastField()));
+        send(request.connection, Frame.of('F', request.frame.key(), request.frame.op(), reason, request.number()));
     }
 
     void grant(Sent request) {
-        send(request.connection, Frame.of('A', request.frame.key(), ++lastToken, request.frame.lastField()));
+        send(request.connection, Frame.of('A', request.frame.key(), ++lastToken, request.number()));
     }
 
     void event(Sent watch, long instance, long revision, int holders) {
@@ -102,9 +123,15 @@ final class Scene {
 
     Lease hold(long leaseMs, boolean renews) {
         Acquire acquire = start(new Acquire(core, "job", terms(0, leaseMs, renews), losses::add));
-        grant(take('A'));
+        grant(take(level >= Protocol.LEVEL_CLAIMS ? 'Q' : 'A'));
         assertNull(acquire.failure());
         return acquire.result();
+    }
+
+    private byte[] draw(int count) {
+        byte[] bytes = new byte[count];
+        entropy.nextBytes(bytes);
+        return bytes;
     }
 
     private static void deliver(Connection connection, Frame response) {
@@ -122,7 +149,14 @@ final class Scene {
                     inbox.add(new Sent(connection, request));
                     continue;
                 }
+                if (request.field(0) != Protocol.PROBE && request.field(0) != Protocol.PROBE_3) {
+                    pings.add(now);
+                }
+                if (frozen.contains(connection.endpoint())) {
+                    continue;
+                }
                 if (request.field(0) == Protocol.PROBE) {
+                    deliver(connection, Frame.of('D', "", instance));
                     deliver(connection, Frame.of('I', "", level, 1));
                 }
                 deliver(connection, request);

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import loquet.Support;
 import org.json.JSONObject;
@@ -28,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CodecTest {
     private static final HexFormat HEX = HexFormat.of();
     private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode id "
-            + "instance revision index holders limit waiters held left token owner nonce").split(" "));
+            + "instance revision index holders limit waiters held left token owner claim attempt reserved nonce").split(" "));
 
     private static JSONObject load(String name) throws IOException {
         return new JSONObject(Files.readString(Support.ROOT.resolve("tests/golden/" + name + ".json")));
@@ -41,9 +42,16 @@ class CodecTest {
         return vectors;
     }
 
+    private static LongStream numbers(JSONObject json, String name) {
+        if (json.get(name) instanceof String text) {
+            return name.equals("failed") ? LongStream.of(text.charAt(0))
+                    : Stream.of(text.split("(?<=\\G.{16})")).mapToLong(hex -> Long.parseUnsignedLong(hex, 16));
+        }
+        return LongStream.of(json.getLong(name));
+    }
+
     private static Frame frameOf(JSONObject json) {
-        long[] fields = WIRE_ORDER.stream().filter(json::has).mapToLong(name -> name.equals("failed") ? json.getString(name).charAt(0)
-                : json.get(name) instanceof String hex ? Long.parseUnsignedLong(hex, 16) : json.getLong(name)).toArray();
+        long[] fields = WIRE_ORDER.stream().filter(json::has).flatMapToLong(name -> numbers(json, name)).toArray();
         return Frame.of(json.getString("op").charAt(0), json.optString("key", json.optString("text")), fields)
                 .with(json.optString("name"), HEX.parseHex(json.optString("value")));
     }
@@ -82,7 +90,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims"})
     void requests(String suffix) throws IOException {
         for (JSONObject vector : vectors(load("requests" + suffix)).values()) {
             if (vector.has("frame")) {
@@ -92,7 +100,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims"})
     void responses(String suffix) throws IOException {
         JSONObject file = load("answers" + suffix);
         Map<String, JSONObject> vectors = vectors(file);
@@ -108,7 +116,7 @@ class CodecTest {
     void damagedResponsesAreRejectedOrSurviveARoundTrip() throws IOException {
         Random random = Support.random();
         List<byte[]> samples = new ArrayList<>();
-        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"))
+        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"), load("answers_claims"))
                 .forEach(file -> vectors(file).values().forEach(each -> samples.add(HEX.parseHex(each.getString("hex") + "0a"))));
         int rejected = 0;
         for (int round = 0; round < 20_000; round++) {

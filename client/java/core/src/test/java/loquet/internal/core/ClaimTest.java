@@ -1,0 +1,204 @@
+package loquet.internal.core;
+
+import static loquet.Support.assertContains;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import loquet.internal.core.Failure.Kind;
+import loquet.internal.core.Scene.Sent;
+import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests the timing and the bounds of claims with a fake clock. */
+class ClaimTest {
+    private final Scene scene = new Scene(2);
+    private final Core core = scene.core;
+
+    ClaimTest() {
+        scene.level = Protocol.LEVEL_CLAIMS;
+        scene.instance = 7;
+    }
+
+    private Acquire acquire(long waitMs) {
+        return scene.start(new Acquire(core, "job", Scene.terms(waitMs, 30_000, false), scene.losses::add));
+    }
+
+    private void cut(Sent request) {
+        scene.run(() -> request.connection().lost("reset"));
+    }
+
+    /** Returns the claim and the attempt of a Q or Z. */
+    private static List<Long> attemptOf(Sent request) {
+        int at = request.frame().op() == 'Q' ? 4 : 1;
+        return List.of(request.frame().field(at), request.frame().field(at + 1), request.frame().field(at + 2));
+    }
+
+    private Sent takeSuccessor(Sent earlier) {
+        Sent next = scene.take('Q');
+        List<Long> before = attemptOf(earlier);
+        assertEquals(List.of(before.get(0), before.get(1), before.get(2) + 1), attemptOf(next));
+        assertNotEquals(earlier.number(), next.number());
+        return next;
+    }
+
+    @Test
+    void everyCallHasItsOwnClaim() {
+        Set<List<Long>> claims = new HashSet<>();
+        for (int i = 0; i < 200; i++) {
+            acquire(0);
+            assertTrue(claims.add(attemptOf(scene.take('Q'))));
+        }
+    }
+
+    @Test
+    void aBrokenWaitIsSupersededAtOnceAndItsLeaseCountsFromThen() {
+        Acquire acquire = acquire(60_000);
+        Sent first = scene.take('Q');
+        scene.pass(10);
+        cut(first);
+        Sent second = takeSuccessor(first);
+        assertEquals(50_000, second.frame().field(0));
+        scene.grant(second);
+        assertEquals(110 + 27 - 1, acquire.result().validUntil(), 1e-9);
+        scene.pass(2);
+        assertEquals("", scene.ops());
+    }
+
+    @Test
+    void aTimeoutAfterAnUnknownAttemptIsUnknownAndAbandoned() {
+        Acquire acquire = acquire(2000);
+        Sent first = scene.take('Q');
+        cut(first);
+        Sent second = takeSuccessor(first);
+        scene.respond(second, 'T');
+        assertEquals(Kind.UNKNOWN, acquire.failure().kind());
+        assertContains("reset, and then the wait ended; the client is abandoning the attempt", acquire.failure().text());
+        assertEquals(attemptOf(second), attemptOf(scene.take('Z')));
+    }
+
+    @Test
+    void aServerThatKeepsRefusingIsRetriedAtOnceOnlyTheFirstTime() {
+        acquire(60_000);
+        Sent first = scene.take('Q');
+        scene.refuse(first, Protocol.F_SILENT);
+        Sent second = takeSuccessor(first);
+        assertEquals(first.connection(), second.connection());
+        scene.refuse(second, Protocol.F_SUPERSEDED);
+        assertEquals("", scene.ops());
+        scene.pass(Limits.BACKOFF_MIN);
+        takeSuccessor(second);
+    }
+
+    @Test
+    void aWaitLeavesAFrozenServerAfterExactlyTwoSeconds() {
+        scene.hold(30_000, false);
+        scene.pass(0.1);
+        acquire(60_000);
+        Sent first = scene.take('Q');
+        scene.frozen.add(first.connection().endpoint());
+        scene.pass(1.99);
+        assertEquals("", scene.ops());
+        scene.pass(0.02);
+        assertNotEquals(first.connection().endpoint(), takeSuccessor(first).connection().endpoint());
+        assertTrue(first.connection().isClosed());
+    }
+
+    @Test
+    void newWaitsDoNotHideAFrozenServer() {
+        acquire(60_000);
+        scene.frozen.add(scene.take('Q').connection().endpoint());
+        scene.pass(0.9);
+        acquire(60_000);
+        scene.take('Q');
+        scene.pass(1.11);
+        assertEquals("QQ", scene.ops());
+    }
+
+    @Test
+    void aWaitWithoutAnAlternativeKeepsPingingAndRecovers() {
+        Acquire acquire = acquire(60_000);
+        Sent first = scene.take('Q');
+        scene.frozen.addAll(core.config.endpoints());
+        scene.pass(4.5);
+        assertEquals(List.of(101L, 102L, 103L, 104L), scene.pings.stream().map(Math::round).toList());
+        scene.grant(first);
+        assertNull(acquire.failure());
+        scene.pass(30);
+        assertEquals("", scene.ops());
+        assertEquals(Limits.NEVER, core.due());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, 8", "3, 7"})
+    void anotherInstanceOrLevelGetsNeitherAnAttemptNorAnAbandon(int level, long instance) {
+        Acquire acquire = acquire(60_000);
+        Sent first = scene.take('Q');
+        scene.level = level;
+        scene.instance = instance;
+        cut(first);
+        assertEquals(Kind.UNKNOWN, acquire.failure().kind());
+        assertFalse(acquire.failure().text().contains("abandoning"));
+        scene.pass(31.1);
+        assertEquals("", scene.ops());
+        assertTrue(core.operations.isEmpty());
+    }
+
+    @Test
+    void anAbandonWaitsForAServerThatIsCatchingUp() {
+        acquire(0);
+        Sent only = scene.take('Q');
+        scene.level = 3;
+        cut(only);
+        scene.pass(2);
+        scene.send(core.pool.connections.get(0), Frame.of('I', "", 4, 1));
+        scene.pass(1);
+        assertEquals(attemptOf(only), attemptOf(scene.take('Z')));
+    }
+
+    @Test
+    void pendingAbandonsAreBoundedAndEndWithTheClient() {
+        for (int i = 0; i < Limits.ABANDONS + 10; i++) {
+            acquire(0);
+        }
+        scene.frozen.addAll(core.config.endpoints());
+        cut(scene.take('Q'));
+        assertEquals(Limits.ABANDONS, core.abandons.size());
+        Close close = scene.start(new Close(core));
+        scene.pass(Limits.CLOSE + 0.01);
+        assertTrue(close.isDone() && core.operations.isEmpty());
+    }
+
+    @Test
+    void closingAbandonsAWaitOnAFrozenServerElsewhere() {
+        scene.hold(30_000, false);
+        acquire(60_000);
+        Sent wait = scene.take('Q');
+        scene.frozen.add(wait.connection().endpoint());
+        Close close = scene.start(new Close(core));
+        scene.take('C');
+        scene.pass(1.5);
+        Sent abandon = scene.take('Z');
+        assertNotEquals(wait.connection().endpoint(), abandon.connection().endpoint());
+        assertFalse(close.isDone());
+        scene.respond(abandon, 'Z');
+        scene.pass(0.01);
+        assertTrue(close.isDone());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, A, 255", "2, S, 86400000", "3, S, 86400000", "4, Q, 86400000"})
+    void aCampaignAsksForTheLongestWaitOfEachLevel(int level, char op, long wait) {
+        scene.level = level;
+        scene.start(new Campaign(core, "job", 30_000, new byte[0], scene.losses::add));
+        assertEquals(wait, scene.take(op).frame().field(0));
+    }
+}
