@@ -28,6 +28,22 @@ static uint32_t count_of(const json_t *frame, const char *field)
     return (uint32_t)json_integer_value(json_object_get(frame, field));
 }
 
+static struct lq_claim claim_of(const json_t *frame)
+{
+    const json_t *hex = json_object_get(frame, "claim");
+    struct lq_claim claim = {.attempt = count_of(frame, "attempt")};
+
+    if (hex != NULL) {
+        struct golden_bytes id = {.len = 0};
+        golden_append_hex(&id, "claim", hex);
+        if (id.len != sizeof claim.id) {
+            golden_die("claim", "is not 16 bytes long");
+        }
+        memcpy(claim.id, id.at, sizeof claim.id);
+    }
+    return claim;
+}
+
 /* Returns the frame that `json` describes. Its value is valid until the next call. */
 static struct lq_frame frame_of(const json_t *json)
 {
@@ -55,6 +71,8 @@ static struct lq_frame frame_of(const json_t *json)
         .token = number_of(json, "token"),
         .mode = byte_of(json, "mode"),
         .revision = number_of(json, "revision"),
+        .claim = claim_of(json),
+        .reserved = number_of(json, "reserved"),
         /* A frame has at most one of these four JSON fields, so OR yields the value that is
          * present. */
         .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |
