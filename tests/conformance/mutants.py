@@ -12,6 +12,7 @@ class Mistake(NamedTuple):
 
 
 MISTAKES = [Mistake(*row) for row in (
+    # Rules 1 to 10, in order
     ("one_server", "rules.one_deadline_tries_another_server,handshake=reset,wait=0", "gave unavailable"),
     ("new_deadline", "rules.one_deadline_for_all_attempts", "acquire ended after 6"),
     ("whole_wait", "rules.recompute_wait,wait=6", "asked to wait 6"),
@@ -30,12 +31,77 @@ MISTAKES = [Mistake(*row) for row in (
     ("ignores_ready", "rules.ready_server_is_preferred,wait=0", "not ready"),
     ("same_owner", "rules.ready_server_gets_the_retry,kind=A,how=F5", "an owner must be new"),
     ("second_attempt", "rules.ready_server_no_retry_without_wait,how=F4", "gave ok"),
-    ("no_pause", "rules.ready_server_is_awaited_with_backoff,ready=0,kind=A", "without a pause"),
+    ("no_pause", "rules.ready_server_is_awaited_with_backoff,ready=1,kind=A", "without a pause"),
     ("long_at_once", "rules.short_lease_is_extended,wait=0", "at once"),
     ("asks_once", "rules.idempotent_query_is_retried,how=reset", "gave unknown"),
     ("nothing_is_final", "rules.idempotent_no_retry_after_final_failure,kind=A,reason=2", "gave ok"),
+    # 11. Renew with extend-only
+    ("plain_renewal", "renewals.extension_suffices,why=long,answer=K", "the renewals were L"),
+    # 12. Allow for delayed renewals
+    ("forgets_stray_renewal", "leases.unanswered_renewal", "renew gave ok"),
+    # 13. One cluster instance
+    ("mixes_instances", "two_clusters.two_instances", "gave ok, not unavailable"),
+    # 14. Unavailable is not held
+    ("unavailable_is_held", "outages.refused_at_the_deadline,reason=F6", "gave held"),
+    # 15. Race connections
+    ("no_race", "racing.one_frozen,wait=2", "gave unavailable"),
+    # 16. Probe after idleness
+    ("trusts_idle_link", "idleness.dead_connection,fate=reset,wait=0", "gave unknown"),
+    # 17. A stall is not silence
+    ("stall_is_silence", "stalls.between_ping_and_pong,pong=after", "gave unknown"),
+    ("hides_stall", "stalls.loss_names_the_stall", "the message is"),
+    # 18. Bound the connections
+    ("crowds_one_link", "rules.cancel_at_deadline_few_waits_per_connection", "more than eight waits"),
+    # 19. Name the client's own lock
+    ("hides_own_lock", "requests.held_by_this_client,wait=0", "does not say that this client holds"),
+    # 20. Resume watches
+    ("watches_once", "observers.resumes,how=reset", "the request O"),
+    ("goes_back", "observers.stale", "was to be dropped"),
+    ("hides_reset", "observers.reset,server=cluster,revision=3", "not reset=1"),
+    # 21. Notice a loss early
+    ("ignores_events", "early_notice.first_event,limit=1", "the request K"),
+    ("event_is_loss", "early_notice.only_a_hint", "the request K"),
+    # 22. Acquire several keys in order
+    ("callers_order", "key_sets.order,keys=unicode", "the order was"),
+    ("no_rollback", "key_sets.rollback,failure=B", "the release of"),
+    # 23. Campaign until canceled
+    ("campaigns_once", "campaigns.continues,setback=B", "the request A"),
+    ("unknown_is_a_win", "campaigns.unknown_is_not_a_win", "campaign reported a lock"),
+    ("short_campaign", "claims.campaign_waits_longest,server=level4", "asked to wait 25"),
+    # 24. Claim each acquisition
+    ("no_claim", "claims.fresh", "instead of Q"),
+    ("one_claim", "claims.fresh", "an attempt of a claim was sent twice"),
+    ("uuid_claim", "claims.fresh", "6 bits are the same"),
+    ("shows_claim", "claims.no_wait,how=reset", "shows the claim"),
+    ("same_attempt", "claims.many_attempts,instance=0", "an attempt of a claim was sent twice"),
+    ("same_owner", "claims.superseded,how=F5", "owner of an attempt was used again"),
+    ("abandons_grant", "claims.superseded,how=reset", "Z was sent 1 times"),
+    # 25. Supersede an unknown attempt
+    ("never_supersedes", "claims.superseded,how=reset", "the request A"),
+    ("new_claim", "claims.superseded,how=F15", "has another claim"),
+    ("new_deadline", "claims.one_deadline", "the next attempt asked to wait"),
+    ("forgets_unknown", "claims.stays_unknown,how=reset,then=T", "gave held"),
+    ("superseded_is_definite", "claims.stays_unknown,how=F14,then=B", "gave busy"),
+    ("silent_is_unknown", "claims.stays_definite,how=F15,then=B", "gave unknown"),
+    ("supersedes_without_wait", "claims.no_wait,how=reset", "a next attempt without a wait"),
+    ("any_instance", "claims.other_cluster,other=instance", "gave ok"),
+    # 26. Abandon what stays unknown
+    ("never_abandons", "claims.no_wait,how=F14", "the request Z"),
+    ("abandons_first", "claims.stays_unknown,how=F14,then=B", "does not abandon"),
+    ("abandons_once", "claims_abandon.resent,how=F4", "the request Z"),
+    ("abandons_forever", "claims_abandon.gives_up", "the last abandon came"),
+    ("close_drops_abandon", "claims_abandon.close_awaits", "did not await"),
+    # 27. Ping while you wait
+    ("slow_pings", "claims_pings.each_second", "a ping came after"),
+    ("never_doubts", "claims_pings.leaves,how=frozen", "the next attempt came after"),
+    ("stays_when_not_ready", "claims_pings.leaves,how=not_ready", "the request A"),
+    ("leaves_for_nowhere", "claims_pings.stays,how=not_ready,other=down", "closed the connection of its wait"),
+    ("ignores_round_trip", "claims_pings.slow_link", "A was sent 2 times"),
+    # Leases, responses and real servers
     ("counts_from_answer", "leases.from_the_send,kind=A,lease=8", "too long"),
     ("perfect_clock", "leases.from_the_send,kind=K,lease=200", "too long"),
     ("ignores_key", "bad_responses.to_an_acquire,response=other_key", "gave ok"),
     ("unknown_is_unsent", "real_server.at_each_byte,fault=cut,direction=down,wait=0", "which the server contradicts"),
+    ("never_abandons", "real_server.at_each_byte,fault=cut,direction=down,wait=0", "is free after unknown"),
+    ("new_claim", "real_claims.cut,verb=acquire", "lost its position"),
 )]

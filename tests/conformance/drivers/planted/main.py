@@ -1,48 +1,82 @@
 """The driver for the mutant client. Its `open` command takes an extra field, `mistake`, which selects the bug to enable."""
 
-import os
+import asyncio
 import sys
-import threading
 from time import monotonic as now
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
-from planted import Client, CallFailed
+from acquisition import CallFailed
+from client import Client
+from locks import KeySet
 
 clients, locks = {}, {}
 
 
-def execute(verb, fields):
+def write(*words, **fields):
+    print(*words, *(f"{name}={quote(str(value), safe=',')}" for name, value in fields.items()), flush=True)
+
+
+async def acquire(client, verb, fields):
     wait, lease = (int(fields.get(name, 0)) / 1000 for name in ("wait", "lease"))
+    key, value = fields.get("key", "").encode(), bytes.fromhex(fields.get("value", ""))
+    if verb == "acquire_all":
+        keys = fields["keys"].encode().split(b"\n")
+        key_set = locks[fields["lock"]] = KeySet(client)
+        await key_set.acquire(keys, wait, lease)
+        return {"tokens": ",".join(str(key_set.locks[each].token) for each in keys)}
+    call = client.campaign(key, lease, value) if verb == "campaign" else client.acquire(key, wait, lease, int(fields["limit"]), value)
+    lock = locks[fields["lock"]] = await call
+    if fields.get("keep") != "0":
+        lock.keep(lambda text: write("*", "lost", lock=fields["lock"], text=text))
+    return {"token": lock.token}
+
+
+async def execute(number, verb, fields):
+    """Returns the fields of the result "ok"."""
+    def report(event, is_reset):
+        write("*", "event", call=number, holders=event.holders, instance=event.instance, revision=event.revision,
+              value=event.value.hex(), reset=int(is_reset))
+
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if verb == "open":
-        clients[fields["client"]] = Client([each.split(":") for each in fields["endpoints"].split(",")], fields.get("mistake"))
+        addresses = [(host, int(port)) for host, port in (each.split(":") for each in fields["endpoints"].split(","))]
+        clients[fields["client"]] = Client(addresses, fields.get("mistake"))
     elif verb == "close":
-        client.is_closed = True
-    elif verb == "acquire":
-        lock = locks[fields["lock"]] = client.acquire(fields["key"].encode(), wait, lease)
-        return f"ok token={lock.token}"
+        await client.close()
+    elif verb in ("acquire", "acquire_all", "campaign"):
+        return await client.start(acquire(client, verb, fields))
+    elif verb == "observe":
+        await client.start(client.observe(fields["key"].encode(), report))
     elif verb == "release":
-        lock.release()
+        await lock.release()
     elif verb == "renew":
-        lock.renew(lease)
+        await lock.renew(int(fields["lease"]) / 1000)
     elif verb == "check":
-        left = lock.ends - now()
-        return f"ok left={int(left * 1000)}" if left > 0 else "lost text=over"
+        if (left := lock.ends - now()) <= 0:
+            raise CallFailed("lost")
+        return {"left": int(left * 1000)}
     elif verb == "who":
-        answer = client.who(fields["key"].encode())
-        return f"ok holders={answer.holders} waiters={answer.waiters}"
+        response = await client.who(fields["key"].encode())
+        return {"holders": response.holders, "waiters": response.waiters}
     else:
-        return "unsupported"
-    return "ok"
+        raise CallFailed("unsupported")
+    return {}
 
 
-def answer_line(number, verb, *words):
+async def answer(number, verb, *words):
     try:
-        result = execute(verb, dict(unquote(word).split("=", 1) for word in words))
+        write(number, "ok", **await execute(number, verb, dict(unquote(word).split("=", 1) for word in words)))
     except CallFailed as failure:
-        result = f"{failure} text={failure}"
-    os.write(1, f"{number} {result}\n".encode())
+        write(number, failure.args[0], text=failure.args[-1])
+    except asyncio.CancelledError:
+        write(number, "closed", text="closed")
 
 
-for line in sys.stdin:
-    threading.Thread(target=answer_line, args=line.split(), daemon=True).start()
+async def main():
+    lines, tasks = asyncio.StreamReader(), []
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+    async for line in lines:
+        tasks.append(asyncio.create_task(answer(*line.decode().split())))
+
+
+asyncio.run(main())

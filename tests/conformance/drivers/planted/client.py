@@ -1,0 +1,112 @@
+"""A mutant client with one selectable bug, to show that the suite catches it. `has(NAME)` marks the bugs of mutants.py.
+
+It is not for real use: it follows the client rules only as far as the cases in mutants.py need, and it polls.
+"""
+
+import asyncio
+import itertools
+import struct
+from time import monotonic as now
+
+from acquisition import FINAL, Acquisition, CallFailed
+from links import Pool, poll
+from locks import Lock
+
+FOREVER = float("inf")
+
+
+class Client:
+    def __init__(self, addresses, mistake):
+        self.has = lambda name: name == mistake
+        self.pool, self.numbers = Pool(addresses, self.has), itertools.count(1)
+        self.locks, self.tasks, self.abandons = [], [], []
+
+    def start(self, coroutine):
+        self.tasks.append(asyncio.create_task(coroutine))
+        return self.tasks[-1]
+
+    async def close(self):
+        for task in self.tasks:
+            task.cancel()
+        if self.abandons and not self.has("close_drops_abandon"):
+            await asyncio.wait(self.abandons, timeout=2)
+        for task in self.abandons:
+            task.cancel()
+        self.pool.close()
+
+    async def exchange(self, link, header, number, key):
+        """Returns the response to a request that does not wait, or None."""
+        responses = link.request(header, number, key)
+        if not await poll(lambda: responses, now() + 5 / 3):
+            link.close()
+        return responses[0]
+
+    async def retry(self, header_for, number, key):
+        """Sends an idempotent request, with retries, and returns the response."""
+        deadline = now() + 5
+        for _ in range(1 if self.has("asks_once") else 3):
+            link = await self.pool.get(deadline)
+            response = link and await self.exchange(link, header_for(link), number, key)
+            if response and response.op == "N":
+                raise CallFailed("lost")
+            if response and response.op not in "EF":
+                return response
+        raise CallFailed("unknown")
+
+    async def who(self, key):
+        return await self.retry(lambda link: b"W\0\0", 0, key)
+
+    async def acquire(self, key, wait, lease, limit=1, value=b""):
+        first = 60 if lease > 255 and not self.has("long_at_once") else lease
+        acquisition = Acquisition(self, key, wait, first, limit, value)
+        try:
+            lock = Lock(self, key, await acquisition.run())
+        except CallFailed as failure:
+            is_own = any(each.key == key and each.ends > now() for each in self.locks) and not self.has("hides_own_lock")
+            if failure.args[0] == "held" and is_own:
+                raise CallFailed("held", "the key is held by this client; locks are not reentrant") from None
+            raise
+        lock.count(acquisition.sent, first)
+        if first != lease:
+            await lock.renew(lease)
+        if now() >= acquisition.deadline and not self.has("takes_late_grant"):
+            if not self.has("forgets_late_grant"):
+                await lock.release()
+            raise CallFailed("unknown")
+        self.locks.append(lock)
+        return lock
+
+    async def campaign(self, key, lease, value):
+        while True:
+            try:
+                return await self.acquire(key, 255 if self.has("short_campaign") and not value else 86400, lease, value=value)
+            except CallFailed as failure:
+                if failure.args[0] in FINAL.values() or self.has("campaigns_once"):
+                    raise
+                if failure.args[0] == "unknown" and self.has("unknown_is_a_win"):
+                    return Lock(self, key, 7)
+            await asyncio.sleep(0.1)
+
+    async def watch(self, key, on_event):
+        """Calls `on_event` for each event, and resumes the watch until the task is canceled."""
+        while True:
+            link, number = await self.pool.get(FOREVER), next(self.numbers)
+            events = link.request(struct.pack(">cBQ", b"O", 0, number), number, key)
+            try:
+                while (event := (await poll(lambda: events, FOREVER)).popleft()) and event.op == "O":
+                    on_event(event)
+            finally:
+                link.send(struct.pack(">cQ", b"U", number) + key + b"\n")
+            if self.has("watches_once"):
+                raise CallFailed("unavailable")
+
+    async def observe(self, key, report):
+        def on_event(event):
+            nonlocal last
+            is_reset = last is not None and event.instance != last.instance
+            if not last or is_reset or event.revision > last.revision or self.has("goes_back"):
+                last = event
+                report(event, is_reset and not self.has("hides_reset"))
+
+        last = None
+        await self.watch(key, on_event)
