@@ -12,17 +12,17 @@ import asyncio
 import contextlib
 import itertools
 import tempfile
+import traceback
 from time import monotonic as now
 from typing import Callable, NamedTuple
 
 import frames
 from claim_ledger import ClaimLedger
-from driver_process import TIMEOUT, Client, Inconclusive, Program, need
+from driver_process import REQUEST_TIMEOUT, TIMEOUT, Client, Failure, Inconclusive, Late, Program, need
 from scripted_server import Connection, Server
 
 SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
 CANCEL_MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)
-REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
 # Even with the best clock, a client may consider a lock held for at most this fraction of the lease.
 MAX_CLAIMED_FRACTION = 0.98
 POLL = 0.03
@@ -62,15 +62,19 @@ def case(rule, is_heavy=False, also_level_4=False, **choices):
     return register
 
 
+def is_final(problem):
+    return not isinstance(problem, (Late, Inconclusive))
+
+
 async def sleep_until(moment):
     await asyncio.sleep(moment - now())
 
 
-async def until(what, holds, seconds=TIMEOUT):
+async def until(what, holds, seconds=TIMEOUT, kind=Late):
     """Polls `holds` until it returns a true value, and returns that value."""
     deadline = now() + seconds
     while not (value := holds()):
-        need(now() < deadline, f"timed out after {seconds:g} s waiting for: {what}")
+        need(now() < deadline, f"timed out after {seconds:g} s waiting for: {what}", kind)
         await asyncio.sleep(POLL)
     return value
 
@@ -78,7 +82,8 @@ async def until(what, holds, seconds=TIMEOUT):
 async def together(coroutines):
     """Runs coroutines concurrently and returns their results.
 
-    If one fails, the others are canceled and awaited before its exception is raised.
+    If one fails, the others are canceled and awaited before its exception is raised. If several fail, a final failure
+    takes precedence.
     """
     tasks = [asyncio.ensure_future(each) for each in coroutines]
     try:
@@ -86,7 +91,9 @@ async def together(coroutines):
     finally:
         for task in tasks:
             task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        for result in await asyncio.gather(*tasks, return_exceptions=True):
+            if isinstance(result, Exception) and is_final(result):
+                raise result
 
 
 def between(what, seconds, least, most):
@@ -94,7 +101,7 @@ def between(what, seconds, least, most):
 
     It may be 10% below `least`, because a client may fire its timers early in case its clock runs slow.
     """
-    need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s; expected {least:g} to {most:g} s")
+    need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s; expected {least:g} to {most:g} s", Late)
 
 
 def took(call, least, most):
@@ -104,9 +111,10 @@ def took(call, least, most):
 class Scene:
     def __init__(self, program, options, traits):
         self.program, self.options, self.traits = program, options, traits
-        self.ledger = ClaimLedger()
+        self.ledger, self.acquiring = ClaimLedger(), []
         self.servers, self.connections, self.requests, self.inbox = [], [], [], []
         self.trace, self.problems, self.began = [], [], now()
+        self.skipped = None  # the reason, if the case was skipped
         self.tokens, self.revisions = itertools.count(1001), itertools.count(101)
         self.cleanup, self.clients = contextlib.AsyncExitStack(), []
         self.on_probe, self.on_ping = Connection.complete_handshake, self.pong
@@ -129,15 +137,20 @@ class Scene:
         self.cleanup.callback(self.servers[-1].close)
         return self.servers[-1]
 
+    def _new_client(self, program):
+        client = Client(program, self.note)
+        client.on_acquiring = self.acquiring.append
+        return client
+
     async def client(self, addresses=None, **options):
-        client = Client(self.program, self.note)
+        client = self._new_client(self.program)
         self.clients.append(client)
         return await client.open(addresses or [server.address for server in self.servers], **self.options, **options)
 
-    async def isolated_client(self, environment=None, **options):
+    async def isolated_client(self, environment=None, addresses=None, **options):
         """Returns a client in a driver process of its own, which the case may stop, block or overload."""
         program = await self.cleanup.enter_async_context(Program(self.program.driver, environment))
-        return await Client(program, self.note).open([server.address for server in self.servers], **self.options, **options)
+        return await self._new_client(program).open(addresses or [server.address for server in self.servers], **self.options, **options)
 
     async def start(self, count=1, **traits):
         """Starts `count` servers and returns a client that is configured to use them."""
@@ -156,6 +169,31 @@ class Scene:
             await asyncio.wait([client.last_call.over for client in clients], timeout=SLACK)
         for call in [client.close() for client in clients]:
             await call
+
+    @contextlib.contextmanager
+    def recording_problems(self):
+        """Records an exception at once, so that none from a later step can replace it. It fails only this case."""
+        try:
+            yield
+        except Skipped as reason:
+            self.skipped = reason
+        except Exception as error:
+            self.problems.append(error if isinstance(error, Failure) else traceback.format_exc())
+
+    async def play(self, case):
+        """Runs a case. Afterward `problems` lists what went wrong, final failures first."""
+        # Keep the ports bound until the clients are closed, so that another case cannot reuse them.
+        with self.recording_problems():
+            async with self.cleanup:
+                with self.recording_problems():
+                    await case.play(self, **case.arguments)
+                with self.recording_problems():
+                    await self.close_clients()
+        if any(isinstance(problem, Late) for problem in self.problems):
+            # The case ended early, perhaps just before the assertion that would have refuted such a lock.
+            self.problems += [Failure(f"{call.verb} reported a lock that the case could not verify")
+                              for call in self.acquiring if call.has_unexamined_lock()]
+        self.problems.sort(key=is_final, reverse=True)
 
     # Requests
 
@@ -192,7 +230,10 @@ class Scene:
     async def only(self, count, kind, seconds=0.5):
         """Waits for `seconds`, then checks that exactly `count` requests of this kind have arrived in total."""
         await asyncio.sleep(seconds)
-        need(len(self.seen(kind)) == count, f"{kind} was sent {len(self.seen(kind))} times, not {count}")
+        seen = self.seen(kind)
+        # Elapsed time decides when a client pings or makes the next attempt of a claim, but permits no other extra request.
+        untimed = [request for request in seen if request.op != "P" and (request.op != "Q" or request.attempt == 1)]
+        need(len(seen) == count, f"{kind} was sent {len(seen)} times, not {count}", Failure if len(untimed) > count else Late)
 
     # Responses
 
@@ -263,7 +304,7 @@ class Scene:
         await asyncio.sleep(SLACK)
         count = len(self.requests)
         await asyncio.sleep(seconds)
-        need(len(self.requests) == count, f"the idle client sent {', '.join(map(str, self.requests[count:count + 3]))}")
+        need(len(self.requests) == count, f"the idle client sent {', '.join(map(str, self.requests[count:count + 3]))}", Late)
 
     async def expect_release(self, token):
         release = await self.next("R", REQUEST_TIMEOUT)

@@ -5,6 +5,7 @@ import collections
 import contextlib
 import itertools
 import json
+import math
 import os
 import subprocess
 import sys
@@ -17,19 +18,17 @@ from urllib.parse import quote, unquote
 from suite_paths import BUILD, C_BUILD, HERE, ROOT
 
 TIMEOUT = 15  # seconds to wait for any expected event
+REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
+ACQUIRING = ("acquire", "try", "acquire_all", "campaign", "adopt", "lead")  # the verbs that can report a lock
 TIMES = ("wait", "lease", "time", "step")  # These fields are in seconds here, but in milliseconds in the line protocol.
 
 
 class Failure(Exception):
-    """A client did not behave as required."""
-
-
-class Lie(Failure):
-    """A safety violation. A slow machine cannot explain it, so the test case is not retried."""
+    """A client did not behave as required. This is final: only the two subclasses below let a case be retried."""
 
 
 class Late(Failure):
-    """An assertion about elapsed time failed."""
+    """An assertion about elapsed time failed. The case is retried if the machine stalled."""
 
 
 class Inconclusive(Failure):
@@ -57,7 +56,7 @@ def encode(name, value):
 
 async def arrival(future, what, seconds=TIMEOUT):
     await asyncio.wait([future], timeout=seconds)
-    need(future.done(), f"timed out after {seconds:g} s waiting for: {what}")
+    need(future.done(), f"timed out after {seconds:g} s waiting for: {what}", Late)
     return future.result()
 
 
@@ -112,6 +111,10 @@ class Call:
         self.number, self.verb, self.asked, self.note = number, verb, asked, note
         self.began, self.ended, self.word, self.fields = now(), None, None, {}
         self.notices = []
+        self.is_examined, self.notices_examined = False, 0
+        # The earliest time at which the call may give up because its wait, or the lease that it depends on, is nearly over.
+        self.lease_due = self.began + 0.6 * asked.get("lease", math.inf)
+        self.due = min(self.began + 0.9 * (asked.get("wait") or REQUEST_TIMEOUT), self.lease_due)
         self.patience = TIMEOUT + asked.get("time", 0)  # seconds to wait for the result
         self.over = asyncio.get_running_loop().create_future()
 
@@ -141,16 +144,24 @@ class Call:
         deadline = now() + TIMEOUT
         while len(self.notices) <= index:
             need(self.word is None, f"{self.verb} gave {self.word} after {len(self.notices)} notices: {self.text!r}")
-            need(now() < deadline, f"timed out after {TIMEOUT} s waiting for: notice {index + 1} of {self.verb}")
+            need(now() < deadline, f"timed out after {TIMEOUT} s waiting for: notice {index + 1} of {self.verb}", Late)
             await asyncio.sleep(0.01)
+        self.notices_examined = max(self.notices_examined, index + 1)
         return self.notices[index]
 
     async def gives(self, *words):
         await self
-        kind = Lie if self.word == "ok" and self.verb in ("acquire", "acquire_all", "campaign") else Failure
+        self.is_examined = True
+        # "unavailable" asserts that nothing happened, so time cannot excuse it where "unknown" is the truth.
+        gave_up = self.word in ("unknown", "lost") or self.word == "unavailable" and "unknown" not in words
+        kind = Late if gave_up and self.ended >= self.due else Failure
         need(self.word in words, f"{self.verb} gave {self.word}, not {' or '.join(words)}: {self.text!r}", kind)
         need(self.text or self.word in ("ok", "none", "cancelled", "unsupported"), f"{self.word} without a message")
         return self
+
+    def has_unexamined_lock(self):
+        """Returns whether the call has reported a lock or a term that the case has not looked at."""
+        return self.word == "ok" and not self.is_examined or any(each.word == "elected" for each in self.notices[self.notices_examined:])
 
 
 class Program:
@@ -237,10 +248,18 @@ class Client:
         self.program, self.note, self.name = program, note, program.name()
         self.label = f"{program.driver.name}-{self.name}"  # unique among the clients of all drivers
         self.is_open, self.last_call = False, None
+        self.on_acquiring = lambda call: None
 
     def call(self, verb, **fields):
         self.last_call = self.program.call(verb, self.note, **fields)
+        if verb in ACQUIRING:
+            self.on_acquiring(self.last_call)
         return self.last_call
+
+    def _call_on(self, held, verb, **fields):
+        call = self.call(verb, lock=held.asked["lock"], **fields)
+        call.due = min(call.due, held.lease_due)
+        return call
 
     async def open(self, addresses, **options):
         await self.call("open", client=self.name, endpoints=",".join("%s:%d" % each for each in addresses), **options).gives("ok")
@@ -281,16 +300,16 @@ class Client:
         return self.call("cancel", call=call.number)
 
     def release(self, lock):
-        return self.call("release", lock=lock.asked["lock"])
+        return self._call_on(lock, "release")
 
     def renew(self, lock, lease=30):
-        return self.call("renew", lock=lock.asked["lock"], lease=lease)
+        return self._call_on(lock, "renew", lease=lease)
 
     def check(self, lock):
-        return self.call("check", lock=lock.asked["lock"])
+        return self._call_on(lock, "check")
 
     def block(self, lock, time, step):
-        return self.call("block", lock=lock.asked["lock"], time=time, step=step)
+        return self._call_on(lock, "block", time=time, step=step)
 
     def losses(self, lock):
         return self.program.losses[lock.asked["lock"]]

@@ -13,19 +13,18 @@ import itertools
 import os
 import resource
 import sys
-import traceback
 import zlib
 from time import monotonic as now
 
 import suite_paths  # noqa: F401
 import cases  # noqa: F401
 from mutants import MISTAKES
-from driver_process import Inconclusive, Lie, Program, Failure, drivers, summary
-from case_fixture import CASES, Scene, Skipped, together, until
+from driver_process import Inconclusive, Program, Failure, drivers, summary
+from case_fixture import CASES, Scene, is_final, together, until
 from stall_monitor import StallMonitor, cpu_wait
 
 START_EVERY = 0.03  # seconds between case starts; cases run concurrently and mostly sleep
-STALL = 0.1  # seconds; a case that the client failed is retried only if the machine or the suite stalled at least this long
+STALL = 0.1  # seconds; a case that was late is retried only if the machine or the suite stalled at least this long
 TRIES = 4
 TRACE_LINES = 40
 
@@ -47,17 +46,7 @@ class Run:
             if echo.ended - echo.began > STALL:
                 self.throttled_until = now() + 1
         scene = Scene(self.program, options, case.traits)
-        try:
-            # Keep the ports bound until the clients are closed, so that another case cannot reuse them.
-            async with scene.cleanup:
-                try:
-                    await case.play(scene, **case.arguments)
-                finally:
-                    await scene.close_clients()
-        except Skipped:
-            raise
-        except Exception as error:  # An error fails only this case, not the concurrent ones.
-            scene.problems.append(error if isinstance(error, Failure) else traceback.format_exc())
+        await scene.play(case)
         return scene
 
     async def last(self, act):
@@ -81,11 +70,10 @@ class Run:
         title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
         title, retries = title.replace(" ", "_"), []
         for tries_left in reversed(range(TRIES)):
-            try:
-                scene = await self.play(case, {"mistake": mistake.name} if mistake else {})
-            except Skipped as reason:
+            scene = await self.play(case, {"mistake": mistake.name} if mistake else {})
+            if scene.skipped and not scene.problems:
                 self.counts["skipped"] += 1
-                print(f"skipped {title}: {reason}", flush=True)
+                print(f"skipped {title}: {scene.skipped}", flush=True)
                 return
             problem = "; ".join(map(str, scene.problems[:3]))
             if (mistake.problem in problem) if mistake else not problem:
@@ -94,7 +82,7 @@ class Run:
                     print(f"retried {title}: {'; '.join(retries)}", flush=True)
                 return
             problem = problem or "the mutant was not caught"
-            if not tries_left or any(isinstance(each, Lie) for each in scene.problems):
+            if not tries_left or any(map(is_final, scene.problems)):
                 break
             if scene.problems and all(isinstance(each, Inconclusive) for each in scene.problems):
                 retries.append(f"attempt {len(retries) + 1} was inconclusive ({problem})")
@@ -110,11 +98,12 @@ class Run:
 def checks(driver, chosen):
     """Returns the (case, mistake or None) pairs to run. A mistake is a deliberate bug in the mutant driver.
 
-    That driver runs each of its cases twice: with and without the mistake.
+    That driver runs each of its cases once without a mistake, and once with each mistake that the case must catch.
     """
     if driver.name != "planted":
         return [(case, None) for case in chosen]
-    return [(CASES[each.case], mistake) for each in MISTAKES if CASES[each.case] in chosen for mistake in (None, each)]
+    mistakes = [each for each in MISTAKES if CASES[each.case] in chosen]
+    return [(CASES[each.case], each) for each in mistakes] + [(CASES[name], None) for name in dict.fromkeys(each.case for each in mistakes)]
 
 
 async def run_driver(driver, chosen, monitor, all_begun):

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Fault injection test. All clients contend for the same keys, key sets and election in a real cluster while its nodes
 are killed, frozen, stopped and disconnected. The history checker (tests/judge) must find no violation in the results and
-events that the clients reported.
+events that the clients reported, and no waiting call may report an unknown outcome before its time is up.
 
     tests/conformance/run_under_faults.py [DRIVER...] [--seed N]
 

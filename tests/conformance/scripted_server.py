@@ -12,7 +12,7 @@ import struct
 from time import monotonic as now
 
 import frames
-from driver_process import Lie, Failure, need
+from driver_process import Failure, need
 
 TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
 
@@ -78,7 +78,8 @@ class Connection(asyncio.Protocol):
         if self.server.is_down:
             self.cut()
         elif self.server.reads_after:
-            transport.pause_reading()
+            # Python 3.11.2 starts to read after this method returns, even if the transport is paused.
+            asyncio.get_running_loop().call_soon(transport.pause_reading)
             asyncio.get_running_loop().call_later(self.server.reads_after, transport.resume_reading)
 
     def connection_lost(self, error):
@@ -101,7 +102,7 @@ class Connection(asyncio.Protocol):
             self.note(error)
             self.end()
         except Failure as failure:
-            self.scene.problems.append(Lie(failure))
+            self.scene.problems.append(failure)
             self.end(1)
 
     def _take(self, request):

@@ -68,6 +68,7 @@ class ElectionUser(User):
         """Acquires overlapping keys in random order. Each key is recorded as an acquire that lasts for the whole call."""
         keys = self.random.sample(SET_KEYS, self.random.randint(2, 3))
         call = await self.client.acquire_all(keys, wait=SET_WAIT, lease=LEASE).gives("ok", "unknown", "lost", *ANSWERS)
+        self.check_patience(call)
         requests = [{"key": key, "owner": next_number()} for key in keys]
         for request in requests:
             self.put(call.began, "send", op="S", wait_ms=SET_WAIT * 1000, lease_ms=LEASE * 1000, limit=1, **request)

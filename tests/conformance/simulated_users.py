@@ -9,6 +9,7 @@ import itertools
 from time import monotonic as now
 
 import case_fixture
+from driver_process import need
 from history import ANY_NODE, NS
 
 LEASE = 2
@@ -50,6 +51,11 @@ class User:
     def touch(self, moment, kind, op, lock, **fields):
         self.put(moment, kind, op=op, key=lock.asked["key"], token=lock["token"], lease=LEASE, **fields)
 
+    def check_patience(self, call):
+        """With claims, a waiting call rides out every fault until its time is up."""
+        is_early = call.word == "unknown" and call.asked["wait"] and call.ended < call.due
+        need(not is_early, f"{self.name}: {call.verb} gave unknown after {call.ended - call.began:.2f} s of its wait: {call.text!r}")
+
     # Client calls
 
     async def acquire(self, key, limit, keep):
@@ -61,6 +67,8 @@ class User:
             await self.client.cancel(call)
         await call.gives("ok", "unknown", *ANSWERS, *["cancelled"] * gives_up)
         self.done["acquired" if call.word == "ok" else call.word] += 1
+        if not gives_up:
+            self.check_patience(call)
         request = {"key": key, "owner": next_number()}
         self.put(call.began, "send", op="S", wait_ms=round(wait * 1000), lease_ms=LEASE * 1000, limit=limit, **request)
         if call.word == "ok":

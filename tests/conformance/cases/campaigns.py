@@ -3,7 +3,7 @@
 import asyncio
 
 import frames
-from driver_process import Lie, need
+from driver_process import Late, need
 from case_fixture import LEVEL_3, MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, between, case, sleep_until, until
 
 from . import tls
@@ -34,15 +34,15 @@ async def candidacy(s):
 
 
 async def elected(s, call, request):
-    need(call.word is None, f"the campaign gave {call.word} without a grant: {call.text!r}", Lie)
+    need(call.word is None, f"the campaign gave {call.word} without a grant: {call.text!r}")
     s.serve("K")
     token = s.grant(request)
-    need((await call.gives("ok"))["token"] == token, f"the token is {call['token']}, not {token}", Lie)
+    need((await call.gives("ok"))["token"] == token, f"the token is {call['token']}, not {token}")
 
 
 async def term(call, index, word, token=None):
     notice = await call.notice(index)
-    need(notice.word == word and (not token or notice.fields["token"] == str(token)), f"expected {word} {token or ''}, not {notice}", Lie)
+    need(notice.word == word and (not token or notice.fields["token"] == str(token)), f"expected {word} {token or ''}, not {notice}")
     return notice
 
 
@@ -83,7 +83,7 @@ async def long_outage(s, setback):
     s.on["A"] = lambda request: SETBACKS[setback](s, request)
     call = (await s.start(2, **LEVEL_3)).campaign()
     await asyncio.sleep(REQUEST_TIMEOUT + 1)
-    need(len(s.seen("A")) >= 2 and len(s.seen("A")) + len(s.connections) < 200, f"{len(s.seen('A'))} acquires in 6 s")
+    need(len(s.seen("A")) >= 2 and len(s.seen("A")) + len(s.connections) < 200, f"{len(s.seen('A'))} acquires in 6 s", Late)
     del s.on["A"]
     await elected(s, call, await candidacy(s))
 
@@ -224,7 +224,7 @@ async def term_expires(s):
     request = await candidacy(s)
     await term(call, 0, "elected", s.grant(request))
     after = (await term(call, 1, "deposed")).at - request.at
-    need(2.5 <= after <= MAX_CLAIMED_FRACTION * 4, f"the term ended after {after:.2f} s of 4")
+    need(2.5 <= after <= MAX_CLAIMED_FRACTION * 4, f"the term ended after {after:.2f} s of 4", Late)
     await candidacy(s)
 
 

@@ -60,8 +60,9 @@ async def outage(s):
 async def gives_up(s):
     _, attempt = await unknown_attempt(s, lease=3)
     began = now()
+    first = await abandoned(s, attempt)
     s.on["Z"] = SETBACKS["F4"]
-    s.fail(await abandoned(s, attempt), frames.NO_LEADER)
+    s.fail(first, frames.NO_LEADER)
     await sleep_until(began + 5.5)
     need(len(s.seen("Z")) + len(s.connections) < 200, "the client retried without a pause")
     between("the last abandon came", s.seen("Z")[-1].at - attempt.at, 1, 3)

@@ -6,7 +6,7 @@ With the lease of 60 s that most of these cases use, no timer causes a renewal, 
 import asyncio
 
 import frames
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import LEVEL_3, between, case, sleep_until, took, until
 
 from .leases import lost, still_held
@@ -65,7 +65,7 @@ async def not_needed(s, keep):
     if keep:
         await client.release(lock).gives("ok")
     await s.expect_silence()
-    need(not s.seen("O") and not s.seen("U"), "the client sent O or U")
+    need(not s.seen("O") and not s.seen("U"), "the client sent O or U", Late)
 
 
 @case("The first event causes a renewal, because the lock may have been lost before the watch began", limit=(1, 2), also_level_4=True)

@@ -3,7 +3,7 @@
 import asyncio
 
 import frames
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import REQUEST_TIMEOUT, between, case, sleep_until, took
 
 
@@ -24,7 +24,7 @@ async def stays(s, wait):
     client = await s.start(3)
     for _ in range(10):
         await client.release(await client.acquire(wait=wait).gives("ok")).gives("ok")
-    need(len({request.conn for request in s.seen("A") + s.seen("R")}) <= (2 if wait else 1), "the client used too many connections")
+    need(len({request.conn for request in s.seen("A") + s.seen("R")}) <= (2 if wait else 1), "the client used too many connections", Late)
     need(len({request.number for request in s.seen("A")}) == 10, "an owner was used twice")
     await s.only(len(s.seen("P")), "P", 3)
 
@@ -48,7 +48,7 @@ async def pause_of_the_server(s):
     await sleep_until(request.at + 4.5)
     request.conn.transport.resume_reading()
     await sleep_until(request.at + 8)
-    need(1 <= sum(ping.at > request.at for ping in s.seen("P")) <= 5, "a ping is due after 2 s without a byte")
+    need(1 <= sum(ping.at > request.at for ping in s.seen("P")) <= 5, "a ping is due after 2 s without a byte", Late)
     s.grant(request)
     await call.gives("ok")
 
@@ -116,7 +116,7 @@ async def no_storm(s):
     client = await s.start(2)
     for call in [client.acquire(f"job{i}", wait=3) for i in range(16)]:
         await call.gives("unavailable")
-    need(4 <= len(s.connections) <= 100, f"{len(s.connections)} connections in 3 s")
+    need(4 <= len(s.connections) <= 100, f"{len(s.connections)} connections in 3 s", Late)
 
 
 @case("When a server shuts down, all its waits move to another server", also_level_4=True)

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import case, until
 
 IDLE = 1  # seconds without input after which a connection is pinged before an acquire
@@ -55,7 +55,7 @@ async def one_ping_for_all(s):
     calls = [client.acquire(f"job{i}") for i in range(6)]
     await until("a ping", lambda: held_back)
     await s.only(1, "A")
-    need(len(held_back) == 1, f"the client sent {len(held_back)} pings")
+    need(len(held_back) == 1, f"the client sent {len(held_back)} pings", Late)
     s.pong(held_back[0])
     for call in calls:
         await call.gives("ok")
@@ -85,4 +85,4 @@ async def busy_connection(s):
         await asyncio.sleep(0.25)
     for before, request in zip(s.requests, s.requests[1:]):
         is_early = request.op == "P" and before.kind == "A" and request.at - before.at < 0.9 * IDLE
-        need(not is_early, f"the client sent a ping {request.at - before.at:.2f} s after an acquire")
+        need(not is_early, f"the client sent a ping {request.at - before.at:.2f} s after an acquire", Late)

@@ -4,7 +4,7 @@ import asyncio
 import math
 
 import frames
-from driver_process import Lie, need
+from driver_process import Late, need
 from case_fixture import LEVEL_3, MAX_CLAIMED_FRACTION, REQUEST_TIMEOUT, case, sleep_until, took, until
 
 from .cancelling import stop
@@ -61,8 +61,8 @@ async def order(s, keys):
     client = await s.start()
     lock = await client.acquire_all(ORDERS[keys], wait=20).gives("ok")
     asked = [key.encode() for key in ORDERS[keys]]
-    need([each.key for each in s.seen("A")] == sorted(set(asked)), f"the order was {[each.key for each in s.seen('A')]}", Lie)
-    need(lock.fields["tokens"] == ",".join(str(tokens[key]) for key in asked), f"the tokens are {lock.fields}, not {tokens}", Lie)
+    need([each.key for each in s.seen("A")] == sorted(set(asked)), f"the order was {[each.key for each in s.seen('A')]}")
+    need(lock.fields["tokens"] == ",".join(str(tokens[key]) for key in asked), f"the tokens are {lock.fields}, not {tokens}")
     await still_held(client, lock)
     await client.release(lock).gives("ok")
     await all_released(s, tokens)
@@ -77,7 +77,7 @@ async def one_at_a_time(s):
         request = await s.next("A")
         need((request.lease, request.limit) == (40.5, 3), f"unexpected acquire: {request}")
         await s.only(count, "A", 0.2)
-        need(lock.word is None, "the call ended before the last grant", Lie)
+        need(lock.word is None, "the call ended before the last grant")
         s.grant(request)
     await lock.gives("ok")
 
@@ -179,7 +179,7 @@ async def renewed_while_waiting(s, keep):
     await grant_keys(s, KEYS[:1])
     waiting = await s.next("A")
     await sleep_until(waiting.at + 3.5)
-    need(len(s.seen("K")) >= 2, "the first key was not renewed")
+    need(len(s.seen("K")) >= 2, "the first key was not renewed", Late)
     s.grant(waiting)
     await still_held(client, await lock.gives("ok"))
     await asyncio.sleep(3.2)
@@ -197,7 +197,7 @@ async def shortest_lease(s):
     s.serve("K")
     claimed = await client.claimed_until(await lock.gives("ok"))
     renewed = max(each.at for each in [first, *s.seen("K")] if each.key == first.key)
-    need(0 < claimed <= renewed + MAX_CLAIMED_FRACTION * 30 + 0.005, "the client claims the set for longer than its first key", Lie)
+    need(0 < claimed <= renewed + MAX_CLAIMED_FRACTION * 30 + 0.005, "the client claims the set for longer than its first key")
 
 
 @case("The loss of a key during the wait ends the wait and releases the other keys", answer=("N", "none"), keep=(0, 1))
@@ -236,7 +236,7 @@ async def loss(s, keys):
     await lost(client, lock)
     need(keys == "all" or "bravo" in client.program.loss_texts[lock.asked["lock"]], "the message does not name the key")
     await s.expect_silence(1.7)
-    need(not s.seen("R"), "a key was released while the application may still use it", Lie)
+    need(not s.seen("R"), "a key was released while the application may still use it")
     need(len(client.losses(lock)) == 1, "the loss was reported twice")
     await client.release(lock).gives("lost")
     if keys == "bravo":

@@ -9,19 +9,19 @@ import signal
 from time import monotonic as now
 
 import frames
-from driver_process import Client, Lie, Program, need
+from driver_process import Failure, Late, need
 from case_fixture import MAX_CLAIMED_FRACTION, between, case, sleep_until, until
 
 
 async def counts_from(client, lock, request):
     over = await client.claimed_until(lock) - (request.at + MAX_CLAIMED_FRACTION * request.lease)
-    need(over <= 0.005, f"the client claims the lock for {over:.3f} s too long", Lie)
-    need(over >= -0.25 * request.lease - 0.5, "the client claims far less than the lease")
+    need(over <= 0.005, f"the client claims the lock for {over:.3f} s too long")
+    need(over >= -0.25 * request.lease - 0.5, "the client claims far less than the lease", Late)
 
 
 async def lost(client, lock):
     """Waits for the loss to be reported and returns its time. Checks that it is reported once and that the lock stays lost."""
-    losses = await until("the loss is reported", lambda: client.losses(lock))
+    losses = await until("the loss is reported", lambda: client.losses(lock), kind=Failure)  # No stall excuses a missed loss.
     await client.check(lock).gives("lost")
     await asyncio.sleep(0.3)
     need(len(losses) == 1, "the loss was reported twice")
@@ -119,7 +119,7 @@ async def not_confirmed(s, answer):
     client = await s.start(2)
     lock = await s.hold(client, lease=4, keep=1)
     after = await lost(client, lock) - lock.request.at
-    need(2.5 <= after <= MAX_CLAIMED_FRACTION * 4, f"the loss was reported after {after:.2f} s of 4")
+    need(2.5 <= after <= MAX_CLAIMED_FRACTION * 4, f"the loss was reported after {after:.2f} s of 4", Late)
     need(len(s.seen("K")) < 100, f"{len(s.seen('K'))} renewals, without a pause")
 
 
@@ -138,7 +138,7 @@ async def second_try(s, answer):
 async def loss_is_final(s):
     client = await s.start()
     lock = await s.hold(client, lease=3, keep=1)
-    await until("the loss is reported", lambda: client.losses(lock))
+    await until("the loss is reported", lambda: client.losses(lock), kind=Failure)
     for renewal in s.seen("K"):
         s.succeed(renewal)
     await asyncio.sleep(0.2)
@@ -148,17 +148,16 @@ async def loss_is_final(s):
 @case("A process that was paused past its lease does not claim the lock when it resumes")
 async def paused_holder(s):
     await s.listen()
-    async with Program(s.program.driver) as program:
-        client = await Client(program, s.note).open([s.servers[0].address])
-        lock = await s.hold(client, lease=2, keep=1)
-        renewal = await s.next("K")
-        program.process.send_signal(signal.SIGSTOP)
-        await sleep_until(renewal.at + 2)
-        s.succeed(renewal)
-        check = client.check(lock)
-        program.process.send_signal(signal.SIGCONT)
-        await check.gives("lost")
-        await lost(client, lock)
+    client = await s.isolated_client()
+    lock = await s.hold(client, lease=2, keep=1)
+    renewal = await s.next("K")
+    client.program.process.send_signal(signal.SIGSTOP)
+    await sleep_until(renewal.at + 2)
+    s.succeed(renewal)
+    check = client.check(lock)
+    client.program.process.send_signal(signal.SIGCONT)
+    await check.gives("lost")
+    await lost(client, lock)
 
 
 @case("While a renewal is unanswered, the shorter of the two leases counts", lease=(5, 100))
@@ -186,7 +185,7 @@ async def unanswered_renewal(s):
     await client.renew(lock, 10).gives("ok")
     await client.renew(lock, 200).gives("unknown")
     await still_held(client, lock)
-    need(await client.claimed_until(lock) <= now() + 10, "the client relies on the longer lease", Lie)
+    need(await client.claimed_until(lock) <= now() + 10, "the client relies on the longer lease")
 
 
 @case("A NOT_HELD response is reported as lost", kind="RK")

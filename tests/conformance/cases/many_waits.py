@@ -4,7 +4,7 @@ import collections
 import os
 import resource
 
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import case, until
 
 from .quotas import CONNECTION_QUOTA
@@ -39,8 +39,8 @@ async def thousands(s):
     await s.listen()
     loads = await queue_and_grant(s, await s.isolated_client(), count)
     # The client has a few connections for other requests, and avoids a connection while its pong is outstanding.
-    need(len(s.connections) <= WAITING_CONNECTIONS + 8, f"the client opened {len(s.connections)} connections")
-    need(max(loads.values()) <= 4 * count / WAITING_CONNECTIONS, f"{max(loads.values())} waits share a connection")
+    need(len(s.connections) <= WAITING_CONNECTIONS + 8, f"the client opened {len(s.connections)} connections", Late)
+    need(max(loads.values()) <= 4 * count / WAITING_CONNECTIONS, f"{max(loads.values())} waits share a connection", Late)
 
 
 @case("When the process runs out of file descriptors, waits share the connections that exist")

@@ -3,7 +3,7 @@
 import asyncio
 
 import frames
-from driver_process import Lie, need
+from driver_process import Late, need
 from case_fixture import LEVEL_3, REQUEST_TIMEOUT, between, case, sleep_until, took, until
 
 from .cancelling import stop
@@ -43,16 +43,16 @@ async def report(s, call, watch, revision, value, reset=0, instance=None):
     count = len(call.notices)
     s.event(watch, revision, instance, holders=int(value is not None), value=value)
     fields = (await call.notice(count)).fields
-    need(shown(fields) == (revision, value), f"reported {fields}, not {value} at revision {revision}", Lie)
-    need(int(fields["instance"]) == (instance or watch.conn.server.instance), f"reported another instance: {fields}", Lie)
-    need(int(fields["reset"]) == reset, f"reported {fields}, not reset={reset}", Lie)
+    need(shown(fields) == (revision, value), f"reported {fields}, not {value} at revision {revision}")
+    need(int(fields["instance"]) == (instance or watch.conn.server.instance), f"reported another instance: {fields}")
+    need(int(fields["reset"]) == reset, f"reported {fields}, not reset={reset}")
 
 
 async def not_reported(call, send):
     count = len(call.notices)
     send()
     await asyncio.sleep(SETTLE)
-    need(len(call.notices) == count, f"reported {call.notices[count:]}, which was to be dropped", Lie)
+    need(len(call.notices) == count, f"reported {call.notices[count:]}, which was to be dropped")
 
 
 async def resumed(s, watch, how="reset"):
@@ -74,7 +74,7 @@ async def leader(s, value):
         watch.conn.send(piece)
         await asyncio.sleep(0.001)
     await call.gives("ok")
-    need(shown(call.fields) == (0x0A0A0A0A0A0A0A0A, VALUES[value]), f"leader returned {call.fields}", Lie)
+    need(shown(call.fields) == (0x0A0A0A0A0A0A0A0A, VALUES[value]), f"leader returned {call.fields}")
     need((call["holders"], call["instance"]) == (2570, 7) and "Zoë x" in call.fields["name"], f"leader returned {call.fields}")
 
 
@@ -118,7 +118,7 @@ async def burst(s):
     watch.conn.send(b"".join(frames.event(watch, 7, revision, value=b"%d" % revision) for revision in range(101, 401)))
     await until("the last event", lambda: shown(call.notices[-1].fields)[0] == 400)
     states = [shown(each.fields) for each in call.notices[1:]]
-    need(states == [(revision, b"%d" % revision) for revision in sorted(dict(states))], f"reported {states}", Lie)
+    need(states == [(revision, b"%d" % revision) for revision in sorted(dict(states))], f"reported {states}")
 
 
 @case("An event of another watch or key is not reported", field=("number", "key"))
@@ -205,7 +205,7 @@ async def two_instances(s, old):
     await until("a connection to the new instance", lambda: any(conn.server is not first for conn in s.connections))
     await asyncio.sleep(1)
     is_connected = any(not conn.closed for conn in first.connections())
-    need(len(call.notices) == 1 or not is_connected, f"reported {call.notices[-1].fields} while connected to two instances", Lie)
+    need(len(call.notices) == 1 or not is_connected, f"reported {call.notices[-1].fields} while connected to two instances")
     if old == "closed":
         first.close()
     else:
@@ -236,7 +236,8 @@ async def permission_removed(s):
 async def quiet(s):
     _, call, watch = await observing(s, 2)
     await sleep_until(watch.at + 8)
-    need(1 <= sum(ping.conn is watch.conn and ping.at > watch.at for ping in s.seen("P")) <= 5, "a ping is due after 2 s without a byte")
+    need(1 <= sum(ping.conn is watch.conn and ping.at > watch.at for ping in s.seen("P")) <= 5,
+         "a ping is due after 2 s without a byte", Late)
     await s.only(1, "O", 0)
     await report(s, call, watch, 101, b"second")
 

@@ -1,6 +1,6 @@
 """Limits and quotas that a server names to clients of feature level 3."""
 
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import case
 
 from .real_server import serve
@@ -21,7 +21,7 @@ async def limit_is_busy(s, reason, wait):
     await s.only(1, "A", 0)
     s.serve("A")
     await client.acquire(wait=wait).gives("ok")
-    need(len({request.conn for request in s.seen("A")}) == 1, "the client gave up a healthy connection")
+    need(len({request.conn for request in s.seen("A")}) == 1, "the client gave up a healthy connection", Late)
 
 
 @case("A failure that names a limit is definite within the margin after the deadline", also_level_4=True)

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import case, until
 
 
@@ -63,11 +63,11 @@ async def winner_is_remembered(s):
         s.grant(request)
     for call in calls:
         await call.gives("ok")
-    need(s.connections[before].server is winner, "the client dialed a frozen server first")
+    need(s.connections[before].server is winner, "the client dialed a frozen server first", Late)
 
 
 @case("A server that responds at once is the only one dialed")
 async def no_race_without_need(s):
     await s.hold(await s.start(3))
     await asyncio.sleep(0.5)
-    need(len({conn.server for conn in s.connections}) == 1, "the client dialed other servers")
+    need(len({conn.server for conn in s.connections}) == 1, "the client dialed other servers", Late)

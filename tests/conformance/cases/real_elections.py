@@ -4,7 +4,7 @@ import asyncio
 from time import monotonic as now
 
 import lqadmin
-from driver_process import Lie, need
+from driver_process import need
 from proxy import Proxy
 from case_fixture import SLACK, between, case, together, until
 
@@ -42,8 +42,9 @@ async def forced_release(s, kind):
     await asyncio.sleep(WATCH_AFTER + SLACK)
     await still_held(client, lock)
     forced = await force(server, "job", lock.fields.get("token") or lock.fields["tokens"].split(",")[0])
-    between("the loss was reported", max(0, await lost(client, lock) - forced), 0, 0.1)
+    reported = await lost(client, lock)
     await still_held(client, await other.gives("ok"))
+    between("the loss was reported", max(0, reported - forced), 0, 0.1)
 
 
 @case("Callers that name overlapping keys in opposite orders never deadlock or overlap")
@@ -51,7 +52,7 @@ async def opposite_orders(s):
     async def work(client, keys):
         for _ in range(15):
             lock = await client.acquire_all(keys, wait=10).gives("ok")
-            need(held.isdisjoint(keys), f"{keys} were granted while {held} are held", Lie)
+            need(held.isdisjoint(keys), f"{keys} were granted while {held} are held")
             held.update(keys)
             await asyncio.sleep(0.005)
             held.difference_update(keys)
@@ -85,9 +86,9 @@ async def election(s):
         await queue.wait_until("the candidate has arrived", lambda seen: seen.holders + seen.waiters == len(calls))
     for i, (client, call, value) in enumerate(zip(clients, calls, values)):
         await call.gives("ok")
-        need(not any(each.word for each in calls[i + 1:]), "there are two leaders", Lie)
+        need(not any(each.word for each in calls[i + 1:]), "there are two leaders")
         leader = await clients[i - 1].leader().gives("ok")
-        need(shown(leader.fields)[1] == value and f"candidate {i}" in leader.fields["name"], f"the leader is {leader.fields}", Lie)
+        need(shown(leader.fields)[1] == value and f"candidate {i}" in leader.fields["name"], f"the leader is {leader.fields}")
         await converge(observers, value)
         if i == 1:
             await force(server, "job", call["token"])
@@ -97,7 +98,7 @@ async def election(s):
     await converge(observers, None)
     for observer in observers:
         states = [shown(each.fields) for each in observer.notices]
-        need([value for _, value in sorted(dict(states).items())] == [None, *values, None] and len(states) == 5, f"reported {states}", Lie)
+        need([value for _, value in sorted(dict(states).items())] == [None, *values, None] and len(states) == 5, f"reported {states}")
 
 
 @case("When a standalone server is replaced, observers report a reset and the candidate wins again")

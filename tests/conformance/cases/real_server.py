@@ -7,7 +7,7 @@ from time import monotonic as now
 import lqpki
 import lqserver
 import lqwire
-from driver_process import Lie, need
+from driver_process import Late, need
 from proxy import Proxy
 from case_fixture import POLL, SLACK, REQUEST_TIMEOUT, case, sleep_until, together
 
@@ -42,10 +42,10 @@ class Observer:
                 pass
             return answers[0]
 
-    async def wait_until(self, what, holds):
+    async def wait_until(self, what, holds, key="job"):
         deadline = now() + REQUEST_TIMEOUT
-        while not holds(await self.query()):
-            need(now() < deadline, f"timed out after {REQUEST_TIMEOUT} s waiting for: {what}")
+        while not holds(await self.query(key)):
+            need(now() < deadline, f"timed out after {REQUEST_TIMEOUT} s waiting for: {what}", Late)
             await asyncio.sleep(POLL)
 
 
@@ -54,11 +54,13 @@ async def lock_cycle(s, observer, key, wait, traps):
     proxy.
     """
     async def confirm(call, was_done):
-        await call.gives("ok", *(["unknown", "unavailable"] if traps else []), *(["lost"] if call.verb == "release" else []))
-        if call.word == "unavailable":
+        # After a cut there is time to supersede or resend. Only an acquire without a wait has no second attempt.
+        may_fail = any(act is not Proxy.cut or call.verb == "acquire" and not wait for _, act in traps.values())
+        await call.gives("ok", *(["unknown", "unavailable"] if may_fail else []), *(["lost"] if call.verb == "release" else []))
+        if call.word == "unavailable" or (call.verb, call.word) == ("acquire", "unknown"):
             await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # Let any delayed request reach the server.
         is_true = call.word == "unknown" or was_done(await observer.query(key)) == (call.word != "unavailable")
-        need(is_true, f"{call.verb} of {key} gave {call.word}, which the server contradicts", Lie)
+        need(is_true, f"{call.verb} of {key} gave {call.word}, which the server contradicts")
         return call
 
     proxy = await s.cleanup.enter_async_context(Proxy(observer.address))
@@ -69,11 +71,14 @@ async def lock_cycle(s, observer, key, wait, traps):
         await confirm(client.renew(lock, 200), lambda seen: seen.left > 100_000)
         # A retried release may find the lock already released, and report "lost".
         await confirm(client.release(lock), lambda seen: seen.holders == 0)
+    else:
+        await observer.wait_until(f"{key} is free after {lock.word}", lambda seen: not seen.holders, key)
     await client.close()
     return proxy
 
 
-@case("Wherever in the stream the network fails, the reported result is true", fault=FAULTS, direction=("up", "down"), wait=(0, 2))
+@case("Wherever in the stream the network fails, the reported result is true, and no lost grant blocks the key",
+      fault=FAULTS, direction=("up", "down"), wait=(0, 2))
 async def at_each_byte(s, fault, direction, wait):
     async def with_fault(at):
         await asyncio.sleep(0.06 * at / step)

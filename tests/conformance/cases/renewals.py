@@ -8,7 +8,7 @@ import asyncio
 from time import monotonic as now
 
 import frames
-from driver_process import Lie, need
+from driver_process import Failure, Late, need
 from case_fixture import LEVEL_3, REQUEST_TIMEOUT, case, took, until
 
 
@@ -31,7 +31,7 @@ async def duplicate_is_extend_only(s):
     await lose_first_copy(s)
     await call.gives("ok")
     await client.renew(lock, 200).gives("ok")
-    need(ops(s) == "XXX", f"the renewals were {ops(s)}", Lie)
+    need(ops(s) == "XXX", f"the renewals were {ops(s)}")
     need(await client.claimed_until(lock) > now() + 150, "the client does not rely on the longer lease")
 
 
@@ -56,7 +56,7 @@ async def shortens(s, verb):
     need(second.op in "KL" and second.lease == 10, f"that does not shorten the lease: {second}")
     s.succeed(second)
     await call.gives("ok")
-    need(await client.claimed_until(lock or call) <= now() + 10, "the client relies on the longer lease", Lie)
+    need(await client.claimed_until(lock or call) <= now() + 10, "the client relies on the longer lease")
     s.serve("K")
     await client.renew(lock or call, 200).gives("ok")
 
@@ -72,9 +72,9 @@ async def shortening_is_sent_once(s, end):
     if end == "reset":
         second.conn.cut()
     took(await call.gives("unknown"), 0, REQUEST_TIMEOUT)
-    need(len(ops(s)) == 2, f"the renewals were {ops(s)}", Lie)
+    need(len(ops(s)) == 2, f"the renewals were {ops(s)}")
     await client.renew(lock, 200).gives("unknown")
-    need(now() + 10 < await client.claimed_until(lock) <= now() + 20, "the client does not count on the shorter lease", Lie)
+    need(now() + 10 < await client.claimed_until(lock) <= now() + 20, "the client does not count on the shorter lease")
 
 
 @case("A shortening renewal is resent if it was definitely not executed")
@@ -112,7 +112,7 @@ async def unanswered_automatic_renewal(s):
     await until("the second copy", lambda: len(ops(s)) >= 2)
     await client.renew(lock, 3).gives("ok")
     await client.renew(lock, 200).gives("unknown")
-    need(await client.claimed_until(lock) <= now() + 3, "the client relies on the longer lease", Lie)
+    need(await client.claimed_until(lock) <= now() + 3, "the client relies on the longer lease")
     await asyncio.sleep(3.2)
     await client.check(lock).gives("ok")
 
@@ -142,5 +142,5 @@ async def max_lease_lowered(s):
     s.on["O"] = lambda watch: s.fail(watch, frames.NO_RIGHT)  # A renewal that an event causes must not count as a retry.
     client = await s.start(**LEVEL_3)
     lock = await s.hold(client, lease=2, keep=1)
-    await until("the loss is reported", lambda: client.losses(lock))
-    need(2 <= len(s.seen("K")) < 30 and all(request.lease == 2 for request in s.seen("K")), f"the renewals were {ops(s)}")
+    await until("the loss is reported", lambda: client.losses(lock), kind=Failure)
+    need(2 <= len(s.seen("K")) < 30 and all(request.lease == 2 for request in s.seen("K")), f"the renewals were {ops(s)}", Late)

@@ -2,12 +2,13 @@
 
 import asyncio
 import math
-import signal
 from time import monotonic as now
 
 import frames
-from driver_process import Client, Program, need
+from driver_process import Failure, Late, need
 from case_fixture import CANCEL_MARGIN, REQUEST_TIMEOUT, between, case, sleep_until, took, until
+
+from .stalls import stall
 
 BAD_HANDSHAKES = {
     "reset": lambda conn: conn.cut(),
@@ -72,7 +73,8 @@ async def recompute_wait(s, wait):
         conn.complete_handshake()
     request = await s.next("A")
     least = call.began + wait - request.at - 0.01
-    need(least <= request.wait <= most, f"the client asked to wait {request.wait} s, with {least:.2f} s left")
+    need(least <= request.wait <= most, f"the client asked to wait {request.wait} s, with {least:.2f} s left",
+         Late if request.wait > most else Failure)
     s.grant(request)
     await call.gives("ok")
 
@@ -170,17 +172,12 @@ async def late_grant_release_is_retried(s):
 @case("Release a late grant: a grant that a paused process reads after the deadline counts as late")
 async def late_grant_after_process_pause(s):
     await s.listen()
-    async with Program(s.program.driver) as program:
-        client = await Client(program, s.note).open([s.servers[0].address], **s.options)
-        call = client.acquire(wait=2)
-        request = await s.next("A")
-        program.process.send_signal(signal.SIGSTOP)
-        await asyncio.sleep(0.5)
-        token = s.grant(request)
-        await sleep_until(request.at + 2.1)
-        program.process.send_signal(signal.SIGCONT)
-        await s.expect_release(token)
-        await call.gives("unknown")
+    client = await s.isolated_client()
+    call = client.acquire(wait=2)
+    request = await s.next("A")
+    await stall(client, 2.1, lambda: s.grant(request, 77))
+    await s.expect_release(77)
+    await call.gives("unknown")
 
 
 @case("Timeout and busy are definite: this also applies within the margin after the deadline",

@@ -1,11 +1,12 @@
 """The "a stall is not silence" rule: the client's process is stopped, or its runtime is blocked, while the servers are healthy."""
 
 import asyncio
+import contextlib
 import re
 import signal
 from time import monotonic as now
 
-from driver_process import need
+from driver_process import Failure, Late, need
 from case_fixture import Skipped, case, until
 
 from .leases import still_held
@@ -14,15 +15,21 @@ LEASE = 9
 LONGER_THAN_ANY_TIMEOUT = 7.5  # seconds; a silent connection is abandoned after 7 s
 
 
-async def stall(client, seconds, meanwhile=lambda: None):
-    """Stops the client's process for `seconds`, and calls `meanwhile` once it has stopped."""
+@contextlib.asynccontextmanager
+async def stopped_process(client):
     client.program.process.send_signal(signal.SIGSTOP)
     try:
         await until("the driver has stopped", client.program.is_stopped)
-        meanwhile()
-        await asyncio.sleep(seconds)
+        yield
     finally:
         client.program.process.send_signal(signal.SIGCONT)
+
+
+async def stall(client, seconds, meanwhile=lambda: None):
+    """Stops the client's process for `seconds`, and calls `meanwhile` once it has stopped."""
+    async with stopped_process(client):
+        meanwhile()
+        await asyncio.sleep(seconds)
 
 
 async def respond_around_stall(client, respond, when):
@@ -74,8 +81,8 @@ async def during_every_renewal(s, wait):
         await stall(client, 2, lambda: s.succeed(renewal))
     await still_held(client, lock)
     renewals = s.seen("K")
-    need(all(after.at - before.at > 1 for before, after in zip(renewals, renewals[1:])), "a renewal was resent")
-    need(len({each.conn.server for each in renewals}) == 1, "the client abandoned a healthy server")
+    need(all(after.at - before.at > 1 for before, after in zip(renewals, renewals[1:])), "a renewal was resent", Late)
+    need(len({each.conn.server for each in renewals}) == 1, "the client abandoned a healthy server", Late)
 
 
 @case("A lock is kept by a process that runs only briefly between stalls", wait=(0, 5))
@@ -111,7 +118,7 @@ async def loss_names_the_stall(s):
     client = await s.isolated_client()
     lock = await s.hold(client, lease=3, keep=1)
     await stall(client, 4)
-    await until("the loss is reported", lambda: client.losses(lock))
+    await until("the loss is reported", lambda: client.losses(lock), kind=Failure)
     text = client.program.loss_texts[lock.asked["lock"]]
     need(re.search(r"blocked.*\d", text) and str(s.servers[0].address[1]) not in text, f"the message is {text!r}")
 
@@ -121,6 +128,6 @@ async def loss_without_a_stall(s):
     await s.listen()
     client = await s.isolated_client()
     lock = await s.hold(client, lease=6, keep=1)
-    await until("the loss is reported", lambda: client.losses(lock))
+    await until("the loss is reported", lambda: client.losses(lock), kind=Failure)
     text = client.program.loss_texts[lock.asked["lock"]]
-    need("blocked" not in text, f"the message is {text!r}")
+    need("blocked" not in text, f"the message is {text!r}", Late)

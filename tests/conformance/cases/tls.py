@@ -7,7 +7,7 @@ import ssl
 
 import frames
 import lqpki
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import case, sleep_until, took, until
 
 PATTERNS = {  # defect of the client certificate -> pattern that the error message must match
@@ -77,7 +77,9 @@ async def full_records(s):
     for conn in s.connections:
         conn.send(b"".join(frames.grant(request, next(s.tokens)) for request in requests if request.conn is conn))
     for call in calls:
-        took(await call.gives("ok"), 0, 1.2)
+        await call.gives("ok")
+    for call in calls:
+        took(call, 0, 1.2)
 
 
 @case("Nothing is sent to a server with a wrong certificate, or without TLS",
@@ -113,7 +115,7 @@ async def pauses(s):
     while call.ended < first.ended + 2.5:
         await asyncio.sleep(0.1)
         call = await client.acquire().gives("denied")
-    need(2 <= len(s.connections) <= 7, f"{len(s.connections)} handshakes in 2.5 s")
+    need(2 <= len(s.connections) <= 7, f"{len(s.connections)} handshakes in 2.5 s", Late)
 
 
 @case("One server that accepts the certificate is enough", wait=(0, 8))
@@ -135,7 +137,7 @@ async def needed(s):
 async def slow_handshake(s, servers):
     ca = await listen(s, servers, reads_after=6)
     await s.hold(await s.client(**ca.client().given()), wait=12)
-    need(len(s.connections) <= 2 * servers, f"the client started {len(s.connections)} handshakes")
+    need(len(s.connections) <= 2 * servers, f"the client started {len(s.connections)} handshakes", Late)
 
 
 @case("A frozen server does not cause a lost lock, even though its handshake never completes")

@@ -1,7 +1,7 @@
 """Endpoints that lead to two cluster instances, such as a cluster and its restored backup."""
 
 import frames
-from driver_process import need
+from driver_process import Late, need
 from case_fixture import case, took
 
 OLD, NEW = 0x0A0B0C0D0E0F1011, 0x00000000000000FE
@@ -90,4 +90,4 @@ async def one_instance(s):
     client = await s.start(level=3, instance=OLD)
     for wait in (0, 5, 0, 5):
         await client.acquire(wait=wait).gives("ok")
-    need({ping.number for ping in s.seen("P")} == {frames.PROBE, frames.PROBE_3}, "the client sent other pings, or not both probes")
+    need({ping.number for ping in s.seen("P")} == {frames.PROBE, frames.PROBE_3}, "the client sent other pings, or not both probes", Late)

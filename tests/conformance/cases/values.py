@@ -3,7 +3,7 @@
 import re
 
 import frames
-from driver_process import Lie, need
+from driver_process import need
 from case_fixture import LEVEL_3, case
 
 VALUES = {
@@ -87,7 +87,7 @@ async def moved(s, level):
     first.conn.server.announce(0)
     s.fail(first, frames.STOPPING)
     await call.gives(*(["ok"] if level == 3 else ["invalid", "unavailable"]))
-    need(all(request.value == b"me" for request in s.seen("A")), "the value was dropped", Lie)
+    need(all(request.value == b"me" for request in s.seen("A")), "the value was dropped")
 
 
 @case("FAILED for an acquire with a value is matched by its opcode", reason=(frames.NO_RIGHT, frames.LEVEL, 11), also_level_4=True)
