@@ -248,16 +248,20 @@ const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks
 
 static enum lq_locks_json_kind kind_of(const json_t *object)
 {
-    static const char *const names[LQ_LOCKS_JSON_OTHER] = {[LQ_LOCKS_JSON_GRANTED] = "granted",
-                                                           [LQ_LOCKS_JSON_HANDED_ON] = "handed_on",
-                                                           [LQ_LOCKS_JSON_RELEASED] = "released",
-                                                           [LQ_LOCKS_JSON_EXPIRED] = "expired",
-                                                           [LQ_LOCKS_JSON_FORCED] = "forced",
-                                                           [LQ_LOCKS_JSON_RENEWED] = "renewed",
-                                                           [LQ_LOCKS_JSON_LATE_RENEWAL] =
-                                                               "late_renewal",
-                                                           [LQ_LOCKS_JSON_CANCELLED] = "cancelled",
-                                                           [LQ_LOCKS_JSON_DROPPED] = "dropped"};
+    static const char *const names[LQ_LOCKS_JSON_OTHER] = {
+        [LQ_LOCKS_JSON_GRANTED] = "granted",
+        [LQ_LOCKS_JSON_HANDED_ON] = "handed_on",
+        [LQ_LOCKS_JSON_RELEASED] = "released",
+        [LQ_LOCKS_JSON_EXPIRED] = "expired",
+        [LQ_LOCKS_JSON_FORCED] = "forced",
+        [LQ_LOCKS_JSON_RENEWED] = "renewed",
+        [LQ_LOCKS_JSON_LATE_RENEWAL] = "late_renewal",
+        [LQ_LOCKS_JSON_CANCELLED] = "cancelled",
+        [LQ_LOCKS_JSON_DROPPED] = "dropped",
+        [LQ_LOCKS_JSON_SUPERSEDED] = "superseded",
+        [LQ_LOCKS_JSON_ABANDONED] = "abandoned",
+        [LQ_LOCKS_JSON_SUSPENDED] = "suspended",
+    };
     enum lq_locks_json_kind kind = LQ_LOCKS_JSON_GRANTED;
 
     while (kind < LQ_LOCKS_JSON_OTHER && !lq_locks_json_field_is(object, "event", names[kind])) {

@@ -132,6 +132,10 @@ enum lq_locks_json_kind {
     LQ_LOCKS_JSON_LATE_RENEWAL,
     LQ_LOCKS_JSON_CANCELLED,
     LQ_LOCKS_JSON_DROPPED,
+    /* These two end a grant that its client never received or, if they have no token, a wait. */
+    LQ_LOCKS_JSON_SUPERSEDED,
+    LQ_LOCKS_JSON_ABANDONED,
+    LQ_LOCKS_JSON_SUSPENDED,
     LQ_LOCKS_JSON_OTHER, /* an event type from a later release */
 };
 

@@ -169,9 +169,23 @@ static void add_detail(char cell[LQ_CELL_MAX], const char *what, struct lq_forma
                      formatted.text);
 }
 
+/* Explains the events of claims, whose names do not speak for themselves. Returns "" for others. */
+static const char *meaning_of(const struct lq_locks_json_event *event)
+{
+    if (event->kind == LQ_LOCKS_JSON_SUPERSEDED) {
+        return event->token != 0 ? "never received, replaced by a retry"
+                                 : "a retry took its place in the queue";
+    }
+    if (event->kind == LQ_LOCKS_JSON_ABANDONED) {
+        return event->token != 0 ? "never received, given up by its client"
+                                 : "its client gave up the wait";
+    }
+    return event->kind == LQ_LOCKS_JSON_SUSPENDED ? "disconnected or silent, keeps its place" : "";
+}
+
 static void set_details(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_event *event)
 {
-    ret_cell[0] = '\0';
+    lq_columns_set(ret_cell, "%s", meaning_of(event));
     if (event->waited_ms != LQ_LOCKS_JSON_NONE) {
         add_detail(ret_cell, "waited", lq_format_duration(event->waited_ms));
     }

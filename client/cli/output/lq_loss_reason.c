@@ -14,16 +14,21 @@
 
 /* ---- Finding events. */
 
-static bool is_end(const struct lq_locks_json_event *event)
+static bool was_never_received(const struct lq_locks_json_event *event)
 {
-    return event->kind == LQ_LOCKS_JSON_RELEASED || event->kind == LQ_LOCKS_JSON_EXPIRED ||
-           event->kind == LQ_LOCKS_JSON_FORCED;
+    return event->token != 0 &&
+           (event->kind == LQ_LOCKS_JSON_SUPERSEDED || event->kind == LQ_LOCKS_JSON_ABANDONED);
 }
 
 static bool is_loss(const struct lq_locks_json_event *event)
 {
-    return is_end(event) &&
-           (event->kind != LQ_LOCKS_JSON_RELEASED || lq_locks_json_is_by_another(event));
+    return event->kind == LQ_LOCKS_JSON_EXPIRED || event->kind == LQ_LOCKS_JSON_FORCED ||
+           (event->kind == LQ_LOCKS_JSON_RELEASED && lq_locks_json_is_by_another(event));
+}
+
+static bool is_end(const struct lq_locks_json_event *event)
+{
+    return is_loss(event) || event->kind == LQ_LOCKS_JSON_RELEASED || was_never_received(event);
 }
 
 static bool is_late(const struct lq_locks_json_event *event)
@@ -278,6 +283,21 @@ static void append_release(struct lq_loss_reason *loss)
     }
 }
 
+static void append_recovery(struct lq_loss_reason *loss)
+{
+    const struct lq_locks_json_event *event = loss->event;
+    bool is_superseded = event->kind == LQ_LOCKS_JSON_SUPERSEDED;
+
+    loss->end = is_superseded ? LQ_LOSS_REASON_SUPERSEDED : LQ_LOSS_REASON_ABANDONED;
+    APPEND(loss, ", %s %s",
+           lq_locks_json_is_by_another(event) ? lq_format_client(event->by, "").text : "it",
+           is_superseded ? "tried again, which replaced that grant"
+                         : "abandoned the attempt, which ended that grant");
+    if (event->held_ms != LQ_LOCKS_JSON_NONE) {
+        APPEND(loss, " after %s", lq_format_duration(event->held_ms).text);
+    }
+}
+
 /* Appends what happened after the grant ended: a late renewal, and the next holder. */
 static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
@@ -306,6 +326,9 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
     const struct lq_locks_json_event *event = loss->event;
     if (is_loss(event)) {
         append_grant(loss, event->name, event->address, "lost", facts->key);
+    } else if (was_never_received(event)) {
+        append_grant(loss, event->name, event->address, "never received its grant of", facts->key);
+        APPEND(loss, ":");
     } else {
         append_grant(loss, event->by, "", "released", facts->key);
     }
@@ -314,6 +337,8 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
         append_expiry(loss, facts);
     } else if (event->kind == LQ_LOCKS_JSON_FORCED) {
         append_forced_release(loss);
+    } else if (was_never_received(event)) {
+        append_recovery(loss);
     } else {
         append_release(loss);
     }
@@ -373,8 +398,9 @@ void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
 const char *lq_loss_reason_code(enum lq_loss_reason_end end)
 {
     static const char *const codes[] = {
-        [LQ_LOSS_REASON_HELD] = "held",         [LQ_LOSS_REASON_LEASE_OVER] = "lease_over",
-        [LQ_LOSS_REASON_RELEASED] = "released", [LQ_LOSS_REASON_EXPIRED] = "expired",
-        [LQ_LOSS_REASON_FORCED] = "forced",     [LQ_LOSS_REASON_UNKNOWN] = "unknown"};
+        [LQ_LOSS_REASON_HELD] = "held",           [LQ_LOSS_REASON_LEASE_OVER] = "lease_over",
+        [LQ_LOSS_REASON_RELEASED] = "released",   [LQ_LOSS_REASON_EXPIRED] = "expired",
+        [LQ_LOSS_REASON_FORCED] = "forced",       [LQ_LOSS_REASON_SUPERSEDED] = "superseded",
+        [LQ_LOSS_REASON_ABANDONED] = "abandoned", [LQ_LOSS_REASON_UNKNOWN] = "unknown"};
     return codes[end];
 }

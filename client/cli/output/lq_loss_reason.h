@@ -27,6 +27,8 @@ enum lq_loss_reason_end {
     LQ_LOSS_REASON_RELEASED,
     LQ_LOSS_REASON_EXPIRED,
     LQ_LOSS_REASON_FORCED,
+    LQ_LOSS_REASON_SUPERSEDED, /* never received, and replaced by its client's next attempt */
+    LQ_LOSS_REASON_ABANDONED,  /* never received, and given up by its client */
     LQ_LOSS_REASON_UNKNOWN,
 };
 
@@ -36,7 +38,7 @@ struct lq_loss_reason {
     enum lq_loss_reason_end end;
     uint64_t token; /* the grant being explained, or 0 if none was found */
     const struct lq_locks_json_holder *holder; /* set for HELD and LEASE_OVER */
-    const struct lq_locks_json_event *event;   /* set for RELEASED, EXPIRED and FORCED */
+    const struct lq_locks_json_event *event;   /* set for all others but UNKNOWN */
     const struct lq_locks_json_event *late;    /* the first rejected renewal */
     const struct lq_locks_json_event *next;    /* the next grant of the key */
     char sentence[LQ_LOSS_REASON_MAX];         /* escaped for the terminal */
@@ -47,7 +49,7 @@ struct lq_loss_reason {
  * 1. The most recently lost grant: one that expired, was force-released, or was released by another
  *    client.
  * 2. The grant of the current holder.
- * 3. The most recently released grant. */
+ * 3. The grant that was most recently released, superseded or abandoned. */
 void lq_loss_reason_explain(const struct lq_loss_reason_facts *facts,
                             struct lq_loss_reason *ret_loss);
 

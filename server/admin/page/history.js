@@ -5,7 +5,7 @@ import { clock, duration, foreign } from "./text.js";
 import { client, table } from "./widgets.js";
 
 /**
- * The title of each kind of event, its tone, and what it means.
+ * The title of each kind of event, its tone, what it means, and what it means for a waiter if that differs.
  * @type {Record<string, string[]>}
  */
 const KINDS = {
@@ -18,6 +18,9 @@ const KINDS = {
   late_renewal: ["Late renewal", "warn", "Rejected: the token did not hold the lock."],
   cancelled: ["Stopped waiting", ""],
   dropped: ["Dropped", "", "The waiter's node went away."],
+  superseded: ["Superseded", "", "The client never received this grant. Its retry replaced it.", "The client's retry took this place in the queue."],
+  abandoned: ["Abandoned", "", "The client never received this grant, and gave it up.", "The client gave up the wait."],
+  suspended: ["Suspended", "", "The waiter was disconnected or silent. It keeps its place if it returns."],
 };
 
 /** @param {LockEvent} event */
@@ -31,9 +34,9 @@ function timesOf(event) {
 
 /** @param {LockEvent} event @param {AsOf} now */
 function rowOf(event, now) {
-  const [title, tone, meaning = ""] = KINDS[event.event] || [event.event, ""];
+  const [title, tone, meaning = "", forWaiter = meaning] = KINDS[event.event] || [event.event, ""];
   const name = event.event === "late_renewal" ? event.by : event.name;
-  const by = event.by && (event.by !== name || event.event === "forced") ? ["By ", foreign(event.by)] : [];
+  const by = event.by && (event.by !== name || event.event === "forced") ? [meaning ? " By " : "By ", foreign(event.by)] : [];
   const reason = event.reason ? [": ", el("q", foreign(event.reason))] : [];
   return {
     id: `${event.index} ${event.event} ${event.token}`,
@@ -41,7 +44,7 @@ function rowOf(event, now) {
       [clock(now.wall_ms - event.ago_ms), el("small", `${duration(event.ago_ms)} ago`)],
       el(`span.state.${tone}`, title),
       client({ ...event, name }),
-      [meaning, ...by, ...reason, el("small", timesOf(event))],
+      [event.token === null ? forWaiter : meaning, ...by, ...reason, el("small", timesOf(event))],
       event.token !== null && el("code", event.token),
     ],
   };

@@ -201,6 +201,35 @@ START_TEST(without_a_token)
 }
 END_TEST
 
+START_TEST(superseded)
+{
+    struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_SUPERSEDED, 7, 60000);
+    event->by = ANN;
+    event->held_ms = 200;
+    add(LQ_LOCKS_JSON_GRANTED, 8, 60000)->name = ANN;
+    ck_assert_str_eq(
+        explain(LQ_LOSS_REASON_SUPERSEDED),
+        "ann (::1) never received its grant of 'k' (token 7): 60 s ago, it tried again, "
+        "which replaced that grant after 0.2 s; ann (::1) acquired it next");
+    ck_assert_str_eq(lq_loss_reason_code(loss.end), "superseded");
+}
+END_TEST
+
+/* A client's address can differ from node to node, so another name does not make this a loss. */
+START_TEST(abandoned)
+{
+    add(LQ_LOCKS_JSON_ABANDONED, 7, 60000)->by = "::3 ann";
+    add(LQ_LOCKS_JSON_ABANDONED, 0, 50000); /* a waiter */
+    facts.token = 0;
+    assert_contains(LQ_LOSS_REASON_ABANDONED,
+                    "ann (::1) never received its grant of 'k' (token 7): 60 s ago, ann (::3) "
+                    "abandoned the attempt, which ended that grant after 45 s; no expiry");
+    ck_assert_str_eq(lq_loss_reason_code(loss.end), "abandoned");
+    (void)hold(8, 21000);
+    assert_contains(LQ_LOSS_REASON_HELD, "(token 8)");
+}
+END_TEST
+
 START_TEST(long_names_do_not_truncate_the_sentence)
 {
     static char text[1025];
@@ -224,6 +253,8 @@ int main(void)
     tcase_add_loop_test(tcase, the_next_holder_is_not_guessed, 0, 2);
     tcase_add_test(tcase, forced);
     tcase_add_test(tcase, released);
+    tcase_add_test(tcase, superseded);
+    tcase_add_test(tcase, abandoned);
     tcase_add_test(tcase, unknown);
     tcase_add_test(tcase, without_a_token);
     tcase_add_test(tcase, long_names_do_not_truncate_the_sentence);
