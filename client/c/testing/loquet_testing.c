@@ -329,10 +329,10 @@ uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t le
     request.lease_s = 1;
     enter(fake);
     if (lq_key_is_valid(request.key, request.key_len) &&
-        lq_fake_table_claim(&fake->table, &request, 0) == NULL) {
-        struct lq_fake_claim *holder;
+        lq_fake_table_entry(&fake->table, &request, 0) == NULL) {
+        struct lq_fake_entry *holder;
         lq_fake_table_execute(&fake->table, &other, &request);
-        holder = lq_fake_table_claim(&fake->table, &request, 0);
+        holder = lq_fake_table_entry(&fake->table, &request, 0);
         holder->lease_ms = lease_ms;
         holder->ends_ms = holder->granted_ms + lease_ms;
         token = holder->token;
@@ -352,7 +352,7 @@ static uint64_t *force(struct loquet_fake *fake, const char *key, size_t *ret_n)
     *ret_n = lq_fake_table_lock(&fake->table, &request).n_holders;
     tokens = lq_calloc(*ret_n + 1, sizeof *tokens);
     for (size_t i = 0; i < *ret_n; i++) {
-        struct lq_fake_claim *oldest = lq_fake_table_claim(&fake->table, &request, 0);
+        struct lq_fake_entry *oldest = lq_fake_table_entry(&fake->table, &request, 0);
         tokens[i] = oldest->token;
         lq_fake_table_remove(&fake->table, oldest);
         lq_fake_watches_mark(&fake->table.watches, &request, LQ_WATCH_FORCED);
@@ -412,7 +412,7 @@ size_t loquet_fake_holders(struct loquet_fake *fake, const char *key,
     enter(fake);
     n = lq_fake_table_lock(&fake->table, &request).n_holders;
     for (size_t i = 0; i < n && i < cap; i++) {
-        const struct lq_fake_claim *holder = lq_fake_table_claim(&fake->table, &request, i);
+        const struct lq_fake_entry *holder = lq_fake_table_entry(&fake->table, &request, i);
         ret_holders[i].token = holder->token;
         ret_holders[i].left_ms = (uint32_t)(holder->ends_ms - fake->table.now_ms);
         (void)snprintf(ret_holders[i].name, sizeof ret_holders[i].name, "%s", holder->name);

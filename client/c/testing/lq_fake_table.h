@@ -1,5 +1,5 @@
 /* The lock table of the test double, which executes request frames. It does no I/O. It keeps all
- * claims in one list, because tests use few locks. The server's own table is not used, so that the
+ * entries in one list, because tests use few locks. The server's own table is not used, so that the
  * client library can be built without the server's dependencies. */
 #ifndef LQ_FAKE_TABLE_H
 #define LQ_FAKE_TABLE_H
@@ -20,7 +20,7 @@ struct lq_fake_session {
 };
 
 /* A holder or a waiter. */
-struct lq_fake_claim {
+struct lq_fake_entry {
     struct lq_list link;
     struct lq_fake_session *session; /* where a waiter's response goes; NULL for a holder */
     uint64_t owner, token;           /* `token` is 0 for a waiter */
@@ -33,7 +33,7 @@ struct lq_fake_claim {
 };
 
 struct lq_fake_table {
-    struct lq_list claims; /* in order of arrival, so a key's holders precede its waiters */
+    struct lq_list entries; /* in order of arrival, so a key's holders precede its waiters */
     struct lq_fake_watches watches;
     uint64_t now_ms, last_token;
 };
@@ -56,6 +56,10 @@ uint64_t lq_fake_table_advance(struct lq_fake_table *table, uint64_t now_ms);
 void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *session,
                            const struct lq_frame *request);
 
+/* Executes an acquire whose lease is allowed. */
+void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *session,
+                           const struct lq_frame *request);
+
 /* Appends the events that are due to their sessions' output. */
 void lq_fake_table_notify(struct lq_fake_table *table);
 
@@ -63,14 +67,16 @@ void lq_fake_table_notify(struct lq_fake_table *table);
 void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_session *session);
 
 /* Removes a holder or waiter, and grants the lock to the waiters that can now have it. */
-void lq_fake_table_remove(struct lq_fake_table *table, struct lq_fake_claim *claim);
+void lq_fake_table_remove(struct lq_fake_table *table, struct lq_fake_entry *entry);
 
-/* These functions look at the key of `request`. The second returns the key's claim at `index`, or
+/* These functions look at the key of `request`. The second returns the key's entry at `index`, or
  * NULL. */
 struct lq_fake_lock lq_fake_table_lock(const struct lq_fake_table *table,
                                        const struct lq_frame *request);
-struct lq_fake_claim *lq_fake_table_claim(const struct lq_fake_table *table,
+struct lq_fake_entry *lq_fake_table_entry(const struct lq_fake_table *table,
                                           const struct lq_frame *request, size_t index);
+
+bool lq_fake_entry_has_key(const struct lq_fake_entry *entry, const struct lq_frame *request);
 
 static inline bool lq_fake_is_acquire(const struct lq_frame *request)
 {
@@ -79,5 +85,9 @@ static inline bool lq_fake_is_acquire(const struct lq_frame *request)
 
 /* Appends a response to a session's output. */
 void lq_fake_session_send(struct lq_fake_session *session, const struct lq_frame *response);
+
+/* Sends a response that has the fields of `request`. */
+void lq_fake_session_respond(struct lq_fake_session *session, const struct lq_frame *request,
+                             enum lq_op op);
 
 #endif
