@@ -9,7 +9,7 @@ add_subdirectory(core)
 add_library(lq_client_driver OBJECT
     lq_server_set.c lq_poll_driver.c lq_endpoints.c lq_error_text.c lq_fork.c lq_lock_state.c lq_holder_description.c
     lq_api_args.c lq_printable.c lq_socket.c lq_time.c lq_error_class.c lq_events.c lq_held_keys.c lq_name_lookup.c
-    lq_held_set.c lq_held_acquire.c)
+    lq_claim_pool.c lq_held_set.c lq_held_acquire.c)
 # Only include/ is public. The other headers are for the CLI and the tests, and are not installed.
 target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)

@@ -196,7 +196,7 @@ static void wait_for_callers(struct loquet_client *client)
 }
 
 /* Waits for calls in progress, then waits until the grants that no caller received have been
- * released. The second wait ends at `client->close_by_ms` at the latest. */
+ * released or abandoned. The second wait ends at `client->close_by_ms` at the latest. */
 static void finish(struct loquet_client *client)
 {
     wait_for_callers(client);

@@ -131,6 +131,8 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
     case LQ_WHY_QUARANTINE:
     case LQ_WHY_TWO_INSTANCES:
     case LQ_WHY_CONNECTION_QUOTA:
+    case LQ_WHY_SUPERSEDED:
+    case LQ_WHY_SILENT:
         break;
     }
     return NULL;
@@ -213,6 +215,14 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
                        "or restart may still be held",
                        where);
         break;
+    case LQ_WHY_SUPERSEDED:
+        (void)snprintf(ret_text, cap,
+                       "%.100s reports that the request was duplicated or superseded", where);
+        break;
+    case LQ_WHY_SILENT:
+        (void)snprintf(ret_text, cap,
+                       "%.100s removed this client from the queue because it was silent", where);
+        break;
     case LQ_WHY_TWO_INSTANCES:
         lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
         break;
@@ -247,6 +257,11 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
         (void)snprintf(ret_text, cap, "%.100s %s", where, tls_text(outcome->why));
     } else if (!describe_connection(outcome, where, ret_text, cap)) {
         describe_server(outcome, where, ret_text, cap);
+    }
+    if (outcome->is_abandoned && outcome->result == LOQUET_INDETERMINATE) {
+        size_t len = strlen(ret_text);
+        (void)snprintf(ret_text + len, cap - len,
+                       "; the client is abandoning the unanswered attempt");
     }
 }
 
@@ -292,6 +307,8 @@ bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
     case LQ_WHY_NEEDS_TLS:
     case LQ_WHY_CERT_WITHDRAWN:
     case LQ_WHY_CONNECTION_QUOTA:
+    case LQ_WHY_SUPERSEDED:
+    case LQ_WHY_SILENT:
         return true;
     case LQ_WHY_NOTHING:
     case LQ_WHY_NO_PERMISSION:

@@ -417,3 +417,22 @@ void lq_driver_poll(struct lq_driver *driver, const struct pollfd *own, size_t n
 
     (void)poll(pollfds, n, -1); /* errors are harmless: lq_driver_step checks every socket */
 }
+
+bool lq_driver_finish_cleanup(struct lq_driver *driver, uint64_t by_ms)
+{
+    const struct lq_core *core = driver->cluster.core;
+
+    while (core != NULL && lq_core_has_cleanup(core)) {
+        uint64_t now_ms = lq_time_now_ms(), due_ms = lq_earlier(lq_driver_due_ms(driver), by_ms);
+        nfds_t n;
+        struct pollfd *pollfds = lq_driver_pollfds(driver, NULL, 0, &n);
+
+        if (now_ms >= by_ms) {
+            return false;
+        }
+        /* An outcome that nobody takes keeps the core due, so always pause a little. */
+        (void)poll(pollfds, n, (int)lq_earlier(lq_later(due_ms, now_ms + 1) - now_ms, LQ_CLOSE_MS));
+        lq_driver_step(driver);
+    }
+    return true;
+}

@@ -51,7 +51,7 @@ void lq_driver_init(struct lq_driver *driver);
  * stopped for all leases first. */
 void lq_driver_done(struct lq_driver *driver);
 
-/* Closes all sockets. Requests sent on them are handled as if the connections had broken. The
+/* Closes all sockets. Requests sent on them are handled as in lq_core_drop_all. The
  * driver remains usable and opens new connections. After a fork, one of the two processes calls
  * this, so that only the other process uses the existing connections. */
 void lq_driver_drop(struct lq_driver *driver);
@@ -81,6 +81,12 @@ void lq_driver_step(struct lq_driver *driver);
 
 /* Returns the outcome of the next finished request, or false if there is none. See lq_core_take. */
 bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome);
+
+/* Blocks until the core's abandons and background releases are done (lq_core_has_cleanup), but not
+ * beyond `by_ms`. Returns false if some are still pending. Call this before the process exits, and
+ * after taking the outcomes of all acquires, because taking an outcome starts its abandon. A
+ * suitable bound is LQ_CLOSE_MS from now. The driver remains usable, and keeps other outcomes. */
+bool lq_driver_finish_cleanup(struct lq_driver *driver, uint64_t by_ms);
 
 /* Returns when the driver must run again even without socket events, or LQ_NEVER. */
 uint64_t lq_driver_due_ms(const struct lq_driver *driver);

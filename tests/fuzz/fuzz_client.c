@@ -19,6 +19,7 @@
 #include "lq_core_impl.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
+#include "lq_test_claims.h"
 
 #include <string.h>
 
@@ -516,7 +517,7 @@ static void play(const uint8_t *bytes, size_t len)
     n_calls = n_seen_watches = 0;
     now_ms = 1000;
     is_shut = false;
-    core = lq_core_new(ADDRESSES, 7);
+    core = lq_core_new(ADDRESSES, 7, lq_test_claims());
     lq_core_set_name(core, len % 2 > 0 ? "host/1 fuzz" : "");
     while (input.left > 0) {
         play_event(&input);

@@ -4,9 +4,7 @@
 
 void lq_campaign_prepare(struct lq_request_params *acquire, uint64_t now_ms)
 {
-    /* A long wait keeps the candidate's place in the queue. Without a value, the shorter one lets
-     * the campaign work on every server. */
-    acquire->wait_ms = acquire->value_len > 0 ? LQ_WAIT_MAX_MS : LOQUET_WAIT_MAX;
+    acquire->wait_ms = LQ_WAIT_MAX_MS; /* a long wait keeps the candidate's place in the queue */
     acquire->redial_until_ms = now_ms + acquire->wait_ms;
     acquire->is_campaign = true;
 }

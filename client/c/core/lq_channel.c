@@ -15,7 +15,7 @@ struct lq_channel *lq_channel_new(size_t address)
     /* Zero only the fields before `in`. The 20 KiB of buffers need no initialization. */
     memset(channel, 0, offsetof(struct lq_channel, in));
     channel->address = address;
-    channel->stagger_ms = LQ_NEVER;
+    channel->stagger_ms = channel->unready_ms = LQ_NEVER;
     channel->timer.place = LQ_HEAP_OUT;
     lq_list_init(&channel->link);
     lq_list_init(&channel->ready);
@@ -62,6 +62,7 @@ void lq_channel_check(const struct lq_channel *channel)
     LQ_CHECK(channel->readiness != LQ_READINESS_UNEXPLAINED || !is_open);
     LQ_CHECK(channel->readiness != LQ_READINESS_RELEASES_ONLY);
     LQ_CHECK(channel->readiness != LQ_READINESS_SUSPECT || channel->liveness == LQ_LIVENESS_QUIET);
+    LQ_CHECK(channel->n_waiting_claims <= channel->n_sent_acquires);
     LQ_CHECK(!channel->is_expired || channel->is_draining);
 }
 
@@ -98,6 +99,10 @@ static void count(struct lq_channel *channel, const struct lq_operation *request
     if (request->step == LQ_OP_ACQUIRE) {
         channel->n_sent_acquires += (size_t)change;
     }
+    if (request->op == LQ_OP_CLAIM && request->wait_ms > 0 &&
+        request->role != LQ_OPERATION_PLACEHOLDER) {
+        channel->n_waiting_claims += (size_t)change;
+    }
 }
 
 void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request)
@@ -116,6 +121,9 @@ void lq_channel_remove(struct lq_operation *request)
     LQ_CHECK(channel != NULL);
     if (is_sent(request)) {
         count(channel, request, -1);
+        if (request->op == LQ_OP_CLAIM) { /* a node may learn its instance ID after the handshake */
+            request->attempts.instance = channel->instance;
+        }
     } else {
         LQ_CHECK(channel->n_queued > 0);
         channel->n_queued--;
@@ -150,7 +158,7 @@ void lq_channel_make_placeholder(struct lq_operation *request)
  * opcode that is never matched to a request.
  *
  * A response matches a request only if both have the same common opcode and the same ID. The ID is
- * the owner for acquires, the token for releases and renewals, the nonce for pings, the index
+ * the owner for acquires and abandons, the token for releases and renewals, the nonce for pings, the index
  * for holder queries, and the watch's own ID for watches. */
 static uint8_t kind_of(uint8_t op)
 {
@@ -158,6 +166,7 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
         return LQ_OP_ACQUIRE;
@@ -167,6 +176,8 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_EXTEND_ONLY:
     case LQ_OP_NOT_HELD:
         return LQ_OP_RELEASE;
+    case LQ_OP_ABANDON:
+        return LQ_OP_ABANDON;
     case LQ_OP_PING:
         return LQ_OP_PING;
     case LQ_OP_WHO:
@@ -384,6 +395,7 @@ void lq_channel_wrote(struct lq_core *core, struct lq_channel *channel, size_t l
 {
     LQ_CHECK(len > 0 && len <= channel->out_len - channel->out_sent);
     channel->out_sent += len;
+    channel->spoke_ms = channel->encoded_ms;
     while (channel->out_fixed < channel->out_sent) {
         sent_first(core, channel);
     }
@@ -424,79 +436,4 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
         channel->in_used += used;
     }
     return decoded;
-}
-
-/* ---- Handshake and liveness. */
-
-void lq_channel_send_probes(struct lq_channel *channel)
-{
-    struct lq_frame probe = {.op = LQ_OP_PING, .owner = LQ_PROBE_NONCE};
-    struct lq_frame probe_3 = {.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE};
-
-    LQ_CHECK(lq_channel_put_control(channel, &probe_3)); /* the buffer is empty, so both fit */
-    LQ_CHECK(lq_channel_put_control(channel, &probe));
-}
-
-void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request)
-{
-    struct lq_frame inquiry = {
-        .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
-
-    channel->handshake = LQ_HANDSHAKE_INQUIRING;
-    /* The frame always fits, because the buffer holds at most the handshake PINGs and the client's
-     * name. */
-    LQ_CHECK(lq_channel_put_control(channel, &inquiry));
-}
-
-void lq_channel_send_name(struct lq_channel *channel, const char *name)
-{
-    struct lq_frame info = {
-        .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
-
-    /* The frame always fits, because the buffer holds at most the handshake PINGs. */
-    LQ_CHECK(lq_channel_put_control(channel, &info));
-}
-
-bool lq_channel_is_stale(const struct lq_channel *channel, uint64_t now_ms)
-{
-    return channel->liveness == LQ_LIVENESS_QUIET || now_ms >= channel->heard_ms + LQ_QUIET_MS;
-}
-
-void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    struct lq_frame ping = {.op = LQ_OP_PING, .owner = core->nonce + 1};
-
-    if (channel->liveness == LQ_LIVENESS_LIVE) {
-        core->nonce++;
-        channel->ping_nonce = ping.owner;
-        channel->liveness = LQ_LIVENESS_PINGED;
-        channel->pinged_ms = now_ms;
-        /* The PING may not fit in the output buffer. The connection is then stalled anyway, and
-         * will be closed when the PING times out. */
-        (void)lq_channel_put_control(channel, &ping);
-    }
-}
-
-bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce)
-{
-    if (channel->liveness == LQ_LIVENESS_LIVE || nonce != channel->ping_nonce) {
-        return false;
-    }
-    channel->liveness = LQ_LIVENESS_LIVE;
-    channel->stagger_ms = LQ_NEVER;
-    channel->rtt_ms = lq_earlier(channel->rtt_ms, channel->heard_ms - channel->pinged_ms);
-    return true;
-}
-
-uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
-{
-    if (channel->n_sent + channel->n_watches == 0) {
-        return LQ_NEVER;
-    }
-    if (channel->liveness != LQ_LIVENESS_LIVE) {
-        uint64_t received_ms = channel->received_ms, pinged_ms = channel->pinged_ms;
-        uint64_t by_ms = (received_ms > pinged_ms ? received_ms : pinged_ms) + LQ_PING_TIMEOUT_MS;
-        return by_ms > channel->excused_until_ms ? by_ms : channel->excused_until_ms;
-    }
-    return channel->received_ms + LQ_PING_AFTER_MS;
 }

@@ -93,6 +93,7 @@ enum lq_server_level {
     LQ_SERVER_LEVEL_1 = 1, /* responds with FAILED to SHARE, EXTEND and WHO */
     LQ_SERVER_LEVEL_2 = 2, /* executes them */
     LQ_SERVER_LEVEL_3 = 3, /* EXTEND_ONLY, VALUE and WATCH */
+    LQ_SERVER_LEVEL_4 = LQ_CLAIM_LEVEL, /* CLAIM and ABANDON */
 };
 
 /* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are
@@ -120,6 +121,8 @@ struct lq_channel {
     /* The attempt to connect is slow. It continues while other addresses are
      * tried (lq_dial_race.h). */
     bool is_parked;
+    /* Its waiting claims move as soon as another connection is ready (lq_channel_doubt_ms). */
+    bool is_doubted;
     bool owes_cancels; /* a CANCEL did not fit in the output buffer */
     bool is_idle; /* the connection has no requests but is kept open (lq_channel_pool_set_idle) */
     void *io;     /* opaque pointer for use by the I/O layer */
@@ -129,8 +132,13 @@ struct lq_channel {
     uint64_t heard_ms;    /* when the last byte arrived */
     uint64_t pinged_ms;   /* when the pending PING was queued */
     uint64_t rtt_ms;      /* the shortest round trip of a PING */
+    uint64_t probe_ms;    /* the round trip of the handshake */
+    uint64_t encoded_ms;  /* when the output was last encoded */
+    uint64_t spoke_ms;    /* when a byte was last written, or a PING queued */
+    uint64_t unready_ms;  /* since when INFO frames have reported "not ready", or LQ_NEVER */
     uint64_t ping_nonce;
-    uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
+    size_t n_extra_pings; /* unanswered PINGs that followed a pending one */
+    uint64_t instance;    /* the server's cluster instance ID; 0 if none or unknown */
     /* If nonzero, the server must send something by this time, or the channel is closed. This
      * deadline is set when the client's connections seem to lead to two different clusters
      * (lq_split_brain_guard.h). */
@@ -144,9 +152,10 @@ struct lq_channel {
 
     struct lq_list queued; /* this channel's requests whose frames are still entirely unwritten */
     size_t n_queued;
-    size_t n_sent;          /* number of requests in `sent`, excluding placeholders */
-    size_t n_placeholders;  /* number of abandoned requests in `sent` that await a late response */
-    size_t n_sent_acquires; /* number of acquires in `sent`, including placeholders */
+    size_t n_sent;           /* number of requests in `sent`, excluding placeholders */
+    size_t n_placeholders;   /* number of abandoned requests in `sent` that await a late response */
+    size_t n_sent_acquires;  /* number of acquires in `sent`, including placeholders */
+    size_t n_waiting_claims; /* number of waiting CLAIMs in `sent`, excluding placeholders */
     struct lq_list sent[LQ_CHANNEL_BUCKETS];
 
     struct lq_list watches[LQ_CHANNEL_BUCKETS]; /* the live watches (lq_channel_watches.h) */
@@ -248,7 +257,7 @@ void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms
  * next call. */
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame);
 
-/* ---- Handshake and liveness. */
+/* ---- Handshake and liveness (lq_channel_liveness.c). */
 
 /* Queues the two handshake PINGs (probes) that ask which protocol features the server supports. */
 void lq_channel_send_probes(struct lq_channel *channel);
@@ -273,5 +282,17 @@ bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce);
 /* Returns when to ping a silent server or, if a PING is pending, when to declare the server dead.
  * Returns LQ_NEVER if no response or event is expected. */
 uint64_t lq_channel_silence_ms(const struct lq_channel *channel);
+
+/* The next three implement the "ping while you wait" rule of docs/protocol.md. The times are LQ_NEVER
+ * unless a CLAIM waits on the channel. */
+
+/* Returns when the channel must next call lq_channel_keep_alive. */
+uint64_t lq_channel_keep_alive_ms(const struct lq_channel *channel);
+
+/* Queues a PING even if one is pending, so that the server does not take the client for frozen. */
+void lq_channel_keep_alive(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+
+/* Returns from when the channel is in doubt, unless its server recovers. */
+uint64_t lq_channel_doubt_ms(const struct lq_channel *channel);
 
 #endif

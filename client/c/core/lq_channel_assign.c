@@ -2,7 +2,7 @@
  *
  * Normally a request goes to a channel of its own kind (lq_channel_pool.h). There are three
  * exceptions:
- * - An acquire cannot be resent, so it is held back from a channel that has been quiet. The channel
+ * - An unanswered acquire is unknown, so it is held back from a channel that has been quiet. The channel
  *   is pinged first, and one PING serves all acquires. If the response does not arrive within the
  *   stagger, other connections are tried as well (lq_channel_failure.c).
  * - If the client may not open another connection, the request shares the least loaded one.
@@ -42,7 +42,11 @@ static bool is_barred(struct lq_core *core, const struct lq_channel *channel,
          * acquires in the queue for now. */
         return true;
     }
-    request->is_unsupported = !supports(channel, request);
+    if (request->step == LQ_OP_ABANDON) {
+        return !lq_attempts_fit(&request->attempts, channel); /* its instance may return */
+    }
+    request->is_unsupported =
+        !supports(channel, request) || !lq_attempts_fit(&request->attempts, channel);
     core->has_unsupported |= request->is_unsupported;
     return request->is_unsupported;
 }

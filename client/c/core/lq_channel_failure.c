@@ -241,20 +241,17 @@ void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, ui
 
 /* ---- Closing and timeouts. */
 
-/* Handles a quiet channel whose PING was not answered within the stagger. Sets aside all quiet
- * channels to its server, which resume if they respond before a new connection does. */
-static void suspect(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+/* Sets aside the channels to a server that may be frozen, except those that have received something
+ * after `heard_ms`. They resume if they respond before a new connection does. */
+static void suspect(struct lq_core *core, size_t address, uint64_t heard_ms, uint64_t now_ms)
 {
-    size_t address = channel->address;
     struct lq_list *at = core->open.next;
 
-    channel->stagger_ms = LQ_NEVER;
-    lq_channel_pool_refresh(core, channel);
     while (at != &core->open) {
         struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);
         at = at->next;
         if (other->address == address && lq_channel_is_usable(other) &&
-            lq_channel_is_stale(other, now_ms)) {
+            (other->liveness == LQ_LIVENESS_QUIET || other->heard_ms <= heard_ms)) {
             lq_channel_ping(core, other, now_ms);
             other->liveness = LQ_LIVENESS_QUIET;
             suspend(core, other, LQ_READINESS_SUSPECT, now_ms);
@@ -268,16 +265,73 @@ static void suspect(struct lq_core *core, struct lq_channel *channel, uint64_t n
     lq_operation_note_silence(core, address);
 }
 
-void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+/* Handles a quiet channel whose PING was not answered within the stagger. */
+static void end_stagger(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    struct lq_fault fault = {.why = LQ_WHY_BROKEN, .address = channel->address};
+    channel->stagger_ms = LQ_NEVER;
+    lq_channel_pool_refresh(core, channel);
+    suspect(core, channel->address, lq_later(now_ms, LQ_QUIET_MS) - LQ_QUIET_MS, now_ms);
+}
 
-    if (channel->phase == LQ_CHANNEL_CLOSED) {
-        return;
+/* Starts a race between the channel of waiting claims and new connections. The pool dials for as long
+ * as a channel is in doubt, and lq_channel_pool_refresh notices when it recovers. */
+static void doubt(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    channel->is_doubted = true;
+    core->n_doubted++;
+    lq_channel_pool_refresh(core, channel);
+    if (!lq_channel_is_suspended(channel)) { /* otherwise the client has left the address already */
+        suspect(core, channel->address, now_ms, now_ms);
     }
+}
+
+static void close_with(struct lq_core *core, struct lq_channel *channel,
+                       const struct lq_fault *fault, uint64_t now_ms)
+{
     lq_channel_pool_mark_closed(core, channel);
     lq_channel_pool_requeue_unsent(core, channel);
-    lose_sent(core, channel, &fault, now_ms);
+    lose_sent(core, channel, fault, now_ms);
+}
+
+/* Returns a channel in doubt that has lost its race to `winner`, or NULL. When a server wakes up, all
+ * its connections respond, in any order. So only a new connection wins against the same address. */
+static struct lq_channel *first_beaten(const struct lq_core *core, const struct lq_channel *winner)
+{
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_doubted &&
+            (channel->address != winner->address || winner->history == LQ_HISTORY_UNPROVEN)) {
+            return channel;
+        }
+    }
+    return NULL;
+}
+
+void lq_channel_pool_leave_doubted(struct lq_core *core, const struct lq_channel *channel,
+                                   uint64_t now_ms)
+{
+    struct lq_channel *beaten;
+
+    if (core->n_doubted == 0 || channel->is_doubted || !lq_channel_is_usable(channel) ||
+        channel->liveness == LQ_LIVENESS_QUIET || channel->address != core->dial.at) {
+        return;
+    }
+    while ((beaten = first_beaten(core, channel)) != NULL) {
+        const struct lq_fault fault = {.why = beaten->unready_ms != LQ_NEVER ? LQ_WHY_NO_LEADER
+                                                                             : LQ_WHY_PING_TIMEOUT,
+                                       .address = beaten->address};
+        notify_disconnected(core, &fault);
+        close_with(core, beaten, &fault, now_ms);
+    }
+}
+
+void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_fault fault = {.why = LQ_WHY_BROKEN, .address = channel->address};
+
+    if (channel->phase != LQ_CHANNEL_CLOSED) {
+        close_with(core, channel, &fault, now_ms);
+    }
 }
 
 static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
@@ -289,6 +343,8 @@ static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint6
             return;
         }
         lq_channel_ping(core, channel, now_ms);
+    } else if (now_ms >= lq_channel_keep_alive_ms(channel)) {
+        lq_channel_keep_alive(core, channel, now_ms);
     }
     lq_channel_pool_settle(core, channel, now_ms);
 }
@@ -301,12 +357,14 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
         enum lq_why why = lq_channel_is_reached(channel) ? LQ_WHY_PING_TIMEOUT : LQ_WHY_DIAL;
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = why}, now_ms);
     } else if (now_ms >= channel->stagger_ms) {
-        suspect(core, channel, now_ms);
+        end_stagger(core, channel, now_ms);
     } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
     } else if (channel->is_idle) {
         lq_channel_pool_drop(core, channel, now_ms);
         lq_channel_pool_assign(core);
+    } else if (!channel->is_doubted && now_ms >= lq_channel_doubt_ms(channel)) {
+        doubt(core, channel, now_ms);
     } else {
         tick_silence(core, channel, now_ms);
     }

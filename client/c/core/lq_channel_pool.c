@@ -22,6 +22,15 @@ static void set_timer(struct lq_core *core, struct lq_channel *channel, uint64_t
     }
 }
 
+static uint64_t open_due_ms(const struct lq_channel *channel)
+{
+    uint64_t at_ms = channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel);
+
+    at_ms = lq_earlier(at_ms, channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms);
+    at_ms = lq_earlier(at_ms, channel->is_doubted ? LQ_NEVER : lq_channel_doubt_ms(channel));
+    return lq_earlier(at_ms, lq_earlier(channel->stagger_ms, lq_channel_keep_alive_ms(channel)));
+}
+
 static uint64_t due_ms(const struct lq_channel *channel)
 {
     switch (channel->phase) {
@@ -29,9 +38,7 @@ static uint64_t due_ms(const struct lq_channel *channel)
     case LQ_CHANNEL_PROBING:
         return lq_earlier(channel->due_ms, channel->stagger_ms);
     case LQ_CHANNEL_OPEN:
-        return lq_earlier(lq_earlier(channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms,
-                                     channel->stagger_ms),
-                          channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel));
+        return open_due_ms(channel);
     case LQ_CHANNEL_CLOSED:
         return LQ_NEVER;
     }
@@ -54,6 +61,10 @@ void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel)
     bool with_room = channel->kind == LQ_CHANNEL_WAITING && lq_channel_room(channel) > 0;
     bool ready = lq_channel_has_output(channel) && !channel->is_full;
 
+    if (channel->is_doubted && lq_channel_doubt_ms(channel) > core->now_ms) {
+        channel->is_doubted = false;
+        core->n_doubted--;
+    }
     list_if(&core->ready, &channel->ready, ready);
     /* Busy channels go to the front of the list, so they get new requests first. This lets idle
      * channels stay unused until they time out. */
@@ -237,6 +248,12 @@ bool lq_channel_pool_is_at_limit(const struct lq_core *core)
     return n >= LQ_CHANNEL_WAITING_MAX && has_usable;
 }
 
+/* Returns how many waits need a channel. Those in doubt count as one, which starts their race. */
+static size_t unplaced_waits(const struct lq_core *core)
+{
+    return core->n_queued_waits + (core->n_doubted > 0);
+}
+
 static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
 {
     if (core->is_held_back[kind]) {
@@ -247,7 +264,7 @@ static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
         return core->common == NULL && !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]);
     case LQ_CHANNEL_WAITING:
         return !core->has_conflict &&
-               core->n_queued_waits > core->n_dialing[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS &&
+               unplaced_waits(core) > core->n_dialing[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS &&
                !lq_channel_pool_is_at_limit(core);
     }
     return false;
@@ -272,7 +289,7 @@ uint64_t lq_channel_pool_dial_ms(const struct lq_core *core)
 void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel)
 {
     channel->kind = LQ_CHANNEL_WAITING;
-    if (wants(core, LQ_CHANNEL_COMMON) || (core->common == NULL && core->n_queued_waits == 0)) {
+    if (wants(core, LQ_CHANNEL_COMMON) || (core->common == NULL && unplaced_waits(core) == 0)) {
         channel->kind = LQ_CHANNEL_COMMON;
         core->common = channel;
     }

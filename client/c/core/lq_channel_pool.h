@@ -113,6 +113,11 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
  * new requests go to this channel's address. */
 void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
+/* Called when `channel` has received something. If that makes it the winner of a race against
+ * channels in doubt, closes those, so that their attempts are superseded. */
+void lq_channel_pool_leave_doubted(struct lq_core *core, const struct lq_channel *channel,
+                                   uint64_t now_ms);
+
 /* Fails the queued requests that a server was found not to support. All nodes of a cluster have the
  * same feature level, and a cluster with a 0.1.0 node is at level 1, so no other server is tried. */
 void lq_channel_pool_refuse_unsupported(struct lq_core *core, uint64_t now_ms);

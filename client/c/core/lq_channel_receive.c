@@ -47,8 +47,9 @@ static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64
                                                  .address = channel->address};
 
     channel->handshake = LQ_HANDSHAKE_DONE;
+    channel->probe_ms = now_ms - channel->pinged_ms;
     /* A longer time is more likely a pause of the client or the server than a round trip. */
-    channel->rtt_ms = lq_earlier(now_ms - channel->pinged_ms, LQ_STAGGER_MS);
+    channel->rtt_ms = lq_earlier(channel->probe_ms, LQ_STAGGER_MS);
     lq_core_notify(core, &(struct lq_notice){.kind = LOQUET_EVENT_CONNECTED,
                                              .outcome = &outcome,
                                              .duration_ms = now_ms - channel->dialed_ms});
@@ -128,7 +129,21 @@ static enum lq_why why_not_done(uint8_t reason)
     }
 }
 
+/* A reason that does not apply to the request counts as unknown. */
+static enum lq_why why_failed(const struct lq_operation *request, uint8_t reason)
+{
+    if (request->op == LQ_OP_CLAIM && reason == LQ_REASON_SUPERSEDED) {
+        return LQ_WHY_SUPERSEDED;
+    }
+    if (request->op == LQ_OP_CLAIM && reason == LQ_REASON_SILENT) {
+        return LQ_WHY_SILENT;
+    }
+    return reason == LQ_REASON_MAX_WATCHES && request->step != LQ_OP_WATCH ? LQ_WHY_REFUSED
+                                                                           : why_not_done(reason);
+}
+
 /* Handles a FAILED frame, which means that the request was definitely not executed.
+ * - A superseded attempt is unknown nevertheless, because a copy of it may hold the key.
  * - A non-waiting acquire fails. The channel stays in use, because an election may be about to
  *   finish.
  * - A request that every server would reject also fails.
@@ -140,11 +155,8 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
 {
     bool once = lq_operation_is_single_attempt(request);
     struct lq_fault fault = {
-        .why = why_not_done(reason), .code = reason, .address = channel->address};
+        .why = why_failed(request, reason), .code = reason, .address = channel->address};
 
-    if (fault.why == LQ_WHY_MAX_WATCHES && request->step != LQ_OP_WATCH) {
-        fault.why = LQ_WHY_REFUSED;
-    }
     if (!once && lq_operation_tries_each_once(request, fault.why)) {
         lq_channel_pool_avoid(core, channel);
         lq_channel_pool_drain(core, channel, now_ms);
@@ -156,7 +168,12 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
          * its address. */
         channel->history = LQ_HISTORY_PROVEN;
     }
-    lq_operation_not_executed(core, request, now_ms, &fault);
+    if (fault.why == LQ_WHY_SUPERSEDED && request->role != LQ_OPERATION_PLACEHOLDER &&
+        !LQ_PLANTED(LQ_PLANT_CLIENT_SURE_SUPERSEDED)) {
+        lq_operation_lost(core, request, now_ms, &fault);
+    } else {
+        lq_operation_not_executed(core, request, now_ms, &fault);
+    }
 }
 
 /* Returns whether a FAILED frame has the meaning of BUSY. */
@@ -231,6 +248,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         handle_failed(core, channel, request, frame->code, now_ms);
         return true;
     }
+    lq_attempts_answered(request);
     request->outcome.may_lack_leader = channel->level == LQ_SERVER_NO_INFO;
     if (frame->op == LQ_OP_TIMEOUT && channel->level != LQ_SERVER_NO_INFO && !channel->is_expired &&
         lq_operation_wants_holder(core, request)) {
@@ -249,7 +267,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
 static enum lq_server_level level_of(const struct lq_frame *info)
 {
     return (enum lq_server_level)lq_earlier(lq_later(info->level, LQ_SERVER_LEVEL_1),
-                                            LQ_SERVER_LEVEL_3);
+                                            LQ_SERVER_LEVEL_4);
 }
 
 static void handle_info(struct lq_core *core, struct lq_channel *channel,
@@ -259,6 +277,7 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
         lq_channel_send_name(channel, core->name);
     }
     channel->level = level_of(frame);
+    channel->unready_ms = frame->ready != 0 ? LQ_NEVER : lq_earlier(channel->unready_ms, now_ms);
     if (channel->readiness == LQ_READINESS_UNEXPLAINED) {
         channel->readiness = LQ_READINESS_READY; /* this frame replaces the earlier one */
     }
@@ -346,7 +365,7 @@ static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
         return true;
     }
     if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {
-        if (channel->readiness == LQ_READINESS_SUSPECT) {
+        if (channel->readiness == LQ_READINESS_SUSPECT && channel->liveness == LQ_LIVENESS_LIVE) {
             lq_channel_pool_resume(core, channel, now_ms);
         }
         lq_channel_pool_record_response(core, channel);
@@ -377,6 +396,7 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
     if (decoded == LQ_DECODED_BAD) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_GARBAGE}, now_ms);
     }
+    lq_channel_pool_leave_doubted(core, channel, now_ms);
     lq_channel_pool_settle(core, channel, now_ms);
     lq_channel_pool_assign(core);
     lq_channel_check(channel);

@@ -20,7 +20,7 @@
  * in progress have their own, shorter timeouts. */
 #define LQ_CLOSE_MS 2000
 
-/* Timeout for releasing an unwanted grant while the client is closing. It is short because the
+/* Timeout for releasing an unwanted grant, or abandoning an attempt, while the client is closing. It is short because the
  * application is waiting for the close to finish. */
 #define LQ_CLEANUP_RELEASE_MS 1250
 
@@ -29,6 +29,20 @@
  * tolerates a pause of a few seconds, such as a VM migration. */
 #define LQ_PING_AFTER_MS   2000
 #define LQ_PING_TIMEOUT_MS 5000
+
+/* While a CLAIM waits, its channel sends something at least this often. A server removes a waiter
+ * after 3 s of silence at the earliest. */
+#define LQ_CLAIM_PING_MS 1000
+
+/* Such a channel is in doubt once its server has not been ready for LQ_DOUBT_MS, or a PING has been
+ * unanswered for that time and for LQ_DOUBT_RTTS round trips. An election takes less. Leaving a
+ * server by mistake is cheap, because the next attempt keeps the position in the queue. */
+#define LQ_DOUBT_MS   1000
+#define LQ_DOUBT_RTTS 4
+
+/* The maximum number of pending abandons, which is how many records a server keeps per identity.
+ * Beyond it, an unseen grant blocks its key until its lease ends. */
+#define LQ_ABANDONS_MAX 16384
 
 /* If two connections report different cluster instance IDs, the client pings both servers, and each
  * must respond within this time. This allows for several lost packets, and is well within

@@ -39,10 +39,21 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_S_TO_ALL = 125, /* a server is sent requests that it is too old to support */
     /* renewals at feature level 3 do not use the EXTEND_ONLY request */
     LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126,
-    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127, /* a renewal that may shorten the lease is resent */
-    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128, /* a renewal never shortens the lease */
-    LQ_PLANT_CLIENT_OLD_EVENT = 129,     /* an observer reports an event with an old revision */
-    LQ_PLANT_CLIENT_ONE_HINT = 130,      /* a hint is ignored while a renewal is in flight */
+    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,   /* a renewal that may shorten the lease is resent */
+    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,   /* a renewal never shortens the lease */
+    LQ_PLANT_CLIENT_OLD_EVENT = 129,       /* an observer reports an event with an old revision */
+    LQ_PLANT_CLIENT_ONE_HINT = 130,        /* a hint is ignored while a renewal is in flight */
+    LQ_PLANT_CLIENT_NO_CLAIM = 131,        /* an acquire at feature level 4 has no claim */
+    LQ_PLANT_CLIENT_FRESH_CLAIM = 132,     /* each attempt has another claim */
+    LQ_PLANT_CLIENT_SAME_ATTEMPT = 133,    /* each attempt has the number 1 */
+    LQ_PLANT_CLIENT_NO_SUPERSEDE = 134,    /* a wait ends when its connection breaks */
+    LQ_PLANT_CLIENT_TRY_TWICE = 135,       /* an acquire without a wait has a second attempt */
+    LQ_PLANT_CLIENT_FORGET_UNKNOWN = 136,  /* a refusal is definite after an unknown attempt */
+    LQ_PLANT_CLIENT_SURE_SUPERSEDED = 137, /* a superseded attempt counts as definite */
+    LQ_PLANT_CLIENT_NO_ABANDON = 138,      /* an attempt that stays unknown is not abandoned */
+    LQ_PLANT_CLIENT_ABANDON_GRANT = 139,   /* a claim is abandoned after its grant was accepted */
+    LQ_PLANT_CLIENT_SILENT_WAITER = 140,   /* a waiting claim does not ping each second */
+    LQ_PLANT_CLIENT_NO_DOUBT = 141,        /* a waiting claim stays on a server that is in doubt */
 };
 
 #endif

@@ -17,7 +17,7 @@
 
 #include <string.h>
 
-struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
+struct lq_core *lq_core_new(size_t n_addresses, uint64_t random, struct lq_claim_source claims)
 {
     struct lq_core *core = lq_calloc(1, sizeof *core);
     struct lq_list *lists[] = {&core->all,     &core->done,      &core->lost,   &core->open,
@@ -36,6 +36,7 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
     }
     lq_dial_init(&core->dial, n_addresses, random);
     lq_tls_backoff_reset(core);
+    core->claims = claims;
     core->nonce = random;
     /* start the owner IDs at random, so that they differ between clients */
     core->owner = lq_dial_random(&core->dial);
@@ -130,13 +131,15 @@ bool lq_core_wants_lookup(struct lq_core *core)
 
 /* ---- Requests. */
 
-/* Returns whether a request is queued. Watches do not count, because they must not delay a call. */
+/* Returns whether a request is queued. Watches and abandons do not count, because they must not delay
+ * a call. */
 static bool has_queued(const struct lq_core *core)
 {
     const struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
 
     for (struct lq_list *at = queue->prev; at != queue; at = at->prev) {
-        if (LQ_CONTAINER(at, struct lq_operation, link)->role != LQ_OPERATION_WATCH) {
+        const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+        if (request->role != LQ_OPERATION_WATCH && request->step != LQ_OP_ABANDON) {
             return true;
         }
     }
@@ -233,10 +236,18 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
     }
 }
 
+uint64_t lq_core_linger_ms(const struct lq_core *core)
+{
+    if (core->n_requests > core->n_abandons || core->leases.count > 0 || core->n_watches > 0 ||
+        !lq_list_is_empty(&core->lost)) {
+        return LQ_NEVER;
+    }
+    return core->n_abandons > 0 ? core->linger_ms : 0;
+}
+
 bool lq_core_is_idle(const struct lq_core *core)
 {
-    return core->n_requests == 0 && core->leases.count == 0 && core->n_watches == 0 &&
-           lq_list_is_empty(&core->lost);
+    return lq_core_linger_ms(core) == 0;
 }
 
 bool lq_core_is_waiting(const struct lq_core *core)
@@ -312,7 +323,10 @@ static void encode_queued(struct lq_core *core, struct lq_channel *channel, uint
         }
         if (now_ms >= request->step_by_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE)) {
             lq_operation_tick(core, request, now_ms);
-        } else if (!lq_channel_append(channel, request, now_ms)) {
+            continue;
+        }
+        lq_operation_prepare(core, request, now_ms);
+        if (!lq_channel_append(channel, request, now_ms)) {
             break;
         }
     }
@@ -326,6 +340,7 @@ const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, 
         return NULL;
     }
     lq_channel_check(channel);
+    channel->encoded_ms = now_ms;
     encode_queued(core, channel, now_ms);
     *ret_len = channel->out_len;
     lq_channel_pool_refresh(core, channel);
@@ -393,6 +408,12 @@ struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 void lq_core_drop_all(struct lq_core *core, uint64_t now_ms)
 {
     core->now_ms = now_ms;
+    for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
+        if (request->goal == LQ_GOAL_ACQUIRE) {
+            lq_attempts_disown(&request->attempts);
+        }
+    }
     while (!lq_list_is_empty(&core->open)) {
         lq_channel_pool_drop(core, channel_at(core->open.next), now_ms);
     }

@@ -10,6 +10,9 @@
  * servers that support them. VALUE replaces SHARE if the acquire has a value. It and WATCH need
  * feature level 3, and fail without being sent if the server has a lower level.
  *
+ * At feature level 4, the ACQUIRE step is sent as CLAIM, and a waiting acquire repeats it after the
+ * loss of its channel (lq_attempts.h). Attempts that stay unknown are abandoned (lq_abandon.h).
+ *
  * Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) are acquires that start again until they
  * have a final outcome. Watches (lq_client_watch.h) have a stream of events instead of an outcome.
  *
@@ -28,8 +31,8 @@
  *     QUEUED --------------------> SENT ------------------> DONE, or for a grant:
  *      |  ^                       |  |                     GRANTED
  *      |  '--- channel lost ------'  |                        |  lq_core_take
- *      |    (if idempotent),         |                        +-- in time: DONE, ACQUIRED
- *      |    or FAILED                |                        '-- late: DONE, INDETERMINATE,
+ *      |    (if idempotent or a      |                        +-- in time: DONE, ACQUIRED
+ *      |    waiting CLAIM), FAILED   |                        '-- late: DONE, INDETERMINATE,
  *      |                             |                            and a cleanup release
  *      |                             | deadline of a waiting acquire
  *      |                             v
@@ -60,6 +63,7 @@
 #define LQ_CORE_H
 
 #include "loquet.h"
+#include "lq_claim.h"
 #include "lq_client_limits.h"
 
 #include <stdbool.h>
@@ -120,6 +124,8 @@ enum lq_why {
     LQ_WHY_MAX_WATCHES,      /* the server or the connection has too many watches */
     LQ_WHY_UNCONFIRMED,      /* a held key of a set may be lost, because no renewal was confirmed */
     LQ_WHY_CONNECTION_QUOTA, /* the server allows this identity no further connection */
+    LQ_WHY_SUPERSEDED,       /* the claim already had this attempt, which is therefore unknown */
+    LQ_WHY_SILENT,           /* the server removed the waiter, because this client sent no pings */
 };
 
 /* One holder of a lock, as reported by a server. */
@@ -203,6 +209,9 @@ struct lq_operation_outcome {
     uint16_t limit;       /* ACQUIRE: the request's limit, at least 1 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; always false for WHO */
+    /* ACQUIRE: an attempt stayed unknown, and the core abandons it in the background. The result is
+     * INDETERMINATE, unless the caller canceled. */
+    bool is_abandoned;
     /* The number of unanswered copies of this renewal that could shorten the lease (RENEW, or
      * EXTEND with a nonzero lease). A server may execute one of them late, and so replace the
      * remaining time with a shorter lease. */
@@ -218,9 +227,16 @@ struct lq_operation_outcome {
     struct lq_conflict conflict; /* set for LQ_WHY_TWO_INSTANCES */
 };
 
+/* Supplies claims. `draw` must store fresh bits from the operating system's generator, which no
+ * forked process repeats. It runs inside the core, and so must not call the core. */
+struct lq_claim_source {
+    void (*draw)(void *context, uint8_t ret_id[LQ_CLAIM_ID_LEN]);
+    void *context;
+};
+
 /* Creates a core without connections, for addresses numbered 0 to `n_addresses` - 1. There must be
  * at least one. `random` is a seed from the system's random number generator. */
-struct lq_core *lq_core_new(size_t n_addresses, uint64_t random);
+struct lq_core *lq_core_new(size_t n_addresses, uint64_t random, struct lq_claim_source claims);
 
 /* Frees a core and all requests in progress. Its channels must be closed (by lq_core_next_closed
  * after lq_core_shutdown, or by lq_core_drop_all), and automatic renewal must be stopped for all
@@ -289,7 +305,7 @@ bool lq_core_is_unsent(const struct lq_operation *request);
 
 /* Returns the outcome of the next finished request, in completion order, or false if there is none.
  * A grant whose deadline or lease has expired by now is released instead of delivered (the "release
- * a late grant" rule). */
+ * a late grant" rule). Taking an outcome starts the abandon of its unknown attempts. */
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
 /* Releases a lock in the background, because its grant must not reach the caller. A failed release
@@ -308,11 +324,19 @@ struct lq_operation *lq_core_release_grant(struct lq_core *core,
  * - Other requests in progress get LQ_CANCEL_MARGIN_MS to finish.
  * - New requests fail with CLOSED.
  * - Automatic renewal stops, and watches end.
- * - Background releases of unwanted grants may still finish. */
+ * - Abandons and background releases of unwanted grants get LQ_CLEANUP_RELEASE_MS. */
 void lq_core_shutdown(struct lq_core *core, uint64_t now_ms);
 
-/* Returns whether the core has no requests, background releases, auto-renewed leases or watches. */
+/* Returns whether the core has no requests, cleanup, auto-renewed leases or watches. */
 bool lq_core_is_idle(const struct lq_core *core);
+
+/* Returns whether abandons or background releases are pending. A process that exits now may leave
+ * their keys blocked for a lease. lq_driver_finish_cleanup waits for them. */
+bool lq_core_has_cleanup(const struct lq_core *core);
+
+/* Returns until when the core should keep its process alive: 0 if it is idle, and LQ_NEVER if it has
+ * other work than abandons. An abandon counts only for its first LQ_CLEANUP_RELEASE_MS. */
+uint64_t lq_core_linger_ms(const struct lq_core *core);
 
 /* Returns whether the core is waiting for a response or a connection, so that the driver must poll
  * its sockets. */
@@ -382,7 +406,8 @@ bool lq_core_is_closed(const struct lq_channel *channel);
 struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io);
 
 /* Closes all channels, for example after a fork. Requests sent on them are handled as if the
- * connections had been lost. */
+ * connections had been lost, except that no attempt is superseded or abandoned, because the other
+ * process may have accepted its grant. */
 void lq_core_drop_all(struct lq_core *core, uint64_t now_ms);
 
 /* Setter and getter for the driver's opaque per-channel pointer, which is initially NULL. */

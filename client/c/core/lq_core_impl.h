@@ -15,6 +15,7 @@
  *     lq_dial_race.c           setting slow connection attempts aside to try other servers
  *     lq_retry.c               whether an unanswered or failed request is retried
  *     lq_operation_response.c  what each response means, and completion of requests
+ *     lq_abandon.c             abandoning the attempts of an acquire that stay unknown
  *     lq_lease.c               automatic renewal
  *     lq_client_watch.c        observers, and early notice of a loss
  *   Mechanism
@@ -24,9 +25,11 @@
  *     lq_stagger.c             how long to wait for one server before trying the next
  *     lq_tls_backoff.c         backoff after TLS rejections, and reconnect jitter
  *     lq_channel_watches.c     the live watches of one connection
+ *     lq_channel_liveness.c    the probes and pings of one connection, and their deadlines
  *     lq_channel.c             the buffers and sent requests of one connection
  *     lq_operation.c           the timer and phases of one request, and the `done` list
  *     lq_operation_encode.c    encoding of steps as frames
+ *     lq_attempts.c            the claim of one acquire, and which of its attempts are unknown
  *     lq_key_state.c           decoding of holders and states
  *     lq_dial.c                address rotation and backoff
  *     lq_renewal_plan.c        renewal and termination times of a lease */
@@ -54,6 +57,8 @@ struct lq_core {
     struct lq_list lost_members; /* lost leases of key sets that are still being acquired */
     size_t n_requests;           /* length of `all` */
     size_t n_done;               /* length of `done` */
+    size_t n_abandons;           /* number of requests in `all` whose step is ABANDON */
+    uint64_t linger_ms;          /* the latest abandon keeps the process alive until this time */
     size_t n_queued_waits;       /* length of queues[LQ_CHANNEL_WAITING] */
     bool has_unsorted_waits;     /* the queue of waits may not be in submission order */
 
@@ -74,7 +79,8 @@ struct lq_core {
     struct lq_channel *common;
     struct lq_channel *forgotten; /* the channel last returned by lq_core_next_closed */
     size_t n_dialing[LQ_CHANNEL_N_KINDS];
-    size_t n_idle; /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
+    size_t n_idle;    /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
+    size_t n_doubted; /* number of channels that are in doubt */
     bool is_held_back[LQ_CHANNEL_N_KINDS]; /* the queue awaits the PING of a quiet channel */
     uint64_t scarce_until_ms;              /* no further connection can be opened until this time */
 
@@ -84,12 +90,13 @@ struct lq_core {
     uint64_t resolved_ms;            /* when host names were last resolved; 0 if there are none */
     lq_core_notice_fn *on_notice;
     void *notice_context;
+    struct lq_claim_source claims;
 
     struct lq_dial dial;
     struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
     uint64_t waits_from_ms; /* earliest time to dial a channel for waiting acquires */
     uint64_t nonce;         /* nonce of the most recent PING */
-    uint64_t owner;         /* owner ID assigned to the most recent acquire attempt */
+    uint64_t owner;         /* owner ID assigned to the most recent attempt or abandon */
     uint64_t n_begun;       /* number of requests created so far */
     bool wants_lookup;
     bool has_unsupported;       /* some queued request may have `is_unsupported` set */

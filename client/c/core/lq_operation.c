@@ -4,6 +4,7 @@
 #include "lq_channel.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
+#include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 
@@ -14,6 +15,8 @@ static uint64_t due_ms(const struct lq_operation *request)
 {
     switch (request->phase) {
     case LQ_PHASE_QUEUED:
+        return lq_earlier(request->step_by_ms,
+                          request->retry_ms == 0 ? LQ_NEVER : request->retry_ms);
     case LQ_PHASE_CANCELING:
     case LQ_PHASE_PAUSED:
         return request->step_by_ms;
@@ -102,6 +105,7 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request)
     if (request->role != LQ_OPERATION_PLACEHOLDER) {
         lq_list_remove(&request->all);
         core->n_requests--;
+        core->n_abandons -= request->step == LQ_OP_ABANDON;
     }
     lq_list_remove(&request->link);
     lq_free(request);
@@ -109,9 +113,36 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 
 /* ---- Sending. */
 
+void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    if (lq_operation_is_claimed(request)) {
+        lq_attempts_draw(core, &request->attempts);
+    } else if (request->step == LQ_OP_ACQUIRE && request->is_plain &&
+               request->channel->level < LQ_SERVER_LEVEL_2 &&
+               request->deadline_ms > now_ms + LOQUET_WAIT_MAX) {
+        /* This is a campaign, which settles for the longest wait that the server supports. */
+        request->step_by_ms = request->deadline_ms = now_ms + LOQUET_WAIT_MAX;
+        request->outcome.deadline_ms = request->deadline_ms;
+        lq_operation_set_timer(core, request);
+    }
+}
+
+void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
+{
+    if (request->step == LQ_OP_WATCH) {
+        request->nonce = ++core->nonce;
+    } else if (request->step == LQ_OP_ABANDON ||
+               (request->step == LQ_OP_ACQUIRE && !LQ_PLANTED(LQ_PLANT_CLIENT_SAME_OWNER))) {
+        request->outcome.owner = ++core->owner;
+    }
+}
+
 uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms)
 {
-    uint64_t third_ms = (request->step_by_ms - now_ms) / 3;
+    /* An abandon has a whole lease, but is worth the most at its start. */
+    uint64_t max_ms = request->step == LQ_OP_ABANDON ? LQ_REQUEST_TIMEOUT_MS : LQ_NEVER;
+    uint64_t third_ms = lq_earlier(request->step_by_ms - now_ms, max_ms) / 3;
+
     return now_ms + (third_ms < LQ_RESPONSE_MIN_MS ? LQ_RESPONSE_MIN_MS : third_ms);
 }
 
@@ -121,6 +152,9 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
     bool is_query =
         request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO || request->step == LQ_OP_WATCH;
 
+    if (request->op == LQ_OP_CLAIM) {
+        lq_attempts_sent(&request->attempts);
+    }
     request->sent_before = outcome->maybe_sent;
     outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;
     outcome->maybe_sent |= !is_query;

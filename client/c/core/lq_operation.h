@@ -5,9 +5,10 @@
  *
  * A request waits first in one of the core's queues, then in a channel's queue. Once a byte of its
  * frame is written, it moves to the channel's `sent` lists until it is answered or the channel is
- * lost. After a loss, idempotent requests (releases, renewals, pings and queries) are queued again.
+ * lost. After a loss, idempotent requests (releases, renewals, pings and queries) are queued again,
+ * and so is a waiting acquire with a claim (lq_attempts.h).
  *
- * If a request is abandoned or moved to another channel while its frame is unanswered, a
+ * If a request is given up or moved to another channel while its frame is unanswered, a
  * placeholder takes its place to match the late response. That response is ignored, except that a
  * late grant is released.
  *
@@ -15,6 +16,7 @@
 #ifndef LQ_OPERATION_H
 #define LQ_OPERATION_H
 
+#include "lq_attempts.h"
 #include "lq_core.h"
 #include "lq_frame.h"
 #include "lq_heap.h"
@@ -28,7 +30,7 @@ enum lq_operation_role {
     LQ_OPERATION_CALLER,
     LQ_OPERATION_LEASE,       /* the outcome goes to automatic renewal (lq_lease.h) */
     LQ_OPERATION_WATCH,       /* starts a watch, which receives the outcome (lq_client_watch.h) */
-    LQ_OPERATION_CLEANUP,     /* releases an unwanted grant; the outcome is discarded */
+    LQ_OPERATION_CLEANUP,     /* releases or abandons; the outcome is discarded */
     LQ_OPERATION_PLACEHOLDER, /* absorbs a late response; the outcome is discarded */
 };
 
@@ -55,10 +57,10 @@ struct lq_operation {
     enum lq_operation_role role;
     enum lq_goal goal;
     /* The type of frame that the request is sending, or whose response it awaits: ACQUIRE, RELEASE,
-     * RENEW, PING, WHO, WATCH or EXTEND. An EXTEND step renews nothing. It only asks whether the servers
+     * RENEW, PING, WHO, WATCH, ABANDON or EXTEND. An EXTEND step renews nothing. It only asks whether the servers
      * allow a long lease. */
     enum lq_op step;
-    /* The opcode on the wire. SHARE or VALUE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
+    /* The opcode on the wire. SHARE, VALUE or CLAIM may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
      * RENEW. */
     uint8_t op;
     enum lq_phase phase;
@@ -83,6 +85,10 @@ struct lq_operation {
     uint64_t deadline_ms; /* deadline of the whole request */
     uint64_t began_ms;    /* when the current attempt began */
     uint64_t backoff_ms;  /* between the attempts of a campaign */
+    /* If nonzero, the request is QUEUED but detached, and enters its queue at this time. */
+    uint64_t retry_ms;
+    uint64_t retry_backoff_ms;
+    struct lq_attempts attempts; /* of an acquire, or those that an abandon ends */
     uint64_t redial_until_ms;
     uint64_t step_by_ms;  /* deadline for the response to the current frame, or to CANCEL */
     uint64_t failover_ms; /* when to resend an unanswered idempotent frame on another channel */
@@ -126,6 +132,12 @@ struct lq_fault {
 /* Sets or clears the request's timer according to its phase and deadlines. */
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request);
 
+/* Adapts a queued request to its channel's server, just before it is encoded. */
+void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+
+/* Gives a request that will be sent again a new owner or watch ID, if its frame has one. */
+void lq_operation_renumber(struct lq_core *core, struct lq_operation *request);
+
 /* Records that the first byte of the request's frame was written to its channel. */
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
 
@@ -163,6 +175,9 @@ bool lq_operation_needs_extensions(const struct lq_operation *request);
 /* Returns whether the request's current frame needs feature level 3. */
 bool lq_operation_needs_level_3(const struct lq_operation *request);
 
+/* Returns whether a request that is on a channel is to be sent as CLAIM. */
+bool lq_operation_is_claimed(const struct lq_operation *request);
+
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
 
@@ -172,7 +187,9 @@ struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_m
 
 /* ---- Submission (lq_operation_submit.c). */
 
-/* Creates a request and queues its first frame. The core owns the request. */
+/* Creates a request, which the core owns. lq_operation_begin also queues its first frame. */
+struct lq_operation *lq_operation_new(struct lq_core *core, const struct lq_request_params *params,
+                                      enum lq_operation_role role, uint64_t now_ms);
 struct lq_operation *lq_operation_begin(struct lq_core *core,
                                         const struct lq_request_params *params,
                                         enum lq_operation_role role, uint64_t now_ms);
@@ -211,7 +228,8 @@ void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *r
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Completes the outcome of a request that was taken from the `done` list. If the outcome is a grant whose
- * deadline or lease has expired by now, the lock is released instead of delivered. */
+ * deadline or lease has expired by now, the lock is released instead of delivered. Unknown
+ * attempts are abandoned. */
 void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
@@ -251,7 +269,8 @@ bool lq_operation_is_single_attempt(const struct lq_operation *request);
  * false if that limit does not apply. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
-/* Fails a queued request because its server does not support it. */
+/* Fails a queued request because its server does not support it, or cannot supersede its
+ * unknown attempts. */
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Retries or fails a request that was definitely not executed because of `fault`, such as a FAILED
@@ -263,7 +282,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault);
 
-/* Retries or fails a sent request whose channel was lost. */
+/* Retries or fails a sent request whose channel was lost, or whose attempt was superseded. */
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault);
 

@@ -9,7 +9,7 @@
 /* ---- Cancellation. */
 
 /* Removes a sent request from its channel, and leaves a placeholder to absorb its late response. */
-static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+static void detach(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
 
@@ -72,7 +72,7 @@ void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uin
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
-            abandon(core, request, now_ms);
+            detach(core, request, now_ms);
             end_given_up(core, request, now_ms);
         }
         break;
@@ -123,7 +123,7 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     }
 }
 
-/* Handles a release, renewal or ping whose response is slow. If the client knows another server
+/* Handles a release, renewal, abandon or ping whose response is slow. If the client knows another server
  * address, it resends the request there. If not, it tests the connection with a PING, and
  * reconnects if the PING goes unanswered. A connection that was borrowed from waiting acquires is
  * not closed so soon, because their outcomes would be unknown. The request moves to another one. */
@@ -136,6 +136,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         request->failures_seen = core->dial.failures;
+        lq_operation_renumber(core, request);
         lq_operation_set_timer(core, request);
         if (core->dial.n > 1) {
             lq_channel_pool_avoid(core, channel);
@@ -162,7 +163,7 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
 
     if (request->step == LQ_OP_ACQUIRE && LQ_PLANTED(LQ_PLANT_CLIENT_SURE_TIMEOUT)) {
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-        abandon(core, request, now_ms);
+        detach(core, request, now_ms);
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
@@ -174,7 +175,7 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
         /* The server counts as slow only if it had enough time to respond. */
         bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-        abandon(core, request, now_ms);
+        detach(core, request, now_ms);
         if (is_slow) {
             lq_channel_pool_avoid(core, channel);
             lq_channel_pool_drain(core, channel, now_ms);
@@ -196,6 +197,9 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
                 request->outcome.address = core->dial.at;
             }
             lq_operation_fail(core, request, now_ms);
+        } else if (request->retry_ms != 0) {
+            request->retry_ms = 0;
+            lq_operation_start(core, request, request->step, request->step_by_ms);
         }
         break;
     case LQ_PHASE_SENT:

@@ -9,6 +9,7 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
 {
     switch (request->step) {
     case LQ_OP_ACQUIRE:
+    case LQ_OP_ABANDON:
         return request->outcome.owner;
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
@@ -30,6 +31,7 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_INSTANCE:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
     case LQ_OP_UNWATCH:
         LQ_BUG("this opcode is not a request step");
     }
@@ -46,6 +48,12 @@ bool lq_operation_needs_level_3(const struct lq_operation *request)
     return request->step == LQ_OP_WATCH ||
            (request->value_len > 0 &&
             (request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND));
+}
+
+bool lq_operation_is_claimed(const struct lq_operation *request)
+{
+    return request->step == LQ_OP_ACQUIRE && request->channel->level >= LQ_SERVER_LEVEL_4 &&
+           !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
 }
 
 bool lq_operation_can_shorten(const struct lq_operation *request)
@@ -96,9 +104,13 @@ static uint32_t lease_to_request(const struct lq_operation *request)
                                                               : request->lease_ms;
 }
 
-static uint8_t op_of(const struct lq_operation *request)
+static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
 {
-    if (request->step == LQ_OP_ACQUIRE && !request->is_plain) {
+    if (lq_operation_is_claimed(request)) {
+        return LQ_OP_CLAIM;
+    }
+    if (request->step == LQ_OP_ACQUIRE &&
+        (!request->is_plain || request->deadline_ms > now_ms + LOQUET_WAIT_MAX)) {
         return request->value_len > 0 ? LQ_OP_VALUE : LQ_OP_SHARE;
     }
     if (request->step != LQ_OP_RENEW) {
@@ -128,7 +140,9 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .index = request->index,
         .mode = (uint8_t)request->mode,
         .value = request->value,
-        .value_len = request->op == LQ_OP_VALUE ? request->value_len : 0,
+        .value_len = request->step == LQ_OP_ACQUIRE ? request->value_len : 0,
+        .claim = request->op == LQ_OP_CLAIM ? lq_attempts_next(&request->attempts)
+                                            : request->attempts.claim,
         .owner = has_nonce ? request->nonce : request->outcome.owner,
         .token = request->outcome.token,
         .key = request->key,
@@ -143,7 +157,7 @@ struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_m
         request->outcome.owner++;
     }
     request->encoded_ms = now_ms;
-    request->op = op_of(request);
+    request->op = op_of(request, now_ms);
     request->requested_ms = lease_to_request(request);
     return frame_of(request, now_ms);
 }

@@ -1,5 +1,6 @@
 /* Applies responses to requests and completes the requests. A grant that arrives too late is not
  * returned to the caller. */
+#include "lq_abandon.h"
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
@@ -125,8 +126,10 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
     outcome->ends_ms = lease_end(request);
     if (canceling || now_ms >= request->deadline_ms) {
         lq_operation_reject_late_grant(core, request, now_ms);
-    } else if (request->lease_ms > request->requested_ms &&
-               !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
+        return;
+    }
+    lq_attempts_accepted(&request->attempts);
+    if (request->lease_ms > request->requested_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
         renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* The lease may have started at any time since the request was sent. After a long wait,
@@ -163,6 +166,7 @@ void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, u
         }
     }
     request->phase = LQ_PHASE_DONE;
+    lq_abandon_unknown(core, request, now_ms);
 }
 
 /* ---- Holder queries. */
@@ -170,7 +174,8 @@ void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, u
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request)
 {
     return request->goal == LQ_GOAL_ACQUIRE && request->role == LQ_OPERATION_CALLER &&
-           request->holder != NULL && !request->is_given_up && !core->is_shut;
+           request->holder != NULL && !request->is_given_up && !core->is_shut &&
+           request->attempts.n_unknown == 0;
 }
 
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
@@ -310,6 +315,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         not_granted(core, request, frame, now_ms);
         break;
     case LQ_OP_RELEASE:
+    case LQ_OP_ABANDON:
         succeed(core, request, LOQUET_RELEASED, now_ms);
         break;
     case LQ_OP_RENEW:
@@ -332,6 +338,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         succeed(core, request, LOQUET_ALIVE, now_ms);
         break;
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
     case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:

@@ -31,12 +31,13 @@ static enum lq_op first_step(const struct lq_request_params *params)
 }
 
 /* Returns whether ACQUIRE and RENEW frames can express the request. They support only exclusive
- * locks without a value, and durations in whole seconds that fit in one byte. */
+ * locks without a value, and durations in whole seconds that fit in one byte. A campaign
+ * shortens its wait if it has to (lq_operation_prepare). */
 static bool is_plain(const struct lq_request_params *params)
 {
     bool fits = params->lease_ms % 1000 == 0 && params->lease_ms <= LQ_SECONDS_MAX * 1000 &&
-                params->wait_ms <= LQ_SECONDS_MAX * 1000 && params->limit <= 1 &&
-                params->value_len == 0;
+                (params->wait_ms <= LQ_SECONDS_MAX * 1000 || params->is_campaign) &&
+                params->limit <= 1 && params->value_len == 0;
 
     return fits && (params->goal != LQ_GOAL_RENEW || params->lease_ms > 0);
 }
@@ -105,9 +106,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
     }
 }
 
-struct lq_operation *lq_operation_begin(struct lq_core *core,
-                                        const struct lq_request_params *params,
-                                        enum lq_operation_role role, uint64_t now_ms)
+struct lq_operation *lq_operation_new(struct lq_core *core, const struct lq_request_params *params,
+                                      enum lq_operation_role role, uint64_t now_ms)
 {
     size_t key_cap = params->key_set != NULL ? LQ_KEY_MAX : params->key_len;
     struct lq_operation *request = lq_malloc(sizeof *request + key_cap + params->value_len);
@@ -121,6 +121,15 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
         request->value =
             memcpy((uint8_t *)(request + 1) + key_cap, params->value, params->value_len);
     }
+    return request;
+}
+
+struct lq_operation *lq_operation_begin(struct lq_core *core,
+                                        const struct lq_request_params *params,
+                                        enum lq_operation_role role, uint64_t now_ms)
+{
+    struct lq_operation *request = lq_operation_new(core, params, role, now_ms);
+
     if (core->is_shut && role == LQ_OPERATION_CALLER) {
         request->outcome.why = LQ_WHY_CLIENT_CLOSING;
         lq_operation_deliver(core, request, LOQUET_CLOSED);

@@ -42,7 +42,8 @@ static bool has_no_leader(const struct lq_operation *request)
  * response, or was not executed. */
 static enum loquet_result unanswered(const struct lq_operation *request, uint64_t now_ms)
 {
-    if (request->outcome.maybe_sent && request->goal != LQ_GOAL_PING) {
+    if (request->outcome.maybe_sent && request->goal != LQ_GOAL_PING &&
+        request->outcome.why != LQ_WHY_CANCELED) {
         return LOQUET_INDETERMINATE;
     }
     if (lq_why_is_refusal(request->outcome.why)) {
@@ -81,15 +82,39 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
     }
 }
 
-/* Queues a request to be sent again. It must not be in any queue or channel. */
-static void queue_again(struct lq_core *core, struct lq_operation *request)
+/* Returns how long to pause before a retry. Most retries go to another server, and the dial backoff
+ * paces them. The others could be refused again at once, so all but the first of a series pause. */
+static uint64_t pause_ms(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    if (request->step == LQ_OP_WATCH) {
-        request->nonce = ++core->nonce;
+    enum lq_why why = request->outcome.why;
+
+    if (why != LQ_WHY_SUPERSEDED && why != LQ_WHY_SILENT &&
+        (why != LQ_WHY_REFUSED || request->step != LQ_OP_ABANDON)) {
+        return 0;
     }
+    if (request->retry_backoff_ms == 0 || now_ms >= request->encoded_ms + LQ_BACKOFF_MAX_MS) {
+        request->retry_backoff_ms = LQ_BACKOFF_MIN_MS;
+        return 0;
+    }
+    return lq_dial_backoff(&core->dial, &request->retry_backoff_ms);
+}
+
+/* Queues a request to be sent again after `fault`. It must not be in any queue or channel. */
+static void queue_again(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                        const struct lq_fault *fault)
+{
+    uint64_t delay_ms = pause_ms(core, request, now_ms);
+
+    if (!fault->is_counted) {
+        request->failures_seen = core->dial.failures;
+    }
+    lq_operation_renumber(core, request);
     request->phase = LQ_PHASE_QUEUED;
+    request->retry_ms = delay_ms == 0 ? 0 : now_ms + delay_ms;
     lq_operation_set_timer(core, request);
-    lq_channel_pool_enqueue(core, request);
+    if (delay_ms == 0) {
+        lq_channel_pool_enqueue(core, request);
+    }
 }
 
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -111,21 +136,18 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
 {
     bool is_single = request->step == LQ_OP_ACQUIRE ||
                      (request->is_shortening && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORTEN_TWICE));
-    bool again = !is_single ||
+    bool again = !is_single || lq_attempts_may_supersede(request) ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
 
     record_fault(request, fault);
-    /* An acquire may already have been executed, so it fails instead of being sent again (the
+    /* An acquire may already have been executed, so unless it can be superseded, it fails instead of being sent again (the
      * "never resend an acquire" rule). */
     if (!again || lq_operation_is_querying_holder(request) || now_ms >= request->step_by_ms) {
         lq_operation_fail(core, request, now_ms);
         return;
     }
-    if (!fault->is_counted) {
-        request->failures_seen = core->dial.failures;
-    }
-    queue_again(core, request);
+    queue_again(core, request, now_ms, fault);
 }
 
 bool lq_operation_is_single_attempt(const struct lq_operation *request)
@@ -147,7 +169,8 @@ static bool is_last_try(const struct lq_core *core, const struct lq_operation *r
 {
     return lq_operation_is_single_attempt(request) || lq_operation_is_querying_holder(request) ||
            lq_why_is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
-           now_ms >= request->step_by_ms || request->n_refused >= core->dial.n;
+           now_ms >= request->step_by_ms || request->attempts.claim.attempt == UINT32_MAX ||
+           (request->n_refused >= core->dial.n && request->step != LQ_OP_ABANDON);
 }
 
 void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -158,6 +181,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
         return;
     }
     record_fault(request, fault);
+    lq_attempts_answered(request);
     request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
     request->outcome.n_stray -= lq_operation_can_shorten(request);
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
@@ -168,13 +192,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
         lq_operation_fail(core, request, now_ms);
         return;
     }
-    if (request->step == LQ_OP_ACQUIRE && !LQ_PLANTED(LQ_PLANT_CLIENT_SAME_OWNER)) {
-        request->outcome.owner = ++core->owner;
-    }
-    if (!fault->is_counted) {
-        request->failures_seen = core->dial.failures;
-    }
-    queue_again(core, request);
+    queue_again(core, request, now_ms, fault);
 }
 
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
@@ -183,7 +201,9 @@ void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request
         .why = lq_operation_needs_level_3(request) ? LQ_WHY_FEATURE_LEVEL : LQ_WHY_SERVER_TOO_OLD,
         .address = core->dial.at};
 
-    record_fault(request, &fault);
+    if (request->attempts.n_unknown == 0) { /* otherwise the loss of the attempt explains more */
+        record_fault(request, &fault);
+    }
     lq_channel_pool_withdraw(core, request, now_ms);
     lq_operation_fail(core, request, now_ms);
 }

@@ -88,7 +88,9 @@ void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms)
 
 void lq_tls_backoff_limit_jitter(struct lq_core *core, const struct lq_operation *request)
 {
-    if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS) {
+    /* Until a claim's next attempt, an unseen grant may block the key, or others overtake it. */
+    if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS ||
+        lq_claim_is_set(&request->attempts.claim)) {
         core->waits_from_ms = 0;
     }
 }

@@ -128,7 +128,11 @@ static void set_alarm(struct loquet_uv *client)
     /* A term may outlast the closing deadline. */
     uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver),
                                  has_terms(client) ? LQ_NEVER : client->close_by_ms);
+    uint64_t linger_ms = lq_core_linger_ms(client->driver.cluster.core);
 
+    if (linger_ms > lq_time_now_ms()) {
+        due_ms = lq_earlier(due_ms, linger_ms); /* then the client stops keeping the loop alive */
+    }
     if (due_ms < client->alarm_ms || client->alarm_ms <= lq_time_now_ms()) {
         client->alarm_ms = due_ms;
         lq_alarm_set(client->alarm_fd, due_ms);
@@ -253,8 +257,8 @@ static void end(struct loquet_uv *client)
 
 static void keep_loop_alive(struct loquet_uv *client)
 {
-    bool idle =
-        client->n_waits == 0 && !has_terms(client) && lq_core_is_idle(client->driver.cluster.core);
+    bool idle = client->n_waits == 0 && !has_terms(client) &&
+                lq_core_linger_ms(client->driver.cluster.core) <= lq_time_now_ms();
 
     if (idle && !client->closing) {
         uv_unref((uv_handle_t *)&client->alarm);

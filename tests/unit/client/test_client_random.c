@@ -31,6 +31,7 @@
  * LOQUET_PLANTED, LQ_PLANT selects a mutant (lq_client_planted_faults.h). */
 #include "lq_client_planted_faults.h"
 #include "lq_error_text.h"
+#include "lq_test_claims.h"
 #include "support/client_network.h"
 
 #include <stdlib.h>
@@ -326,7 +327,7 @@ static void reset(uint64_t round)
     model.is_renewing = chance(3);
     model.is_named = chance(2);
     shut = false;
-    core = lq_core_new(model.n_addresses, below(UINT64_MAX));
+    core = lq_core_new(model.n_addresses, below(UINT64_MAX), lq_test_claims());
     core->owner = MODEL_OWNERS;
     lq_core_set_name(core, model.is_named ? "host/1 test" : "");
 }

@@ -1,6 +1,8 @@
 /* The fixture for tests of the client's state machine (struct lq_core). */
 #include "client_rig.h"
 
+#include "lq_test_claims.h"
+
 struct lq_core *core;
 struct lq_operation_outcome outcome;
 uint64_t last_owner;
@@ -12,7 +14,7 @@ void use_addresses(size_t n)
         lq_core_drop_all(core, 0);
         lq_core_free(core);
     }
-    core = lq_core_new(n, 7);
+    core = lq_core_new(n, 7, lq_test_claims());
     core->owner = last_owner = OWNER;
 }
 

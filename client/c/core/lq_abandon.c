@@ -1,0 +1,51 @@
+#include "lq_abandon.h"
+
+#include "lq_client_planted_faults.h"
+#include "lq_core_impl.h"
+
+static void begin(struct lq_core *core, const struct lq_operation *acquire, uint64_t now_ms)
+{
+    uint64_t until_ms = now_ms + lq_earlier(acquire->requested_ms,
+                                            core->is_shut ? LQ_CLEANUP_RELEASE_MS : LQ_NEVER);
+    const struct lq_request_params params = {.goal = LQ_GOAL_RELEASE,
+                                             .key = acquire->key,
+                                             .key_len = acquire->key_len,
+                                             .deadline_ms = until_ms,
+                                             .redial_until_ms = until_ms};
+    struct lq_operation *abandon = lq_operation_new(core, &params, LQ_OPERATION_CLEANUP, now_ms);
+
+    abandon->attempts = acquire->attempts;
+    abandon->outcome.owner = ++core->owner;
+    core->n_abandons++;
+    core->linger_ms = now_ms + LQ_CLEANUP_RELEASE_MS;
+    lq_operation_start(core, abandon, LQ_OP_ABANDON, until_ms);
+}
+
+void lq_abandon_unknown(struct lq_core *core, struct lq_operation *acquire, uint64_t now_ms)
+{
+    struct lq_operation_outcome *outcome = &acquire->outcome;
+    bool is_canceled = outcome->why == LQ_WHY_CANCELED || outcome->why == LQ_WHY_CLIENT_CLOSING;
+
+    if (acquire->attempts.n_unknown == 0) {
+        return;
+    }
+    if (!is_canceled && outcome->result != LOQUET_ACQUIRED &&
+        !LQ_PLANTED(LQ_PLANT_CLIENT_FORGET_UNKNOWN)) {
+        outcome->result = LOQUET_INDETERMINATE;
+    }
+    outcome->is_abandoned = !acquire->attempts.is_disowned && core->n_abandons < LQ_ABANDONS_MAX;
+    if (outcome->is_abandoned && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_ABANDON)) {
+        begin(core, acquire, now_ms);
+    }
+    acquire->attempts.n_unknown = 0; /* a paused request is concluded twice */
+}
+
+bool lq_core_has_cleanup(const struct lq_core *core)
+{
+    for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
+        if (LQ_CONTAINER(at, struct lq_operation, all)->role == LQ_OPERATION_CLEANUP) {
+            return true;
+        }
+    }
+    return false;
+}

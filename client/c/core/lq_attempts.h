@@ -1,0 +1,51 @@
+/* The attempts of one acquire, and the claim that ties them together (client rules 24 to 26 of
+ * docs/protocol.md). It does no I/O.
+ *
+ * At feature level 4, the ACQUIRE step is sent as a CLAIM frame. An attempt is unknown from its first
+ * byte until a response says what became of it. If its connection is lost first, a waiting acquire
+ * queues the step again (lq_retry.c), and the next attempt supersedes it.
+ *
+ * Only a grant clears earlier unknown attempts. After a refusal of a later one, an earlier one may
+ * still hold the key, or be on its way. An acquire that ends with unknown attempts is therefore
+ * reported as unknown, and leaves an abandon behind (lq_abandon.h). */
+#ifndef LQ_ATTEMPTS_H
+#define LQ_ATTEMPTS_H
+
+#include "lq_core.h"
+#include "lq_frame.h"
+
+struct lq_attempts {
+    /* `attempt` is the latest one that may have been sent, or 0. It is a secret. */
+    struct lq_claim claim;
+    bool is_drawn;    /* `claim.id` is valid */
+    bool is_disowned; /* another process may continue the claim, so this one must not use it */
+    uint32_t n_unknown;
+    uint64_t instance; /* of the server that got the latest attempt */
+};
+
+/* Draws the claim, unless it has been drawn. */
+void lq_attempts_draw(struct lq_core *core, struct lq_attempts *attempts);
+
+/* Returns the claim for the next CLAIM frame. */
+struct lq_claim lq_attempts_next(const struct lq_attempts *attempts);
+
+/* Records that the first byte of the next attempt was written. */
+void lq_attempts_sent(struct lq_attempts *attempts);
+
+/* Records that the server said what became of the request's frame. Does nothing unless that frame was
+ * a CLAIM. */
+void lq_attempts_answered(struct lq_operation *request);
+
+/* Records that a grant was accepted. Nothing may supersede or abandon it from now on. */
+void lq_attempts_accepted(struct lq_attempts *attempts);
+
+/* Returns whether another attempt may follow the request's sent frame, which is unknown. */
+bool lq_attempts_may_supersede(const struct lq_operation *request);
+
+/* Returns false if there are unknown attempts that the channel's server cannot end. */
+bool lq_attempts_fit(const struct lq_attempts *attempts, const struct lq_channel *channel);
+
+/* Leaves the claim to the other process of a fork. */
+void lq_attempts_disown(struct lq_attempts *attempts);
+
+#endif
