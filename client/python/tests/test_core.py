@@ -1,6 +1,7 @@
 """Tests the sans-I/O core with simulated time. The conformance suite covers its behavior on real sockets."""
 
 import ast
+import os
 import random
 import unittest
 from math import inf
@@ -24,7 +25,7 @@ class World(unittest.TestCase):
         endpoints = {Endpoint(f"s{number}", 1): (0, (number,)) for number in range(servers)}
         endpoints.update({Endpoint(name, 1): None for name in names})
         self.now, self.state, self.sessions, self.frozen, self.sent = 0.0, State(3600), {}, set(), []
-        self.core = Core(Config(endpoints, b"test", random.Random(1)), self.now, 0.98)
+        self.core = Core(Config(endpoints, b"test", random.Random(1), os.urandom), self.now, 0.98)
         self.pool, self.scheduler = self.core.pool, self.core.scheduler
         self.descriptors = inf
 
@@ -32,10 +33,12 @@ class World(unittest.TestCase):
         """Runs one iteration. Responses to what it sends are read in the next."""
         self.scheduler.advance(self.now)
         for connection, session in list(self.sessions.items()):
-            if session.output and connection.server not in self.frozen and not connection.closed:
-                connection.input += b"".join(session.output)
-                session.output.clear()
-                connection.receive()
+            while session.output and connection.server not in self.frozen and not connection.closed:
+                if data := session.output.popleft():
+                    connection.input += data
+                    connection.receive()
+                else:
+                    connection.lost(None)
         self.scheduler.run_ready()
         for action in actions:
             action()

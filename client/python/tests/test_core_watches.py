@@ -11,7 +11,7 @@ from loquet._core.lease_set import AcquireAll, LeaseSet
 from loquet._core.operations import Release
 from loquet._core.watch import Observation
 from loquet.testing._session import Session
-from loquet.testing._table import Claim
+from loquet.testing._table import Acquisition
 from test_core import World
 
 
@@ -23,8 +23,8 @@ class Watching(World):
         return list(self.state.table.entry(key, 0).holders)
 
     def rival(self, key=b"k", value=b""):
-        self.state.table.acquire(key, claim := Claim("rival", 1, inf, bool, value), False, 0)
-        return claim
+        self.state.table.acquire(key, acquisition := Acquisition("rival", 1, inf, bool, value), False, 0)
+        return acquisition
 
     def force_release(self):
         self.state.table.remove(b"k", self.holders(), 0, forced=True)
@@ -147,5 +147,5 @@ class Sets(Watching):
         leases = LeaseSet(Lease(self.core, b"k", 30_000, True), [b"z", b"k"])
         self.iterate((acquire := AcquireAll(leases, 1000, 1, 0, b"")).start)
         self.wait(0.1)
-        self.assertEqual(b"".join(self.sent).count(b"A\0\x1e"), 2)  # with a wait of 0 s and a lease of 30 s
+        self.assertEqual(b"".join(self.sent).count(b"Q\0\0\0\0\0\0\x75\x30"), 2)  # with a wait of 0 s and a lease of 30 s
         self.assertEqual((type(acquire.error), acquire.error.key, self.holders()), (loquet.Held, "z", []))

@@ -76,6 +76,18 @@ class Controls(unittest.TestCase):
             self.assertRaises(error, self.client.lock, "k")
             self.client.lock("k").release()
         self.assertRaises(loquet.Invalid, self.server.fail_next_acquire, loquet.Held)
+        self.server.fail_next_acquire(loquet.Unknown)
+        self.assertRaises(loquet.Unknown, self.client.lock, "k", wait=TIMEOUT)
+
+    def test_a_lost_response_does_not_block_the_key(self):
+        self.server.lose_next_response()
+        with self.client.lock("k", wait=TIMEOUT, lease=200) as lock:
+            self.assertEqual(self.server.holders("k"), [FakeHolder("app", lock.token, 1)])
+        self.assertEqual(lock.token, 2)
+        self.server.lose_next_response()
+        self.assertRaisesRegex(loquet.Unknown, "abandoning", self.client.lock, "k", lease=200)
+        self.client.close()
+        self.assertEqual((self.server.holders("k"), self.server.hold("k").token), ([], 4))
 
 
 class Player:

@@ -7,16 +7,19 @@ from loquet import _wire as wire
 from doc_examples import ROOT
 
 ORDER = ("failed reason number code level ready mode id instance revision wait wait_ms lease lease_ms index holders limit waiters held "
-         "left token owner nonce").split()
+         "left token owner nonce attempt reserved").split()
 
 
 def files(kind):
-    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared", "_level_3", "_watch")]
+    parts = ("", "_probe", "_shared", "_level_3", "_watch", "_claims")
+    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in parts]
 
 
 def response_of(frame):
     numbers = [ord(value) if name == "failed" else int(value, 16) if isinstance(value, str) else value
                for name in ORDER if (value := frame.get(name)) is not None]
+    if "claim" in frame:
+        numbers.insert(4 if frame["op"] == "Q" else 1, bytes.fromhex(frame["claim"]))
     if "name" in frame:
         numbers.append(len(frame["name"].encode()))
     value = bytes.fromhex(frame.get("value", ""))
@@ -28,7 +31,7 @@ def response_of(frame):
 class Golden(unittest.TestCase):
     def test_requests(self):
         vectors = [each for file in files("requests") for each in file["vectors"] if "frame" in each]
-        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWXVOU"))
+        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWXVOUQZ"))
         for vector in vectors:
             op, numbers, key, _, value = response_of(vector["frame"])
             self.assertEqual(wire.encode(op, value + key, *numbers).hex(), vector["hex"], vector["name"])

@@ -19,6 +19,10 @@ RECONNECT_JITTER = 0.25  # After a server fails, waiting acquires spread their n
 
 # A silent server is pinged after PING_AFTER, and considered dead after a further PING_TIMEOUT.
 PING_AFTER, PING_TIMEOUT = 2.0, 5.0
+# A connection with a waiting claim is pinged after WAIT_PING without output. It is in doubt after DOUBT without a pong, or
+# DOUBT_TRIPS round trips if that is longer, and once its server has not been ready for DOUBT.
+WAIT_PING, DOUBT, DOUBT_TRIPS = 1.0, 1.0, 4
+WAIT_CHECK_MIN = 0.05  # the shortest interval between those checks, so that many connections share one
 INSTANCE_CHECK = 2.0  # If servers report different cluster instance IDs, each has this long to answer a ping.
 INSTANCE_RECHECK = 0.5  # how often an observer repeats that check while it withholds an event
 RETRY_MIN, RETRY_LONGEST = 0.05, 1.0  # delay before a watch or campaign starts again
@@ -36,6 +40,8 @@ HEARTBEAT = 1.0  # the longest time between iterations while a timer is set; tim
 RECHECK = 0.005  # the polling interval for rare conditions that have no notification
 EPSILON = 1e-6  # A remaining time below this counts as over, so that rounding cannot cause a busy loop.
 EVENTS_MAX = 10_000  # If a hook falls this far behind, the oldest events are dropped.
+ABANDONS_MAX = 4096  # Beyond this many pending abandons, the oldest is dropped, and its key may stay blocked for a lease.
+CLAIMS_PER_DRAW = 64  # Each draw from the system's generator costs a system call, and releases the GIL.
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 KEYS_MAX = 64  # in one lock set

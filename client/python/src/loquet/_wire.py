@@ -8,12 +8,14 @@ from typing import NamedTuple
 KEY_MAX = 1024
 NAME_MAX = 200
 VALUE_MAX = 1024
+CLAIM_BYTES = 16
+ACQUIRES = "QASV"  # the opcodes of all acquires
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
 READY_EXPIRED = 2  # the readiness in an INFO frame once the connection's certificate has expired
 F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
-F_MAX_WATCHES = 13
+F_MAX_WATCHES, F_SUPERSEDED, F_SILENT = 13, 14, 15
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = range(3)  # the modes of a watch
 E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12
 # A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
@@ -29,8 +31,10 @@ def _headers(**layouts: str) -> dict[str, Struct]:
     return {op: Struct(">" + layout) for op, layout in layouts.items()}
 
 
-REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H", V="IIHQH", O="BQ", U="Q")
-RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB", O="QQQHBH")
+REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H", V="IIHQH", O="BQ", U="Q",
+                    Q="IIHQ16sIQH", Z="Q16sI")
+RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB", O="QQQHBH",
+                     Z="Q")
 # By the first byte of a response: its opcode, how to unpack its header, the length of both, and its longest key.
 _LAYOUTS = {ord(op): (op, header.unpack_from, 1 + header.size, 0 if op in "PD" else KEY_MAX) for op, header in RESPONSES.items()}
 _new_tuple = tuple.__new__  # twice as fast as calling Response()
@@ -48,13 +52,14 @@ class Response(NamedTuple):
     value: bytes = b""  # the holder's value; set only in an event
 
 
-def encode(op: str, key: bytes, *numbers: int) -> bytes:
-    """For V, `key` is the value followed by the key."""
-    return op.encode() + REQUESTS[op].pack(*numbers) + key + b"\n"
+def encode(op: str, key: bytes, *fields: int | bytes) -> bytes:
+    """For V and Q, `key` is the value followed by the key."""
+    return op.encode() + REQUESTS[op].pack(*fields) + key + b"\n"
 
 
-# The two most frequent requests have encoders of their own, which are faster than `encode`.
+# The most frequent requests have encoders of their own, which are faster than `encode`.
 _pack_acquire, _pack_release = REQUESTS["A"].pack, REQUESTS["R"].pack
+pack_claim = REQUESTS["Q"].pack
 
 
 def encode_acquire(key: bytes, wait: int, lease: int, owner: int) -> bytes:
@@ -63,6 +68,10 @@ def encode_acquire(key: bytes, wait: int, lease: int, owner: int) -> bytes:
 
 def encode_release(key: bytes, token: int) -> bytes:
     return b"R" + _pack_release(token) + key + b"\n"
+
+
+def split_claims(data: bytes) -> list[bytes]:
+    return [data[at:at + CLAIM_BYTES] for at in range(0, len(data), CLAIM_BYTES)]
 
 
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:

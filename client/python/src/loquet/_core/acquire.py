@@ -1,8 +1,14 @@
-"""Acquires a lock according to the client rules in docs/protocol.md."""
+"""Acquires a lock according to the client rules in docs/protocol.md.
+
+A call makes one attempt at a time. At feature level 4 its attempts share a claim, so a waiting call can supersede one
+whose outcome is unknown. From then on the call ends granted or unknown, and in the second case abandons the claim.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Generator
+from math import inf
+from typing import TYPE_CHECKING
 
 from .. import _limits as limits
 from .._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
@@ -11,8 +17,11 @@ from .._wire import LIMITS, encode
 from .idempotent import IdempotentRequest
 from .instance_conflict import INSTANCE_CONFLICT, check_instances
 from .lease import Lease, fits_basic_frame
-from .request import Failure, Request, RetryPolicy
-from .scheduler import Operation, Steps
+from .request import Request, RetryPolicy
+from .scheduler import Backoff, Operation, Steps
+
+if TYPE_CHECKING:
+    from .core import Core
 
 _ONE_ROUND, _UNLESS_DENIED = RetryPolicy.ONE_ROUND, RetryPolicy.UNLESS_DENIED
 
@@ -25,6 +34,8 @@ class Acquire(Operation):
     value = b""
     names_holder = True  # Whether to query the holder for the Held error.
     _cancelled = False
+    _requeued_at = -inf  # when a working connection last ended an attempt
+    _backoff: Backoff | None = None
 
     def __init__(self, lease: Lease, wait_ms: int, limit: int, began: float) -> None:
         self.scheduler = lease.core.scheduler
@@ -45,12 +56,14 @@ class Acquire(Operation):
         if lease_ms > limits.BASIC_MAX_MS:
             yield from self._check_long_lease()
             lease_ms = limits.FIRST_LEASE_MS
+        claim = None
         while True:
             if core.closed:
                 raise Closed()
-            request = self._request = Request(self, op, next(core.owners), lease.key, deadline)
+            request = Request(self, op, next(core.owners), lease.key, deadline)
             request.lease_ms, request.limit, request.waits, request.value = lease_ms, self._limit, waits, self.value
-            request.policy = _UNLESS_DENIED if waits else _ONE_ROUND
+            request.policy, request.claim = _UNLESS_DENIED if waits else _ONE_ROUND, claim
+            self._request = request
             core.pool.submit(request)
             while request.is_open and scheduler.now < deadline:
                 yield deadline
@@ -58,8 +71,8 @@ class Acquire(Operation):
                 yield from self._handle_deadline(request)
             if request.response:
                 break
-            assert request.failure
-            yield from self._check_retry(request.failure)
+            yield from self._check_retry(request)
+            claim = request.claim
         if request.response.op != "A":
             raise (yield from self._refusal(request))
         wanted_ms = lease.lease_ms
@@ -95,17 +108,27 @@ class Acquire(Operation):
         if request.is_open:
             request.connection.fail("did not respond in time")
 
-    def _check_retry(self, failure: Failure) -> Steps:
-        """Raises the error for `failure`, unless another attempt should follow."""
+    def _check_retry(self, request: Request) -> Steps:
+        """Raises the error for a failed attempt, unless another should follow."""
+        failure = request.failure
+        assert failure
         if failure is INSTANCE_CONFLICT:
-            yield from check_instances(self.scheduler, self.lease.core.pool.connections, self._deadline)
-        # The acquire may have been executed, so do not retry it (the "never resend an acquire" rule).
-        elif failure.error is Unknown:
-            raise Unknown(f"it is unknown whether {quoted(self.lease.key)} was acquired: {failure.text}")
-        # Retry only if no server was available, the acquire has a wait, and its deadline has not passed (the "prefer a
-        # ready server" rule).
-        elif not (failure.error is Unavailable and self._wait_ms and self.scheduler.now < self._deadline):
-            raise failure.error(failure.text)
+            try:
+                yield from check_instances(self.scheduler, self.lease.core.pool.connections, self._deadline)
+            except Unavailable as error:
+                raise _error(request, Unavailable, str(error)) from None
+            return
+        # Only a claim may follow an acquire that may have been executed (the "never resend an acquire" and "supersede an
+        # unknown attempt" rules). Otherwise retry only if no server was available (the "prefer a ready server" rule).
+        may_retry = failure.error is Unavailable or (failure.error is Unknown and request.op == "Q")
+        if not (may_retry and self._wait_ms and self.scheduler.now < self._deadline):
+            raise _error(request, failure.error, failure.text)
+        if request.connection and request.connection.usable:
+            # The pool backs off only from servers that have failed, so one that ends every attempt would be flooded.
+            if self.scheduler.now < self._requeued_at + limits.STABLE:
+                self._backoff = self._backoff or Backoff(self.scheduler, self.lease.core.pool.config.rng)
+                yield from self._backoff.sleep(self._deadline)
+            self._requeued_at = self.scheduler.now
 
     def _refusal(self, request: Request) -> Generator[float, None, LoquetError]:
         """Returns the error for a timeout or busy response, however late (the "timeout and busy are definite" rule)."""
@@ -113,7 +136,9 @@ class Acquire(Operation):
         key = request.key
         if request.response.op != "T":
             limit = f": {LIMITS[request.response.numbers[1]]}" if request.response.op == "F" else ""
-            return Busy(request.connection.describe(f"is at a resource limit and cannot accept {quoted(key)}{limit}"))
+            return _error(request, Busy, request.connection.describe(f"is at a resource limit and cannot accept {quoted(key)}{limit}"))
+        if request.claim and request.claim.unknown:
+            return _error(request, Unknown, "the wait then timed out")
         is_own = key in self.lease.core.leases
         holder = (yield from self._query_holder(request)) if self.names_holder else None
         if not is_own:
@@ -173,9 +198,11 @@ class Acquire(Operation):
                 lease.token = request.response.numbers[0]
                 lease.release_in_background()
             elif request.connection and request.is_open:
-                _Withdrawal(request).start()
+                _Withdrawal(lease.core, request).start()
             else:
                 lease.core.pool.withdraw(request)
+                if request.claim and request.claim.unknown:
+                    lease.core.abandon_in_background(request.key, request.claim, request.lease_ms)
             self._cancelled = True
         lease.holder = None
 
@@ -183,21 +210,37 @@ class Acquire(Operation):
 class _Withdrawal(Operation):
     """Cancels a sent acquire whose caller has gone. The connection releases the lock if a grant arrives."""
 
-    def __init__(self, request: Request) -> None:
-        self.scheduler, self._request = request.operation.scheduler, request
+    def __init__(self, core: Core, request: Request) -> None:
+        self.scheduler, self._core, self._request = core.scheduler, core, request
 
     def steps(self) -> Steps:
         request = self._request
         assert request.connection
         request.operation = self
         request.connection.write(encode("C", request.key, request.number))
+        if (claim := request.claim) and request.op == "Q":
+            # An abandon works through any server, and closing the client leaves little time for it.
+            if not claim.unknown:
+                yield from _wait(request, limits.RESPONSE_MIN)
+            if request.is_open and not claim.unknown:
+                claim.unknown = request.connection.describe("did not respond in time")
+                self._core.pool.monitor.suspect(request.connection.server)
+            if claim.unknown:
+                self._core.abandon_in_background(request.key, claim, request.lease_ms)
         yield from _wait(request, limits.REQUEST_TIMEOUT)
         if request.is_open:
             request.connection.abandon(request)
             request.connection.retire()
 
     def repair(self) -> None:
-        _Withdrawal(self._request).start()
+        _Withdrawal(self._core, self._request).start()
+
+
+def _error(request: Request, kind: type[LoquetError], text: str) -> LoquetError:
+    """Returns the error of a call whose last attempt was `request`. No later outcome makes an unknown attempt definite."""
+    if request.claim and (earlier := request.claim.unknown) and kind is not Closed:
+        kind, text = Unknown, "; ".join(dict.fromkeys((earlier, text, "the client is abandoning the attempt")))
+    return kind(f"it is unknown whether {quoted(request.key)} was acquired: {text}" if kind is Unknown else text)
 
 
 def _wait(request: Request, seconds: float) -> Steps:

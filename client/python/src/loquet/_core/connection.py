@@ -10,43 +10,45 @@ from typing import TYPE_CHECKING, cast
 
 from .. import _limits as limits
 from .. import _wire as wire
-from .._errors import Busy, Denied, Invalid, TlsError, Unavailable, Unknown
-from .._holder import printable, quoted
+from .._errors import Invalid, TlsError, Unavailable, Unknown
+from .._holder import printable
+from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, conflict
+from .refusals import CLOSE_REASONS, NOT_READY, REASONS, request_failure
 from .request import Failure, Request, RetryPolicy, WatchRequest
 from .servers import Server
 
 if TYPE_CHECKING:
     from .pool import Pool
 
-_REQUEST_OPS_BY_RESPONSE = {"A": "ASV", "T": "ASV", "B": "ASV", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O"}
-_REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
-            wire.F_QUARANTINE: "reports that the cluster is in quarantine: "
-                               "locks granted before its restore or restart may still be held"}
-_CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
-                  wire.E_CERTIFICATE: "no longer accepts the certificate of this connection",
-                  wire.E_CONNECTION_QUOTA: "closed the connection: "
-                                           "this client's identity has reached its connection quota (connection_quota)"}
+_REQUEST_OPS_BY_RESPONSE = {"A": wire.ACQUIRES, "T": wire.ACQUIRES, "B": wire.ACQUIRES,
+                            "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O", "Z": "Z"}
 _MOVED = Failure(Unavailable, "the watch is moving to another connection")
 
 
 class Connection:
     def __init__(self, pool: Pool, server: Server) -> None:
-        self._pool, self._scheduler, self.server = pool, pool.scheduler, server
+        self._pool, self._scheduler = pool, pool.scheduler
+        self.server: Server = server
         self.input, self.output = bytearray(), bytearray()
         # Pending requests, oldest first, indexed by the number (such as an owner or token) and key that a response echoes.
         self._sent: dict[tuple[int, bytes], list[Request]] = {}
         # Live watches, by ID. They are not part of `load`, because they never complete and can move to another connection.
         self.watches: dict[int, WatchRequest] = {}
         self._identity: str | None = None
+        # Unused random bits for claims. They belong to the connection, because no copy of this process can use that.
+        self._random: list[bytes] = []
         self.received_at: float = -inf
+        self.written_at: float = -inf
         self.round_trip = 0.0  # the duration of the last ping or probe
-        # The next three times are by the running clock.
+        self._pong_timeout = limits.DOUBT  # how long a ping may be unanswered before a waiting claim is in doubt
+        # The next four times are by the running clock.
+        self._not_ready_since = inf  # since when the server has reported `ready` 0
         self.pinged_at = inf  # when the unanswered ping was sent
         self.silent_since = self._scheduler.running  # when data last arrived, or when the connection last went from idle to busy
         self.opens_by = self._scheduler.running + limits.DIAL  # the end of the current stage of connecting
         self.instance: int = 0  # the cluster's instance ID; 0 if absent or not yet known
-        self.level = 0
+        self.level: int = 0
         self._querying_reason = False  # True while the handshake waits for the server to say why it is not ready.
         self._interrupted = False  # After an interruption, a response may be handled a second time.
         self.load = 0  # the number of sent requests that a caller is still waiting for
@@ -54,12 +56,12 @@ class Connection:
         # Whether the server replied to the probe with INFO. If so, it is 0.2.0 or later and supports FAILED (F), shared
         # acquires (S), long renewals (L) and holder queries (W).
         self.has_info = False
-        self.ready = True  # Whether the server reports that it can commit requests.
-        self.suspect = False  # A ping after idleness is overdue. Any data clears the suspicion.
+        self.ready: bool = True  # Whether the server reports that it can commit requests.
+        self.suspect = False  # A ping to this server is overdue. Any data clears the suspicion.
         self.retired = False  # A retired connection accepts no new requests, and closes after the last response.
         self.expired = False  # The certificate has expired, so any new request would end the pending ones.
         self.closed = False
-        self.usable = False  # Whether the connection accepts new requests; derived from the flags above.
+        self.usable: bool = False  # Whether the connection accepts new requests; derived from the flags above.
 
     def _update_usable(self) -> None:
         self.usable = self.established and self.ready and not self.retired and not self.suspect
@@ -127,6 +129,8 @@ class Connection:
             self.fail(f"sent {error}: is this the client port of a Loquet server?")
         if self.retired:
             self.retire()
+        if self._pool.monitor.doubted:
+            self._pool.monitor.check_in(0)
         if self._pool.queue.requests:
             self._pool.dispatch()
 
@@ -174,11 +178,24 @@ class Connection:
 
     # Pinging.
 
-    def ping(self) -> None:
-        if self.pinged_at == inf:
-            self.pinged_at = self._scheduler.running
+    def ping(self, *, again: bool = False) -> None:
+        """Does nothing while a ping is unanswered, unless `again` is set."""
+        if self.pinged_at == inf or again:
+            self.pinged_at = min(self.pinged_at, self._scheduler.running)
             self.write(wire.encode("P", b"", 1))
             self._pool.sweep_soon()
+
+    def distrust(self) -> None:
+        """Accepts no new requests until the server has responded to a ping."""
+        self.ping()
+        self.suspect, self.usable = True, False
+
+    def has_waiting_claim(self) -> bool:
+        return any(each.waits and each.op == "Q" and not each.abandoned for requests in self._sent.values() for each in requests)
+
+    def doubtful_at(self) -> float:
+        """Returns when a waiting claim should look for another connection, by the running clock."""
+        return min(self.pinged_at + self._pong_timeout, self._not_ready_since + limits.DOUBT)
 
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
@@ -196,25 +213,42 @@ class Connection:
         pool, scheduler = self._pool, self._scheduler
         if scheduler.now >= request.deadline:
             request.fail(pool.servers.explain())
+        elif request.claim and request.claim.unknown and (obstacle := request.claim.obstacle(self)):
+            request.fail(Failure(Invalid, obstacle))
         elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
             self._refuse_as_too_old(request)
-        elif pool.may_conflict and request.op in "ASV" and conflict(pool.connections):
+        elif pool.may_conflict and request.op in wire.ACQUIRES and conflict(pool.connections):
             request.fail(INSTANCE_CONFLICT)
         elif request.streams:
             self._start_watch(cast(WatchRequest, request))
         else:
             if request.extend_ms is not None and self.level >= 3:
                 request.op, request.lease_ms = "X", request.extend_ms
+            elif self.level >= 4 and request.op in wire.ACQUIRES:
+                self._make_attempt(request)
             if not self.load:
                 self.silent_since = scheduler.running
                 pool.sweep_soon()
             self.load += 1
-            request.sent_at, request.sent_running = scheduler.now, scheduler.running
+            request.sent_at = self.written_at = scheduler.now
+            request.sent_running = scheduler.running
             frame = request.frame()
             self._sent.setdefault((request.number, request.key), []).append(request)
             request.connection = self
             self.output += frame
             pool.changed[self] = None
+
+    def _make_attempt(self, request: Request) -> None:
+        """Turns an acquire into the next attempt of its claim (the "claim each acquisition" rule)."""
+        claim = request.claim
+        if not claim:
+            if not self._random:
+                self._random = wire.split_claims(self._pool.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
+            claim = request.claim = Claim(self._random.pop(), self)
+        claim.attempt += 1
+        claim.connection, request.op = self, "Q"
+        if request.waits and self._pool.monitor.when == inf:
+            self._pool.monitor.check_in(limits.WAIT_PING)
 
     def _refuse_as_too_old(self, request: Request) -> None:
         if request.op in "VO":
@@ -226,6 +260,7 @@ class Connection:
 
     def write(self, frame: bytes) -> None:
         self.output += frame
+        self.written_at = self._scheduler.now
         self._pool.changed[self] = None
 
     def abandon(self, request: Request) -> None:
@@ -277,6 +312,7 @@ class Connection:
             return
         if response.op == "I":
             self.has_info, self.level, self.ready = True, response.numbers[0], response.numbers[1] != 0
+            self._not_ready_since = inf if self.ready else min(self._not_ready_since, self._scheduler.running)
             if self.established and response.numbers[1] == wire.READY_EXPIRED:
                 self.expired = self.retired = True
         elif self.established or response.numbers[0] == wire.PROBE_3:
@@ -295,9 +331,10 @@ class Connection:
         if self.has_info and self._pool.config.name:
             self.write(wire.encode("I", self._pool.config.name))
         self.established, self._querying_reason = True, False
+        self._pong_timeout = max(limits.DOUBT, limits.DOUBT_TRIPS * self.round_trip)
         self.server.dials -= 1
 
-    def _report_state(self, why_not_ready: str = "has no leader, or is stopping") -> None:
+    def _report_state(self, why_not_ready: str = NOT_READY) -> None:
         self._update_usable()
         if self.usable:
             self._pool.report_ready(self)
@@ -314,7 +351,7 @@ class Connection:
         if not self.ready and reason not in (wire.F_NO_LEADER, wire.F_STOPPING):
             self._pool.send_releases(self)
         if reason == wire.F_QUARANTINE:
-            self._report_state(_REASONS[reason])
+            self._report_state(REASONS[reason])
         else:
             self._report_state()
 
@@ -323,10 +360,10 @@ class Connection:
             self._end(Failure(TlsError, self.describe("requires TLS: set tls or ca, and for mTLS also cert and key"), reached=True))
         # A server that supports INFO frames sends ERROR only after responding to every request that it executed.
         # On such a server, the requests that are still pending were not executed.
-        elif code in _CLOSE_REASONS:
+        elif code in CLOSE_REASONS:
             if code == wire.E_CONNECTION_QUOTA:
                 self._pool.share_connections()
-            self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
+            self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(CLOSE_REASONS[code]), reached=True))
         else:
             self.fail(f"closed the connection with error {code}: {text}")
 
@@ -346,7 +383,7 @@ class Connection:
             return
         if request.is_open and not request.abandoned:
             self.load -= 1
-        if op == "F" and not (request.op in "ASV" and numbers[1] in wire.LIMITS):
+        if op == "F" and not (request.op in wire.ACQUIRES and numbers[1] in wire.LIMITS):
             self._handle_failed(request, numbers[1])
         else:
             if request.unwanted and op == "A":
@@ -361,22 +398,13 @@ class Connection:
             requests.remove(request)
 
     def _handle_failed(self, request: Request, reason: int) -> None:
-        if reason == wire.F_NO_RIGHT:
-            right = "see" if request.op in "WO" else "lock"
-            request.fail(Failure(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
-        elif reason == wire.F_MAX_WATCHES and request.op == "O":
-            request.fail(Failure(Busy, self.describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}")))
-        elif reason == wire.F_RANGE and request.op == "O":
-            request.fail(Failure(Invalid, self.describe("does not support this kind of watch")))
-        elif reason == wire.F_RANGE:
-            request.fail(Failure(Invalid, self.describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)")))
-        elif reason == wire.F_LEVEL:
-            request.fail(Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level"))
-        else:
-            failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused the request (reason {reason})")), reached=True)
+        if failure := request_failure(request, reason, self.describe, self._identity):
             request.fail(failure)
-            is_hint = request.streams and request.policy is RetryPolicy.ENDLESS  # It must not delay any call.
-            if request.policy is not RetryPolicy.ONE_ROUND and not is_hint and self.usable:
-                # Stop using this connection until the server reports that it is ready. The caller retries the request.
-                self.ready = self.usable = False
-                self._pool.report_failure(self, failure)
+            return
+        failure = Failure(Unavailable, self.describe(REASONS.get(reason, f"refused the request (reason {reason})")), reached=True)
+        request.fail(failure)
+        is_hint = request.streams and request.policy is RetryPolicy.ENDLESS  # It must not delay any call.
+        if request.policy is not RetryPolicy.ONE_ROUND and not is_hint and self.usable:
+            # Stop using this connection until the server reports that it is ready. The caller retries the request.
+            self.ready = self.usable = False
+            self._pool.report_failure(self, failure)

@@ -7,8 +7,9 @@ from collections import deque
 from typing import Any
 
 from .. import _limits as limits
+from .claim import Claim
 from .lease import Lease
-from .operations import BackgroundRelease
+from .operations import BackgroundAbandon, BackgroundRelease
 from .pool import Config, Pool
 from .scheduler import Operation, Scheduler
 
@@ -23,6 +24,7 @@ class Core:
         self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
         self.losses: deque[Any] = deque()  # Output for the driver: the `holder` of each lease that was lost.
         self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
+        self.abandons: dict[Operation, None] = {}  # the pending abandons, oldest first
         self.notice_after = limits.NOTICE_AFTER  # A driver that must not read between renewals sets infinity.
         self.closed = False
         self.nobody = Operation()  # stands in for the finished operation of a completed request
@@ -34,6 +36,9 @@ class Core:
     def release_in_background(self, key: bytes, token: int, lease_ms: int) -> None:
         BackgroundRelease(self, key, token, lease_ms).start()
 
+    def abandon_in_background(self, key: bytes, claim: Claim, lease_ms: int) -> None:
+        BackgroundAbandon(self, key, claim, lease_ms).start()
+
     def recover(self) -> None:
         """Repairs the state after an exception, such as KeyboardInterrupt, ended an iteration at an arbitrary point.
 
@@ -43,6 +48,7 @@ class Core:
         self.pool.recover()
         for operation in list(self.scheduler.operations):
             operation.recover()
+        self.abandons = {each: None for each in self.abandons if not each.done}
         for lease in self.all_leases():
             if lease.monitored:
                 self.scheduler.set(lease, self.scheduler.now)

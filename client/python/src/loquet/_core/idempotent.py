@@ -1,4 +1,4 @@
-"""Idempotent requests: releases, renewals and queries. They are safe to repeat, so they are retried until a server responds."""
+"""Idempotent requests: releases, renewals, abandons and queries. They are retried until a server responds."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from .. import _limits as limits
 from .._errors import Unavailable, Unknown
 from .._holder import quoted
 from .._wire import Response
+from .claim import Claim
 from .pool import Pool
 from .request import Failure, Request, RetryPolicy
 from .scheduler import Operation, Steps
@@ -29,6 +30,7 @@ class IdempotentRequest:
     # An extend-only renewal (X) may leave a longer lease than requested. If that happens and this flag is set, one
     # renewal that can shorten the lease (L) follows. That renewal is not retried.
     must_shorten = False
+    claim: Claim | None = None  # the claim to abandon
 
     def __init__(self, pool: Pool, op: str, number: int, key: bytes, lease_ms: int = 0) -> None:
         self._pool, self._op, self._number, self._key, self._lease_ms = pool, op, number, key, lease_ms
@@ -42,6 +44,7 @@ class IdempotentRequest:
         while True:
             request = Request(operation, self._op, self._number, self._key, self._real_deadline())
             request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
+            request.claim = self.claim
             try:
                 pool.submit(request)
                 if request.is_open:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from .. import _limits as limits
 from .._errors import Closed, LoquetError
 from .._holder import ElectionState, Status, parse_state, parse_status
+from .claim import Claim
 from .idempotent import IdempotentRequest
 from .lease import NOT_HELD, Lease, Renewal
 from .scheduler import Operation, Steps
@@ -64,6 +65,29 @@ class BackgroundRelease(Operation):
         self._core.release_in_background(self._key, self._token, self._lease_ms)
 
 
+class BackgroundAbandon(Operation):
+    """Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule)."""
+
+    restarts = True
+
+    def __init__(self, core: Core, key: bytes, claim: Claim, lease_ms: int) -> None:
+        self.scheduler, self._core, self._key, self._claim = core.scheduler, core, key, claim
+        self._deadline = self.scheduler.now + lease_ms / 1000  # By then, an unseen grant has expired.
+
+    def steps(self) -> Steps:
+        core = self._core
+        core.abandons[self] = None
+        if len(core.abandons) > limits.ABANDONS_MAX:
+            next(iter(core.abandons)).stop(Closed())
+        call = IdempotentRequest(core.pool, "Z", next(core.owners), self._key)
+        call.claim, call.deadline = self._claim, self._deadline
+        yield from call.run(self, self._deadline - self.scheduler.now)
+
+    def finish(self, error: LoquetError | None) -> None:
+        super().finish(error)
+        self._core.abandons.pop(self, None)
+
+
 class Adopt(Renewal):
     """Confirms a token that was acquired elsewhere, and then monitors its lease."""
 
@@ -115,7 +139,7 @@ class ReadState(Operation):
 
 
 class Drain(Operation):
-    """Waits briefly for pending cancellations and releases. Does not wait for acquires that still have a caller."""
+    """Waits briefly for pending cancellations, releases and abandons. Does not wait for acquires that still have a caller."""
 
     delays_close = False
 

@@ -6,7 +6,7 @@ connection. A request is queued if no connection is available, and servers are d
 Dials race: if a server has not answered within the stagger, the next one is dialed too, and whichever is ready first is
 used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
 connection may have died unnoticed, so it must answer a ping before it carries an acquire. That ping is the first
-entrant of the same race.
+entrant of the same race. So is a connection whose waiting claims are in doubt (see `WaitMonitor`).
 """
 
 from __future__ import annotations
@@ -21,11 +21,13 @@ from typing import NamedTuple, Optional
 from .. import _limits as limits
 from .._errors import Closed, Unavailable
 from .._event import Event
+from .._wire import ACQUIRES
 from .connection import Connection
 from .queue import Queue
 from .request import Failure, Request, RetryPolicy
 from .scheduler import Alarm, Operation, Scheduler
 from .servers import Address, Endpoint, Server, Servers
+from .wait_monitor import WaitMonitor
 
 _CLOSED = Failure(Closed, str(Closed()))
 _load = attrgetter("load")
@@ -35,6 +37,7 @@ class Config(NamedTuple):
     endpoints: dict[Endpoint, Optional[Address]]  # The address is None for a host name.
     name: bytes
     rng: random.Random
+    urandom: Callable[[int], bytes]  # the operating system's generator, for claims
     tls: bool = False
     reload_tls: Callable[[], bool] = bool  # Reloads changed TLS files, and returns whether there were any.
     all_events: bool = False  # Whether to report routine events too, which only a hook needs.
@@ -47,6 +50,7 @@ class Pool:
         self.servers = Servers(config.endpoints, config.rng)
         self.connections: list[Connection] = []
         self.queue = Queue()
+        self.monitor = WaitMonitor(self)
         self.renewing: dict[object, None] = {}  # the leases that will need a connection for their renewals
         self.level = 0  # the feature level that a ready server reported last
         self.awaiting_level: dict[Operation, None] = {}  # to be resumed when that level reaches 3
@@ -70,7 +74,7 @@ class Pool:
         self._fail_queued(_CLOSED, lambda request: True)
         for connection in list(self.connections):
             connection.close()
-        self._redial.when = self._sweeper.when = inf
+        self._redial.when = self._sweeper.when = self.monitor.when = inf
 
     def recover(self) -> None:
         self.queue.recover()
@@ -79,8 +83,9 @@ class Pool:
         for server in self.servers.rotation:
             server.dials = 0
         self._resolving.clear()
-        self._sweeper.when = inf
+        self._sweeper.when = self.monitor.when = inf
         self.sweep_soon()
+        self.monitor.check_in(0)
         self.dispatch()
 
     # Routing requests.
@@ -120,7 +125,7 @@ class Pool:
             if not connection and (self.queue.lane(request) is self.queue.idempotent or self.scheduler.now < self._share_until):
                 connection = min((each for each in self.connections if each.usable), key=_load, default=None)
         now = self.scheduler.now
-        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in "ASV":
+        if connection and now - connection.received_at > limits.PROBE_AFTER and request.op in ACQUIRES:
             if request.deadline - now >= 3 * connection.round_trip or connection in self._probes:
                 connection.ping()
                 self._probes[connection] = None
@@ -163,7 +168,7 @@ class Pool:
         """Sends queued requests on the available connections, and dials new connections for any that are left."""
         self._send_queued()
         self._standby = self._standby and bool(self.renewing) and not self._choose_shared()
-        if self._closed or not (self.queue.requests or self._standby):
+        if self._closed or not (self.queue.requests or self._standby or self.monitor.doubted):
             self._probes.clear()
             self._probing_since = self._redial.when = inf
         elif (when := self._dial_next()) != self._redial.when:
@@ -230,10 +235,9 @@ class Pool:
             # The other idle connections to the same server are no better, and probing them in turn would take too long.
             idle = self.scheduler.now - connection.received_at > limits.PROBE_AFTER
             if connection.usable and idle and any(each.server is connection.server for each in pending):
-                connection.ping()
-                connection.suspect, connection.usable = True, False
+                connection.distrust()
         for connection in pending:
-            self._look_up(connection.server.endpoint)
+            self.look_up(connection.server.endpoint)
             if connection.server is self.servers.rotation[0]:
                 self.servers.rotate_to(connection.server, 1)
         self._send_queued()
@@ -244,7 +248,7 @@ class Pool:
         now, running, again, queue = self.scheduler.now, self.scheduler.running, inf, self.queue
         if left := self._await_probes():
             return now + left
-        immediate = bool(queue.idempotent or queue.attempts or self._standby)
+        immediate = bool(queue.idempotent or queue.attempts or self._standby or self.monitor.doubted)
         if not immediate and now < self._waits_not_before:
             return self._waits_not_before
         room = max(self._room_for_waits(), 1)
@@ -270,9 +274,9 @@ class Pool:
             self.changed[connection] = None
             self.sweep_soon()
         else:
-            self._look_up(server.endpoint)
+            self.look_up(server.endpoint)
 
-    def _look_up(self, endpoint: Endpoint) -> None:
+    def look_up(self, endpoint: Endpoint) -> None:
         if endpoint in self.servers.resolved_at and endpoint not in self._resolving:
             self._resolving.add(endpoint)
             self.lookups.append(endpoint)
@@ -310,7 +314,7 @@ class Pool:
         if not self._works(connection.server):
             self._report_disconnect(connection.server, text)
         if self.queue.requests:
-            self._look_up(connection.server.endpoint)
+            self.look_up(connection.server.endpoint)
         self.sweep_soon()
         self.dispatch()
 
@@ -333,10 +337,11 @@ class Pool:
             for other in list(self.connections):
                 if other is not connection and other.server is server and other.established and not (is_only and other.ready):
                     other.retire()
-            if self.config.tls and connection.load:
+            # A claim does not wait, because its unknown attempt may be blocking the key.
+            if self.config.tls and connection.load and connection.level < 4:
                 jitter = min(limits.RECONNECT_JITTER, self._stagger(inf))
                 self._waits_not_before = self.scheduler.now + self.config.rng.uniform(0, jitter)
-        self._look_up(server.endpoint)
+        self.look_up(server.endpoint)
         self._fail_over(server, failure)
         self._fail_hopeless()
         self.sweep_soon()

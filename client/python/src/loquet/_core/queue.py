@@ -7,6 +7,7 @@ from collections import OrderedDict
 from heapq import heapify, heappop, heappush
 from math import inf
 
+from .._wire import ACQUIRES
 from .request import Request
 
 
@@ -22,7 +23,7 @@ class Queue:
         self._order = itertools.count()
 
     def lane(self, request: Request) -> OrderedDict[Request, None]:
-        return self.waits if request.waits else self.attempts if request.op in "ASV" or request.streams else self.idempotent
+        return self.waits if request.waits else self.attempts if request.op in ACQUIRES or request.streams else self.idempotent
 
     def add(self, request: Request) -> None:
         if len(self._deadlines) > 2 * len(self.requests) + 64:

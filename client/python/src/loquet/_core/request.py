@@ -14,8 +14,9 @@ from collections.abc import Callable
 from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
-from .._errors import LoquetError
-from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release
+from .._errors import LoquetError, Unknown
+from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_claim
+from .claim import Claim
 from .scheduler import Operation
 
 if TYPE_CHECKING:
@@ -42,8 +43,8 @@ class RetryPolicy(enum.Enum):
 
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
-                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value")
-    value: bytes  # set only for V
+                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim")
+    value: bytes  # set only for acquires
     streams = False  # Whether the request has any number of responses.
 
     def __init__(self, operation: Operation, op: str, number: int, key: bytes, deadline: float) -> None:
@@ -59,6 +60,7 @@ class Request:
         # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
         self.extend_ms: int | None = None
         self.waits = False
+        self.claim: Claim | None = None  # for Z, and for an acquire once an attempt of its call has been sent as Q
         self.policy: RetryPolicy | None = None
         # State.
         self.queued_at = self.sent_at = self.sent_running = inf
@@ -77,8 +79,14 @@ class Request:
             return encode(op, self.key, self.number)
         if op in "KLX":
             return encode(op, self.key, self.lease_ms // 1000 if op == "K" else self.lease_ms, self.number)
+        claim = self.claim
+        if claim and op == "Z":
+            return encode(op, self.key, self.number, claim.bits, claim.attempt)
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
+        if claim and op == "Q":
+            header = pack_claim(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, 0, len(self.value))
+            return b"".join((b"Q", header, self.value, self.key, b"\n"))
         if op == "A":
             return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
         if op == "O":
@@ -89,6 +97,8 @@ class Request:
 
     def fail(self, failure: Failure) -> None:
         if self.is_open:
+            if self.claim and self.op == "Q" and failure.error is Unknown:
+                self.claim.unknown = failure.text
             self.failure = failure
             self.is_open = False
             self.operation.scheduler.ready.append(self.operation)

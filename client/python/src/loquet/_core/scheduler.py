@@ -122,11 +122,11 @@ class Backoff:
         self._scheduler, self._rng = scheduler, rng
         self._delay, self._ended_at = limits.RETRY_MIN, -inf
 
-    def sleep(self) -> Steps:
+    def sleep(self, deadline: float = inf) -> Steps:
         scheduler = self._scheduler
         is_stable = scheduler.now >= self._ended_at + limits.STABLE
         self._delay = limits.RETRY_MIN if is_stable else min(2 * self._delay, limits.RETRY_LONGEST)
-        self._ended_at = scheduler.now + self._delay * self._rng.uniform(0.5, 1)
+        self._ended_at = min(scheduler.now + self._delay * self._rng.uniform(0.5, 1), deadline)
         while scheduler.now < self._ended_at:
             yield self._ended_at
 

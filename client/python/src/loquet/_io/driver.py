@@ -35,7 +35,7 @@ class Driver:
     def __init__(self, settings: Settings, reporter: Reporter, network: NetworkFactory) -> None:
         endpoints = {each: network.numeric_address(each) for each in settings.endpoints}
         # The generator is seeded by the system, so it neither disturbs nor repeats the application's or a parent's numbers.
-        config = Config(endpoints, settings.name(), random.Random(), all_events=reporter.hook is not None)
+        config = Config(endpoints, settings.name(), random.Random(), os.urandom, all_events=reporter.hook is not None)
         if settings.tls:
             config = config._replace(tls=True, reload_tls=settings.tls.refresh)
         self.pid = os.getpid()

@@ -26,8 +26,8 @@ from .._io.aio import AsyncDriver
 from .._io.driver import Driver, drivers
 from .._reporter import OnEvent
 from ._network import MemoryNetwork, MemoryNetworkFactory
-from ._session import State
-from ._table import Claim
+from ._session import LOST_RESPONSE, State
+from ._table import Acquisition
 
 __all__ = ["FakeServer", "FakeHolder", "Hold"]
 
@@ -45,13 +45,13 @@ class FakeHolder:
 class Hold:
     """A lock that a simulated other client holds. `with` releases it on exit."""
 
-    def __init__(self, state: State, key: bytes, claim: Claim) -> None:
-        self._state, self._key, self._claim = state, key, claim
-        self.token = claim.token
+    def __init__(self, state: State, key: bytes, acquisition: Acquisition) -> None:
+        self._state, self._key, self._acquisition = state, key, acquisition
+        self.token = acquisition.token
 
     def release(self) -> None:
         with self._state.mutex:
-            self._state.table.remove(self._key, [self._claim], now())
+            self._state.table.remove(self._key, [self._acquisition], now())
 
     def __enter__(self) -> Hold:
         return self
@@ -61,9 +61,10 @@ class Hold:
 
 
 class FakeServer:
-    """Serves real clients with FIFO queues, limits, tokens, leases, values and watches. It is thread-safe and uses no socket.
+    """Serves real clients with FIFO queues, limits, tokens, leases, claims, values and watches.
 
-    Leases and waits count real time, even while a test freezes the clock. `expire` ends a lease early.
+    It is thread-safe and uses no socket. Leases and waits count real time, even while a test freezes the clock.
+    `expire` ends a lease early.
     """
 
     def __init__(self, *, max_lease: Seconds = 3600) -> None:
@@ -82,28 +83,28 @@ class FakeServer:
     def hold(self, key: str, *, name: str = "other", limit: int = 1, lease: Seconds | None = None, value: Value | None = None) -> Hold:
         """Acquires the key as another client, or raises Held. Without `lease`, the lock lasts until it is released."""
         data, seconds = key_of(key), inf if lease is None else milliseconds("lease", lease, 0) / 1000
-        claim = Claim(name, checked_int("limit", limit, 1, SHARED), seconds, bool, value_of(value))
+        acquisition = Acquisition(name, checked_int("limit", limit, 1, SHARED), seconds, bool, value_of(value))
         with self._state.mutex:
-            if not self._state.table.acquire(data, claim, False, now()):
+            if not self._state.table.acquire(data, acquisition, False, now()):
                 error = Held(f"cannot hold {quoted(data)}: it is already held")
                 error.key = key
                 raise error
-        return Hold(self._state, data, claim)
+        return Hold(self._state, data, acquisition)
 
     def force_release(self, key: str) -> int:
         """Takes the key from all its holders, and returns their number. Their locks are lost when this method returns."""
         data = key_of(key)
         with self._state.mutex:
-            claims = list(self._state.table.entry(data, now()).holders)
-            tokens = {each.token for each in claims}
+            acquisitions = list(self._state.table.entry(data, now()).holders)
+            tokens = {each.token for each in acquisitions}
             lost = [(driver, lease) for driver in self._drivers() for lease in list(driver.core.leases.get(data, ()))
                     if lease.token in tokens]
             for _, lease in lost:  # The old holders must stop before the next waiter starts.
                 lease.loss = lease.loss or NOT_HELD
-            self._state.table.remove(data, claims, now(), forced=True)
+            self._state.table.remove(data, acquisitions, now(), forced=True)
         for driver, lease in lost:
             _announce_loss(driver, lease)
-        return len(claims)
+        return len(acquisitions)
 
     def expire(self, key: str) -> int:
         """Ends the leases of all holders of the key. Clients cannot tell this from `force_release`."""
@@ -125,11 +126,18 @@ class FakeServer:
             raise Invalid(f"error must be loquet.Busy or loquet.Unknown, not {error!r:.80}")
         self._state.faults.append(error)
 
+    def lose_next_response(self) -> None:
+        """Executes the next acquire, and breaks its connection in place of the response.
+
+        As with a real server, a waiting call continues, and one without a wait raises Unknown and abandons its attempt.
+        """
+        self._state.faults.append(LOST_RESPONSE)
+
     def holders(self, key: str) -> list[FakeHolder]:
         """Returns the holders of the key, oldest first."""
         with self._state.mutex:
-            claims = self._state.table.entry(key_of(key), now()).holders
-            return [FakeHolder(each.name, each.token, each.limit, each.value) for each in claims]
+            acquisitions = self._state.table.entry(key_of(key), now()).holders
+            return [FakeHolder(each.name, each.token, each.limit, each.value) for each in acquisitions]
 
     def waiters(self, key: str) -> int:
         with self._state.mutex:

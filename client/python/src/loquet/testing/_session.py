@@ -6,14 +6,16 @@ import _thread
 import os
 from collections import deque
 from collections.abc import Callable
+from typing import Any
 
 from .. import _wire as wire
 from .._clock import now
-from .._errors import Busy, LoquetError
-from ._table import Claim, Entry, Table
+from .._errors import Busy, Unknown
+from ._table import Acquisition, Entry, Table
 
-_LEVEL = 3
+_LEVEL = 4
 IDENTITY = "127.0.0.1"
+LOST_RESPONSE = object()  # a fault: the acquire is executed, and its connection breaks in place of the response
 
 
 class State:
@@ -23,7 +25,8 @@ class State:
         self.mutex = _thread.RLock()  # type: ignore[attr-defined]  # native even under gevent, since real threads use it
         self.table, self.max_lease = Table(self._notify), max_lease
         self.available = True
-        self.faults: deque[type[LoquetError]] = deque()  # the outcomes of the next acquires
+        self.faults: deque[object] = deque()  # for each of the next acquires: Busy, Unknown or LOST_RESPONSE
+        self.failing: set[bytes] = set()  # the claims that must end unknown, so that their later attempts are refused
         self.sessions: list[Session] = []
         self.instance, self.revision = int.from_bytes(os.urandom(8), "big") | 1, 1
 
@@ -35,15 +38,15 @@ class State:
                     session.send_event(number, key, entry)
 
 
-def _full_name(claim: Claim) -> bytes:
-    return f"{IDENTITY} {claim.name}".rstrip().encode()[:wire.NAME_MAX].decode(errors="ignore").encode()
+def _full_name(acquisition: Acquisition) -> bytes:
+    return f"{IDENTITY} {acquisition.name}".rstrip().encode()[:wire.NAME_MAX].decode(errors="ignore").encode()
 
 
 class Session:
     def __init__(self, state: State, on_output: Callable[[], None]) -> None:
         self._state, self._on_output = state, on_output
         self.output: deque[bytes] = deque()  # An empty item means that the server has closed the connection.
-        self.waits: dict[tuple[int, bytes], Claim] = {}  # by owner and key
+        self.waits: dict[tuple[int, bytes], Acquisition] = {}  # by owner and key
         self.watches: dict[bytes, dict[int, int]] = {}  # the mode, by key and ID
         self._name = ""
         state.sessions.append(self)
@@ -52,12 +55,16 @@ class Session:
         if self in self._state.sessions:
             self._state.sessions.remove(self)
             waits, self.waits = self.waits, {}
-            for _, key in waits:
+            for (_, key), waiter in waits.items():
+                self._state.table.keep_position(key, waiter, now())
                 self._state.table.remove(key, list(waits.values()), now())
             if code:
                 self._respond("E", b"", code)
-            self.output.append(b"")
-            self._on_output()
+            self._hang_up()
+
+    def _hang_up(self) -> None:
+        self.output.append(b"")
+        self._on_output()
 
     def expire(self) -> None:
         for key in [*(key for _, key in self.waits), *self.watches]:
@@ -70,7 +77,7 @@ class Session:
             op = chr(data[at])
             header = wire.REQUESTS[op]
             numbers, value_at = header.unpack_from(data, at + 1), at + 1 + header.size
-            key_at = value_at + (numbers[-1] if op == "V" else 0)
+            key_at = value_at + (numbers[-1] if op in "VQ" else 0)
             end = data.index(b"\n", key_at)
             self._handle(op, numbers, data[key_at:end], data[value_at:key_at])
             at = end + 1
@@ -79,7 +86,7 @@ class Session:
         self.output.append(op.encode() + wire.RESPONSES[op].pack(*numbers) + text + b"\n")
         self._on_output()
 
-    def _handle(self, op: str, numbers: tuple[int, ...], key: bytes, value: bytes) -> None:
+    def _handle(self, op: str, numbers: tuple[Any, ...], key: bytes, value: bytes) -> None:
         table = self._state.table
         if op == "P":
             if numbers[0] == wire.PROBE:
@@ -87,18 +94,20 @@ class Session:
             self._respond("P", b"", numbers[0])
         elif op == "I":
             self._name = key.decode(errors="replace")
-        elif op == "A":
-            self._acquire(op, key, numbers[2], numbers[0] > 0, (numbers[1], 1, value))
-        elif op in "SV":
-            self._acquire(op, key, numbers[3], numbers[0] > 0, (numbers[1] / 1000, numbers[2], value))
+        elif op in wire.ACQUIRES:
+            self._acquire(op, key, numbers, value)
+        elif op == "Z":
+            self._state.failing.discard(numbers[1])
+            table.abandon(key, numbers[1], numbers[2], now())
+            self._respond("Z", key, numbers[0])
         elif op == "C":
-            if claim := self.waits.pop((numbers[0], key), None):
+            if acquisition := self.waits.pop((numbers[0], key), None):
                 self._respond("T", key, numbers[0])
-                table.remove(key, [claim], now())
+                table.remove(key, [acquisition], now())
         elif op == "R":
-            claim = table.holder(key, numbers[0], now())
-            self._respond("R" if claim else "N", key, numbers[0])
-            table.remove(key, [claim] if claim else [], now())
+            acquisition = table.holder(key, numbers[0], now())
+            self._respond("R" if acquisition else "N", key, numbers[0])
+            table.remove(key, [acquisition] if acquisition else [], now())
         elif op == "W":
             self._describe(key, numbers[0])
         elif op == "O":
@@ -112,35 +121,50 @@ class Session:
         else:
             self._renew(op, key, numbers[1], numbers[0] if op == "K" else numbers[0] / 1000)
 
-    def _acquire(self, op: str, key: bytes, owner: int, waits: bool, terms: tuple[float, int, bytes]) -> None:
-        def on_grant(token: int) -> None:
+    def _acquire(self, op: str, key: bytes, numbers: tuple[Any, ...], value: bytes) -> None:
+        def respond(response: str, *fields: int) -> None:
             self.waits.pop((owner, key), None)
-            self._respond("A", key, token, owner)
+            if fault is LOST_RESPONSE:
+                self._hang_up()
+            else:
+                self._respond(response, key, *fields, owner)
 
-        state, (lease, limit, value) = self._state, terms
-        if lease > state.max_lease:
-            self._respond("F", key, ord(op), wire.F_RANGE, owner)
-        elif not state.faults:
-            claim = self.waits[owner, key] = Claim(self._name, limit, lease, on_grant, value)
-            if not state.table.acquire(key, claim, waits, now()):
-                del self.waits[owner, key]
-                self._respond("T", key, owner)
-        elif state.faults.popleft() is Busy:
-            self._respond("B", key, owner)
-        else:
+        def fail(reason: int) -> None:
+            respond("F", ord(op), reason)
+
+        state, fault = self._state, None
+        wait, lease_ms, limit, owner = (numbers[0], numbers[1] * 1000, 1, numbers[2]) if op == "A" else numbers[:4]
+        claim, attempt = numbers[4:6] if op == "Q" else (b"", 0)
+        new = Acquisition(self._name, limit, lease_ms / 1000, lambda token: respond("A", token), value,
+                          claim, attempt, lambda: fail(wire.F_SUPERSEDED))
+        if new.lease > state.max_lease:
+            fail(wire.F_RANGE)
+        elif claim and attempt <= state.table.latest_attempt(key, claim, now()):
+            fail(wire.F_SUPERSEDED)
+        elif claim in state.failing or (fault := state.faults.popleft() if state.faults else None) is Busy:
+            respond("B")
+        elif fault is Unknown:
+            if claim:
+                state.failing.add(claim)
             self.close()
+        else:
+            self.waits[owner, key] = new
+            if not state.table.acquire(key, new, wait > 0, now()):
+                respond("T")
 
     def _renew(self, op: str, key: bytes, token: int, lease: float) -> None:
-        claim = self._state.table.holder(key, token, now())
+        acquisition = self._state.table.holder(key, token, now())
         if lease > self._state.max_lease:
             self._respond("F", key, ord(op), wire.F_RANGE, token)
-        elif not claim:
+        elif not acquisition:
             self._respond("N", key, token)
-        elif op == "X" and claim.expires_at > now() + (lease or claim.lease):
+        elif op == "X" and acquisition.expires_at > now() + (lease or acquisition.lease):
+            acquisition.renewed = True
             self._respond("X", key, token)
         else:
-            claim.lease = lease or claim.lease
-            claim.expires_at = now() + claim.lease
+            acquisition.renewed = True
+            acquisition.lease = lease or acquisition.lease
+            acquisition.expires_at = now() + acquisition.lease
             self._respond("K", key, token)
 
     def send_event(self, number: int, key: bytes, entry: Entry) -> None:
@@ -153,7 +177,7 @@ class Session:
         entry = self._state.table.entry(key, time)
         name, limit, held_ms, left_ms = b"", 0, 0, 0
         if index < len(entry.holders):
-            claim, limit = entry.holders[index], min(each.limit for each in entry.holders)
-            name = _full_name(claim)
-            held_ms, left_ms = int((time - claim.granted_at) * 1000), int(min(claim.expires_at - time, self._state.max_lease) * 1000)
+            holder, limit = entry.holders[index], min(each.limit for each in entry.holders)
+            name = _full_name(holder)
+            held_ms, left_ms = int((time - holder.granted_at) * 1000), int(min(holder.expires_at - time, self._state.max_lease) * 1000)
         self._respond("W", name + key, index, len(entry.holders), limit, len(entry.waiters), held_ms, left_ms, len(name))

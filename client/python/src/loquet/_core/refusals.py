@@ -1,0 +1,39 @@
+"""Turns the reasons of FAILED (F) and the codes of ERROR (E) frames into failures and texts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from .. import _wire as wire
+from .._errors import Busy, Denied, Invalid, Unavailable, Unknown
+from .._holder import quoted
+from .request import Failure, Request
+
+NOT_READY = "has no leader, or is stopping"
+REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
+           wire.F_QUARANTINE: "reports that the cluster is in quarantine: "
+                              "locks granted before its restore or restart may still be held"}
+CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
+                 wire.E_CERTIFICATE: "no longer accepts the certificate of this connection",
+                 wire.E_CONNECTION_QUOTA: "closed the connection: "
+                                          "this client's identity has reached its connection quota (connection_quota)"}
+
+
+def request_failure(request: Request, reason: int, describe: Callable[[str], str], identity: str | None) -> Failure | None:
+    """Returns the failure for a reason that concerns only the request, or None if the reason is the server's state."""
+    if reason == wire.F_NO_RIGHT:
+        right = "see" if request.op in "WO" else "lock"
+        return Failure(Denied, f"{identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}")
+    if reason == wire.F_MAX_WATCHES and request.op == "O":
+        return Failure(Busy, describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}"))
+    if reason == wire.F_RANGE and request.op == "O":
+        return Failure(Invalid, describe("does not support this kind of watch"))
+    if reason == wire.F_RANGE:
+        return Failure(Invalid, describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)"))
+    if reason == wire.F_LEVEL:
+        return Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level")
+    if reason == wire.F_SUPERSEDED and request.op == "Q":
+        return Failure(Unknown, describe("reports that the attempt was superseded"), reached=True)
+    if reason == wire.F_SILENT and request.op == "Q":
+        return Failure(Unavailable, describe("ended the wait, because this client was silent for too long"), reached=True)
+    return None

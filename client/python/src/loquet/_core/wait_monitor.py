@@ -1,0 +1,82 @@
+"""Moves waiting claims away from a server that is frozen or cut off (the "ping while you wait" rule).
+
+    pinged each second --no pong, or not ready--> in doubt --another connection is ready--> closed
+             ^                                       |
+             +---------------recovers----------------+
+
+The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede them.
+One timer serves all connections, so that a short wait costs no timer.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING
+
+from .. import _limits as limits
+from .._errors import Unknown
+from .refusals import NOT_READY
+from .request import Failure
+from .scheduler import Timer
+from .servers import Server
+
+if TYPE_CHECKING:
+    from .connection import Connection
+    from .pool import Pool
+
+
+class WaitMonitor(Timer):
+    def __init__(self, pool: Pool) -> None:
+        self._pool, self._scheduler = pool, pool.scheduler
+        self.doubted: dict[Connection, float] = {}  # since when each connection has been in doubt
+
+    def check_in(self, seconds: float) -> None:
+        if (when := self._scheduler.now + seconds) < self.when:
+            self._scheduler.set(self, when)
+
+    def suspect(self, server: Server) -> None:
+        """Sends nothing more on the connections to `server` until they respond to a ping, and dials the others first."""
+        for connection in self._pool.connections:
+            if connection.server is server and connection.usable:
+                connection.distrust()
+        if server is self._pool.servers.rotation[0]:
+            self._pool.servers.rotate_to(server, 1)
+
+    def fire(self) -> None:
+        now, running = self._scheduler.now, self._scheduler.running
+        before, self.doubted, soonest = self.doubted, {}, inf
+        for connection in [each for each in self._pool.connections if each.has_waiting_claim()]:
+            # The server counts a client's silence in real time, but only running time counts against the server.
+            if now >= connection.written_at + limits.WAIT_PING - limits.EPSILON:
+                connection.ping(again=True)
+            soonest = min(soonest, connection.written_at + limits.WAIT_PING - now)
+            if (left := connection.doubtful_at() - running) > limits.EPSILON:
+                soonest = min(soonest, left)
+            else:
+                self.doubted[connection] = before.get(connection, now)
+                if connection not in before:
+                    self._start_race(connection)
+        self.check_in(max(soonest, limits.WAIT_CHECK_MIN))
+        if before or self.doubted:
+            self._replace_doubted()
+            self._pool.dispatch()
+
+    def _start_race(self, doubted: Connection) -> None:
+        self.suspect(doubted.server)
+        self._pool.look_up(doubted.server.endpoint)
+        for connection in self._pool.connections:
+            if connection.usable:
+                connection.ping()
+
+    def _replace_doubted(self) -> None:
+        for connection, since in list(self.doubted.items()):
+            winner = next((each for each in self._pool.connections
+                           if each.usable and each.received_at >= since and each not in self.doubted), None)
+            if not winner:
+                continue
+            del self.doubted[connection]
+            text = "did not respond to a ping" if connection.ready else NOT_READY
+            if winner.server is connection.server:  # Only the connection has failed, not its address.
+                connection.close(Failure(Unknown, connection.describe(text)))
+            else:
+                connection.fail(text)
