@@ -78,7 +78,7 @@ command -v go >/dev/null || give_up "go is not in PATH: run deploy/install-deps.
 [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
 cd "$root/client/go" || exit 1
 
-check is_formatted . "$driver"
+check is_formatted . "$driver" "$root/tests/bench/etcd_driver"
 check go vet ./...
 check go -C "$driver" vet .
 check lint

@@ -8,7 +8,7 @@
 Both run all the time and get the load of 64 connections in turns, for short rounds, so that what disturbs one disturbs
 the other, too. A figure is the median of the rounds' ratios. A cluster is loaded through its leader, and the CPU of its
 three nodes is added up. With names, each connection tells a name of its own; a base that keeps none is told none.
-LQ_BENCH names the load generator. Exits with 1 if a goal is missed.
+Acquires have claims if the server supports them. LQ_BENCH names the load generator. Exits with 1 if a goal is missed.
 """
 
 import argparse
@@ -31,7 +31,7 @@ def cpu_per_pair_us(nodes: list[servers.Server], is_named: bool, depth: int, dur
     report = lqbench.run(
         "--target", servers.target(nodes[0]), "--server-pid", ",".join(str(node.pid) for node in nodes),
         "--connections", 64, "--depth", depth, "--warmup", WARMUP_S, "--duration", duration_s,
-        *(("--name", NAME) if is_named else ()),
+        *(("--name", NAME) if is_named else ()), *lqbench.claim_options(servers.target(nodes[0])),
     )  # fmt: skip
     return report["server_cpu_us_per_pair"]
 

@@ -31,7 +31,7 @@ def client_pairs(endpoint, options):
 
 def raw_pairs(endpoint, options):
     shape = ("--connections", options.threads, "--wait", 0, "--warmup", 0.2, "--duration", options.duration)
-    return lqbench.run("--target", endpoint, *shape)["pairs_per_s"]
+    return lqbench.run("--target", endpoint, *shape, *lqbench.claim_options(endpoint))["pairs_per_s"]
 
 
 def main():

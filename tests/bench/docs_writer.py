@@ -2,31 +2,37 @@
 
 import pathlib
 import re
+from collections.abc import Collection
 
 from reports import NAMES, cell, figure, rate, table
 
 
-def replace_blocks(page: pathlib.Path, blocks: dict[str, str]) -> None:
-    """Raises ValueError, and leaves the page unchanged, if it lacks the marks for one of the blocks."""
+def merge_rows(old: str, new: str) -> str:
+    """Returns the table `new` with the rows of `old` whose title it lacks, unless their headers differ."""
+    if old.partition("\n")[0] != new.partition("\n")[0]:
+        return new
+    return "\n".join({row.split("|")[1]: row for row in (*old.split("\n"), *new.split("\n"))}.values())
+
+
+def replace_blocks(page: pathlib.Path, blocks: dict[str, str], keeping_rows: Collection[str] = ()) -> None:
+    """The blocks named in `keeping_rows` are tables, which are merged. Raises ValueError, and leaves the page unchanged, if it lacks
+    the marks for one of the blocks."""
     text = page.read_text(encoding="utf-8")
     for name, block in blocks.items():
         mark = "<!-- measured: %s -->" % name
-        pattern = re.escape(mark) + r"(?:(?!<!--).)*<!-- end -->"
-        text, count = re.subn(pattern, lambda _: "%s\n\n%s\n\n<!-- end -->" % (mark, block), text, flags=re.DOTALL)
-        if count != 1:
+        found = list(re.finditer(re.escape(mark) + r"((?:(?!<!--).)*)<!-- end -->", text, flags=re.DOTALL))
+        if len(found) != 1:
             raise ValueError("%s must contain %s once, followed by <!-- end -->" % (page, mark))
+        if name in keeping_rows:
+            block = merge_rows(found[0].group(1).strip(), block)
+        text = "%s\n\n%s\n\n%s" % (text[: found[0].start(1)], block, text[found[0].end(1) :])
     page.write_text(text, encoding="utf-8")
 
 
-def summary(throughput: dict, failover: dict) -> str:
-    """Returns the README's table."""
+def summary(throughput: dict) -> str:
+    """Returns the README's table of throughput."""
     systems = ("loquet", "etcd", "zookeeper")
-    rows = (
-        ("Pairs/s, 64 clients", throughput, "64", rate),
-        ("Pairs/s, pipelined", throughput, "pipelined", rate),
-        ("Failover after the leader is killed, ms", failover, "kill", lambda run: run["ms"]),
-    )
     return table(["Three nodes", *(NAMES[system] for system in systems)], [
-        [title, *(cell(data, "%s/%s" % (system, key), lambda runs: figure(runs, value)) for system in systems)]
-        for title, data, key, value in rows
+        [title, *(cell(throughput, "%s/%s" % (system, key), lambda runs: figure(runs, rate)) for system in systems)]
+        for title, key in (("Pairs/s, 64 clients", "64"), ("Pairs/s, pipelined", "pipelined"))
     ])  # fmt: skip

@@ -1,10 +1,12 @@
-/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A or V)
+/* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A, V or Q)
  * and release (R) requests, and parses grant (A), timeout (T), busy (B), released (R), not held (N)
  * and error (E) responses. All keys of a run have the same length, so the first byte of a response
  * determines its length. Every response is checked in full against the expected frame. */
 #include <endian.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "driver.h"
 #include "load.h"
@@ -12,20 +14,28 @@
 enum {
     ACQUIRE_HEADER = 1 + 1 + 1 + 8,
     VALUE_HEADER = 1 + 4 + 4 + 2 + 8 + 2,
+    CLAIM_BYTES = 16,
+    CLAIM_FIELDS = CLAIM_BYTES + 4 + 8, /* what Q adds to V */
     RELEASE_HEADER = 1 + 8,
     GRANT_HEADER = 1 + 8 + 8,
     SHORT_HEADER = 1 + 8, /* header size of the timeout, busy, released and not-held responses */
 };
 
+/* The driver's state is the last claim. It starts at random, so that no two runs share a claim. */
 static int init(struct lq_bench_load *load)
 {
-    (void)load;
+    load->driver_state = malloc(CLAIM_BYTES);
+    if (load->driver_state == NULL ||
+        getrandom(load->driver_state, CLAIM_BYTES, 0) != CLAIM_BYTES) {
+        lq_bench_load_error(load, "cannot draw a random claim");
+        return -1;
+    }
     return 0;
 }
 
 static void done(struct lq_bench_load *load)
 {
-    (void)load;
+    free(load->driver_state);
 }
 
 /* Sends the connection's client name. The write cannot block, because the socket is new. */
@@ -40,7 +50,9 @@ static int attach(struct lq_bench_conn *conn)
 static size_t request_bytes(const struct lq_bench_load *load)
 {
     const struct lq_bench_options *o = load->options;
-    return (o->with_value ? VALUE_HEADER + o->key_bytes : ACQUIRE_HEADER) + o->key_bytes + 1;
+    size_t header = o->with_value || o->claims ? VALUE_HEADER : ACQUIRE_HEADER;
+    return header + (o->claims ? CLAIM_FIELDS : 0) + (o->with_value ? o->key_bytes : 0) +
+           o->key_bytes + 1;
 }
 
 static size_t response_bytes(const struct lq_bench_load *load)
@@ -69,25 +81,44 @@ static uint8_t *put_key(const struct lq_bench_slot *slot, uint8_t *out)
     return out + bytes + 1;
 }
 
-static uint8_t *put_acquire_with_value(struct lq_bench_slot *slot, uint8_t *out)
+/* Writes a new claim, attempt 1 and the reserved field. */
+static uint8_t *put_claim(struct lq_bench_load *load, uint8_t *out)
+{
+    uint64_t *state = load->driver_state;
+    uint32_t attempt = htobe32(1);
+    /* Adding an odd number visits every value once, and spreads consecutive claims apart. */
+    state[0] += UINT64_C(0x9e3779b97f4a7c15);
+    state[1] += UINT64_C(0xbf58476d1ce4e5b9);
+    memcpy(out, state, CLAIM_BYTES);
+    memcpy(out + CLAIM_BYTES, &attempt, sizeof attempt);
+    put_u64(out + CLAIM_BYTES + sizeof attempt, 0);
+    return out + CLAIM_FIELDS;
+}
+
+/* Encodes a V, or a Q, which is a V with a claim. */
+static uint8_t *put_long_acquire(struct lq_bench_slot *slot, uint8_t *out)
 {
     const struct lq_bench_options *o = slot->conn->load->options;
+    size_t value_bytes = o->with_value ? o->key_bytes : 0;
     uint32_t times_ms[] = {htobe32(1000 * o->wait_s), htobe32(1000 * o->lease_s)};
-    uint16_t limit = htobe16(1), value_len = htobe16((uint16_t)o->key_bytes);
-    out[0] = 'V';
+    uint16_t limit = htobe16(1), value_len = htobe16((uint16_t)value_bytes);
+    out[0] = o->claims ? 'Q' : 'V';
     memcpy(out + 1, times_ms, sizeof times_ms);
     memcpy(out + 9, &limit, sizeof limit);
     put_u64(out + 11, slot->owner);
-    memcpy(out + 19, &value_len, sizeof value_len);
-    memcpy(out + VALUE_HEADER, slot->text, o->key_bytes);
-    return put_key(slot, out + VALUE_HEADER + o->key_bytes);
+    out += VALUE_HEADER - sizeof value_len;
+    if (o->claims)
+        out = put_claim(slot->conn->load, out);
+    memcpy(out, &value_len, sizeof value_len);
+    memcpy(out + sizeof value_len, slot->text, value_bytes);
+    return put_key(slot, out + sizeof value_len + value_bytes);
 }
 
 static uint8_t *put_acquire(struct lq_bench_slot *slot, uint8_t *out)
 {
     const struct lq_bench_options *o = slot->conn->load->options;
-    if (o->with_value)
-        return put_acquire_with_value(slot, out);
+    if (o->with_value || o->claims)
+        return put_long_acquire(slot, out);
     out[0] = 'A';
     out[1] = (uint8_t)o->wait_s;
     out[2] = (uint8_t)o->lease_s;
@@ -144,6 +175,8 @@ static int fail_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t len)
         return lq_bench_conn_fail(conn, "error frame %u: %.*s", in[1],
                                   (int)(text < 120 ? text : 120), (const char *)in + 2);
     }
+    if (in[0] == 'F' && len >= 3)
+        return lq_bench_conn_fail(conn, "request %c failed with reason %u", in[1], in[2]);
     return lq_bench_conn_fail(conn, "response matches no request: first byte 0x%02x", in[0]);
 }
 

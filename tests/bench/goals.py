@@ -8,6 +8,9 @@ class Goals:
     def at_most(self, what: str, value: float, limit: float, form: str) -> None:
         self.rows.append((value <= limit, what, form % value, "≤ " + form % limit))
 
+    def below(self, what: str, value: float, limit: float, form: str) -> None:
+        self.rows.append((value < limit, what, form % value, "< " + form % limit))
+
     def at_least(self, what: str, value: float, limit: float, form: str) -> None:
         self.rows.append((value >= limit, what, form % value, "≥ " + form % limit))
 

@@ -48,10 +48,11 @@ Variants = dict[str, Callable[[], dict]]
 
 def load(cluster: clusters.Cluster, shape: Shape, seconds: float, *options: object) -> dict:
     """Runs lq_bench once and returns its report. Own keys are free and waits outlast the run, so any refusal is a failure."""
+    claims = lqbench.claim_options(cluster.addresses[0]) if cluster.name == "loquet" else ()
     report = lqbench.run(
         "--protocol", cluster.name, "--target", ",".join(PLACES[shape.place](cluster.addresses)),
         "--server-pid", ",".join(map(str, cluster.pids)), "--connections", shape.connections, "--depth", shape.depth,
-        "--warmup", seconds / 5, "--duration", seconds, *(() if "--keys" in options else OWN_KEYS), *options,
+        "--warmup", seconds / 5, "--duration", seconds, *(() if "--keys" in options else OWN_KEYS), *claims, *options,
         timeout=seconds + RUN_TIMEOUT_S,
     )  # fmt: skip
     refused = report["timeouts"] + report["busy"] + report["not_held"]
@@ -112,6 +113,7 @@ class Harness:
             "loquet": clusters.Loquet, "standalone": clusters.Standalone, "floor": clusters.Floor, "zookeeper": clusters.ZooKeeper,
             "redis": clusters.Redis, "echo": clusters.Echo, "etcd": lambda folder: clusters.Etcd(folder, self.options.etcd),
             "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
+            "baseline-standalone": lambda folder: clusters.Standalone(folder, program=self.options.baseline),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:

@@ -2,6 +2,8 @@
 
 import json
 import os
+import re
+import socket
 import subprocess
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -21,6 +23,16 @@ def find_bench():
             " cmake --preset release -DLOQUET_BENCH=ON && cmake --build --preset release" % program
         )
     return os.path.abspath(program)
+
+
+def claim_options(address):
+    """The options that make lq_bench acquire as the client libraries do from the plaintext Loquet server at `address`."""
+    host, port = address.split(":")
+    with socket.create_connection((host, int(port)), timeout=10) as connection, connection.makefile("rb") as stream:
+        connection.sendall(b"Ploquet?3\n")
+        connection.shutdown(socket.SHUT_WR)
+        info = re.match(rb"(?s)D.{8}\nI(.)", stream.read())
+    return ("--claims",) if info and info[1][0] >= 4 else ()
 
 
 def run(*options, timeout=600, variables=None):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures every figure in docs/benchmarks.md, in under 20 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in docs/benchmarks.md, in under 30 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. If another system fails, its cells say so and the run continues.
@@ -26,10 +26,11 @@ from harness import TROUBLE, Harness
 from reports import number, rate
 
 # A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals) and
-# pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py).
+# pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose
+# rows on the page stay unless they were measured again.
 ON_THE_PAGE = (
-    "machine", "throughput", "latency", "connections", "failover", "isolation", "release", "standalone", "tls", "http", "waiters",
-    "watchers", "notice", "capacity", "values",
+    "machine", "throughput", "latency", "connections", "failover", "progress", "isolation", "release", "standalone", "tls", "http",
+    "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
 SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_THE_PAGE, "background")}
 
@@ -59,10 +60,11 @@ def parse() -> argparse.Namespace:
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
     add("--without", choices=OTHERS, action="append", default=[], metavar="SYSTEM", help="leave out " + ", ".join(OTHERS))
     add("--etcd", default="etcd", metavar="PROGRAM", help="the etcd binary (the one in PATH)")
-    add("--baseline", default=str(root / "build/baseline/0.2.0/bin/loquetd"), metavar="PROGRAM",
-        help="an optimized loquetd of the previous release (build/baseline/0.2.0/bin/loquetd)")  # fmt: skip
-    add("--client", action="append", metavar="DRIVER", help="the client libraries of the section notice, as in tests/conformance (all)")
-    add("--rounds", type=int, help="rounds of every measurement (up to 17, by section)")
+    add("--baseline", default=str(root / "build/baseline/0.3.0/bin/loquetd"), metavar="PROGRAM",
+        help="an optimized loquetd of the previous release (build/baseline/0.3.0/bin/loquetd)")  # fmt: skip
+    add("--baseline-source", type=pathlib.Path, metavar="FOLDER", help="its source tree, for its libraries (source, beside its bin)")
+    add("--client", action="append", metavar="DRIVER", help="a library for progress, release and notice, as in tests/conformance (all)")
+    add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
     add("--size-factor", type=float, default=1, metavar="X", help="scales large counts and rates, to try out the tools (1)")
     options = parser.parse_args()
@@ -95,9 +97,12 @@ def measure(options: argparse.Namespace) -> bool:
 
 def write_docs(root: pathlib.Path, results: dict[str, dict]) -> None:
     blocks = {name: SECTIONS[name].render(data) for name, data in results.items() if name in ON_THE_PAGE}
-    docs_writer.replace_blocks(root / "docs/benchmarks.md", blocks)
-    if {"throughput", "failover"} <= results.keys():
-        docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(results["throughput"], results["failover"])})
+    keeping_rows = [name for name in blocks if hasattr(SECTIONS[name], "KEEPS_ROWS")]
+    docs_writer.replace_blocks(root / "docs/benchmarks.md", blocks, keeping_rows)
+    summary = {"progress": blocks["progress"]} if "progress" in blocks else {}
+    if "throughput" in results:
+        summary["summary"] = docs_writer.summary(results["throughput"])
+    docs_writer.replace_blocks(root / "README.md", summary, keeping_rows)
     write_pictures(root / "docs", results)
 
 

@@ -59,7 +59,7 @@ def hold(server, count, lease):
     """Leaves `count` locks held in the server, by clients with names; the seconds it took."""
     name = ("--name", "web-3/4711 deploy") if servers.keeps_names(server) else ()
     report = lqbench.run("--target", target(server), "--hold", count, "--lease", lease, "--key-bytes", KEY_BYTES,
-                         "--connections", 4, "--depth", 64, "--wait", 0, *name)
+                         "--connections", 4, "--depth", 64, "--wait", 0, *name, *lqbench.claim_options(target(server)))
     return report["hold"]["seconds"]
 
 
@@ -166,7 +166,7 @@ def measure_turns(goals, options):
 def load(server, depth, seed, options):
     return lqbench.run("--target", target(server), "--server-pid", server.pid, "--connections", 64, "--depth", depth,
                        "--key-bytes", KEY_BYTES, "--key-set", 100_000, "--seed", seed, "--warmup", 0.5,
-                       "--duration", options.duration)
+                       "--duration", options.duration, *lqbench.claim_options(target(server)))
 
 
 def measure_tcp(goals, options):

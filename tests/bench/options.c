@@ -53,6 +53,8 @@ static const struct spec specs[] = {
     {"name", TEXT, AT(name), 0, 0, "TEXT", "client name, plus the connection number (loquet only)"},
     {"with-value", FLAG, AT(with_value), 0, 0, NULL,
      "give each lock a copy of its key as a value (loquet only)"},
+    {"claims", FLAG, AT(claims), 0, 0, NULL,
+     "give each acquire a claim, as clients do at feature level 4 (loquet only)"},
     {"duration", SECONDS, AT(duration_s), 0, 86400, "S",
      "time to measure; extended until there are as many results as slots (10)"},
     {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "warm-up time before measuring (1)"},

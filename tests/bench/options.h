@@ -64,6 +64,7 @@ struct lq_bench_options {
     uint32_t seed;
     uint32_t slices; /* number of timeline intervals; 0 disables the timeline */
     bool with_value;
+    bool claims;
     bool then_load;
     bool json;
     bool echo_server;

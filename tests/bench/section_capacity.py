@@ -39,7 +39,7 @@ def bytes_per_lock(cluster: clusters.Loquet, locks: int, *options: str) -> float
     """Acquires the locks and leaves them held. Returns the growth of the largest node."""
     before = [memory_bytes(pid) for pid in cluster.pids]
     lqbench.run("--target", cluster.addresses[0], "--hold", locks, "--lease", 255, "--wait", 0, "--connections", 4, "--depth", 256,
-                "--name", "web-3/4711 deploy", *options)  # fmt: skip
+                "--name", "web-3/4711 deploy", *lqbench.claim_options(cluster.addresses[0]), *options)  # fmt: skip
     settle(cluster.pids)
     return max(memory_bytes(pid) - empty for pid, empty in zip(cluster.pids, before)) / locks
 

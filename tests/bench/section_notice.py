@@ -5,24 +5,20 @@ import contextlib
 import json
 import os
 import subprocess
-import sys
 import time
 
 import clusters
+import libraries
 import lqbench
 from goals import Goals
 from harness import Harness, settle
 from many_clients import TIMEOUT_S, need, split
 from reports import cell, median_and_maximum, table
 
-sys.path.append(os.path.join(lqbench.ROOT, "tests", "conformance"))
-import driver_process  # noqa: E402
-
 LOCKS = 10
 LEASE_S = 600  # so that no regular renewal can reveal the loss
 MOST_MS = 100
 COMMAND = "loquet run"
-CLIENTS = ("c", "python", "python-asyncio", "node", "go", "java")
 EXIT_LOST = 76
 
 
@@ -59,9 +55,9 @@ def stop_commands(cluster: clusters.Loquet, keys: list[str]) -> list[float]:
         return times
 
 
-async def signal_losses(cluster: clusters.Loquet, keys: list[str], driver: driver_process.Driver) -> list[float]:
-    async with driver_process.Program(driver) as program:
-        client = await driver_process.Client(program).open([split(cluster.clients[cluster.entry])])
+async def signal_losses(cluster: clusters.Loquet, keys: list[str], driver: libraries.Driver) -> list[float]:
+    async with libraries.Program(driver) as program:
+        client = await libraries.Client(program).open([split(cluster.clients[cluster.entry])])
         locks, times = [await client.acquire(key, wait=5, lease=LEASE_S, keep=1).gives("ok") for key in keys], []
         await_watches(cluster, len(keys))
         for key, lock in zip(keys, locks):
@@ -74,26 +70,16 @@ async def signal_losses(cluster: clusters.Loquet, keys: list[str], driver: drive
         return times
 
 
-def build_driver(name: str) -> driver_process.Driver:
-    try:
-        return driver_process.drivers([name])[0]
-    except SystemExit as failure:  # must not end the other measurements
-        raise lqbench.BenchTrouble(str(failure)) from None
-
-
 def lose_locks(harness: Harness, holder: str) -> dict:
-    driver = None if holder == COMMAND else build_driver(holder)
+    driver = None if holder == COMMAND else libraries.build(holder)
     keys = ["job-%d" % number for number in range(harness.size(LOCKS))]
     with harness.fresh("loquet") as cluster:
-        try:
-            times = stop_commands(cluster, keys) if driver is None else asyncio.run(signal_losses(cluster, keys, driver))
-        except driver_process.Failure as failure:
-            raise lqbench.BenchTrouble(str(failure)) from None
+        times = stop_commands(cluster, keys) if driver is None else libraries.run(signal_losses(cluster, keys, driver))
     return {"ms": [seconds * 1e3 for seconds in times]}
 
 
 def measure(harness: Harness) -> dict:
-    holders = (COMMAND, *(harness.options.client or CLIENTS))
+    holders = (COMMAND, *(harness.options.client or libraries.NAMES))
     return harness.alternate({holder: {"": lambda holder=holder: lose_locks(harness, holder)} for holder in holders}, 1)
 
 

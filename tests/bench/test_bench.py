@@ -73,7 +73,7 @@ class Peer:
             connection.sendall(answer)
 
     def _length(self, data):
-        return (11 if data[:1] == b"A" else 9) + self.KEY_BYTES + 1
+        return {b"A": 11, b"Q": 49}.get(data[:1], 9) + self.KEY_BYTES + 1
 
 
 class Granter:
@@ -108,6 +108,22 @@ def load(peer, *options):
 
 
 class Load(unittest.TestCase):
+    def test_each_acquire_has_a_new_claim(self):
+        granter, fields, claims = Granter(), set(), []
+
+        def answer(requests):
+            for request in (each for each in requests if each[:1] != b"R"):
+                op, *times, limit, _, claim, attempt, reserved, value_len = struct.unpack_from(">cIIHQ16sIQH", request)
+                fields.add((op, *times, limit, attempt, reserved, value_len))
+                claims.append(claim)
+            return granter.in_order([each if each[:1] == b"R" else b"A\0\0" + each[11:19] + each[49:] for each in requests])
+
+        with Peer(answer) as peer:
+            for _ in range(2):
+                self.assertEqual(load(peer, "--claims", "--depth", 4).returncode, 0)
+        self.assertEqual(fields, {(b"Q", 10_000, 60_000, 1, 1, 0, 0)})
+        self.assertEqual(len(set(claims)), len(claims))
+
     def run_clean(self, done):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         report = json.loads(done.stdout)

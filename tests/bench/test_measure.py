@@ -27,8 +27,9 @@ class Measure(unittest.TestCase):
             (root / folder).mkdir()
         page, readme, out = root / "docs/benchmarks.md", root / "README.md", root / "out"
         page.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in measure.ON_THE_PAGE))
-        readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
-        options = (*TINY, "--baseline", clusters.find_loquetd(), "--out", out, "--dir", root / "data", "--write-docs", root)
+        readme.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in ("summary", "progress")))
+        options = (*TINY, "--baseline", clusters.find_loquetd(), "--baseline-source", lqbench.ROOT, "--out", out, "--dir", root / "data",
+                   "--write-docs", root)  # fmt: skip
 
         done = run(*options)
         self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)  # goals mean nothing on this scale
@@ -36,6 +37,8 @@ class Measure(unittest.TestCase):
         self.assertEqual(os.listdir(root / "data"), [], "server data was left behind")
         self.assertNotIn("\nold\n", page.read_text() + readme.read_text())
         self.assertRegex(readme.read_text(), r"\| Pairs/s, pipelined \| [\d,.]+ \| failed \|")
+        self.assertRegex(readme.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
+        self.assertRegex(page.read_text(), r"\| Python library \| [\d,.]+ \| \d\.\d\d \|")
         self.assertTrue((root / "docs/cluster-latency.svg").exists())
 
         before = {path.name: path.read_text() for path in out.iterdir()}

@@ -60,8 +60,32 @@ class Verdicts(unittest.TestCase):
         self.assertTrue(missed("throughput", {"spread/contended": series(run(p50=601))}))
 
     def test_release(self):
-        for ours, count in ((150, 0), (149, 1)):
-            self.assertEqual(len(missed("release", {"loquet/Pipelined": series(run(ours)), "baseline/Pipelined": series(run(100))})), count)
+        for ours, count in ((95, 0), (94, 1)):
+            for name in ("Pipelined", "go"):
+                self.assertEqual(len(missed("release", {"loquet/" + name: series(run(ours)), "baseline/" + name: series(run(100))})), count)
+        for ours, count in ((204, 0), (205, 1)):
+            data = {"loquet/memory": series({"bytes": ours}), "baseline/memory": series({"bytes": 172})}
+            self.assertEqual(len(missed("release", data)), count)
+
+    def test_progress(self):
+        def data(name="go", kills=(1, 100, 999), freeze=2999, failed=()):
+            return {name + "/kill": series(*({"ms": ms, "failed": []} for ms in kills)),
+                    name + "/freeze": series({"ms": freeze, "failed": failed})}  # fmt: skip
+
+        self.assertFalse(missed("progress", data()))
+        for change in ({"kills": (1, 101, 999)}, {"kills": (1, 100, 1000)}, {"freeze": 3000}, {"failed": ["release gave unknown"]}):
+            self.assertEqual(len(missed("progress", data(**change))), 1)
+            self.assertFalse(missed("progress", data("etcd", **change)))
+
+    def test_turns_on_one_key(self):
+        turns = measure.SECTIONS["progress"].Turns()
+        for token, at in enumerate((0, 9, 11, 12), 1):
+            turns.enter(at, token)
+            turns.leave()
+        self.assertEqual((turns.longest_pause_ms(fault_at=10), turns.violations), (2000, []))
+        turns.enter(13, 4)
+        turns.enter(14, 5)
+        self.assertEqual(turns.violations, ["token 4 followed token 4", "two workers held the key at once"])
 
     def test_isolation(self):
         good = {"calm": {"quiet": run(p50=100)}, "flooded": {"quiet": run(p50=2500)}, "lost": 0, "elections": 0}
@@ -145,8 +169,15 @@ class Docs(unittest.TestCase):
             docs_writer.replace_blocks(self.page, {"x": r"new \1"})
         self.assertEqual(self.page.read_text(), text % r"new \1")
 
+    def test_rows_that_were_not_measured_are_kept(self):
+        text = "<!-- measured: x -->\n\n%s\n\n<!-- end -->"
+        self.page.write_text(text % reports.table(["", "ms"], [["a", "1"], ["b", "2"]]))
+        for head, rows in (("ms", [["a", "3"], ["b", "2"]]), ("s", [["a", "3"]])):
+            docs_writer.replace_blocks(self.page, {"x": reports.table(["", head], [["a", "3"]])}, keeping_rows=["x"])
+            self.assertEqual(self.page.read_text(), text % reports.table(["", head], rows))
+
     def test_the_manual_has_every_mark(self):
-        for path, names in (("docs/benchmarks.md", measure.ON_THE_PAGE), ("README.md", ["summary"])):
+        for path, names in (("docs/benchmarks.md", measure.ON_THE_PAGE), ("README.md", ["summary", "progress"])):
             self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
             docs_writer.replace_blocks(self.page, dict.fromkeys(names, "REPLACED"))
             self.assertEqual(self.page.read_text().count("REPLACED"), len(names))

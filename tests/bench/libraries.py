@@ -1,0 +1,64 @@
+"""The client libraries, and etcd's, as conformance drivers (docs/writing-a-client.md)."""
+
+import asyncio
+import json
+import os
+import pathlib
+import sys
+from collections.abc import Coroutine, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import lqbench
+
+sys.path.append(os.path.join(lqbench.ROOT, "tests", "conformance"))
+from driver_process import Client, Driver, Failure, Program, drivers  # noqa: E402
+
+__all__ = ["FIVE", "NAMES", "Client", "Driver", "Program", "build", "build_etcd", "build_released", "run"]
+
+NAMES = {"c": "C", "python": "Python", "python-asyncio": "Python, asyncio", "node": "Node.js", "go": "Go", "java": "Java"}
+FIVE = ("c", "python", "node", "go", "java")
+
+
+@contextmanager
+def as_trouble() -> Iterator[None]:
+    """A driver that cannot be built or misbehaves must not end the other measurements."""
+    try:
+        yield
+    except (SystemExit, Failure) as failure:
+        if isinstance(failure, SystemExit) and not isinstance(failure.code, str):
+            raise  # a signal
+        raise lqbench.BenchTrouble(str(failure)) from None
+
+
+def run(measurement: Coroutine) -> Any:
+    with as_trouble():
+        return asyncio.run(measurement)
+
+
+def build(name: str) -> Driver:
+    with as_trouble():
+        return drivers([name])[0]
+
+
+def build_etcd() -> Driver:
+    entry = {"build": ["go", "build", "-buildvcs=false", "-o", "{out}/driver", "."], "run": ["{out}/driver"]}
+    with as_trouble():
+        return Driver("etcd", pathlib.Path(lqbench.HERE, "etcd_driver"), entry).build()
+
+
+def build_released(name: str, source: pathlib.Path, prefix: pathlib.Path) -> Driver:
+    """Builds the driver of an earlier release from its source tree. Its C library is installed in `prefix`."""
+    for path in sorted(source.glob("tests/conformance/drivers/*/driver.json")):
+        entry = json.loads(path.read_text(encoding="utf-8").replace("{root}", str(source))).get(name)
+        if entry is None:
+            continue
+        if name == "c":
+            files, archives = sorted(path.parent.glob("*.c")), sorted(prefix.glob("lib*/**/libloquet.a"))
+            entry = {"run": ["{out}/driver"], "build": [
+                "cc", "-O2", "-D_GNU_SOURCE", "-I%s/include" % prefix, *map(str, files + archives[:1]), "-o", "{out}/driver",
+                "-lunistring", "-lssl", "-lcrypto", "-pthread",
+            ]}  # fmt: skip
+        with as_trouble():
+            return Driver("released-" + name, path.parent, entry).build()
+    raise lqbench.BenchTrouble("%s has no driver %s" % (source, name))
