@@ -76,7 +76,6 @@ START_TEST(failures_have_their_classes)
     (void)expect_lock(LOQUET_WAIT_MAX_MS + 1, LOQUET_ERROR_INVALID);
     loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
     (void)expect_lock(0, LOQUET_ERROR_UNKNOWN);
-    ck_assert_uint_eq(loquet_fake_holders(fake, "job", NULL, 0), 1);
 }
 END_TEST
 

@@ -10,7 +10,7 @@
  *
  * The clients are those of loquet.h and loquet_uv.h, so the code under test needs no change. They
  * reach the fake through socket pairs, without a port, a file or loquetd. The fake has the queues,
- * limits, tokens, leases, values and watches of a real server with default settings, and runs in real
+ * limits, tokens, leases, values, claims and watches of a real server with default settings, and runs in real
  * time. It has no TLS, ACL or quotas.
  *
  * All functions are thread-safe, but must not be called from a client's callback. If the fake has
@@ -64,8 +64,9 @@ size_t loquet_fake_force_release(struct loquet_fake *fake, const char *key);
 void loquet_fake_set_available(struct loquet_fake *fake, bool is_available);
 
 /* Makes the next acquire fail with `result`. With LOQUET_BUSY, the acquire is rejected. With
- * LOQUET_INDETERMINATE, a free lock is granted, but the connection breaks before the response. Any
- * other value withdraws a failure that has not occurred yet. */
+ * LOQUET_INDETERMINATE, a free lock is granted, but the connection breaks before the response. The
+ * client recovers as in production: an acquire with a wait supersedes that attempt, and one without
+ * reports LOQUET_INDETERMINATE and abandons it in the background. Any other value withdraws a failure that has not occurred yet. */
 void loquet_fake_fail_next(struct loquet_fake *fake, enum loquet_result result);
 
 /* One holder of a lock. */

@@ -7,16 +7,6 @@
 /* The default of the servers' max_lease setting. */
 #define LEASE_MAX_MS 3600000
 
-static void refuse_lease(struct lq_fake_session *session, const struct lq_frame *request)
-{
-    struct lq_frame response = *request;
-
-    response.failed_op = request->op;
-    response.code = LQ_REASON_RANGE;
-    response.owner = lq_fake_is_acquire(request) ? request->owner : request->token;
-    lq_fake_session_respond(session, &response, LQ_OP_FAILED);
-}
-
 /* Returns the holder with the request's token, or for a CANCEL the waiter with its owner. */
 static struct lq_fake_entry *find(const struct lq_fake_table *table,
                                   const struct lq_fake_session *session,
@@ -40,6 +30,7 @@ static enum lq_op renew(const struct lq_fake_table *table, struct lq_fake_entry 
 {
     uint32_t lease_ms = request->op == LQ_OP_RENEW ? request->lease_s * 1000U : request->lease_ms;
 
+    holder->is_renewed = true;
     lease_ms = lease_ms == 0 ? holder->lease_ms : lease_ms;
     if (request->op == LQ_OP_EXTEND_ONLY && holder->ends_ms > table->now_ms + lease_ms) {
         return LQ_OP_EXTEND_ONLY;
@@ -113,8 +104,11 @@ static void describe(const struct lq_fake_table *table, struct lq_fake_session *
 
 static void ping(struct lq_fake_session *session, const struct lq_frame *request)
 {
-    const struct lq_frame info = {
-        .op = LQ_OP_INFO, .level = 3, .ready = 1, .key = (const uint8_t *)"fake", .key_len = 4};
+    const struct lq_frame info = {.op = LQ_OP_INFO,
+                                  .level = LQ_CLAIM_LEVEL,
+                                  .ready = 1,
+                                  .key = (const uint8_t *)"fake",
+                                  .key_len = 4};
 
     if (request->owner == LQ_PROBE_NONCE) {
         lq_fake_session_send(session, &info);
@@ -145,10 +139,14 @@ static void update(struct lq_fake_table *table, struct lq_fake_session *session,
 void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *session,
                            const struct lq_frame *request)
 {
+    session->heard_ms = table->now_ms;
     if (request->lease_ms > LEASE_MAX_MS) {
-        refuse_lease(session, request);
+        lq_fake_session_refuse(session, request, LQ_REASON_RANGE);
     } else if (lq_fake_is_acquire(request)) {
         lq_fake_table_acquire(table, session, request);
+    } else if (request->op == LQ_OP_ABANDON) {
+        lq_fake_table_abandon(table, request);
+        lq_fake_session_respond(session, request, LQ_OP_ABANDON);
     } else if (request->op == LQ_OP_WATCH) {
         lq_fake_watches_add(&table->watches, session, request);
         send_event(table, session, request);

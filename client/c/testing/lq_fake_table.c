@@ -5,6 +5,9 @@
 
 #include <string.h>
 
+/* The shortest silence after which a waiter with a claim leaves the queue. */
+#define SILENCE_MIN_MS 3000
+
 static struct lq_fake_entry *entry_at(struct lq_list *link)
 {
     return LQ_CONTAINER(link, struct lq_fake_entry, link);
@@ -15,11 +18,13 @@ void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance)
     /* Real tokens do not fit in 32 bits, so a test should notice if its program truncates them. */
     *table = (struct lq_fake_table){.last_token = UINT64_C(1) << 48};
     lq_list_init(&table->entries);
+    lq_fake_records_init(&table->records);
     lq_fake_watches_init(&table->watches, instance);
 }
 
 void lq_fake_table_done(struct lq_fake_table *table)
 {
+    lq_fake_records_expire(&table->records, LQ_NEVER);
     while (!lq_list_is_empty(&table->entries)) {
         lq_free(entry_at(lq_list_take(&table->entries)));
     }
@@ -46,10 +51,25 @@ void lq_fake_session_respond(struct lq_fake_session *session, const struct lq_fr
     lq_fake_session_send(session, &response);
 }
 
+void lq_fake_session_refuse(struct lq_fake_session *session, const struct lq_frame *request,
+                            enum lq_wire_reason reason)
+{
+    struct lq_frame response = *request;
+
+    response.failed_op = request->op;
+    response.code = (uint8_t)reason;
+    response.owner = lq_fake_is_acquire(request) ? request->owner : request->token;
+    lq_fake_session_respond(session, &response, LQ_OP_FAILED);
+}
+
 static struct lq_frame frame_of(const struct lq_fake_entry *entry)
 {
-    return (struct lq_frame){
-        .owner = entry->owner, .token = entry->token, .key = entry->key, .key_len = entry->key_len};
+    return (struct lq_frame){.op = LQ_OP_CLAIM,
+                             .claim = entry->claim,
+                             .owner = entry->owner,
+                             .token = entry->token,
+                             .key = entry->key,
+                             .key_len = entry->key_len};
 }
 
 /* ---- Holders and waiters. */
@@ -109,6 +129,17 @@ static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *re
     }
 }
 
+/* Takes an entry off the list, without granting the lock to others. */
+static void unlink_entry(struct lq_fake_table *table, struct lq_fake_entry *entry)
+{
+    const struct lq_frame frame = frame_of(entry);
+
+    if (entry->token != 0) {
+        lq_fake_watches_mark(&table->watches, &frame, LQ_WATCH_CHANGES);
+    }
+    lq_list_remove(&entry->link);
+}
+
 void lq_fake_table_remove(struct lq_fake_table *table, struct lq_fake_entry *entry)
 {
     const struct lq_frame frame = frame_of(entry);
@@ -116,26 +147,52 @@ void lq_fake_table_remove(struct lq_fake_table *table, struct lq_fake_entry *ent
     if (entry->session != NULL) {
         lq_fake_session_respond(entry->session, &frame, LQ_OP_TIMEOUT);
     }
-    if (entry->token != 0) {
-        lq_fake_watches_mark(&table->watches, &frame, LQ_WATCH_CHANGES);
-    }
-    lq_list_remove(&entry->link);
+    unlink_entry(table, entry);
     grant_waiters(table, &frame);
     lq_free(entry);
+}
+
+/* Removes a waiter without a response. If it has a claim, it keeps its position. */
+static void suspend(struct lq_fake_table *table, struct lq_fake_entry *waiter)
+{
+    const struct lq_frame frame = frame_of(waiter);
+
+    if (lq_claim_is_set(&waiter->claim)) {
+        lq_fake_records_put(&table->records, &frame, waiter->arrival, table->now_ms);
+    }
+    waiter->session = NULL;
+    lq_fake_table_remove(table, waiter);
+}
+
+/* Returns when an entry expires or counts as silent. */
+static uint64_t due_ms(const struct lq_fake_entry *entry)
+{
+    if (entry->session == NULL || !lq_claim_is_set(&entry->claim)) {
+        return entry->ends_ms;
+    }
+    return lq_earlier(entry->ends_ms,
+                      entry->session->heard_ms + lq_later(entry->lease_ms / 2, SILENCE_MIN_MS));
 }
 
 uint64_t lq_fake_table_advance(struct lq_fake_table *table, uint64_t now_ms)
 {
     table->now_ms = now_ms;
+    lq_fake_records_expire(&table->records, now_ms);
     for (;;) {
         struct lq_fake_entry *first = NULL;
         for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
-            first = first == NULL || entry_at(at)->ends_ms < first->ends_ms ? entry_at(at) : first;
+            first = first == NULL || due_ms(entry_at(at)) < due_ms(first) ? entry_at(at) : first;
         }
-        if (first == NULL || first->ends_ms > now_ms) {
-            return first == NULL ? LQ_NEVER : first->ends_ms;
+        if (first == NULL || due_ms(first) > now_ms) {
+            return first == NULL ? LQ_NEVER : due_ms(first);
         }
-        lq_fake_table_remove(table, first);
+        if (first->ends_ms <= now_ms) {
+            lq_fake_table_remove(table, first);
+        } else {
+            const struct lq_frame frame = frame_of(first);
+            lq_fake_session_refuse(first->session, &frame, LQ_REASON_SILENT);
+            suspend(table, first);
+        }
     }
 }
 
@@ -148,22 +205,102 @@ void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_sess
         struct lq_fake_entry *entry = entry_at(at);
         at = at->prev;
         if (entry->session == session) {
-            entry->session = NULL;
-            lq_fake_table_remove(table, entry);
+            suspend(table, entry);
         }
     }
 }
 
-void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *session,
-                           const struct lq_frame *request)
+/* ---- Claims (docs/protocol.md, "Claims"). */
+
+/* What the table knows of a claim. */
+struct claim_state {
+    uint32_t latest;             /* its latest attempt, or 0 */
+    struct lq_fake_entry *entry; /* its waiter, or its grant if that was never renewed; or NULL */
+    uint64_t arrival;            /* the position of its waiter or record, or 0 */
+};
+
+static struct claim_state look_up(const struct lq_fake_table *table, const struct lq_frame *request)
+{
+    const struct lq_fake_record *record = lq_fake_records_find(&table->records, request);
+    struct claim_state state = {0};
+
+    if (record != NULL) {
+        state = (struct claim_state){.latest = record->claim.attempt, .arrival = record->arrival};
+    }
+    for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
+        struct lq_fake_entry *entry = entry_at(at);
+        if (lq_claim_matches(&entry->claim, &request->claim) &&
+            lq_fake_entry_has_key(entry, request)) {
+            state.latest =
+                entry->claim.attempt > state.latest ? entry->claim.attempt : state.latest;
+            state.entry = entry->is_renewed ? state.entry : entry;
+            state.arrival = entry->token == 0 ? entry->arrival : state.arrival;
+        }
+    }
+    return state;
+}
+
+/* Ends a claim's grant or wait, without granting the lock to others. `entry` may be NULL. */
+static void end_attempt(struct lq_fake_table *table, struct lq_fake_entry *entry)
+{
+    if (entry == NULL) {
+        return;
+    }
+    if (entry->session != NULL) {
+        const struct lq_frame frame = frame_of(entry);
+        lq_fake_session_refuse(entry->session, &frame, LQ_REASON_SUPERSEDED);
+    }
+    unlink_entry(table, entry);
+    lq_free(entry);
+}
+
+/* Ends the earlier attempts of a claim, and gives their position to `next`. Returns false if the
+ * request itself is superseded. */
+static bool supersede(struct lq_fake_table *table, const struct lq_frame *request,
+                      struct lq_fake_entry *next)
+{
+    const struct claim_state state = look_up(table, request);
+
+    if (state.latest >= request->claim.attempt) {
+        return false;
+    }
+    if (state.entry != NULL && state.entry->token != 0 && state.entry->limit == request->limit) {
+        next->arrival = 0; /* ahead of all waiters, so it takes the place of that grant */
+    } else if (state.arrival != 0) {
+        next->arrival = state.arrival;
+    }
+    end_attempt(table, state.entry);
+    if (request->claim.attempt > 1) {
+        lq_fake_records_put(&table->records, request, 0, table->now_ms);
+    }
+    return true;
+}
+
+void lq_fake_table_abandon(struct lq_fake_table *table, const struct lq_frame *request)
+{
+    const struct claim_state state = look_up(table, request);
+
+    if (state.latest <= request->claim.attempt) {
+        end_attempt(table, state.entry);
+        lq_fake_records_put(&table->records, request, 0, table->now_ms);
+        grant_waiters(table, request);
+    }
+}
+
+/* ---- Acquiring. */
+
+static struct lq_fake_entry *new_waiter(struct lq_fake_table *table,
+                                        struct lq_fake_session *session,
+                                        const struct lq_frame *request)
 {
     bool is_plain = request->op == LQ_OP_ACQUIRE;
-    uint32_t wait_ms = is_plain ? request->wait_s * 1000U : request->wait_ms;
     struct lq_fake_entry *entry = lq_calloc(1, sizeof *entry + request->key_len);
 
     entry->session = session;
     entry->owner = request->owner;
-    entry->ends_ms = table->now_ms + wait_ms;
+    entry->claim = request->claim;
+    entry->arrival = ++table->last_arrival;
+    entry->ends_ms = table->now_ms + (is_plain ? request->wait_s * 1000U : request->wait_ms);
     entry->lease_ms = is_plain ? request->lease_s * 1000U : request->lease_ms;
     entry->limit = is_plain ? 1 : request->limit;
     entry->key_len = request->key_len;
@@ -173,9 +310,36 @@ void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *
         memcpy(entry->value, request->value, request->value_len);
     }
     memcpy(entry->key, request->key, request->key_len);
-    lq_list_append(&table->entries, &entry->link);
+    return entry;
+}
+
+/* Queues a waiter ahead of the key's waiters that arrived after it. */
+static void enqueue(struct lq_fake_table *table, const struct lq_frame *request,
+                    struct lq_fake_entry *waiter)
+{
+    struct lq_list *at = table->entries.next;
+
+    while (at != &table->entries &&
+           (entry_at(at)->token != 0 || entry_at(at)->arrival < waiter->arrival ||
+            !lq_fake_entry_has_key(entry_at(at), request))) {
+        at = at->next;
+    }
+    lq_list_append(at, &waiter->link); /* the list is a ring, so this inserts before `at` */
+}
+
+void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *session,
+                           const struct lq_frame *request)
+{
+    struct lq_fake_entry *entry = new_waiter(table, session, request);
+
+    if (request->op == LQ_OP_CLAIM && !supersede(table, request, entry)) {
+        lq_fake_session_refuse(session, request, LQ_REASON_SUPERSEDED);
+        lq_free(entry);
+        return;
+    }
+    enqueue(table, request, entry);
     grant_waiters(table, request);
-    if (entry->token == 0 && wait_ms == 0) {
+    if (entry->token == 0 && entry->ends_ms == table->now_ms) {
         lq_fake_table_remove(table, entry);
     }
 }

@@ -4,6 +4,7 @@
 #ifndef LQ_FAKE_TABLE_H
 #define LQ_FAKE_TABLE_H
 
+#include "lq_fake_records.h"
 #include "lq_fake_watches.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
@@ -17,6 +18,7 @@ struct lq_fake_session {
     char name[LQ_NAME_MAX + 1];
     uint8_t *out; /* the unsent responses; the session's owner frees them */
     size_t out_len, out_cap;
+    uint64_t heard_ms; /* when its latest request arrived */
 };
 
 /* A holder or a waiter. */
@@ -25,6 +27,9 @@ struct lq_fake_entry {
     struct lq_fake_session *session; /* where a waiter's response goes; NULL for a holder */
     uint64_t owner, token;           /* `token` is 0 for a waiter */
     uint64_t granted_ms, ends_ms;    /* `ends_ms` is the end of the lease or of the wait */
+    uint64_t arrival;                /* orders the waiters; from 1 */
+    struct lq_claim claim;
+    bool is_renewed; /* its claim can no longer end it */
     uint32_t lease_ms;
     uint16_t limit, key_len, value_len;
     char name[LQ_NAME_MAX + 1];
@@ -33,9 +38,10 @@ struct lq_fake_entry {
 };
 
 struct lq_fake_table {
-    struct lq_list entries; /* in order of arrival, so a key's holders precede its waiters */
+    struct lq_list entries; /* for each key, its holders by age, and then its queue */
     struct lq_fake_watches watches;
-    uint64_t now_ms, last_token;
+    struct lq_fake_records records;
+    uint64_t now_ms, last_token, last_arrival;
 };
 
 /* The state of one key. */
@@ -48,8 +54,8 @@ struct lq_fake_lock {
 void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance);
 void lq_fake_table_done(struct lq_fake_table *table);
 
-/* Advances the time, and ends the leases and waits that have expired. Returns when the next one
- * expires, or LQ_NEVER. */
+/* Advances the time, and ends the leases and waits that have expired or are silent. Returns when the
+ * next one ends, or LQ_NEVER. */
 uint64_t lq_fake_table_advance(struct lq_fake_table *table, uint64_t now_ms);
 
 /* Executes a request. Its response is appended to the session's output, now or later. */
@@ -60,10 +66,13 @@ void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *
 void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *session,
                            const struct lq_frame *request);
 
+/* Executes an ABANDON, without responding to it. */
+void lq_fake_table_abandon(struct lq_fake_table *table, const struct lq_frame *request);
+
 /* Appends the events that are due to their sessions' output. */
 void lq_fake_table_notify(struct lq_fake_table *table);
 
-/* Removes the waiters and watches of a session that has ended. */
+/* Removes the waiters and watches of a session that has ended. Claims keep their positions. */
 void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_session *session);
 
 /* Removes a holder or waiter, and grants the lock to the waiters that can now have it. */
@@ -80,7 +89,8 @@ bool lq_fake_entry_has_key(const struct lq_fake_entry *entry, const struct lq_fr
 
 static inline bool lq_fake_is_acquire(const struct lq_frame *request)
 {
-    return request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE || request->op == LQ_OP_VALUE;
+    return request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE ||
+           request->op == LQ_OP_VALUE || request->op == LQ_OP_CLAIM;
 }
 
 /* Appends a response to a session's output. */
@@ -89,5 +99,9 @@ void lq_fake_session_send(struct lq_fake_session *session, const struct lq_frame
 /* Sends a response that has the fields of `request`. */
 void lq_fake_session_respond(struct lq_fake_session *session, const struct lq_frame *request,
                              enum lq_op op);
+
+/* Responds that `request` had no effect. */
+void lq_fake_session_refuse(struct lq_fake_session *session, const struct lq_frame *request,
+                            enum lq_wire_reason reason);
 
 #endif
