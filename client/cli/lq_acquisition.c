@@ -16,6 +16,9 @@
 #define OUTAGE_MS        3000
 #define OUTAGE_REPEAT_MS 60000
 
+/* It also reports this many failures in quick succession, by which the backoff has peaked. */
+#define OUTAGE_FAILURES 8
+
 /* The state of an acquire across all of its attempts, and the signals that can interrupt it. */
 struct acquisition {
     const struct lq_cli *cli;
@@ -26,12 +29,14 @@ struct acquisition {
     uint64_t end_ms;             /* exit deadline; LQ_NEVER until a signal arrives */
     bool noted;                  /* note_retry has printed its note */
     uint64_t warn_ms;            /* the earliest time for the next warning about an outage */
+    uint64_t failed_ms;          /* when the latest attempt failed */
+    unsigned n_failures;         /* attempts that have failed in quick succession */
     struct lq_holder holder;     /* the current holder, if the lock was not granted */
     struct lq_held_locks *locks; /* the keys; their grants are valid once all are acquired */
     size_t failed;               /* index in `locks` of the key that was not acquired */
 };
 
-/* ---- One attempt. */
+/* ---- Telling the user about trouble. */
 
 /* Tells an interactive user, once, that the acquire has failed and is being retried. */
 static void note_retry(struct acquisition *acquisition, const struct lq_operation_outcome *trouble)
@@ -78,6 +83,33 @@ static void note_connect_failure(struct acquisition *acquisition,
         warn_of_outage(acquisition, &trouble);
     }
 }
+
+/* Reports an attempt of --wait forever that has failed and will be repeated. */
+static void note_failure(struct acquisition *acquisition,
+                         const struct lq_operation_outcome *outcome)
+{
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (now_ms - acquisition->failed_ms >= LQ_REQUEST_TIMEOUT_MS) {
+        acquisition->n_failures = 0;
+    }
+    acquisition->failed_ms = now_ms;
+    if (outcome->why != LQ_WHY_HELD) {
+        note_retry(acquisition, outcome);
+        if (++acquisition->n_failures >= OUTAGE_FAILURES) {
+            warn_of_outage(acquisition, outcome);
+        }
+    }
+}
+
+static void on_notice(void *context, const struct lq_notice *notice)
+{
+    if (notice->kind == LOQUET_EVENT_ACQUIRE_FAILED) {
+        note_failure(context, notice->outcome);
+    }
+}
+
+/* ---- One request. */
 
 /* Cancels the acquire on the first signal, and ignores later signals. The lock may have been
  * granted just before the cancel. In that case it must be released before the program exits, so a
@@ -128,7 +160,8 @@ static void store_locks(struct lq_held_locks *ret_locks, const struct lq_key_set
     }
 }
 
-/* Tries once to acquire all keys, starting at `now_ms`. Returns the outcome. */
+/* Submits one request for all keys at `now_ms`, and returns its outcome. With --wait forever, the
+ * request for a single key is a campaign, which the core repeats until its outcome is final. */
 static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint32_t wait_ms,
                                            uint64_t now_ms)
 {
@@ -150,6 +183,12 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     uint64_t queued_ms = LQ_NEVER;
 
     lq_key_set_prepare(set, &params);
+    if (cli->is_wait_endless) {
+        lq_campaign_prepare(&params, now_ms);
+    }
+    if (set->n_members == 1) {
+        params.key_set = NULL;
+    }
     request = lq_driver_submit(driver, &params, &unused);
     LQ_CHECK(request != NULL); /* the arguments were validated */
     while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
@@ -160,6 +199,9 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
         lq_blocking_await(driver, acquisition->signals->fd, acquisition->alarm_fd);
     }
     handle_signals(acquisition, NULL);
+    if (set->n_members == 1) {
+        set->members[0].grant = outcome;
+    }
     store_locks(acquisition->locks, set, params.lease_ms);
     acquisition->failed = set->failed;
     lq_key_set_free(set);
@@ -223,83 +265,61 @@ static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
     return pause_ms == 0 ? LQ_BACKOFF_MIN_MS : lq_earlier(2 * pause_ms, LQ_BACKOFF_MAX_MS);
 }
 
-/* Retries the acquire until it has a definite outcome or the wait times out.
+/* Returns true if another request follows one that has failed. `loquet run` can safely retry after an
+ * unknown outcome, because it has not started its command yet. */
+static bool must_retry(const struct lq_cli *cli, const struct lq_operation_outcome *outcome,
+                       bool is_retry, bool after_unknown)
+{
+    if (cli->is_wait_endless) {
+        return !lq_campaign_is_final(outcome);
+    }
+    return cli->command->runs_command &&
+           (is_retryable_unknown(outcome) || (is_retry && is_closed_before_send(outcome)) ||
+            is_temporarily_unavailable(outcome, after_unknown));
+}
+
+/* Repeats the request until its outcome is final or the wait times out. Each request has a new owner
+ * ID and the remaining wait time. If an earlier one did get the lock, the next waits for that lease
+ * to expire.
  *
- * Only `loquet run` retries. It can safely do so after an unknown outcome, because it has not
- * started its command yet. It tries again with a new owner ID and the remaining wait time. If the
- * earlier attempt did get the lock, the new attempt waits for that lease to expire.
- *
- * If one attempt had an unknown outcome and no later attempt succeeds, the overall outcome is
+ * If one request had an unknown outcome and the wait ends without a grant, the overall outcome is
  * unknown, whatever the last response was. */
 static struct lq_operation_outcome acquire_with_retries(struct acquisition *acquisition)
 {
     const struct lq_cli *cli = acquisition->cli;
-    uint64_t now_ms = lq_time_now_ms();
-    uint64_t by_ms = now_ms + (cli->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : cli->wait_ms);
+    uint64_t now_ms = lq_time_now_ms(), pause_ms = 0;
+    uint64_t by_ms = cli->is_wait_endless
+                         ? LQ_NEVER
+                         : now_ms + (cli->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : cli->wait_ms);
     struct lq_operation_outcome outcome, unknown = {.result = LOQUET_TIMEOUT};
-    uint64_t pause_ms = 0;
     size_t unknown_key = 0;
-    bool again = true;
 
-    while (again) {
-        outcome = attempt(acquisition, cli->wait_ms == 0 ? 0 : (uint32_t)(by_ms - now_ms), now_ms);
+    do {
+        outcome = attempt(acquisition, (uint32_t)lq_earlier(cli->wait_ms, by_ms - now_ms), now_ms);
         if (outcome.result == LOQUET_ACQUIRED) {
             return outcome;
         }
         release_late_grants(acquisition);
-        if (outcome.result == LOQUET_INDETERMINATE) {
+        if (outcome.result == LOQUET_INDETERMINATE && !cli->is_wait_endless) {
             unknown = outcome;
             unknown_key = acquisition->failed;
         }
-        again =
-            cli->command->runs_command &&
-            (is_retryable_unknown(&outcome) || (pause_ms > 0 && is_closed_before_send(&outcome)) ||
-             is_temporarily_unavailable(&outcome, unknown.result == LOQUET_INDETERMINATE));
-        if (again) {
-            pause_ms = back_off(acquisition, pause_ms);
-            now_ms = lq_time_now_ms();
-            again = acquisition->signal == 0 && now_ms < by_ms;
+        if (acquisition->signal != 0 ||
+            !must_retry(cli, &outcome, pause_ms > 0, unknown.result == LOQUET_INDETERMINATE)) {
+            break;
         }
-    }
+        if (cli->is_wait_endless) {
+            note_failure(acquisition, &outcome);
+        }
+        pause_ms = back_off(acquisition,
+                            lq_time_now_ms() - now_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms);
+        now_ms = lq_time_now_ms();
+    } while (acquisition->signal == 0 && now_ms < by_ms);
     if (unknown.result != LOQUET_INDETERMINATE) {
         return outcome;
     }
     acquisition->failed = unknown_key;
     return unknown;
-}
-
-/* Implements --wait forever (the "campaign until canceled" rule in docs/protocol.md). Each attempt
- * waits as long as the servers allow, because the next one starts at the end of the queue. */
-static struct lq_operation_outcome campaign(struct acquisition *acquisition)
-{
-    uint32_t wait_ms = acquisition->cli->wait_ms;
-    struct lq_operation_outcome outcome;
-    uint64_t pause_ms = 0;
-
-    do {
-        uint64_t began_ms = lq_time_now_ms();
-        outcome = attempt(acquisition, wait_ms, began_ms);
-        if (outcome.result == LOQUET_ACQUIRED) {
-            break;
-        }
-        release_late_grants(acquisition);
-        if (wait_ms > LOQUET_WAIT_MAX && lq_error_exit_needs_upgrade(&outcome)) {
-            wait_ms = LOQUET_WAIT_MAX; /* every server supports this wait */
-            continue;
-        }
-        if (acquisition->signal != 0 || lq_campaign_is_final(&outcome)) {
-            break;
-        }
-        if (outcome.why != LQ_WHY_HELD) {
-            note_retry(acquisition, &outcome);
-            if (pause_ms == LQ_BACKOFF_MAX_MS) {
-                warn_of_outage(acquisition, &outcome);
-            }
-        }
-        pause_ms = back_off(acquisition,
-                            lq_time_now_ms() - began_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms);
-    } while (acquisition->signal == 0);
-    return outcome;
 }
 
 /* ---- The result. */
@@ -343,7 +363,9 @@ enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driv
     if (acquisition.alarm_fd < 0) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
-    outcome = cli->is_wait_endless ? campaign(&acquisition) : acquire_with_retries(&acquisition);
+    lq_core_on_notice(driver->cluster.core, on_notice, &acquisition);
+    outcome = acquire_with_retries(&acquisition);
+    lq_core_on_notice(driver->cluster.core, NULL, NULL);
     (void)close(acquisition.alarm_fd);
     if (outcome.result == LOQUET_ACQUIRED) {
         if (ret_locks->items[0].has_stray && !cli->command->runs_command) {
