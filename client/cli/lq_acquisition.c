@@ -208,18 +208,15 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     return outcome;
 }
 
-/* Waits until the grants of a failed attempt have been released. */
-static void release_late_grants(struct acquisition *acquisition)
+/* Waits until the grants of a failed request have been released, and its unknown attempts abandoned.
+ * An abandon gets more time, because it usually follows the failure of a server. */
+static void finish_cleanup(const struct acquisition *acquisition,
+                           const struct lq_operation_outcome *outcome)
 {
-    struct lq_driver *driver = acquisition->driver;
-    uint64_t by_ms = lq_earlier(lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS, acquisition->end_ms);
-    struct pollfd alarm = {.fd = acquisition->alarm_fd, .events = POLLIN};
+    uint64_t limit_ms = outcome->is_abandoned ? LQ_CLOSE_MS : LQ_CLEANUP_RELEASE_MS;
 
-    while (lq_driver_step(driver),
-           !lq_core_is_idle(driver->cluster.core) && lq_time_now_ms() < by_ms) {
-        lq_alarm_set(acquisition->alarm_fd, lq_earlier(by_ms, lq_driver_due_ms(driver)));
-        lq_driver_poll(driver, &alarm, 1);
-    }
+    (void)lq_driver_finish_cleanup(acquisition->driver,
+                                   lq_earlier(lq_time_now_ms() + limit_ms, acquisition->end_ms));
 }
 
 /* ---- Retrying. */
@@ -266,21 +263,23 @@ static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
 }
 
 /* Returns true if another request follows one that has failed. `loquet run` can safely retry after an
- * unknown outcome, because it has not started its command yet. */
+ * unknown outcome, because it has not started its command yet. Without a wait, the specification
+ * allows exactly one attempt. */
 static bool must_retry(const struct lq_cli *cli, const struct lq_operation_outcome *outcome,
                        bool is_retry, bool after_unknown)
 {
     if (cli->is_wait_endless) {
         return !lq_campaign_is_final(outcome);
     }
-    return cli->command->runs_command &&
+    return cli->command->runs_command && cli->wait_ms > 0 &&
            (is_retryable_unknown(outcome) || (is_retry && is_closed_before_send(outcome)) ||
             is_temporarily_unavailable(outcome, after_unknown));
 }
 
 /* Repeats the request until its outcome is final or the wait times out. Each request has a new owner
- * ID and the remaining wait time. If an earlier one did get the lock, the next waits for that lease
- * to expire.
+ * ID and the remaining wait time. If an earlier one did get the lock and could not be abandoned, the
+ * next waits for that lease to expire. At feature level 4, the core itself continues a request after a
+ * server has failed, so this loop only sees what ends a claim, such as a restarted standalone server.
  *
  * If one request had an unknown outcome and the wait ends without a grant, the overall outcome is
  * unknown, whatever the last response was. */
@@ -288,9 +287,7 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
 {
     const struct lq_cli *cli = acquisition->cli;
     uint64_t now_ms = lq_time_now_ms(), pause_ms = 0;
-    uint64_t by_ms = cli->is_wait_endless
-                         ? LQ_NEVER
-                         : now_ms + (cli->wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : cli->wait_ms);
+    uint64_t by_ms = cli->is_wait_endless ? LQ_NEVER : now_ms + cli->wait_ms;
     struct lq_operation_outcome outcome, unknown = {.result = LOQUET_TIMEOUT};
     size_t unknown_key = 0;
 
@@ -299,7 +296,7 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
         if (outcome.result == LOQUET_ACQUIRED) {
             return outcome;
         }
-        release_late_grants(acquisition);
+        finish_cleanup(acquisition, &outcome);
         if (outcome.result == LOQUET_INDETERMINATE && !cli->is_wait_endless) {
             unknown = outcome;
             unknown_key = acquisition->failed;
@@ -345,8 +342,11 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
         return code;
     }
     return lq_out_fail(cli, "interrupted", code,
-                       "stopped waiting for '%s': interrupted by signal %s", cli->arguments[0],
-                       lq_signals_name(acquisition->signal));
+                       "stopped waiting for '%s': interrupted by signal %s%s", cli->arguments[0],
+                       lq_signals_name(acquisition->signal),
+                       lq_core_has_cleanup(acquisition->driver->cluster.core)
+                           ? ". No server confirmed this, so the lock may stay held for one lease"
+                           : "");
 }
 
 enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,

@@ -10,7 +10,7 @@
 /* Acquires all keys of the command line, with the options in `cli`. Returns LQ_EXIT_OK and fills
  * `ret_locks`, or releases the keys that it got, prints the error and returns its exit code. If a
  * signal interrupts the wait, returns LQ_EXIT_SIGNAL plus the signal number, and leaves no lock or
- * queue entry behind. */
+ * queue entry behind, unless no server responds. Unknown attempts are abandoned before it returns. */
 enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
                                 const struct lq_signals *signals, struct lq_held_locks *ret_locks);
 

@@ -3,7 +3,8 @@
     with FakeServer(script) as server:   # script(peer) runs in a thread for each connection, in their order
         ...                              # server.endpoint for --endpoints, server.heard: (time, request) of all
 
-It is a server of release 0.1.0, which knows only A, R, K, C and P; with `level=2` it also takes I, S, L and W.
+It is a server of release 0.1.0, which knows only A, R, K, C and P; with `level=2` it also takes I, S, L and W, and with
+`level=4` Q without a value, and Z.
 """
 
 import socket
@@ -22,7 +23,13 @@ class Request(NamedTuple):
     @property
     def number(self):
         """Owner (A, C), token (R, K) or nonce (P)."""
-        return self.head[-8:]
+        at = {"Q": 11, "Z": 1}.get(self.op)
+        return self.head[-8:] if at is None else self.head[at : at + 8]
+
+    @property
+    def claim(self):
+        """Of Q and Z: the claim, followed by the number of the attempt."""
+        return self.head[19:39] if self.op == "Q" else self.head[9:]
 
     @property
     def lease(self):
@@ -41,7 +48,7 @@ class Request(NamedTuple):
 GREETING = b"loquet?2"  # the nonce of the P that begins each connection; it is not heard
 GREETING_3 = b"loquet?3"  # goes ahead of it; this server answers the pong alone, as released ones do
 
-HEADER_BYTES = {"A": 11, "R": 9, "K": 10, "C": 9, "P": 9, "I": 1, "S": 19, "L": 13, "X": 13, "W": 3, "O": 10, "U": 9}
+HEADER_BYTES = {"A": 11, "R": 9, "K": 10, "C": 9, "P": 9, "I": 1, "S": 19, "L": 13, "X": 13, "W": 3, "O": 10, "U": 9, "Q": 49, "Z": 29}
 
 
 class Peer:
@@ -78,7 +85,7 @@ class Peer:
         self.sock.sendall(b"A" + token.to_bytes(8, "big") + request.number + request.key + b"\n")
 
     def answer(self, op, request):
-        """T, B, R, K or N."""
+        """T, B, R, K, N or Z."""
         self.sock.sendall(op.encode() + request.number + request.key + b"\n")
 
     def refuse(self, request, reason):
@@ -148,7 +155,7 @@ class FakeServer:
 def well_behaved(peer):
     """A script: grants and confirms whatever it is asked."""
     while (request := peer.request()) is not None:
-        if request.op in "AS":
+        if request.op in "ASQ":
             peer.grant(request)
         elif request.op == "W":
             peer.tell(request)

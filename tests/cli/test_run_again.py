@@ -1,4 +1,4 @@
-"""`loquet run` holds nothing while it waits: if a server ends without having answered, it asks anew."""
+"""`loquet run` holds nothing while it waits: if a server ends without having answered, it asks anew, unless it has no wait."""
 
 import os
 import sys
@@ -43,18 +43,25 @@ class Again(CliCase):
     def test_server_that_goes_away(self):
         """The server ends the connection with or without an error frame; what follows is another attempt, with an owner
         of its own."""
-        for options in ((), ("--wait", 60)):
-            for op in (None, b"E\x06bye\n"):
-                with self.subTest(op=op, options=options):
-                    server, outcome, took = self.run_true(answers(op, None, op), *options)
-                    self.assertEqual(outcome, (0, "", ""))
-                    self.assertEqual(server.ops(), "AAAAR")
-                    self.assertEqual(len({request.number for request in server.heard if request.op == "A"}), 4)
-                    self.assertLess(took, SLACK)
+        for op in (None, b"E\x06bye\n"):
+            with self.subTest(op=op):
+                server, outcome, took = self.run_true(answers(op, None, op), "--wait", 60)
+                self.assertEqual(outcome, (0, "", ""))
+                self.assertEqual(server.ops(), "AAAAR")
+                self.assertEqual(len({request.number for request in server.heard if request.op == "A"}), 4)
+                self.assertLess(took, SLACK)
+
+    def test_one_attempt_without_a_wait(self):
+        """Below feature level 4, the attempt cannot be abandoned."""
+        for level in (None, 2, 3):
+            with self.subTest(level=level), FakeServer(answers(None), level=level) as server:
+                outcome = self.loquet("run", "--endpoints", server.endpoint, "k", "echo", "ran")
+                self.assertSays(outcome, 70, "unknown", "closed the connection", "free again within 30 s", "was not started")
+                self.assertEqual((outcome[1], server.ops()), ("", "A"))
 
     def test_server_that_is_stopped_and_says_that_nothing_was_done(self):
-        """A job without --wait, started in the moment of a planned restart."""
-        left = [5]  # the reason in F
+        """A job that is started in the moment of a planned restart."""
+        left = []  # the reason in F
 
         def script(peer):
             if not left:
@@ -64,8 +71,13 @@ class Again(CliCase):
             request = peer.request()
             peer.send(b"FA" + bytes([left.pop()]) + request.number + request.key + b"\n")
 
-        server, outcome, _ = self.run_true(script)
+        left.append(5)
+        server, outcome, _ = self.run_true(script, "--wait", 5)
         self.assertEqual((outcome, server.ops()), ((0, "", ""), "AAR"))
+        left.append(5)
+        server, outcome, _ = self.run_true(script)
+        self.assertSays(outcome, 69, "was not acquired", "shutting down")
+        self.assertEqual(server.ops(), "A")
 
     def test_only_what_is_left_of_the_wait(self):
         server, outcome, took = self.run_true(answers(*[None] * 1000), "--wait", "1.2")
@@ -77,11 +89,9 @@ class Again(CliCase):
 
     def test_doubt_remains(self):
         """The next answer says that another client holds the key; but that may be the attempt whose answer was lost."""
-        for options in ((), ("--wait", 5)):
-            with self.subTest(options=options):
-                server, outcome, _ = self.run_true(answers(None, "T"), *options)
-                self.assertSays(outcome, 70, "unknown", "closed the connection")
-                self.assertEqual(server.ops(), "AA")
+        server, outcome, _ = self.run_true(answers(None, "T"), "--wait", 5)
+        self.assertSays(outcome, 70, "unknown", "closed the connection")
+        self.assertEqual(server.ops(), "AA")
 
     def test_election_after_a_crash(self):
         """The next server may have no leader yet: the acquire is definitely not granted, and worth another try."""

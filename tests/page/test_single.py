@@ -1,6 +1,7 @@
 """The page of a single server: finding locks, freeing them, and how it treats its reader and its server."""
 
 import pathlib
+import struct
 import time
 
 from pagecase import Keys, PageCase
@@ -44,6 +45,25 @@ class Locks(SingleCase):
         self.click("#lost")
         self.see_all("#history .state", ["Late renewal", "Force-released"])
         self.assertNotIn("unknown", self.texts("#history")[0])
+
+    def test_the_events_of_claims_are_explained(self):
+        def attempt(client, key, number):
+            numbers = struct.pack(">IIHQ16sIQH", LONG_MS, LONG_MS, 1, self.owner(), b"claim", number, 0, 0)
+            client.send(b"Q" + numbers + key + b"\n")
+            client.look(key)
+
+        client = self.client(self.node, "web-5")
+        for key in (b"free", b"nightly"):
+            attempt(client, key, 1)
+            attempt(client, key, 2)
+        client.close()
+        self.open(self.node, "#key=nightly")
+        self.see("#history tr", "Superseded", "web-5", "took this place in the queue")
+        self.see("#history tr", "Suspended", "web-5", "keeps its place")
+        self.holder.send(b"Z" + struct.pack(">Q16sI", self.owner(), b"claim", 2) + b"free\n")
+        self.open(self.node, "#key=free")
+        self.see("#history tr", "Superseded", "never received this grant. Its retry replaced it")
+        self.see("#history tr", "Abandoned", "never received this grant, and gave it up. By", "web-3")
 
     def test_nothing_is_released_without_a_reason(self):
         self.open(self.node)

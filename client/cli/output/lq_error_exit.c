@@ -185,19 +185,46 @@ static enum lq_exit report_decision(const struct lq_cli *cli,
 
 /* ---- Other failures. */
 
+/* Writes what became of a grant that an acquire with an unknown outcome may have caused. */
+static void describe_unknown_grant(const struct lq_cli *cli, const struct lq_driver *driver,
+                                   const struct lq_operation_outcome *outcome, char *ret_text,
+                                   size_t cap)
+{
+    char lease[LQ_DURATION_TEXT_MAX];
+
+    lq_duration_text(lease, sizeof lease,
+                     cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms);
+    if (!outcome->is_abandoned) {
+        (void)snprintf(ret_text, cap, "If it was, it will be free again within %s", lease);
+    } else if (lq_core_has_cleanup(driver->cluster.core)) {
+        (void)snprintf(
+            ret_text, cap,
+            "The attempt could not be abandoned, because no server confirmed that in time. "
+            "If it was granted, the lock will be free again within %s",
+            lease);
+    } else {
+        (void)snprintf(ret_text, cap, "The attempt was abandoned, so it does not block the lock");
+    }
+}
+
 static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_driver *driver,
                                    const struct lq_operation_outcome *outcome)
 {
-    uint32_t lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms;
-    char lease[LQ_DURATION_TEXT_MAX];
+    struct lq_operation_outcome cause = *outcome;
+    bool would_wait_help =
+        cli->wait_ms == 0 && (outcome->is_abandoned || cli->command->runs_command);
+    char grant[LQ_DURATION_TEXT_MAX + 160];
     struct loquet_why why;
 
-    lq_duration_text(lease, sizeof lease, lease_ms);
-    lq_server_set_explain(&driver->cluster, outcome, &why);
-    return lq_out_fail(
-        cli, "indeterminate", LQ_EXIT_UNKNOWN,
-        "it is unknown whether '%s' was acquired: %s. If it was, it will be free again within %s",
-        cli->arguments[0], why.text, lease);
+    cause.is_abandoned = false; /* the library's text describes an abandon that is still running */
+    lq_server_set_explain(&driver->cluster, &cause, &why);
+    describe_unknown_grant(cli, driver, outcome, grant, sizeof grant);
+    return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
+                       "it is unknown whether '%s' was acquired: %s. %s. %s. Try again%s",
+                       cli->arguments[0], why.text, grant,
+                       cli->command->runs_command ? "The command was not started"
+                                                  : "Do not start the work",
+                       would_wait_help ? ", or pass --wait TIME to retry automatically" : "");
 }
 
 /* Reports that one of several keys was lost while the next one was being acquired. */
