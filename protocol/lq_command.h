@@ -3,6 +3,7 @@
 #ifndef LQ_COMMAND_H
 #define LQ_COMMAND_H
 
+#include "lq_claim.h"
 #include "lq_quota.h"
 
 #include <stdbool.h>
@@ -49,6 +50,11 @@ enum lq_command_type {
     LQ_COMMAND_ADMIT = 10,
     LQ_COMMAND_EXTEND_ONLY = 11, /* a renewal that never shortens the lease */
     LQ_COMMAND_QUARANTINE = 12,  /* from the leader: see enum lq_quarantine_action */
+    LQ_COMMAND_ABANDON = 13,     /* gives up an attempt of a claim, and all earlier ones */
+    /* like CANCEL, but the next attempt of the waiter's claim returns to its position */
+    LQ_COMMAND_SUSPEND = 14,
+    /* a node's renewal of a grant that it has yet to deliver; the grant stays subject to its claim */
+    LQ_COMMAND_CONFIRM = 15,
 };
 
 /* Actions of a QUARANTINE command. During a quarantine, no lock is granted. The numeric values are
@@ -69,23 +75,24 @@ struct lq_command {
     uint8_t name_len;   /* length of `name`; 0 if the client is anonymous */
     uint8_t reason_len; /* length of `reason`, at most LQ_NAME_MAX */
     uint8_t action;     /* QUARANTINE: enum lq_quarantine_action */
-    uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, QUARANTINE and ORIGIN_* have no key */
+    uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, SUSPEND, QUARANTINE and ORIGIN_* have no key */
     uint16_t limit;     /* ACQUIRE: maximum number of holders, including this one; 1 to 65535 */
     uint16_t index;     /* WHO: index of the holder; 0 is the oldest */
     uint16_t value_len; /* length of `value`, at most LQ_VALUE_MAX; 0 if there is none */
     /* ACQUIRE: how long to wait; 0 means do not queue. The submitting node enforces this timeout,
      * not the table. */
     uint32_t wait_ms;
-    /* ACQUIRE, RENEW, EXTEND_ONLY: LQ_LEASE_MIN_MS to LQ_LEASE_MAX_MS. A renewal may pass 0 to
+    /* ACQUIRE and renewals: LQ_LEASE_MIN_MS to LQ_LEASE_MAX_MS. A renewal may pass 0 to
      * reuse the current lease duration. */
     uint32_t lease_ms;
     struct lq_origin_id origin; /* the submitting node; unused in EXPIRE, ADMIT and QUARANTINE */
     uint64_t seq;    /* sequence number; the submitting node numbers its commands consecutively */
     uint64_t owner;  /* ACQUIRE: the client's correlation id */
-    uint64_t token;  /* the lock's token in RELEASE, RENEW, EXTEND_ONLY, EXPIRE and FORCE_RELEASE */
-    uint64_t target; /* CANCEL: `seq` of the acquire to cancel */
-    const uint8_t *key; /* not owned */
-    /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE: the client's name (lq_holder_name.h); not owned. */
+    uint64_t token;  /* the lock's token in RELEASE, renewals, EXPIRE and FORCE_RELEASE */
+    uint64_t target; /* CANCEL, SUSPEND: `seq` of the acquire to cancel */
+    struct lq_claim claim; /* ABANDON; optional in ACQUIRE */
+    const uint8_t *key;    /* not owned */
+    /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE, ABANDON: the client's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
     const uint8_t *reason; /* FORCE_RELEASE: the operator's explanation; not owned */
     const uint8_t *value;  /* ACQUIRE: arbitrary bytes that stay with the grant; not owned */
@@ -97,12 +104,18 @@ static inline bool lq_command_is_from_origin(uint8_t type)
 {
     return (type >= LQ_COMMAND_ACQUIRE && type <= LQ_COMMAND_CANCEL) ||
            type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_WHO ||
-           type == LQ_COMMAND_EXTEND_ONLY;
+           type == LQ_COMMAND_EXTEND_ONLY ||
+           (type >= LQ_COMMAND_ABANDON && type <= LQ_COMMAND_CONFIRM);
 }
 
 static inline bool lq_command_is_renewal(uint8_t type)
 {
-    return type == LQ_COMMAND_RENEW || type == LQ_COMMAND_EXTEND_ONLY;
+    return type == LQ_COMMAND_RENEW || type == LQ_COMMAND_EXTEND_ONLY || type == LQ_COMMAND_CONFIRM;
+}
+
+static inline bool lq_command_is_cancel(uint8_t type)
+{
+    return type == LQ_COMMAND_CANCEL || type == LQ_COMMAND_SUSPEND;
 }
 
 #endif

@@ -11,22 +11,24 @@
  *               ACQUIRE                     wait u8, lease u8, owner u64, key
  *               RELEASE, EXPIRE             token u64, key
  *               RENEW                       lease u8, token u64, key
- *               CANCEL                      target u64
+ *               CANCEL, SUSPEND             target u64
  *               FORCE_RELEASE               key
  *               ORIGIN_OPEN, ORIGIN_CLOSE   node u32, incarnation u64
  *               WHO                         index u16, key
  *               ADMIT                       key
- *               EXTEND_ONLY                 lease_ms u32, token u64, name, key
+ *               EXTEND_ONLY, CONFIRM        lease_ms u32, token u64, name, key
  *               QUARANTINE                  action u8
+ *               ABANDON                     claim, name, key
  *             or, with bit 7 of the type set, in its long form:
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
  *                                           name, key
  *               RELEASE                     token u64, name, key
  *               FORCE_RELEASE               token u64, name, reason, key
  *               RENEW                       lease_ms u32, token u64, name, key
- *             or, with bits 7 and 6 set, in its long form with a value:
+ *             or, in its long form with a claim (bit 5), a value (bit 6) or both:
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
- *                                           name, value, key
+ *                                           [claim], name, [value], key
+ *   claim     id u8[16] | attempt u32; neither is 0
  *   key       len u16 | bytes
  *   value     len u16 | bytes; never empty
  *   name      len u8 | bytes; len 255 repeats the previous name in this segment
@@ -40,7 +42,8 @@
  * (lq_feature_level.h) and are written only once that level is active. A command uses its long form
  * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE, values and version 3 require
  * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
- * the overrides of the identities that acquire a lock in the entry.
+ * the overrides of the identities that acquire a lock in the entry. Claims, ABANDON, SUSPEND and
+ * CONFIRM require feature level 4.
  *
  * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
  * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the

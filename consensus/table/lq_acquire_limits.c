@@ -20,11 +20,17 @@ static bool is_at_quota(const struct lq_apply *apply, const struct lq_grantee *g
     return lq_quota_is_reached(quota, locks->name, locks->name_len, locks->count);
 }
 
+static uint64_t claim_bytes(const struct lq_claim *claim, uint64_t bytes)
+{
+    return lq_claim_is_set(claim) ? bytes : 0;
+}
+
 enum lq_wire_reason lq_limit_on_holder(const struct lq_apply *apply, const struct lq_lock *lock,
                                        const struct lq_grantee *grantee)
 {
     uint64_t bytes = (lock == NULL ? LQ_LOCK_BYTES + (uint64_t)apply->command->key_len : 0) +
-                     (lock == NULL && grantee->limit == 1 ? 0 : LQ_SHARER_BYTES);
+                     (lock == NULL && grantee->limit == 1 ? 0 : LQ_SHARER_BYTES) +
+                     claim_bytes(&grantee->claim, LQ_HOLDER_CLAIM_BYTES);
     if (is_at_quota(apply, grantee)) {
         return LQ_REASON_LOCK_QUOTA;
     }
@@ -47,7 +53,24 @@ enum lq_wire_reason lq_limit_on_waiter(const struct lq_apply *apply, const struc
     if (apply->table->waiters.count >= limits->waiters) {
         return LQ_REASON_MAX_WAITERS;
     }
-    return has_room(apply, grantee, lq_waiter_bytes_of(apply->table, lock, grantee->name))
+    return has_room(apply, grantee,
+                    lq_waiter_bytes_of(apply->table, lock, grantee->name) +
+                        claim_bytes(&grantee->claim, LQ_WAITER_CLAIM_BYTES))
                ? LQ_REASON_NONE
                : LQ_REASON_MAX_STATE_BYTES;
+}
+
+static const struct lq_usage *usage_of(const struct lq_table *table, uint32_t name)
+{
+    return name == 0 ? NULL : lq_name_of(table, name)->usage;
+}
+
+bool lq_limits_allow_replacement(const struct lq_apply *apply, const struct lq_grant *grant,
+                                 const struct lq_grantee *grantee)
+{
+    const struct lq_table *table = apply->table;
+    uint32_t name = lq_grant_name(grant);
+    bool is_same_identity = usage_of(table, name) == usage_of(table, grantee->name);
+    return name == grantee->name ||
+           ((is_same_identity || !is_at_quota(apply, grantee)) && has_room(apply, grantee, 0));
 }

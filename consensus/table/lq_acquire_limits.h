@@ -12,4 +12,9 @@ enum lq_wire_reason lq_limit_on_holder(const struct lq_apply *apply, const struc
 enum lq_wire_reason lq_limit_on_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
                                        const struct lq_grantee *grantee);
 
+/* Returns true if `grantee` may take the place of `grant`. Only another name or value can exceed a
+ * limit. */
+bool lq_limits_allow_replacement(const struct lq_apply *apply, const struct lq_grant *grant,
+                                 const struct lq_grantee *grantee);
+
 #endif

@@ -23,9 +23,10 @@ enum domain {
     DOMAIN_TABLE = 4,
     DOMAIN_SHARED_LOCK = 5,
     DOMAIN_INSTANCE = 6,
+    DOMAIN_RECORD = 7,
 };
 
-#define FIELDS_MAX 96
+#define FIELDS_MAX 128
 
 /* Starts a hash input in `bytes`. The writer is kept apart from its buffer, so that the compiler can
  * keep it in registers. */
@@ -87,6 +88,10 @@ __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
         lq_write_u64(&writer, mix_new_fields(table, grant->granted_ms, lq_grant_name(grant),
                                              grant->length, grant->limit));
     }
+    if (lq_claim_is_set(&grant->claim)) {
+        lq_claim_write(&writer, &grant->claim);
+        lq_write_u8(&writer, grant->is_immune ? 1 : 0);
+    }
     return end(bytes, &writer);
 }
 
@@ -127,6 +132,27 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
         lq_write_u64(&writer, mix_new_fields(table, waiter->queued_ms, waiter->name, waiter->length,
                                              waiter->limit));
     }
+    if (waiter->arrival != 0) {
+        lq_write_u64(&writer, waiter->arrival);
+        lq_claim_write(&writer, &waiter->claim);
+    }
+    return end(bytes, &writer);
+}
+
+uint64_t lq_digest_bytes(const uint8_t *bytes, size_t len)
+{
+    return XXH3_64bits(bytes, len);
+}
+
+uint64_t lq_digest_record(const struct lq_claim_record *record)
+{
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_RECORD);
+    lq_claim_write(&writer, &record->claim);
+    lq_write_u64(&writer, record->key_digest);
+    lq_write_u64(&writer, record->identity_digest);
+    lq_write_u64(&writer, record->arrival);
+    lq_write_u64(&writer, record->made_ms);
     return end(bytes, &writer);
 }
 
@@ -154,7 +180,7 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     return end(bytes, &writer);
 }
 
-/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock and waiter
+/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock, waiter and record
  * hashes), the table's global values, and the state of each origin (a node that submits commands).
  */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
@@ -177,12 +203,16 @@ static uint64_t finish(const struct lq_table *table, uint64_t sum)
         lq_write_u8(&writer, table->level);
         lq_write_u64(&writer, table->by_token.count);
     }
+    if (table->level >= LQ_CLAIM_LEVEL) {
+        lq_write_u64(&writer, table->last_arrival);
+    }
     return end(bytes, &writer);
 }
 
 uint64_t lq_table_digest(const struct lq_table *table)
 {
-    return table->is_standalone ? lq_table_digest_recomputed(table) : finish(table, table->digest);
+    return table->is_standalone ? lq_table_digest_recomputed(table)
+                                : finish(table, table->digest + table->records.digest);
 }
 
 /* Accumulator for recomputing the digest from the whole state. */
@@ -218,5 +248,9 @@ uint64_t lq_table_digest_recomputed(const struct lq_table *table)
     lq_map_each(&table->locks, add_lock, &sum);
     lq_map_each(&table->by_token, add_sharer, &sum);
     lq_map_each(&table->waiters, add_waiter, &sum);
+    for (const struct lq_claim_record *record = lq_claim_records_next(&table->records, NULL);
+         record != NULL; record = lq_claim_records_next(&table->records, record)) {
+        sum.digest += lq_digest_record(record);
+    }
     return finish(table, sum.digest);
 }

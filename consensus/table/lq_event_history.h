@@ -18,11 +18,16 @@ enum lq_event_kind {
     /* A waiter was dropped because its node lost the right to submit commands, for example by
      * dying. */
     LQ_EVENT_DROPPED,
+    LQ_EVENT_SUSPENDED,         /* a waiter left the queue, and its claim keeps its position */
+    LQ_EVENT_WAITER_SUPERSEDED, /* a later attempt of its claim replaced a waiter */
+    LQ_EVENT_WAITER_ABANDONED,
     /* The remaining events report lost locks. They are stored separately, so that the far more
      * frequent events above do not evict them. */
     LQ_EVENT_EXPIRED,
     LQ_EVENT_FORCED,
     LQ_EVENT_LATE_RENEWAL, /* a renewal was refused because the lock was no longer held */
+    LQ_EVENT_SUPERSEDED, /* a later attempt of its claim replaced a grant that nobody had received */
+    LQ_EVENT_ABANDONED,
 };
 
 /* The fixed-size fields of an event. */

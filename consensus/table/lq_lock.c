@@ -3,6 +3,7 @@
  * queued. With each change, this file also updates the table's maps, heaps, state size and digest,
  * so that they stay consistent. */
 #include "lq_check.h"
+#include "lq_claims.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 #include "lq_table_impl.h"
@@ -65,6 +66,8 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
     grant->node = grantee->origin.node;
     lq_grant_set_length(grant, grantee->length);
     grant->limit = grantee->limit;
+    grant->claim = grantee->claim;
+    grant->is_immune = false;
     lq_deadlines_begin(&table->leases, &grant->lease, now_ms, grantee->length);
     lq_outcomes_add(apply->outcomes,
                     (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
@@ -73,7 +76,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
                                         .seq = grantee->seq,
                                         .token = grant->token,
                                         .stamp_ms = now_ms});
-    lq_monitor_granted(apply, grant, grantee->queued_ms);
+    lq_monitor_granted(apply, grant, grantee);
     lq_grant_report(apply, grant, LQ_GRANT_BEGAN);
 }
 
@@ -98,6 +101,7 @@ static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq
     if (grantee->limit == 1) {
         lock->name = grantee->name;
         begin_grant(apply, &lock->grant, grantee);
+        lq_claims_add_grant(table, &lock->grant);
         lq_digest_grant_add(table, &lock->grant);
     } else {
         lq_shared_holders_begin(lock, table->last_token + 1);
@@ -119,6 +123,7 @@ static void vacate(struct lq_table *table, struct lq_lock *lock)
         lq_shared_holders_end(lock);
     } else {
         lq_digest_grant_remove(table, &lock->grant);
+        lq_claims_remove_grant(table, &lock->grant);
         lq_deadlines_remove(&table->leases, &lock->grant.lease, lock->grant.length);
         lq_name_drop(table, lock->name);
     }
@@ -264,6 +269,25 @@ void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_g
     }
 }
 
+void lq_lock_replace_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
+                           const struct lq_grantee *grantee)
+{
+    struct lq_table *table = apply->table;
+    LQ_CHECK(grantee->limit == grant->limit && !lq_grant_has_ended(grant));
+    lq_monitor_ending(apply, grant);
+    lq_grant_report(apply, grant, LQ_GRANT_ENDS);
+    lq_name_hold(table, grantee->name);
+    if (lock->is_shared) {
+        lq_lock_will_change(table, lock);
+        remove_sharer(table, grant);
+        add_sharer(apply, lock, grantee);
+    } else {
+        vacate(table, lock);
+        occupy(apply, lock, grantee);
+    }
+    lq_queue_reindex(table, lock);
+}
+
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
 {
     struct lq_table *table = apply->table;
@@ -294,10 +318,7 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
                    uint16_t length)
 {
     struct lq_table *table = apply->table;
-    lq_lock_will_change(table, lock);
-    if (lock->is_shared) {
-        lq_sharer_will_change(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
-    }
+    lq_grant_will_change(table, lock, grant);
     lq_monitor_renewing(apply, grant, length);
     lq_digest_grant_remove(table, grant);
     lq_deadlines_remove(&table->leases, &grant->lease, grant->length);

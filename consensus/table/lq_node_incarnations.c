@@ -118,7 +118,8 @@ static struct lq_origin_state state_of(const struct lq_origin *origin)
     return (struct lq_origin_state){.id = origin->id,
                                     .is_open = origin->is_open,
                                     .last_seq = origin->last_seq,
-                                    .n_waiters = origin->n_waiters};
+                                    .n_waiters = origin->n_waiters,
+                                    .n_claimed = origin->n_claimed};
 }
 
 bool lq_table_origin(const struct lq_table *table, uint32_t node, struct lq_origin_state *ret)

@@ -9,6 +9,7 @@
  * counts only toward the state's size. Ended holders never delay a grant, so even an exclusive holder
  * (limit 1) may be stored among them. */
 #include "lq_check.h"
+#include "lq_claims.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
@@ -114,6 +115,7 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
                       hash_command(grant->node, grant->seq));
     }
     table->state_bytes += LQ_SHARER_BYTES;
+    lq_claims_add_grant(table, &sharer->grant);
     lq_digest_grant_add(table, grant);
 }
 
@@ -122,6 +124,7 @@ void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
     struct lq_shared_holders *shared = sharer->lock->shared;
     lq_sharer_will_leave(table, sharer);
     lq_digest_grant_remove(table, &sharer->grant);
+    lq_claims_remove_grant(table, &sharer->grant);
     table->state_bytes -= LQ_SHARER_BYTES;
     if (!table->is_standalone) {
         lq_map_remove(&table->by_command, &sharer->by_command);

@@ -36,7 +36,17 @@
  * lock may have limit 1, if its token is not the lock's token.
  *
  * From level 3 on, a holder or waiter may have a value, which is never empty. Its name is then
- * preceded by `marker u8 = 255 | value: len u16, bytes`. No name has the length 255. */
+ * preceded by `marker u8 = 255 | value: len u16, bytes`. No name has the length 255.
+ *
+ * From level 4 on, the records of claims follow the origins, oldest first:
+ *
+ *   claims    last_arrival u64 | records u32
+ *   record    claim | key_digest u64 | identity_digest u64 | arrival u64 | made_ms u64
+ *   claim     id u8[16] | attempt u32
+ *
+ * A holder with a claim has `marker u8 = 254 | claim | immune u8` before its value and name. A waiter
+ * with an arrival number has `marker u8 = 254 | claim | arrival u64` there, with a claim of zeros if
+ * it has none. */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 
@@ -49,8 +59,8 @@
 
 struct lq_snapshot;
 
-/* Starts a snapshot of the table's current state. Appends the header and the origins (the nodes
- * that submit commands) to `out`. A table can have only one snapshot in progress. Call
+/* Starts a snapshot of the table's current state. Appends everything that precedes the first
+ * lock to `out`. A table can have only one snapshot in progress. Call
  * lq_snapshot_end before freeing the table. */
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out);
 

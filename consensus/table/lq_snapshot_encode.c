@@ -3,15 +3,10 @@
 #include "lq_planted_faults.h"
 #include "lq_snapshot_impl.h"
 
-static struct lq_writer append_writer(struct lq_buffer *out, size_t len)
-{
-    return lq_writer_of(lq_buffer_extend(out, len), len);
-}
-
 static void write_instance(const struct lq_instance *instance, struct lq_buffer *out)
 {
     struct lq_writer writer =
-        append_writer(out, LQ_SNAPSHOT_INSTANCE + (size_t)instance->former_len);
+        lq_snapshot_writer(out, LQ_SNAPSHOT_INSTANCE + (size_t)instance->former_len);
     lq_write_u64(&writer, instance->id);
     lq_write_u64(&writer, instance->max_lease_ms);
     lq_write_u64(&writer, instance->quarantine_ms);
@@ -26,7 +21,7 @@ static void write_instance(const struct lq_instance *instance, struct lq_buffer 
 
 static void write_header(const struct lq_table *table, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HEADER_LEN);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_HEADER_LEN);
     uint32_t n_origins = 0;
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         n_origins++;
@@ -43,7 +38,7 @@ static void write_header(const struct lq_table *table, struct lq_buffer *out)
 
 static void write_origin(const struct lq_origin *origin, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_ORIGIN_LEN);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_ORIGIN_LEN);
     lq_write_u32(&writer, origin->id.node);
     lq_write_u64(&writer, origin->id.incarnation);
     lq_write_u8(&writer, origin->is_open ? 1 : 0);
@@ -61,7 +56,7 @@ static uint64_t count_waiters(const struct lq_lock *lock)
 
 static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_WAITER);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_WAITER);
     lq_write_u32(&writer, waiter->origin->id.node);
     lq_write_u64(&writer, waiter->seq);
     lq_write_u64(&writer, waiter->owner);
@@ -73,7 +68,7 @@ static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out
  * its lease is a whole number of seconds. */
 static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
     const struct lq_grant *grant = &lock->grant;
     LQ_CHECK(!lock->is_shared && grant->length <= LQ_SECONDS_MAX);
     lq_write_u64(&writer, grant->token);
@@ -93,7 +88,7 @@ static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
 
 static void write_value(const struct lq_name_parts *parts, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_VALUE + (size_t)parts->value_len);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_VALUE + (size_t)parts->value_len);
     lq_write_u8(&writer, LQ_SNAPSHOT_VALUE_MARKER);
     lq_write_u16(&writer, parts->value_len);
     lq_write_bytes(&writer, parts->value, parts->value_len);
@@ -115,7 +110,7 @@ static void write_name(const struct lq_table *table, uint32_t number, struct lq_
 static void write_waiter_2(const struct lq_table *table, const struct lq_waiter *waiter,
                            struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_WAITER_2 - 1);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_WAITER_2 - 1);
     lq_write_u32(&writer, waiter->origin->id.node);
     lq_write_u64(&writer, waiter->seq);
     lq_write_u64(&writer, waiter->owner);
@@ -124,13 +119,14 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
     lq_write_u64(&writer, waiter->queued_ms);
     lq_write_u32(&writer, waiter->wait_ms);
     LQ_CHECK(!writer.failed && writer.left == 0);
+    lq_snapshot_encode_waiter_claim(waiter, out);
     write_name(table, waiter->name, out);
 }
 
 void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_grant *grant,
                                struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HOLDER_2 - 1);
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_HOLDER_2 - 1);
     lq_write_u64(&writer, grant->token);
     lq_write_u64(&writer, grant->owner);
     lq_write_u64(&writer, grant->lease.end_ms);
@@ -141,6 +137,7 @@ void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_gra
     lq_write_u64(&writer, grant->incarnation);
     lq_write_u64(&writer, grant->seq);
     LQ_CHECK(!writer.failed && writer.left == 0);
+    lq_snapshot_encode_holder_claim(grant, out);
     write_name(table, lq_grant_name(grant), out);
 }
 
@@ -149,8 +146,8 @@ static void write_lock_2(const struct lq_table *table, const struct lq_lock *loc
 {
     bool has_ended = lock->is_shared && lock->shared->ended_ms != 0;
     uint32_t n_holders = lock->is_shared ? lq_shared_holders_stored(lock->shared) : 1;
-    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK_2 + (size_t)lock->key_len +
-                                                     (has_ended ? LQ_SNAPSHOT_ENDED : 0));
+    struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_LOCK_2 + (size_t)lock->key_len +
+                                                          (has_ended ? LQ_SNAPSHOT_ENDED : 0));
     lq_write_u64(&writer, lq_lock_token(lock));
     lq_write_u16(&writer, has_ended ? 0 : (uint16_t)n_holders);
     lq_write_u32(&writer, (uint32_t)count_waiters(lock));
@@ -177,6 +174,9 @@ void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *ou
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         write_origin(LQ_CONTAINER(at, const struct lq_origin, in_table), out);
     }
+    if (table->level >= LQ_CLAIM_LEVEL) {
+        lq_snapshot_encode_records(table, out);
+    }
 }
 
 void lq_snapshot_encode_lock(const struct lq_table *table, uint8_t level,
@@ -201,6 +201,6 @@ void lq_snapshot_encode_waiter(const struct lq_table *table, uint8_t level,
 
 void lq_snapshot_encode_trailer(uint64_t digest, struct lq_buffer *out)
 {
-    struct lq_writer writer = append_writer(out, sizeof digest);
+    struct lq_writer writer = lq_snapshot_writer(out, sizeof digest);
     lq_write_u64(&writer, digest);
 }

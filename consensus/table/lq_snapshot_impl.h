@@ -18,18 +18,44 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_NUMBER_MAX (UINT64_MAX / 2)
 
 /* Sizes in bytes of the records described in lq_snapshot.h, excluding keys, names and values. */
-#define LQ_SNAPSHOT_INSTANCE   35
-#define LQ_SNAPSHOT_ORIGIN_LEN 21
-#define LQ_SNAPSHOT_LOCK       51
-#define LQ_SNAPSHOT_WAITER     21
-#define LQ_SNAPSHOT_LOCK_2     16
-#define LQ_SNAPSHOT_ENDED      12
-#define LQ_SNAPSHOT_HOLDER_2   59
-#define LQ_SNAPSHOT_WAITER_2   39
-#define LQ_SNAPSHOT_VALUE      3
+#define LQ_SNAPSHOT_INSTANCE     35
+#define LQ_SNAPSHOT_ORIGIN_LEN   21
+#define LQ_SNAPSHOT_LOCK         51
+#define LQ_SNAPSHOT_WAITER       21
+#define LQ_SNAPSHOT_LOCK_2       16
+#define LQ_SNAPSHOT_ENDED        12
+#define LQ_SNAPSHOT_HOLDER_2     59
+#define LQ_SNAPSHOT_WAITER_2     39
+#define LQ_SNAPSHOT_VALUE        3
+#define LQ_SNAPSHOT_CLAIMS       12
+#define LQ_SNAPSHOT_RECORD       (LQ_CLAIM_LEN + 32)
+#define LQ_SNAPSHOT_HOLDER_CLAIM (LQ_CLAIM_LEN + 2)
+#define LQ_SNAPSHOT_WAITER_CLAIM (LQ_CLAIM_LEN + 9)
 
-/* In the place of a name's length, this byte announces a value. */
+/* In the place of a name's length, these bytes announce a value and a claim. */
 #define LQ_SNAPSHOT_VALUE_MARKER 255
+#define LQ_SNAPSHOT_CLAIM_MARKER 254
+
+/* Appends `len` bytes to `out`, and returns a writer for them. */
+static inline struct lq_writer lq_snapshot_writer(struct lq_buffer *out, size_t len)
+{
+    return lq_writer_of(lq_buffer_extend(out, len), len);
+}
+
+/* ---- lq_snapshot_claims.c: the parts of a snapshot that feature level 4 added. The readers return
+ * false if their input is invalid. */
+
+void lq_snapshot_encode_records(const struct lq_table *table, struct lq_buffer *out);
+bool lq_snapshot_read_records(struct lq_table *table, struct lq_reader *reader);
+
+/* These functions write and read nothing for a holder without a claim, or a waiter without an arrival
+ * number. */
+void lq_snapshot_encode_holder_claim(const struct lq_grant *grant, struct lq_buffer *out);
+void lq_snapshot_encode_waiter_claim(const struct lq_waiter *waiter, struct lq_buffer *out);
+bool lq_snapshot_read_holder_claim(const struct lq_table *table, struct lq_reader *reader,
+                                   struct lq_grant *grant);
+bool lq_snapshot_read_waiter_claim(const struct lq_table *table, struct lq_reader *reader,
+                                   struct lq_waiter *waiter);
 
 /* ---- lq_snapshot_encode.c: each function appends records to `out`. `level` is the feature level
  * at which the snapshot started. */

@@ -1,6 +1,7 @@
 /* Builds a table from a snapshot. The bytes come from a disk or another node, so every record is
  * validated as it is read. Finally, the digest of the resulting table must match the digest in the
  * snapshot. */
+#include "lq_claims.h"
 #include "lq_feature_level.h"
 #include "lq_key.h"
 #include "lq_limits.h"
@@ -126,7 +127,8 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
     grant.incarnation = lq_read_u64(reader);
     grant.seq = lq_read_u64(reader);
     *ret_grant = grant;
-    return !reader->failed && is_valid_grant(restore->table, &grant);
+    return lq_snapshot_read_holder_claim(restore->table, reader, ret_grant) && !reader->failed &&
+           is_valid_grant(restore->table, &grant);
 }
 
 /* Copies a decoded grant to its final location, `place`. Its lease is started later. */
@@ -146,6 +148,7 @@ static void put_exclusive(struct restore *restore, struct lq_lock *lock,
     lock->name = name;
     lq_name_hold(restore->table, name);
     put_grant(restore, &lock->grant, fields);
+    lq_claims_add_grant(restore->table, &lock->grant);
     lq_digest_grant_add(restore->table, &lock->grant);
 }
 
@@ -159,6 +162,7 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
     struct lq_grant fields;
     uint32_t name;
     if (!read_grant(restore, &fields) || !read_name(restore, &name) || fields.token <= above ||
+        lq_claims_is_in_use(restore->table, lock, &fields.claim) ||
         (fields.limit == 1 && (restore->table->level < 3 || fields.token == lock->shared->token))) {
         return false;
     }
@@ -284,7 +288,8 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
     if (fields.queued_ms != LQ_NEVER && fields.queued_ms > restore->table->time_ms) {
         return false;
     }
-    if (!read_name(restore, &fields.name) || origin == NULL ||
+    if (!lq_snapshot_read_waiter_claim(restore->table, reader, &fields) ||
+        !read_name(restore, &fields.name) || origin == NULL ||
         (!origin->is_open && restore->table->level < 3) || fields.seq == 0 ||
         fields.seq > origin->last_seq || fields.length == 0 || fields.limit == 0 ||
         lq_waiter_find(restore->table, origin, fields.seq) != NULL) {
@@ -379,6 +384,10 @@ static bool read_parts(struct restore *restore)
         if (!read_origin(restore)) {
             return false;
         }
+    }
+    if (restore->table->level >= LQ_CLAIM_LEVEL &&
+        !lq_snapshot_read_records(restore->table, reader)) {
+        return false;
     }
     if (header.n_locks > reader->left / LQ_SNAPSHOT_LOCK) {
         return false; /* the remaining bytes cannot hold that many locks */

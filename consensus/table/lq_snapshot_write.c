@@ -132,6 +132,16 @@ static bool is_ahead(const struct lq_snapshot_list *list, const struct lq_list *
     return order >= order_of(list, list->next) && order <= order_of(list, list->last);
 }
 
+/* Returns true for a waiter that was added since the snapshot started. Such a waiter can be between
+ * those of the snapshot, if it returned to an earlier position. */
+static bool is_added_since(const struct lq_snapshot *snapshot, const struct lq_snapshot_list *list,
+                           const struct lq_list *link)
+{
+    return list->kind == WAITERS &&
+           LQ_CONTAINER(link, const struct lq_waiter, in_queue)->added_in ==
+               snapshot->table->n_snapshots;
+}
+
 static void save_item(struct lq_snapshot *snapshot, struct lq_snapshot_list *list,
                       const struct lq_list *link)
 {
@@ -182,7 +192,7 @@ void lq_snapshot_unlink_waiters(struct lq_snapshot *snapshot, const struct lq_wa
 {
     struct lq_snapshot_list *list = first->lock->queue->in_snapshot;
     for (const struct lq_list *at = &first->in_queue; at != last->in_queue.next; at = at->next) {
-        if (is_ahead(list, at)) {
+        if (is_ahead(list, at) && !is_added_since(snapshot, list, at)) {
             save_item(snapshot, list, at);
         }
     }
@@ -203,7 +213,7 @@ static bool write_item(const struct lq_snapshot *snapshot, struct lq_snapshot_li
         struct saved_item *item = take_saved_item(list);
         lq_buffer_add(out, item->bytes, item->len);
         lq_free(item);
-    } else {
+    } else if (!is_added_since(snapshot, list, list->next)) {
         encode_item(snapshot, list, list->next, out);
     }
     if (list->next != NULL && live <= saved) {

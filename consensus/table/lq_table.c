@@ -1,9 +1,10 @@
-/* Applies commands to the lock table, with one function per command. The functions mirror the
+/* Applies commands to the lock table, with one function per command (see also
+ * lq_acquire.c and lq_claims.c). The functions mirror the
  * outcome tables in docs/protocol.md. */
 #include "lq_table.h"
 
-#include "lq_acquire_limits.h"
 #include "lq_check.h"
+#include "lq_claims.h"
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
@@ -38,6 +39,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_map_init(&table->waiters, lq_waiter_hash, table);
     lq_map_init(&table->by_token, lq_sharer_hash_token, table);
     lq_map_init(&table->by_command, lq_sharer_hash_command, table);
+    lq_claims_init(table);
     lq_names_init(table);
     lq_lock_pools_init(table);
     lq_deadlines_init(&table->leases);
@@ -59,111 +61,6 @@ struct lq_table *lq_table_new_standalone(const uint8_t secret[16], uint64_t firs
     return table;
 }
 
-/* Emits an outcome for the command that is being applied. */
-static void emit(struct lq_apply *apply, enum lq_outcome_kind kind)
-{
-    lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = (uint8_t)kind,
-                                                         .origin = apply->command->origin,
-                                                         .seq = apply->command->seq});
-}
-
-/* Returns the lock for the command's key, or NULL if the key is free. */
-static struct lq_lock *find_lock(const struct lq_apply *apply)
-{
-    const struct lq_command *command = apply->command;
-    return lq_lock_find(apply->table, command->key, command->key_len, apply->key_hash);
-}
-
-static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
-                    const struct lq_grantee *grantee)
-{
-    struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
-    bool has_times = apply->table->level > 1;
-    *waiter = (struct lq_waiter){.lock = lock,
-                                 .origin = origin,
-                                 .seq = grantee->seq,
-                                 .owner = grantee->owner,
-                                 .queued_ms = has_times ? apply->stamp->time_ms : LQ_NEVER,
-                                 .wait_ms = has_times ? apply->command->wait_ms : 0,
-                                 .name = grantee->name,
-                                 .length = grantee->length,
-                                 .limit = grantee->limit};
-    lq_queue_add(apply->table, waiter);
-    emit(apply, LQ_OUTCOME_QUEUED);
-}
-
-/* Returns true if a held lock can be granted at once: it has no waiters and can take another
- * holder. */
-static bool can_join(const struct lq_lock *lock, const struct lq_grantee *grantee)
-{
-    return (lock->queue == NULL || LQ_PLANTED(LQ_PLANT_OVERTAKE)) &&
-           lq_lock_fits(lock, grantee->limit);
-}
-
-/* Emits BUSY. Below feature level 3 the outcome has no cause, because earlier releases must derive
- * the same outcome. */
-static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
-{
-    lq_outcomes_add(apply->outcomes,
-                    (struct lq_outcome){.kind = LQ_OUTCOME_BUSY,
-                                        .origin = apply->command->origin,
-                                        .seq = apply->command->seq,
-                                        .cause = apply->table->level < 3 ? LQ_REASON_NONE : cause});
-}
-
-static void acquire_as(struct lq_apply *apply, struct lq_origin *origin,
-                       const struct lq_grantee *grantee)
-{
-    struct lq_lock *lock = find_lock(apply);
-    bool must_wait = lock != NULL && !can_join(lock, grantee);
-    enum lq_wire_reason limit;
-    if (must_wait && apply->command->wait_ms == 0) {
-        emit(apply, LQ_OUTCOME_TIMEOUT);
-        return;
-    }
-    limit = must_wait ? lq_limit_on_waiter(apply, lock, grantee)
-                      : lq_limit_on_holder(apply, lock, grantee);
-    if (limit != LQ_REASON_NONE) {
-        emit_busy(apply, limit);
-    } else if (must_wait) {
-        enqueue(apply, lock, origin, grantee);
-    } else if (lock == NULL) {
-        lq_lock_create_and_grant(apply, grantee);
-    } else {
-        lq_lock_add_sharer(apply, lock, grantee);
-    }
-}
-
-/* Returns true if the requested lease exceeds the leader's max_lease. Feature level 1 has no such
- * limit. */
-static bool is_too_long(const struct lq_apply *apply)
-{
-    uint64_t max_ms = apply->stamp->limits.lease_ms;
-    return max_ms != 0 && apply->command->lease_ms > max_ms;
-}
-
-static void acquire(struct lq_apply *apply, struct lq_origin *origin)
-{
-    const struct lq_command *command = apply->command;
-    struct lq_name_parts parts = {.text = command->name,
-                                  .value = command->value,
-                                  .value_len = command->value_len,
-                                  .len = command->name_len};
-    struct lq_grantee grantee;
-    if (is_too_long(apply)) {
-        emit(apply, LQ_OUTCOME_TOO_LONG);
-        return;
-    }
-    grantee = (struct lq_grantee){.origin = command->origin,
-                                  .seq = command->seq,
-                                  .owner = command->owner,
-                                  .name = lq_name_find(apply->table, &parts),
-                                  .length = lq_deadline_length_class(command->lease_ms),
-                                  .limit = command->limit};
-    lq_monitor_acquire(apply);
-    acquire_as(apply, origin, &grantee);
-}
-
 /* Returns the grant that the command's token identifies, or NULL. */
 static struct lq_grant *find_grant(const struct lq_apply *apply, struct lq_lock *lock)
 {
@@ -180,13 +77,13 @@ static struct lq_grant *find_grant(const struct lq_apply *apply, struct lq_lock 
 
 static void release(struct lq_apply *apply)
 {
-    struct lq_lock *lock = find_lock(apply);
+    struct lq_lock *lock = lq_apply_lock(apply);
     struct lq_grant *grant = find_grant(apply, lock);
     if (grant == NULL) {
-        emit(apply, LQ_OUTCOME_NOT_HELD);
+        lq_apply_emit(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
-    emit(apply, LQ_OUTCOME_RELEASED);
+    lq_apply_emit(apply, LQ_OUTCOME_RELEASED);
     lq_lock_end_grant(apply, lock, grant);
 }
 
@@ -213,26 +110,29 @@ static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct 
            (has_ms > rounded_ms(max_ms) && has_ms > rounded_ms(max_ms - 1));
 }
 
-/* Applies a RENEW or EXTEND_ONLY command. */
+/* Applies a RENEW, EXTEND_ONLY or CONFIRM command. */
 static void renew(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
-    struct lq_lock *lock = find_lock(apply);
+    struct lq_lock *lock = lq_apply_lock(apply);
     struct lq_grant *grant = find_grant(apply, lock);
     bool is_held = grant != NULL && grant->lease.end_ms > apply->stamp->time_ms;
     enum lq_outcome_kind kind = LQ_OUTCOME_UNCHANGED;
     uint16_t length;
-    if (is_too_long(apply) || (is_held && is_reused_lease_too_long(apply, grant))) {
-        emit(apply, LQ_OUTCOME_TOO_LONG);
+    if (lq_apply_is_too_long(apply) || (is_held && is_reused_lease_too_long(apply, grant))) {
+        lq_apply_emit(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }
     if (!is_held) {
         lq_monitor_late_renewal(apply);
-        emit(apply, LQ_OUTCOME_NOT_HELD);
+        lq_apply_emit(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
+    if (command->type != LQ_COMMAND_CONFIRM) {
+        lq_claims_make_immune(apply->table, lock, grant);
+    }
     length = command->lease_ms == 0 ? grant->length : lq_deadline_length_class(command->lease_ms);
-    if (command->type == LQ_COMMAND_RENEW || LQ_PLANTED(LQ_PLANT_EXTEND_SHORTENS) ||
+    if (command->type != LQ_COMMAND_EXTEND_ONLY || LQ_PLANTED(LQ_PLANT_EXTEND_SHORTENS) ||
         lq_deadline_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
         lq_lock_renew(apply, lock, grant, length);
         kind = LQ_OUTCOME_RENEWED;
@@ -245,20 +145,24 @@ static void renew(struct lq_apply *apply)
                                                          .stamp_ms = apply->stamp->time_ms});
 }
 
+/* Applies a CANCEL or SUSPEND command. */
 static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
 {
     struct lq_waiter *waiter = lq_waiter_find(apply->table, origin, apply->command->target);
     struct lq_lock *lock;
     if (waiter == NULL) {
-        emit(apply, LQ_OUTCOME_NOT_QUEUED);
+        lq_apply_emit(apply, LQ_OUTCOME_NOT_QUEUED);
         return;
     }
     lock = waiter->lock;
     lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = LQ_OUTCOME_CANCELLED,
                                                          .origin = origin->id,
                                                          .seq = waiter->seq});
+    if (apply->command->type == LQ_COMMAND_SUSPEND) {
+        lq_claims_keep_position(apply->table, waiter);
+    }
     if (!LQ_PLANTED(LQ_PLANT_GRANT_CANCELLED)) {
-        lq_waiter_remove(apply->table, waiter);
+        lq_waiter_remove(apply, waiter);
         /* The canceled waiter may have been blocking the waiters after it, so try to grant them. */
         lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
     }
@@ -291,13 +195,13 @@ static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_loc
 
 static void expire(struct lq_apply *apply)
 {
-    struct lq_lock *lock = find_lock(apply);
+    struct lq_lock *lock = lq_apply_lock(apply);
     struct lq_grant *grant = find_expired(apply, lock);
     if (grant == NULL) {
-        emit(apply, LQ_OUTCOME_STALE);
+        lq_apply_emit(apply, LQ_OUTCOME_STALE);
         return;
     }
-    emit(apply, LQ_OUTCOME_EXPIRED);
+    lq_apply_emit(apply, LQ_OUTCOME_EXPIRED);
     if (lock->is_shared && grant->lease.end_ms <= apply->stamp->time_ms) {
         /* End all expired grants of the key, so that an acquire needs only one EXPIRE before it. */
         lq_lock_expire_sharers(apply, lock, grant);
@@ -310,8 +214,8 @@ static void expire(struct lq_apply *apply)
  * command may grant only a limited number of waiters. */
 static void admit(struct lq_apply *apply)
 {
-    struct lq_lock *lock = find_lock(apply);
-    emit(apply, LQ_OUTCOME_ADMITTED);
+    struct lq_lock *lock = lq_apply_lock(apply);
+    lq_apply_emit(apply, LQ_OUTCOME_ADMITTED);
     if (lock != NULL) {
         lq_lock_admit(apply, lock, LQ_ADMIT_MAX);
     }
@@ -335,17 +239,17 @@ static void apply_from_origin(struct lq_apply *apply)
     bool is_duplicate =
         LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION) && origin != NULL && command->seq <= origin->last_seq;
     if (origin == NULL || (command->seq != origin->last_seq + 1 && !is_duplicate)) {
-        emit(apply, LQ_OUTCOME_SKIPPED);
+        lq_apply_emit(apply, LQ_OUTCOME_SKIPPED);
         return;
     }
     origin->last_seq = is_duplicate ? origin->last_seq : command->seq;
     if (is_quarantined(apply)) {
-        emit(apply, LQ_OUTCOME_QUARANTINED);
+        lq_apply_emit(apply, LQ_OUTCOME_QUARANTINED);
         return;
     }
     switch ((enum lq_command_type)command->type) {
     case LQ_COMMAND_ACQUIRE:
-        acquire(apply, origin);
+        lq_acquire(apply, origin);
         break;
     case LQ_COMMAND_RELEASE:
     case LQ_COMMAND_FORCE_RELEASE:
@@ -353,13 +257,18 @@ static void apply_from_origin(struct lq_apply *apply)
         break;
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
+    case LQ_COMMAND_CONFIRM:
         renew(apply);
         break;
     case LQ_COMMAND_CANCEL:
+    case LQ_COMMAND_SUSPEND:
         cancel(apply, origin);
         break;
+    case LQ_COMMAND_ABANDON:
+        lq_claims_abandon(apply);
+        break;
     case LQ_COMMAND_WHO:
-        emit(apply, LQ_OUTCOME_WHO);
+        lq_apply_emit(apply, LQ_OUTCOME_WHO);
         break;
     case LQ_COMMAND_EXPIRE:
     case LQ_COMMAND_ADMIT:
@@ -379,6 +288,7 @@ static bool is_well_formed(const struct lq_command *command)
         return has_key && has_lease && command->limit >= 1 && command->value_len <= LQ_VALUE_MAX;
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
+    case LQ_COMMAND_CONFIRM:
         return has_key && (has_lease || command->lease_ms == 0);
     case LQ_COMMAND_RELEASE:
     case LQ_COMMAND_FORCE_RELEASE:
@@ -386,7 +296,10 @@ static bool is_well_formed(const struct lq_command *command)
     case LQ_COMMAND_WHO:
     case LQ_COMMAND_ADMIT:
         return has_key;
+    case LQ_COMMAND_ABANDON:
+        return has_key && lq_claim_is_set(&command->claim);
     case LQ_COMMAND_CANCEL:
+    case LQ_COMMAND_SUSPEND:
     case LQ_COMMAND_ORIGIN_OPEN:
     case LQ_COMMAND_ORIGIN_CLOSE:
     case LQ_COMMAND_QUARANTINE:
@@ -407,14 +320,20 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
     LQ_CHECK(is_well_formed(command));
     LQ_CHECK(stamp->time_ms >= table->time_ms);
     table->time_ms = stamp->time_ms;
+    if (table->records.by_claim.count > 0) {
+        lq_claim_records_prune(&table->records, table->time_ms);
+    }
     switch ((enum lq_command_type)command->type) {
     case LQ_COMMAND_ACQUIRE:
     case LQ_COMMAND_RELEASE:
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
+    case LQ_COMMAND_CONFIRM:
     case LQ_COMMAND_CANCEL:
+    case LQ_COMMAND_SUSPEND:
     case LQ_COMMAND_FORCE_RELEASE:
     case LQ_COMMAND_WHO:
+    case LQ_COMMAND_ABANDON:
         apply_from_origin(&apply);
         break;
     case LQ_COMMAND_ADMIT:

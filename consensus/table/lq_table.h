@@ -5,14 +5,15 @@
  *
  * The state consists of:
  * - the held keys, each with its grants and a FIFO queue of waiters;
+ * - the records of recent claims (lq_claims.h);
  * - the last fencing token and the cluster time;
  * - for each node, the latest incarnation that was allowed to submit commands (its "origin").
  *
  * Everything else (hash maps, heaps) is derived from that state and is not compared between
  * replicas.
  *
- * docs/protocol.md specifies the semantics under Acquire, Release, Expiry, Renew and Cancel. All
- * times are in milliseconds of cluster time. */
+ * docs/protocol.md specifies the semantics under Acquire, Release, Expiry, Renew, Cancel and Claims.
+ * All times are in milliseconds of cluster time. */
 #ifndef LQ_TABLE_H
 #define LQ_TABLE_H
 
@@ -23,17 +24,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* ---- Bytes that each object counts toward the limit on the state's size. Each value is an upper
- * bound that includes the object's share of maps and heaps. For a waiter, the value also covers the
+/* ---- Bytes that each object counts toward the limit on the state's size. Each value
+ * includes the object's share of maps and heaps. For a waiter, the value also covers the
  * pending request on the client's node, which holds a copy of the key and the value. These numbers
  * are part of the state machine, so all replicas must agree on them.
  *
  * A value counts its length for each holder and twice its length for each waiter. The table stores
  * equal values only once, but a snapshot repeats them. */
-#define LQ_LOCK_BYTES   160 /* per lock, plus the key length */
-#define LQ_SHARER_BYTES 480 /* per holder of a shared lock, in addition to the lock */
-#define LQ_WAITER_BYTES 480 /* per waiter, plus twice the key length */
-#define LQ_NAME_BYTES   96  /* per distinct pair of client name and value, plus the name length */
+#define LQ_LOCK_BYTES         160 /* per lock, plus the key length */
+#define LQ_SHARER_BYTES       480 /* per holder of a shared lock, in addition to the lock */
+#define LQ_WAITER_BYTES       480 /* per waiter, plus twice the key length */
+#define LQ_NAME_BYTES         96 /* per distinct pair of client name and value, plus the name length */
+#define LQ_HOLDER_CLAIM_BYTES 24  /* per holder with a claim */
+#define LQ_WAITER_CLAIM_BYTES 144 /* per waiter with a claim */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {
@@ -54,7 +57,7 @@ static inline uint64_t lq_waiter_bytes(size_t key_len)
 
 enum lq_outcome_kind {
     LQ_OUTCOME_GRANTED = 1, /* ACQUIRE: granted with `token`, at once or after waiting */
-    /* ACQUIRE: waiting. GRANTED, CANCELLED or QUARANTINED follows, unless the waiter is dropped
+    /* ACQUIRE: waiting. GRANTED, CANCELLED, SUPERSEDED or QUARANTINED follows, unless the waiter is dropped
      * because its origin (the node incarnation that submitted it) is closed. */
     LQ_OUTCOME_QUEUED = 2,
     LQ_OUTCOME_TIMEOUT = 3,  /* ACQUIRE with a wait of 0: the key is already held */
@@ -64,8 +67,8 @@ enum lq_outcome_kind {
      * outcome if the grant's lease has expired. */
     LQ_OUTCOME_NOT_HELD = 6,
     LQ_OUTCOME_RENEWED = 7,    /* RENEW, EXTEND_ONLY: the lease was restarted */
-    LQ_OUTCOME_CANCELLED = 8,  /* ACQUIRE: a later CANCEL removed it from the queue */
-    LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL: the acquire is no longer queued */
+    LQ_OUTCOME_CANCELLED = 8,  /* ACQUIRE: a later CANCEL or SUSPEND removed it from the queue */
+    LQ_OUTCOME_NOT_QUEUED = 9, /* CANCEL, SUSPEND: the acquire is no longer queued */
     /* The command had no effect. Either its sequence number is out of order, or its node may not
      * submit commands. */
     LQ_OUTCOME_SKIPPED = 10,
@@ -92,6 +95,10 @@ enum lq_outcome_kind {
     /* The command was refused because the table is quarantined. This applies to ACQUIRE (even if
      * already queued), RENEW, EXTEND_ONLY and WHO (a holder query). */
     LQ_OUTCOME_QUARANTINED = 20,
+    /* ACQUIRE: no effect, because its claim already had this attempt or a later one; or it was
+     * queued, and a later attempt or an ABANDON removed it. */
+    LQ_OUTCOME_SUPERSEDED = 21,
+    LQ_OUTCOME_ABANDONED = 22, /* ABANDON: done, whether or not it found anything */
 };
 
 /* A result of applying a command. `origin` and `seq` identify the command that the outcome responds
@@ -138,7 +145,8 @@ bool lq_table_free_part(struct lq_table *table, uint64_t budget);
 
 /* Applies one command and appends the results to `outcomes`. The command's own outcome comes first.
  * Outcomes for earlier commands follow, such as GRANTED for a waiter. A successful CANCEL has no
- * outcome of its own: the acquire that it canceled gets CANCELLED instead.
+ * outcome of its own: the acquire that it canceled gets CANCELLED instead. An ACQUIRE that supersedes
+ * an earlier attempt ends that attempt first, so its own outcome comes last.
  *
  * The command must be well formed, as the decoder guarantees. Otherwise the process aborts. */
 void lq_table_apply(struct lq_table *table, const struct lq_command *command,
@@ -295,7 +303,7 @@ struct lq_queue_size {
 };
 
 /* Returns the size of the wait queue that a client command refers to: the queue of its key, or for
- * a CANCEL the queue of its target. If the target has not been applied yet, the queue is unknown.
+ * a CANCEL or SUSPEND the queue of its target. If the target has not been applied yet, the queue is unknown.
  * `id` is then 0, and `n_waiters` is the number of waiters in all queues. */
 struct lq_queue_size lq_table_queue_of(const struct lq_table *table,
                                        const struct lq_command *command);
@@ -309,6 +317,7 @@ struct lq_table_counts {
     uint64_t time_ms;
     uint64_t sharers; /* number of holders of shared locks, including `ended` */
     uint64_t ended;   /* number of shared holders that have expired and await removal */
+    uint64_t records; /* number of stored records of claims, including expired ones */
 };
 struct lq_table_counts lq_table_counts(const struct lq_table *table);
 
@@ -324,6 +333,7 @@ struct lq_origin_state {
     bool is_open;
     uint64_t last_seq; /* sequence number of the last applied command */
     uint64_t n_waiters;
+    uint64_t n_claimed; /* how many of those waiters have a claim */
 };
 
 /* Fills `ret` with the origin of `node` (its latest incarnation that was allowed to submit

@@ -1,5 +1,6 @@
 /* Frees a lock table, either at once or incrementally while the server keeps serving requests. */
 #include "lq_check.h"
+#include "lq_claims.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
@@ -60,6 +61,7 @@ static void free_remainder(struct lq_table *table)
     for (size_t i = 0; i < LQ_LOCK_POOLS; i++) {
         lq_pool_done(&table->lock_pools[i]);
     }
+    lq_claims_done(table);
     lq_names_done(&table->names);
     lq_map_done(&table->waiters);
     lq_map_done(&table->by_token);

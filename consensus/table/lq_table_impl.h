@@ -31,6 +31,27 @@ static inline void lq_outcomes_add(struct lq_outcomes *outcomes, struct lq_outco
     item->stamp_ms = outcome.stamp_ms;
 }
 
+/* Emits an outcome for the command that is being applied. */
+static inline void lq_apply_emit(struct lq_apply *apply, enum lq_outcome_kind kind)
+{
+    lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = (uint8_t)kind,
+                                                         .origin = apply->command->origin,
+                                                         .seq = apply->command->seq});
+}
+
+/* Returns true if the requested lease exceeds the leader's max_lease. Feature level 1 has no such
+ * limit. */
+static inline bool lq_apply_is_too_long(const struct lq_apply *apply)
+{
+    uint64_t max_ms = apply->stamp->limits.lease_ms;
+    return max_ms != 0 && apply->command->lease_ms > max_ms;
+}
+
+/* ---- lq_acquire.c */
+
+/* Applies an ACQUIRE command of `origin`. */
+void lq_acquire(struct lq_apply *apply, struct lq_origin *origin);
+
 /* ---- lq_name_intern.c */
 
 void lq_names_init(struct lq_table *table);
@@ -106,6 +127,13 @@ static inline uint64_t lq_command_hash(const struct lq_table *table,
 struct lq_lock *lq_lock_find(const struct lq_table *table, const uint8_t *key, size_t key_len,
                              uint64_t key_hash);
 
+/* Returns the lock for the command's key, or NULL if the key is free. */
+static inline struct lq_lock *lq_apply_lock(const struct lq_apply *apply)
+{
+    const struct lq_command *command = apply->command;
+    return lq_lock_find(apply->table, command->key, command->key_len, apply->key_hash);
+}
+
 static inline struct lq_lock *lq_lock_of_link(const struct lq_list *link)
 {
     return LQ_CONTAINER(link, struct lq_lock, in_order);
@@ -135,6 +163,10 @@ void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
 /* Ends a grant, then grants the lock to the waiters that now have room, as lq_lock_admit does.
  * Deletes the lock if it has no holders or waiters left. */
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
+
+/* Ends a grant and gives its place to `grantee`, which must have the same limit. Emits GRANTED. */
+void lq_lock_replace_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
+                           const struct lq_grantee *grantee);
 
 /* Like lq_lock_end_grant, for all expired grants of a shared lock. `grant` must be one of them.
  * From feature level 3 on, only `grant` is removed, and the others remain as ended holders. */
@@ -222,7 +254,7 @@ struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struc
 
 /* ---- lq_wait_queue.c: waiters and their queues. */
 
-/* Returns what a waiter counts toward the state's size, apart from its reference to `name`. */
+/* Returns what a waiter counts toward the state's size, apart from its claim and its reference to `name`. */
 static inline uint64_t lq_waiter_bytes_of(const struct lq_table *table, const struct lq_lock *lock,
                                           uint32_t name)
 {
@@ -233,8 +265,15 @@ uint64_t lq_waiter_hash(const struct lq_map_node *node, const void *table);
 struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_origin *origin,
                                  uint64_t seq);
 
-/* Appends an initialized waiter to the queue of its lock. */
+/* Adds an initialized waiter to the queue of its lock, ahead of all waiters with a higher arrival
+ * number. A waiter without one is appended. */
 void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter);
+
+/* Returns true if a waiter with this arrival number, which must not be 0, would be the lock's first. */
+bool lq_queue_would_lead(const struct lq_lock *lock, uint64_t arrival);
+
+/* Returns true if one of the lock's waiters has this arrival number, which must not be 0. */
+bool lq_queue_has_arrival(const struct lq_lock *lock, uint64_t arrival);
 
 /* Removes and frees the lock's first waiter. Returns the waiter's details as a struct lq_grantee,
  * which owns a reference to the client name. */
@@ -248,8 +287,8 @@ bool lq_queue_has_room(const struct lq_lock *lock);
  * waiters have changed. */
 void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 
-/* Removes a waiter from its queue and frees it. */
-void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
+/* Removes a waiter from its queue because of the current command, and frees it. */
+void lq_waiter_remove(const struct lq_apply *apply, struct lq_waiter *waiter);
 
 /* Removes and frees a waiter whose origin is closing. */
 void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter);
@@ -271,16 +310,16 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
 /* These hooks report an acquire, a grant and a refused renewal. */
 void lq_monitor_acquire(const struct lq_apply *apply);
 void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
-                        uint64_t queued_ms);
+                        const struct lq_grantee *grantee);
 void lq_monitor_late_renewal(const struct lq_apply *apply);
 
-/* Call these hooks before a grant is renewed, before a grant ends, and before a waiter leaves
- * without a grant. */
+/* Call these hooks before a grant is renewed, before a grant ends, before a client's command
+ * removes a waiter, and before the waiter of a closed origin is dropped. */
 void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
                          uint16_t length);
 void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant);
-void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
-                        enum lq_event_kind kind);
+void lq_monitor_leaving(const struct lq_apply *apply, const struct lq_waiter *waiter);
+void lq_monitor_dropping(const struct lq_table *table, const struct lq_waiter *waiter);
 
 /* ---- lq_watched_keys.c */
 
@@ -338,6 +377,16 @@ static inline void lq_sharer_will_leave(struct lq_table *table, struct lq_sharer
     }
 }
 
+/* Notifies any snapshot in progress. Call it before modifying a grant. */
+static inline void lq_grant_will_change(struct lq_table *table, struct lq_lock *lock,
+                                        struct lq_grant *grant)
+{
+    lq_lock_will_change(table, lock);
+    if (lock->is_shared) {
+        lq_sharer_will_change(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
+    }
+}
+
 /* Notifies any snapshot or prefix search in progress. Call it after lq_lock_will_change and before
  * removing a lock from table->in_order. */
 static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *lock)
@@ -373,12 +422,16 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 
 /* ---- lq_digest.c */
 
-/* Each function returns one object's contribution to the table's digest (checksum). There are three
- * kinds of object: a grant; a shared lock, not counting its holders; and a waiter, including its
- * position in the queue. */
+/* Each function returns one object's contribution to the table's digest (checksum). There are four
+ * kinds of object: a grant; a shared lock, not counting its holders; a waiter, including its
+ * position in the queue; and the record of a claim. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant);
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);
+uint64_t lq_digest_record(const struct lq_claim_record *record);
+
+/* Returns a hash of `bytes` that is the same on every replica, unlike lq_key_hash. */
+uint64_t lq_digest_bytes(const uint8_t *bytes, size_t len);
 
 /* These functions add an object's contribution to the digest, or subtract it. Call *_remove before
  * modifying the object and *_add afterward. */

@@ -173,7 +173,7 @@ struct lq_queue_size lq_table_queue_of(const struct lq_table *table,
 {
     const struct lq_origin *origin;
     const struct lq_waiter *waiter;
-    if (command->type != LQ_COMMAND_CANCEL) {
+    if (!lq_command_is_cancel(command->type)) {
         return queue_size_of(lock_of(table, command->key, command->key_len));
     }
     origin = lq_origin_find_open(table, command->origin);
@@ -216,7 +216,8 @@ struct lq_table_counts lq_table_counts(const struct lq_table *table)
                                     .last_token = table->last_token,
                                     .time_ms = table->time_ms,
                                     .sharers = table->by_token.count,
-                                    .ended = table->n_ended};
+                                    .ended = table->n_ended,
+                                    .records = table->records.by_claim.count};
 }
 
 uint64_t lq_table_extra_work(const struct lq_table *table)

@@ -2,6 +2,7 @@
 #ifndef LQ_TABLE_STATE_H
 #define LQ_TABLE_STATE_H
 
+#include "lq_claim_records.h"
 #include "lq_deadlines.h"
 #include "lq_event_history.h"
 #include "lq_heap.h"
@@ -28,6 +29,8 @@ struct lq_grant {
     unsigned length : 15;
     bool is_sharer : 1; /* the grant is embedded in struct lq_sharer */
     uint16_t limit;
+    struct lq_claim claim;
+    bool is_immune; /* the grant has a claim, which cannot end it since its client has renewed it */
 };
 
 static inline void lq_grant_set_length(struct lq_grant *grant, uint16_t length)
@@ -39,7 +42,9 @@ static inline void lq_grant_set_length(struct lq_grant *grant, uint16_t length)
 struct lq_queue {
     struct lq_list waiters;
     uint64_t count;
-    uint64_t last_position; /* position of the waiter that was added last */
+    uint64_t
+        last_position; /* position of the last waiter that was added without an arrival number */
+    struct lq_tree arrivals; /* the waiters that have an arrival number, by that number */
     struct lq_lock *lock;
     struct lq_snapshot_list *in_snapshot; /* set while a snapshot has waiters left to write */
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
@@ -89,6 +94,7 @@ struct lq_sharer {
     struct lq_grant grant;
     /* in table->by_command, keyed by submitting node and sequence number */
     struct lq_map_node by_command;
+    struct lq_map_node by_claim; /* in table->claimed_sharers, if the grant has a claim */
     struct lq_lock *lock;
     uint32_t name;
     uint32_t saved_in; /* number of the last snapshot that saved a copy of this holder */
@@ -108,12 +114,19 @@ struct lq_waiter {
     uint64_t seq;
     uint64_t owner;
     uint64_t position; /* increases along the queue; not replicated */
+    /* Orders the waiters of all keys by the arrival of their claim's first attempt. 0 if queued
+     * below feature level 4. */
+    uint64_t arrival;
     /* cluster time when the wait began; LQ_NEVER if queued at feature level 1 */
     uint64_t queued_ms;
     uint32_t wait_ms; /* requested wait timeout; 0 if queued at feature level 1 */
     uint32_t name;
     uint16_t length;
     uint16_t limit;
+    uint32_t added_in; /* number of the last snapshot that had started when the waiter was added */
+    struct lq_claim claim;
+    struct lq_map_node by_claim; /* in table->claimed_waiters, if the waiter has a claim */
+    struct lq_tree_node by_arrival;
 };
 
 /* An interned, reference-counted client name, together with the value of an acquire. Keeping the
@@ -168,6 +181,7 @@ struct lq_origin {
     uint64_t last_seq;      /* sequence number of this origin's last applied command */
     struct lq_list waiters; /* every struct lq_waiter of this incarnation, by sequence number */
     uint64_t n_waiters;
+    uint64_t n_claimed; /* how many of those waiters have a claim */
 };
 
 /* Number of size classes of locks that are pooled. They cover keys of up to 128 bytes. */
@@ -181,6 +195,8 @@ struct lq_table {
     /* Every struct lq_sharer, keyed by the submitting node and the acquire's sequence number. A
      * standalone server does not use this map. */
     struct lq_map by_command;
+    struct lq_map claimed_sharers, claimed_waiters; /* those with a claim, by lock and claim */
+    struct lq_claim_records records;
     struct lq_names names;
     struct lq_pool lock_pools[LQ_LOCK_POOLS]; /* a lock from a pool may also be freed by lq_free */
     struct lq_deadlines leases;               /* the lease of every struct lq_grant */
@@ -189,6 +205,7 @@ struct lq_table {
     struct lq_list origins;   /* struct lq_origin, sorted by node id */
     struct lq_list admits;    /* the wait queues whose first waiter could be granted the lock now */
     uint64_t last_token;
+    uint64_t last_arrival; /* the highest arrival number given to a waiter */
     uint64_t time_ms;
     uint64_t state_bytes;
     uint64_t n_ended; /* number of ended shared holders that await removal */
@@ -229,6 +246,8 @@ struct lq_grantee {
     uint32_t name;
     uint16_t length;
     uint16_t limit;
+    bool has_waited;
+    struct lq_claim claim;
 };
 
 #endif

@@ -82,19 +82,19 @@ void lq_monitor_acquire(const struct lq_apply *apply)
 }
 
 void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
-                        uint64_t queued_ms)
+                        const struct lq_grantee *grantee)
 {
     struct lq_monitor *monitor = apply->table->monitor;
-    bool has_waited = apply->command->type != LQ_COMMAND_ACQUIRE;
+    bool has_waited = grantee->has_waited;
     struct lq_event event;
     if (is_counting(monitor)) {
         monitor->counts.grants++;
         monitor->counts.handovers += has_waited;
     }
     if (is_recording(monitor)) {
-        bool is_hashed = apply->command->type != LQ_COMMAND_CANCEL;
+        bool is_hashed = apply->command->key_len > 0;
         describe(apply, grant, has_waited ? LQ_EVENT_GRANTED_AFTER_WAIT : LQ_EVENT_GRANTED, &event);
-        event.fields.since_ms = has_waited ? queued_ms : grant->granted_ms;
+        event.fields.since_ms = has_waited ? grantee->queued_ms : grant->granted_ms;
         event.fields.by_len = event.fields.reason_len = 0;
         lq_history_add(monitor->history, &event,
                        is_hashed ? apply->key_hash
@@ -107,6 +107,11 @@ void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *gra
 static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *grant,
                       enum lq_event_kind kind, uint64_t now_ms)
 {
+    if (kind == LQ_EVENT_SUPERSEDED || kind == LQ_EVENT_ABANDONED) {
+        counts->superseded += kind == LQ_EVENT_SUPERSEDED;
+        counts->abandoned += kind == LQ_EVENT_ABANDONED;
+        return; /* no client held this grant, so it has no hold time */
+    }
     if (grant->granted_ms != LQ_NEVER) {
         lq_histogram_add(&counts->hold, 1000 * (now_ms - grant->granted_ms));
     }
@@ -122,13 +127,27 @@ static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *g
     }
 }
 
+/* Returns the event for a grant that a command of this type ends. */
+static enum lq_event_kind ending_of(uint8_t type)
+{
+    switch (type) {
+    case LQ_COMMAND_RELEASE:
+        return LQ_EVENT_RELEASED;
+    case LQ_COMMAND_EXPIRE:
+        return LQ_EVENT_EXPIRED;
+    case LQ_COMMAND_ACQUIRE:
+        return LQ_EVENT_SUPERSEDED;
+    case LQ_COMMAND_ABANDON:
+        return LQ_EVENT_ABANDONED;
+    default:
+        return LQ_EVENT_FORCED;
+    }
+}
+
 void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     struct lq_monitor *monitor = apply->table->monitor;
-    uint8_t type = apply->command->type;
-    enum lq_event_kind kind = type == LQ_COMMAND_RELEASE  ? LQ_EVENT_RELEASED
-                              : type == LQ_COMMAND_EXPIRE ? LQ_EVENT_EXPIRED
-                                                          : LQ_EVENT_FORCED;
+    enum lq_event_kind kind = ending_of(apply->command->type);
     struct lq_event event;
     if (is_recording(monitor)) {
         describe(apply, grant, kind, &event);
@@ -138,14 +157,15 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
         return;
     }
     count_end(&monitor->counts, grant, kind, apply->table->time_ms);
-    if (kind != LQ_EVENT_RELEASED && monitor->on_loss != NULL) {
+    if ((kind == LQ_EVENT_EXPIRED || kind == LQ_EVENT_FORCED) && monitor->on_loss != NULL) {
         describe(apply, grant, kind, &event);
         monitor->on_loss(monitor->context, &event);
     }
 }
 
-void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
-                        enum lq_event_kind kind)
+/* Records that `waiter` leaves its queue. `by` is the command whose client caused that, or NULL. */
+static void record_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
+                           enum lq_event_kind kind, const struct lq_command *by)
 {
     const struct lq_lock *lock = waiter->lock;
     struct lq_event event;
@@ -158,10 +178,37 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
                                          .lease_ms = lq_deadline_ms(waiter->length),
                                          .node = waiter->origin->id.node,
                                          .key_len = lock->key_len,
+                                         .by_len = by == NULL ? 0 : by->name_len,
                                          .kind = (uint8_t)kind},
-                              .key = lock->key};
+                              .key = lock->key,
+                              .by = by == NULL ? NULL : by->name};
     set_name(&event, table, waiter->name);
     lq_history_add(table->monitor->history, &event, lq_key_hash(table, lock->key, lock->key_len));
+}
+
+/* Returns the event for a waiter that a command of this type removes. */
+static enum lq_event_kind leaving_of(uint8_t type)
+{
+    switch (type) {
+    case LQ_COMMAND_SUSPEND:
+        return LQ_EVENT_SUSPENDED;
+    case LQ_COMMAND_ACQUIRE:
+        return LQ_EVENT_WAITER_SUPERSEDED;
+    case LQ_COMMAND_ABANDON:
+        return LQ_EVENT_WAITER_ABANDONED;
+    default:
+        return LQ_EVENT_CANCELLED;
+    }
+}
+
+void lq_monitor_leaving(const struct lq_apply *apply, const struct lq_waiter *waiter)
+{
+    record_leaving(apply->table, waiter, leaving_of(apply->command->type), apply->command);
+}
+
+void lq_monitor_dropping(const struct lq_table *table, const struct lq_waiter *waiter)
+{
+    record_leaving(table, waiter, LQ_EVENT_DROPPED, NULL);
 }
 
 /* ---- Renewals. */

@@ -15,6 +15,7 @@
 /* Counters behind the metrics that docs/metrics.md describes. */
 struct lq_monitor_counts {
     uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
+    uint64_t superseded, abandoned; /* grants that their claim ended */
     struct lq_histogram hold, expiry_delay;
     /* Histogram of renewals. Element i counts the renewals made during tenth i of the lease,
      * counting from 0. The extra last element always stays 0. */

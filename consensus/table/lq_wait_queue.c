@@ -1,9 +1,18 @@
 /* Wait queues. A waiter leaves its queue when it is granted or canceled. It is also dropped when a
  * log entry bars its origin (the node incarnation that submitted it) from submitting commands. A
- * queue exists only while it has waiters. */
+ * queue exists only while it has waiters.
+ *
+ * From feature level 4 on, a queue is sorted by arrival number. A new waiter gets the highest number
+ * and is appended, but one that continues an earlier attempt of its claim inherits that attempt's
+ * number. Waiters from before level 4 have none, and are ahead of all others. */
 #include "lq_check.h"
+#include "lq_claims.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
+
+/* The position of a waiter with an arrival number is that number plus this offset, which puts it
+ * above the positions of waiters without one. */
+#define ARRIVAL_POSITIONS (UINT64_C(1) << 62)
 
 /* Hashes the submitting node's id and the sequence number, which identify a waiter's acquire
  * command. Clients do not control sequence numbers, so they cannot provoke collisions. Unkeyed
@@ -62,6 +71,46 @@ static void drop_queue(struct lq_table *table, struct lq_lock *lock)
     lock->queue = NULL;
 }
 
+/* Returns the first waiter whose arrival number is above `arrival`, or NULL. */
+static struct lq_waiter *first_after(const struct lq_queue *queue, uint64_t arrival)
+{
+    struct lq_tree_node *node = lq_tree_after(&queue->arrivals, arrival).first;
+    return node == NULL ? NULL : LQ_CONTAINER(node, struct lq_waiter, by_arrival);
+}
+
+bool lq_queue_would_lead(const struct lq_lock *lock, uint64_t arrival)
+{
+    return lock->queue == NULL || arrival < first_of(lock->queue)->arrival;
+}
+
+bool lq_queue_has_arrival(const struct lq_lock *lock, uint64_t arrival)
+{
+    const struct lq_waiter *found =
+        lock->queue == NULL ? NULL : first_after(lock->queue, arrival - 1);
+    return found != NULL && found->arrival == arrival;
+}
+
+/* Links a waiter into its queue. The waiter behind it gets a new predecessor, and so a new hash in
+ * the table's state digest. */
+static void link_waiter(struct lq_table *table, struct lq_queue *queue, struct lq_waiter *waiter)
+{
+    struct lq_waiter *next = NULL;
+    if (waiter->arrival == 0) {
+        waiter->position = ++queue->last_position;
+    } else {
+        waiter->position = ARRIVAL_POSITIONS + waiter->arrival;
+        next = first_after(queue, waiter->arrival);
+        lq_tree_insert(&queue->arrivals, &waiter->by_arrival, waiter->arrival, 0);
+    }
+    if (next == NULL) {
+        lq_list_append(&queue->waiters, &waiter->in_queue);
+        return;
+    }
+    lq_digest_waiter_remove(table, next);
+    lq_list_append(&next->in_queue, &waiter->in_queue);
+    lq_digest_waiter_add(table, next);
+}
+
 void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
 {
     struct lq_lock *lock = waiter->lock;
@@ -69,9 +118,10 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
     if (lock->queue == NULL) {
         make_queue(table, lock);
     }
-    lq_list_append(&lock->queue->waiters, &waiter->in_queue);
+    link_waiter(table, lock->queue, waiter);
     lock->queue->count++;
-    waiter->position = ++lock->queue->last_position;
+    waiter->added_in = table->n_snapshots;
+    lq_claims_add_waiter(table, waiter);
     lq_list_append(&waiter->origin->waiters, &waiter->in_origin);
     waiter->origin->n_waiters++;
     lq_map_insert(&table->waiters, &waiter->by_command, hash_command(waiter->origin, waiter->seq));
@@ -112,6 +162,10 @@ static struct lq_waiter *successor(const struct lq_waiter *waiter)
 /* Frees a waiter that has already been removed from its queue and from the digest. */
 static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
 {
+    if (waiter->arrival != 0) {
+        lq_tree_remove(&waiter->lock->queue->arrivals, &waiter->by_arrival);
+    }
+    lq_claims_remove_waiter(table, waiter);
     lq_list_remove(&waiter->in_origin);
     waiter->origin->n_waiters--;
     lq_map_remove(&table->waiters, &waiter->by_command);
@@ -154,23 +208,30 @@ static void remove_range(struct lq_table *table, struct lq_waiter *first, struct
     }
 }
 
-static void remove_one(struct lq_table *table, struct lq_waiter *waiter, enum lq_event_kind kind)
+static void remove_one(struct lq_table *table, struct lq_waiter *waiter)
 {
     struct lq_lock *lock = waiter->lock;
-    lq_monitor_leaving(table, waiter, kind);
     remove_range(table, waiter, waiter);
     lq_queue_reindex(table, lock);
 }
 
-void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter)
+void lq_waiter_remove(const struct lq_apply *apply, struct lq_waiter *waiter)
 {
-    remove_one(table, waiter, LQ_EVENT_CANCELLED);
+    lq_monitor_leaving(apply, waiter);
+    remove_one(apply->table, waiter);
+}
+
+static void prepare_drop(struct lq_table *table, const struct lq_waiter *waiter)
+{
+    lq_monitor_dropping(table, waiter);
+    lq_claims_keep_position(table, waiter);
+    table->extra_work++;
 }
 
 void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter)
 {
-    remove_one(table, waiter, LQ_EVENT_DROPPED);
-    table->extra_work++;
+    prepare_drop(table, waiter);
+    remove_one(table, waiter);
 }
 
 static void drop_run(struct lq_table *table, struct lq_waiter *first)
@@ -178,8 +239,7 @@ static void drop_run(struct lq_table *table, struct lq_waiter *first)
     struct lq_waiter *last, *next = first;
     do {
         last = next;
-        lq_monitor_leaving(table, last, LQ_EVENT_DROPPED);
-        table->extra_work++;
+        prepare_drop(table, last);
         next = successor(last);
     } while (next != NULL && next->origin == first->origin);
     remove_range(table, first, last);
@@ -208,7 +268,9 @@ struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
                                  .queued_ms = first->queued_ms,
                                  .name = first->name,
                                  .length = first->length,
-                                 .limit = first->limit};
+                                 .limit = first->limit,
+                                 .has_waited = true,
+                                 .claim = first->claim};
     lq_name_hold(table, grantee.name); /* this reference passes to the new grant */
     remove_range(table, first, first);
     return grantee;

@@ -18,12 +18,13 @@
  * JSON document, and cheap to send to every watcher. */
 #define LQ_VALUE_MAX 1024
 
-/* Size of the largest frame header. The WATCH response has the largest header. */
-#define LQ_HEADER_MAX 30
+/* A waiter with a claim leaves its queue after half a lease of silence, but no sooner than this.
+ * Clients ping once per second, so this allows for two late pings. */
+#define LQ_SILENCE_MIN_MS 3000
 
-/* Size of the largest frame in either direction: a WATCH response with a name (whose length is a
- * one-byte field), a value and a key. */
-#define LQ_FRAME_MAX (LQ_HEADER_MAX + 255 + LQ_VALUE_MAX + LQ_KEY_MAX + 1)
+/* Size of the largest frame in either direction: a WATCH response, which has a header of 30 bytes,
+ * a name (whose length is a one-byte field), a value and a key. */
+#define LQ_FRAME_MAX (30 + 255 + LQ_VALUE_MAX + LQ_KEY_MAX + 1)
 
 /* ACQUIRE and RENEW frames encode `wait` and `lease` in seconds, as one byte each. */
 #define LQ_SECONDS_MAX 255

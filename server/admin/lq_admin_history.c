@@ -13,9 +13,14 @@ static const struct kind {
     [LQ_EVENT_RENEWED] = {.name = "renewed", .was_held = true},
     [LQ_EVENT_CANCELLED] = {.name = "cancelled", .has_waited = true},
     [LQ_EVENT_DROPPED] = {.name = "dropped", .has_waited = true},
+    [LQ_EVENT_SUSPENDED] = {.name = "suspended", .has_waited = true},
+    [LQ_EVENT_WAITER_SUPERSEDED] = {.name = "superseded", .has_waited = true},
+    [LQ_EVENT_WAITER_ABANDONED] = {.name = "abandoned", .has_waited = true},
     [LQ_EVENT_EXPIRED] = {.name = "expired", .was_held = true, .has_ended = true},
     [LQ_EVENT_FORCED] = {.name = "forced", .was_held = true, .has_ended = true},
     [LQ_EVENT_LATE_RENEWAL] = {.name = "late_renewal"},
+    [LQ_EVENT_SUPERSEDED] = {.name = "superseded", .was_held = true, .has_ended = true},
+    [LQ_EVENT_ABANDONED] = {.name = "abandoned", .was_held = true, .has_ended = true},
 };
 
 static void set_times(json_t *object, const struct lq_event_fields *fields)

@@ -80,6 +80,10 @@ static void expose_locks(struct lq_prometheus_text *out, const struct lq_monitor
                       "Grants released, cluster-wide.");
     lq_expose_counter(out, "loquet_expiries_total", counts->expiries,
                       "Grants whose lease expired, cluster-wide.");
+    lq_expose_counter(out, "loquet_superseded_grants_total", counts->superseded,
+                      "Undelivered grants replaced by a later attempt, cluster-wide.");
+    lq_expose_counter(out, "loquet_abandoned_grants_total", counts->abandoned,
+                      "Undelivered grants abandoned by their client, cluster-wide.");
     lq_expose_counter(out, "loquet_forced_releases_total", counts->forced,
                       "Grants force-released by an operator, cluster-wide.");
     lq_expose_counter(out, "loquet_renewals_total", counts->renewals,

@@ -1,0 +1,137 @@
+/* Applies ACQUIRE commands. The functions mirror the tables under Acquire and Claims in
+ * docs/protocol.md. */
+#include "lq_acquire_limits.h"
+#include "lq_check.h"
+#include "lq_claims.h"
+#include "lq_mem.h"
+#include "lq_planted_faults.h"
+
+/* Interns the client's name, so the result is valid only until a name is next interned or dropped. */
+static struct lq_grantee grantee_of(const struct lq_apply *apply)
+{
+    const struct lq_command *command = apply->command;
+    struct lq_name_parts parts = {.text = command->name,
+                                  .value = command->value,
+                                  .value_len = command->value_len,
+                                  .len = command->name_len};
+    return (struct lq_grantee){.origin = command->origin,
+                               .seq = command->seq,
+                               .owner = command->owner,
+                               .name = lq_name_find(apply->table, &parts),
+                               .length = lq_deadline_length_class(command->lease_ms),
+                               .limit = command->limit,
+                               .claim = command->claim};
+}
+
+/* Queues the acquire. `arrival` is the number that it inherits, or 0. */
+static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
+                    const struct lq_grantee *grantee, uint64_t arrival)
+{
+    struct lq_table *table = apply->table;
+    struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
+    bool has_times = table->level > 1;
+    /* Only a forged snapshot can give a record the number of a waiter. */
+    if (table->level >= LQ_CLAIM_LEVEL && (arrival == 0 || lq_queue_has_arrival(lock, arrival))) {
+        arrival = ++table->last_arrival;
+    }
+    *waiter = (struct lq_waiter){.lock = lock,
+                                 .origin = origin,
+                                 .seq = grantee->seq,
+                                 .owner = grantee->owner,
+                                 .arrival = arrival,
+                                 .queued_ms = has_times ? apply->stamp->time_ms : LQ_NEVER,
+                                 .wait_ms = has_times ? apply->command->wait_ms : 0,
+                                 .name = grantee->name,
+                                 .length = grantee->length,
+                                 .limit = grantee->limit,
+                                 .claim = grantee->claim};
+    lq_queue_add(table, waiter);
+    if (lock->queue->count > 1 && lock->queue->waiters.next == &waiter->in_queue) {
+        lq_queue_reindex(table, lock); /* the former first waiter may have had room */
+    }
+    lq_apply_emit(apply, LQ_OUTCOME_QUEUED);
+}
+
+/* Returns true if a held lock can be granted at once: no waiter is ahead of the acquire, and the lock
+ * can take another holder. */
+static bool can_join(const struct lq_lock *lock, const struct lq_grantee *grantee, uint64_t arrival)
+{
+    bool is_first = arrival == 0 ? lock->queue == NULL : lq_queue_would_lead(lock, arrival);
+    return (is_first || LQ_PLANTED(LQ_PLANT_OVERTAKE)) && lq_lock_fits(lock, grantee->limit);
+}
+
+/* Emits BUSY. Below feature level 3 the outcome has no cause, because earlier releases must derive
+ * the same outcome. */
+static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
+{
+    lq_outcomes_add(apply->outcomes,
+                    (struct lq_outcome){.kind = LQ_OUTCOME_BUSY,
+                                        .origin = apply->command->origin,
+                                        .seq = apply->command->seq,
+                                        .cause = apply->table->level < 3 ? LQ_REASON_NONE : cause});
+}
+
+/* Grants, queues or refuses the acquire. `lock` is NULL if the key is free. */
+static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
+                   uint64_t arrival)
+{
+    struct lq_grantee grantee = grantee_of(apply);
+    bool must_wait = lock != NULL && !can_join(lock, &grantee, arrival);
+    enum lq_wire_reason limit;
+    if (must_wait && apply->command->wait_ms == 0) {
+        lq_apply_emit(apply, LQ_OUTCOME_TIMEOUT);
+        return;
+    }
+    limit = must_wait ? lq_limit_on_waiter(apply, lock, &grantee)
+                      : lq_limit_on_holder(apply, lock, &grantee);
+    if (limit != LQ_REASON_NONE) {
+        emit_busy(apply, limit);
+    } else if (must_wait) {
+        enqueue(apply, lock, origin, &grantee, arrival);
+    } else if (lock == NULL) {
+        lq_lock_create_and_grant(apply, &grantee);
+    } else {
+        lq_lock_add_sharer(apply, lock, &grantee);
+        lq_queue_reindex(apply->table, lock); /* a returning waiter may have passed a queue */
+    }
+}
+
+/* Gives the acquire the place of `unseen`, the grant of an earlier attempt. */
+static void take_over(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
+                      struct lq_grant *unseen)
+{
+    struct lq_grantee grantee = grantee_of(apply);
+    if (grantee.limit == unseen->limit && lq_limits_allow_replacement(apply, unseen, &grantee)) {
+        lq_lock_replace_grant(apply, lock, unseen, &grantee);
+        return;
+    }
+    lq_lock_end_grant(apply, lock, unseen);
+    decide(apply, lq_apply_lock(apply), origin, 0);
+}
+
+void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
+{
+    const struct lq_claim *claim = &apply->command->claim;
+    struct lq_lock *lock = lq_apply_lock(apply);
+    struct lq_claim_state earlier = {0};
+    struct lq_grant *unseen;
+    if (lq_claim_is_set(claim)) {
+        LQ_CHECK(apply->table->level >= LQ_CLAIM_LEVEL);
+        earlier = lq_claims_find(apply, lock);
+        if (claim->attempt <= earlier.attempt) {
+            lq_apply_emit(apply, LQ_OUTCOME_SUPERSEDED);
+            return;
+        }
+    }
+    if (lq_apply_is_too_long(apply)) {
+        lq_apply_emit(apply, LQ_OUTCOME_TOO_LONG);
+        return;
+    }
+    lq_monitor_acquire(apply);
+    unseen = claim->attempt > 1 ? lq_claims_supersede(apply, lock, &earlier) : NULL;
+    if (unseen != NULL) {
+        take_over(apply, lock, origin, unseen);
+    } else {
+        decide(apply, lock, origin, earlier.arrival);
+    }
+}

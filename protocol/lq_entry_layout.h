@@ -1,0 +1,138 @@
+/* The layouts of the commands in a log entry, for lq_entry.c and lq_entry_decode.c. They are inline
+ * so that the compiler can specialize the decoder. */
+#ifndef LQ_ENTRY_LAYOUT_H
+#define LQ_ENTRY_LAYOUT_H
+
+#include "lq_entry.h"
+
+/* Bit of the type byte that marks a command's long form, the encoding with the additional fields of
+ * feature level 2. */
+#define LONG 0x80
+
+/* Bits of the type byte that add a value and a claim to the long form of an ACQUIRE. */
+#define VALUED  0x40
+#define CLAIMED 0x20
+
+/* Name length that means "same name as the previous one in this segment". */
+#define SAME_NAME 255
+
+/* In a layout, each letter is a field, in encoding order: w wait and l lease (seconds), W
+ * wait and L lease (milliseconds), m limit, x index, o owner, t token, g target, n name, r reason,
+ * v value, k key, i origin, a action, c claim. */
+
+static inline const char *fields_of(uint8_t type)
+{
+    switch ((enum lq_command_type)type) {
+    case LQ_COMMAND_ACQUIRE:
+        return "wlok";
+    case LQ_COMMAND_RELEASE:
+    case LQ_COMMAND_EXPIRE:
+        return "tk";
+    case LQ_COMMAND_RENEW:
+        return "ltk";
+    case LQ_COMMAND_CANCEL:
+    case LQ_COMMAND_SUSPEND:
+        return "g";
+    case LQ_COMMAND_FORCE_RELEASE:
+    case LQ_COMMAND_ADMIT:
+        return "k";
+    case LQ_COMMAND_ORIGIN_OPEN:
+    case LQ_COMMAND_ORIGIN_CLOSE:
+        return "i";
+    case LQ_COMMAND_WHO:
+        return "xk";
+    case LQ_COMMAND_EXTEND_ONLY:
+    case LQ_COMMAND_CONFIRM:
+        return "Ltnk";
+    case LQ_COMMAND_QUARANTINE:
+        return "a";
+    case LQ_COMMAND_ABANDON:
+        return "cnk";
+    }
+    return NULL;
+}
+
+static inline const char *long_fields_of(uint8_t type)
+{
+    switch (type) {
+    case LQ_COMMAND_ACQUIRE:
+        return "WLmonk";
+    case VALUED | LQ_COMMAND_ACQUIRE:
+        return "WLmonvk";
+    case CLAIMED | LQ_COMMAND_ACQUIRE:
+        return "WLmocnk";
+    case CLAIMED | VALUED | LQ_COMMAND_ACQUIRE:
+        return "WLmocnvk";
+    case LQ_COMMAND_RELEASE:
+        return "tnk";
+    case LQ_COMMAND_FORCE_RELEASE:
+        return "tnrk";
+    case LQ_COMMAND_RENEW:
+        return "Ltnk";
+    default:
+        return NULL;
+    }
+}
+
+/* Returns the layout for an encoded type byte, or NULL if the byte is invalid. */
+static inline const char *layout_of(uint8_t type)
+{
+    return (type & LONG) != 0 ? long_fields_of((uint8_t)(type & ~LONG)) : fields_of(type);
+}
+
+static inline bool is_seconds(uint32_t ms)
+{
+    return ms % 1000 == 0 && ms <= LQ_SECONDS_MAX * 1000;
+}
+
+static inline bool has_short_lease(const struct lq_command *command)
+{
+    return command->lease_ms > 0 && is_seconds(command->lease_ms);
+}
+
+/* Returns true if the command uses fields or values that its short (feature level 1) encoding
+ * cannot represent. */
+static inline bool needs_long_form(const struct lq_command *command)
+{
+    switch (command->type) {
+    case LQ_COMMAND_ACQUIRE:
+        return command->name_len > 0 || command->limit != 1 || !has_short_lease(command) ||
+               !is_seconds(command->wait_ms) || command->value_len > 0 ||
+               lq_claim_is_set(&command->claim);
+    case LQ_COMMAND_RELEASE:
+        return command->name_len > 0;
+    case LQ_COMMAND_FORCE_RELEASE:
+        return command->name_len > 0 || command->token != 0 || command->reason_len > 0;
+    case LQ_COMMAND_RENEW:
+        return command->name_len > 0 || !has_short_lease(command);
+    default:
+        return false;
+    }
+}
+
+static inline uint8_t type_byte_of(const struct lq_command *command)
+{
+    bool is_claimed = command->type == LQ_COMMAND_ACQUIRE && lq_claim_is_set(&command->claim);
+    return (uint8_t)(command->type | (needs_long_form(command) ? LONG : 0) |
+                     (command->value_len > 0 ? VALUED : 0) | (is_claimed ? CLAIMED : 0));
+}
+
+/* Returns the feature level that a valid type byte requires. */
+static inline uint8_t level_of(uint8_t type)
+{
+    uint8_t plain = type & (uint8_t) ~(LONG | VALUED | CLAIMED);
+    if (plain >= LQ_COMMAND_ABANDON || (type & CLAIMED) != 0) {
+        return LQ_CLAIM_LEVEL;
+    }
+    if (plain > LQ_COMMAND_ADMIT || (type & VALUED) != 0) {
+        return 3;
+    }
+    return plain > LQ_COMMAND_FORCE_RELEASE || (type & LONG) != 0 ? 2 : 1;
+}
+
+static inline bool matches_kind(uint8_t type, uint8_t kind)
+{
+    return lq_command_is_from_origin(type) == (kind == LQ_SEGMENT_ORIGIN);
+}
+
+#endif
