@@ -87,7 +87,7 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
 static void backend_cancel(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_replica *replica = replica_of(backend);
-    struct lq_command cancel = {.type = LQ_COMMAND_CANCEL, .target = request->seq};
+    struct lq_command cancel = lq_request_cancel_command(request);
     if (request->backend_state == LQ_PROPOSER_HELD) {
         unhold(replica, request);
         lq_proposer_answer(replica, request, LQ_ANSWER_WITHDRAWN, 0);

@@ -38,7 +38,8 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
 static bool depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
-           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO;
+           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO ||
+           command->type == LQ_COMMAND_ABANDON;
 }
 
 bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *command, size_t max,

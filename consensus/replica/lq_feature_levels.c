@@ -8,7 +8,7 @@
  * higher tokens than its predecessor.
  *
  * The first leader needs two things for that entry:
- * - It must know that every initial member supports a higher level. This can take a moment, because
+ * - It must know which levels every initial member supports. This can take a moment, because
  *   a peer's first HELLO may use the format of an earlier release.
  * - Its wall clock must be plausible. A clock may be set only shortly after the machine boots.
  * The leader waits briefly for both, and then proceeds even if they are missing. */
@@ -16,7 +16,7 @@
 #include "lq_feature_level.h"
 #include "lq_replica_impl.h"
 
-/* How long the first leader of a new cluster waits for all members to support a higher feature
+/* How long the first leader of a new cluster waits for all members to support the highest feature
  * level.
  * - UNKNOWN_MS applies if a member has not connected. It gives that member time to restart.
  * - RELEASE_MS applies if a member appears to run an earlier release. It leaves time to check that
@@ -208,6 +208,11 @@ static uint8_t highest_supported(struct lq_replica *replica)
     return level;
 }
 
+static uint64_t patience_ms(enum lq_level_blocker blocker)
+{
+    return blocker == LQ_BLOCKER_OLD_RELEASE ? RELEASE_MS : UNKNOWN_MS;
+}
+
 /* Raises the feature level of a new cluster once its members and the wall clock are ready, or the
  * wait for them has timed out. The timeout needs no timer. During the wait, this node repeatedly
  * asks for permission to submit commands, and each retry wakes the event loop. */
@@ -223,12 +228,16 @@ void lq_levels_iterate(struct lq_replica *replica)
     }
     levels->wait_since_ms = levels->wait_since_ms == 0 ? replica->now_ms : levels->wait_since_ms;
     waited_ms = replica->now_ms - levels->wait_since_ms;
+    blocker = first_blocker(replica, replica->options.level_max, &node);
+    if (blocker != LQ_BLOCKER_NONE && waited_ms < patience_ms(blocker)) {
+        return;
+    }
     blocker = first_blocker(replica, 2, &node);
     if (blocker == LQ_BLOCKER_NONE) {
         if (lq_level_token(levels->wall_us) > 0 || waited_ms >= UNKNOWN_MS) {
             (void)append(replica, highest_supported(replica));
         }
-    } else if (waited_ms >= (blocker == LQ_BLOCKER_OLD_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
+    } else if (waited_ms >= patience_ms(blocker)) {
         levels->is_settled = true;
         lq_effects_log_event(&replica->effects, LQ_NOTE_LEVEL_NOT_RAISED, node, blocker);
     }

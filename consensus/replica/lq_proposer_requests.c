@@ -229,7 +229,9 @@ static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_request
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
-    struct lq_command renew = {.type = lq_request_renewal_type(request),
+    struct lq_command renew = {.type = lq_claim_is_set(&request->claim)
+                                           ? LQ_COMMAND_CONFIRM
+                                           : lq_request_renewal_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,
                                .name = caller == NULL ? NULL : caller->name,
                                .lease_ms = request->lease_ms,
@@ -310,7 +312,12 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
     if (request->op == LQ_OP_WHO || request->has_invalid_lease) {
         return kind == LQ_OUTCOME_WHO || kind == LQ_OUTCOME_QUARANTINED;
     }
+    if (request->op == LQ_OP_ABANDON) {
+        return kind == LQ_OUTCOME_ABANDONED;
+    }
     switch (kind) {
+    case LQ_OUTCOME_SUPERSEDED:
+        return is_acquire && lq_claim_is_set(&request->claim);
     case LQ_OUTCOME_GRANTED:
     case LQ_OUTCOME_TIMEOUT:
     case LQ_OUTCOME_BUSY:
@@ -372,6 +379,12 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
         break;
     case LQ_OUTCOME_CANCELLED:
         finish(replica, request, LQ_ANSWER_CANCELLED, 0);
+        break;
+    case LQ_OUTCOME_SUPERSEDED:
+        finish(replica, request, LQ_ANSWER_SUPERSEDED, 0);
+        break;
+    case LQ_OUTCOME_ABANDONED:
+        finish(replica, request, LQ_ANSWER_ABANDONED, 0);
         break;
     case LQ_OUTCOME_WHO:
         answer_query(replica, request);

@@ -19,6 +19,8 @@ enum lq_answer_kind {
     /* Like CANCELLED, but the acquire never reached a leader. It is therefore unknown whether the
      * key is held. */
     LQ_ANSWER_WITHDRAWN,
+    LQ_ANSWER_SUPERSEDED, /* acquire: not granted, because its claim has moved past it */
+    LQ_ANSWER_ABANDONED,
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
@@ -70,7 +72,7 @@ struct lq_backend_ops {
      * has been taken. */
     void (*submit)(struct lq_backend *backend, struct lq_request *request);
 
-    /* Cancels a waiting acquire. The answer is CANCELLED or WITHDRAWN, or GRANTED if the grant won
+    /* Cancels a waiting acquire. The answer is CANCELLED or WITHDRAWN, unless another outcome won
      * the race. */
     void (*cancel)(struct lq_backend *backend, struct lq_request *request);
 

@@ -108,6 +108,12 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_CANCELLED:
         lq_local_answer(local, request_for(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
         break;
+    case LQ_OUTCOME_SUPERSEDED:
+        lq_local_answer(local, request_for(local, outcome, submitted), LQ_ANSWER_SUPERSEDED, 0);
+        break;
+    case LQ_OUTCOME_ABANDONED:
+        lq_local_answer(local, submitted, LQ_ANSWER_ABANDONED, 0);
+        break;
     case LQ_OUTCOME_WHO:
         on_looked(local, submitted);
         break;
@@ -289,17 +295,15 @@ static void local_submit(struct lq_backend *backend, struct lq_request *request)
 static void local_cancel(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_local *local = local_of(backend);
+    struct lq_command cancel = lq_request_cancel_command(request);
     if (request->backend_state == LQ_LOCAL_HELD) {
         lq_local_answer(local, lq_local_take_held(local, &request->in_held), LQ_ANSWER_CANCELLED,
                         0);
         return;
     }
-    (void)apply(local,
-                &(struct lq_command){.type = LQ_COMMAND_CANCEL,
-                                     .origin = self,
-                                     .seq = ++local->last_seq,
-                                     .target = request->seq},
-                NULL);
+    cancel.origin = self;
+    cancel.seq = ++local->last_seq;
+    (void)apply(local, &cancel, NULL);
 }
 
 static void local_end(struct lq_backend *backend)

@@ -1,4 +1,4 @@
-/* Creates requests from frames and converts them into commands. ACQUIRE, SHARE and VALUE become one kind
+/* Creates requests from frames and converts them into commands. ACQUIRE, SHARE, VALUE and CLAIM become one kind
  * of request, as do RENEW, EXTEND and EXTEND_ONLY; `frame_op` keeps the original opcode. */
 #include "lq_request.h"
 
@@ -18,10 +18,15 @@
 static bool is_in_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= LQ_LEASE_MIN_MS && frame->lease_ms <= LQ_LEASE_MAX_MS;
+    bool is_acquire = is_lease && frame->wait_ms <= LQ_WAIT_MAX_MS && frame->limit > 0;
     switch (frame->op) {
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
-        return is_lease && frame->wait_ms <= LQ_WAIT_MAX_MS && frame->limit > 0;
+        return is_acquire;
+    case LQ_OP_CLAIM:
+        return is_acquire && lq_claim_is_valid(&frame->claim) && frame->reserved == 0;
+    case LQ_OP_ABANDON:
+        return lq_claim_is_valid(&frame->claim);
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
         return is_lease || frame->lease_ms == 0;
@@ -36,9 +41,7 @@ static bool is_in_range(const struct lq_frame *frame)
 
 enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level)
 {
-    bool needs_level_3 =
-        frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_VALUE || frame->op == LQ_OP_WATCH;
-    if (level < (needs_level_3 ? 3 : 2)) {
+    if (level < lq_op_level(frame->op)) {
         return LQ_REASON_LEVEL;
     }
     return is_in_range(frame) || lq_op_renews_in_ms(frame->op) ? LQ_REASON_NONE : LQ_REASON_RANGE;
@@ -80,6 +83,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                    .key_len = frame->key_len,
                                    .owner = frame->owner,
                                    .token = frame->token,
+                                   .claim = frame->claim,
                                    .caller = lq_caller_hold(caller)};
     lq_deadline_init(&request->wait);
     lq_list_init(&request->in_session);
@@ -117,6 +121,8 @@ static uint8_t command_type(const struct lq_request *request)
         return request->has_invalid_lease ? LQ_COMMAND_WHO : lq_request_renewal_type(request);
     case LQ_OP_WHO:
         return LQ_COMMAND_WHO;
+    case LQ_OP_ABANDON:
+        return LQ_COMMAND_ABANDON;
     default:
         LQ_BUG("request has no corresponding command");
         return 0;
@@ -128,21 +134,30 @@ struct lq_command lq_request_command(const struct lq_request *request)
     const struct lq_caller *caller = request->op == LQ_OP_WHO ? NULL : request->caller;
     const struct lq_force_release *force = request->force;
     bool has_value = request->op == LQ_OP_ACQUIRE && request->value_len > 0;
-    return (struct lq_command){.type = command_type(request),
-                               .name_len = caller == NULL ? 0 : caller->len,
-                               .name = caller == NULL ? NULL : caller->name,
-                               .reason_len = force == NULL ? 0 : force->reason_len,
-                               .reason = force == NULL ? NULL : force->reason,
-                               .value_len = has_value ? request->value_len : 0,
-                               .value = has_value ? request->key + request->key_len : NULL,
-                               .wait_ms = request->wait_ms,
-                               .lease_ms = request->lease_ms,
-                               .limit = request->op == LQ_OP_ACQUIRE ? request->limit : 0,
-                               .index = request->index,
-                               .key_len = request->key_len,
-                               .owner = request->owner,
-                               .token = request->token,
-                               .key = request->key};
+    return (struct lq_command){
+        .type = command_type(request),
+        .name_len = caller == NULL ? 0 : caller->len,
+        .name = caller == NULL ? NULL : caller->name,
+        .reason_len = force == NULL ? 0 : force->reason_len,
+        .reason = force == NULL ? NULL : force->reason,
+        .value_len = has_value ? request->value_len : 0,
+        .value = has_value ? request->key + request->key_len : NULL,
+        .wait_ms = request->wait_ms,
+        .lease_ms = request->lease_ms,
+        .limit = request->op == LQ_OP_ACQUIRE ? request->limit : 0,
+        .index = request->index,
+        .key_len = request->key_len,
+        .owner = request->owner,
+        .token = request->token,
+        .claim = request->op == LQ_OP_RELEASE ? (struct lq_claim){.attempt = 0} : request->claim,
+        .key = request->key};
+}
+
+struct lq_command lq_request_cancel_command(const struct lq_request *request)
+{
+    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim);
+    return (struct lq_command){.type = suspends ? LQ_COMMAND_SUSPEND : LQ_COMMAND_CANCEL,
+                               .target = request->seq};
 }
 
 /* ---- WHO results. */

@@ -33,7 +33,7 @@ struct lq_who_result {
 struct lq_request {
     /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
      * whose grant cannot be delivered is turned into a release. */
-    /* An enum lq_op. SHARE and VALUE are stored as ACQUIRE, EXTEND and EXTEND_ONLY as RENEW, and
+    /* An enum lq_op. SHARE, VALUE and CLAIM are stored as ACQUIRE, EXTEND and EXTEND_ONLY as RENEW, and
      * WATCH as WHO. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
@@ -48,6 +48,7 @@ struct lq_request {
     uint32_t lease_ms;
     uint64_t owner;
     uint64_t token;
+    struct lq_claim claim;
 
     /* ---- Owned by the hub, which manages all client sessions. */
     bool is_open;      /* a waiting acquire that can be canceled; listed in `by_owner` */
@@ -55,6 +56,7 @@ struct lq_request {
     bool is_cancelled; /* a cancel is in progress */
     /* if the cancel succeeds, send no TIMEOUT response, because an ERROR frame follows */
     bool is_silent;
+    bool keeps_position; /* the client did not ask for the cancel, and may return with its claim */
     /* Selects the response to an acquire that was successfully canceled. LQ_REASON_NONE selects
      * TIMEOUT. Any other value selects a FAILED frame with that reason. */
     uint8_t cancel_reason;
@@ -97,7 +99,7 @@ struct lq_request {
 
 static inline bool lq_op_is_acquire(uint8_t op)
 {
-    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE;
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM;
 }
 
 static inline bool lq_op_renews_in_ms(uint8_t op)
@@ -138,6 +140,9 @@ lq_request_prefetch(const struct lq_request *request)
 /* Builds the command for `request`, which must not be a cancel. The command borrows the request's
  * key, value and name. The backend must set `origin` and `seq`. */
 struct lq_command lq_request_command(const struct lq_request *request);
+
+/* Builds the command that cancels a waiting acquire, like lq_request_command. */
+struct lq_command lq_request_cancel_command(const struct lq_request *request);
 
 /* Fills `request->found` for a WHO query. Call right after its command has been applied with
  * LQ_OUTCOME_WHO, before any other command. */

@@ -14,110 +14,6 @@
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
-#include <sodium/crypto_shorthash.h>
-#include <string.h>
-
-/* ---- The index that CANCEL uses to find a waiting acquire. Of several acquires with the same
- * connection, owner and key, only the oldest is in the hash map, and the others are in a list
- * attached to it. A client therefore cannot lengthen the hash chains by sending duplicates.
- *
- * Most acquires are answered long before any CANCEL arrives. The newest acquires therefore wait in
- * the list `hub->unindexed`, and are hashed only when a CANCEL arrives or that list is full. */
-
-/* Maximum length of `hub->unindexed`. Indexing that many acquires takes about a millisecond. */
-#define UNINDEXED_MAX 4096
-
-static uint64_t owner_hash(const struct lq_hub *hub, const struct lq_request *request)
-{
-    uint8_t bytes[2 * sizeof(uint64_t) + LQ_KEY_MAX];
-    uint64_t hash;
-    memcpy(bytes, &request->session->id, sizeof(uint64_t));
-    memcpy(bytes + sizeof(uint64_t), &request->owner, sizeof(uint64_t));
-    memcpy(bytes + 2 * sizeof(uint64_t), request->key, request->key_len);
-    (void)crypto_shorthash((unsigned char *)&hash, bytes, 2 * sizeof(uint64_t) + request->key_len,
-                           hub->options.secret);
-    return hash;
-}
-
-uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub)
-{
-    return owner_hash(hub, LQ_CONTAINER(node, const struct lq_request, by_owner));
-}
-
-/* Returns the oldest waiting acquire with the same session, owner and key as `wanted`, or NULL.
- * `hash` is the owner_hash of `wanted`. */
-static struct lq_request *find_open(const struct lq_hub *hub, const struct lq_request *wanted,
-                                    uint64_t hash)
-{
-    struct lq_map_node *node = lq_map_chain(&hub->by_owner, hash);
-    for (; node != NULL; node = node->next) {
-        struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_owner);
-        if (request->session == wanted->session && request->owner == wanted->owner &&
-            request->key_len == wanted->key_len &&
-            memcmp(request->key, wanted->key, wanted->key_len) == 0) {
-            return request;
-        }
-    }
-    return NULL;
-}
-
-static void remove_unindexed(struct lq_hub *hub, struct lq_request *request)
-{
-    lq_list_remove(&request->same_owner);
-    request->is_unindexed = false;
-    hub->n_unindexed--;
-}
-
-/* Moves the oldest acquires from `hub->unindexed` into the hash map, until `n_left` remain. */
-static void index_oldest(struct lq_hub *hub, size_t n_left)
-{
-    while (hub->n_unindexed > n_left) {
-        struct lq_request *request =
-            LQ_CONTAINER(hub->unindexed.next, struct lq_request, same_owner);
-        uint64_t hash = owner_hash(hub, request);
-        struct lq_request *first = find_open(hub, request, hash);
-        remove_unindexed(hub, request);
-        if (first != NULL) {
-            lq_list_append(&first->same_owner, &request->same_owner);
-        } else {
-            lq_map_insert(&hub->by_owner, &request->by_owner, hash);
-        }
-    }
-}
-
-static void list_by_owner(struct lq_hub *hub, struct lq_request *request)
-{
-    index_oldest(hub, UNINDEXED_MAX - 1);
-    lq_list_append(&hub->unindexed, &request->same_owner);
-    request->is_unindexed = true;
-    hub->n_unindexed++;
-}
-
-static void unlist_by_owner(struct lq_hub *hub, struct lq_request *request)
-{
-    struct lq_list *next = request->same_owner.next;
-    bool is_first = request->by_owner.link != NULL;
-    bool has_more = !lq_list_is_empty(&request->same_owner);
-    if (request->is_unindexed) {
-        remove_unindexed(hub, request);
-        return;
-    }
-    lq_list_remove(&request->same_owner);
-    if (is_first) {
-        lq_map_remove(&hub->by_owner, &request->by_owner);
-    }
-    if (is_first && has_more) {
-        lq_map_insert(&hub->by_owner, &LQ_CONTAINER(next, struct lq_request, same_owner)->by_owner,
-                      owner_hash(hub, request));
-    }
-}
-
-struct lq_request *lq_requests_find_waiting(struct lq_hub *hub, const struct lq_request *cancel)
-{
-    index_oldest(hub, 0);
-    return find_open(hub, cancel, owner_hash(hub, cancel));
-}
-
 /* ---- Responding. */
 
 static void end_wait(struct lq_hub *hub, struct lq_request *request)
@@ -132,7 +28,7 @@ static void close_request(struct lq_hub *hub, struct lq_request *request)
 {
     end_wait(hub, request);
     if (request->is_open) {
-        unlist_by_owner(hub, request);
+        lq_requests_unindex(hub, request);
         request->is_open = false;
     }
 }
@@ -178,6 +74,9 @@ static uint8_t answer_op(enum lq_answer_kind kind)
         return LQ_OP_EXTEND_ONLY;
     case LQ_ANSWER_NOT_HELD:
         return LQ_OP_NOT_HELD;
+    case LQ_ANSWER_ABANDONED:
+        return LQ_OP_ABANDON;
+    case LQ_ANSWER_SUPERSEDED:
     case LQ_ANSWER_BUSY:
     case LQ_ANSWER_FOUND:
     case LQ_ANSWER_OPEN:
@@ -198,7 +97,8 @@ static uint8_t answer_op(enum lq_answer_kind kind)
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
     bool supports_quarantine = request->op == LQ_OP_WHO || request->session->supports_level_3;
-    return kind == LQ_ANSWER_TOO_LONG                             ? LQ_REASON_RANGE
+    return kind == LQ_ANSWER_SUPERSEDED                           ? LQ_REASON_SUPERSEDED
+           : kind == LQ_ANSWER_TOO_LONG                           ? LQ_REASON_RANGE
            : kind == LQ_ANSWER_QUARANTINED && supports_quarantine ? LQ_REASON_QUARANTINE
                                                                   : LQ_REASON_NO_LEADER;
 }
@@ -261,7 +161,8 @@ static void on_open(struct lq_hub *hub, struct lq_request *request)
     }
     request->is_open = true;
     lq_deadlines_begin_exact(&hub->waits, &request->wait, hub->now_ms, request->wait_ms);
-    list_by_owner(hub, request);
+    lq_requests_index(hub, request);
+    lq_silence_track(request);
     if (request->session->state != LQ_SESSION_OPEN) {
         lq_list_remove(&request->in_session);
         lq_list_append(&request->session->requests, &request->in_session);
@@ -396,6 +297,8 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_TIMEOUT:
     case LQ_ANSWER_BUSY:
     case LQ_ANSWER_CANCELLED:
+    case LQ_ANSWER_SUPERSEDED:
+    case LQ_ANSWER_ABANDONED:
     case LQ_ANSWER_RELEASED:
     case LQ_ANSWER_RENEWED:
     case LQ_ANSWER_UNCHANGED:
@@ -431,7 +334,7 @@ void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
     end_wait(hub, request);
     /* Remove the acquire from the index, so that a second CANCEL with the same owner and key finds
      * the next acquire. */
-    unlist_by_owner(hub, request);
+    lq_requests_unindex(hub, request);
     request->is_open = false;
     hub->backend->ops->cancel(hub->backend, request);
     lq_requests_take_answers(hub);
@@ -482,6 +385,7 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
             bool should_fail_over = lq_session_should_fail_over(session);
             request->cancel_reason = should_fail_over ? LQ_REASON_STOPPING : LQ_REASON_NONE;
             request->is_silent = session->error != 0 && !should_fail_over;
+            request->keeps_position = true;
             lq_requests_cancel(session->hub, request);
         } else {
             lq_list_remove(&request->in_session);

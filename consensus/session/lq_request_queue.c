@@ -17,6 +17,7 @@ static enum lq_admission_kind kind_of(struct lq_hub *hub, const struct lq_reques
 {
     switch (request->op) {
     case LQ_OP_RELEASE:
+    case LQ_OP_ABANDON:
         return LQ_ADMIT_RELEASE;
     case LQ_OP_RENEW:
         return LQ_ADMIT_URGENT;

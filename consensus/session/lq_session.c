@@ -37,6 +37,7 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
     lq_list_init(&session->in_stalled);
     lq_list_init(&session->requests);
     lq_list_init(&session->cancelling);
+    lq_list_init(&session->silence.in_checks);
     lq_session_watches_init(session);
     lq_list_append(&hub->sessions, &session->in_hub);
     join_identity(session);
@@ -83,6 +84,34 @@ void lq_session_schedule_progress(struct lq_session *session)
     if (lq_list_is_empty(&session->in_progress)) {
         lq_list_append(&session->hub->progress, &session->in_progress);
     }
+}
+
+void lq_session_recheck_waits(struct lq_session *session)
+{
+    session->n_unchecked = session->n_pending;
+    lq_session_schedule_progress(session);
+}
+
+/* Checks at most `budget` requests, and returns the remaining budget. Each is moved to the end of the
+ * list, so the next call can continue at the front without a saved cursor. */
+static uint64_t check_waits(struct lq_session *session, uint64_t budget)
+{
+    for (; budget > 0 && session->n_unchecked > 0; budget--, session->n_unchecked--) {
+        struct lq_list *member = lq_list_take(&session->requests);
+        struct lq_request *request;
+        if (member == NULL) {
+            continue;
+        }
+        lq_list_append(&session->requests, member);
+        request = LQ_CONTAINER(member, struct lq_request, in_session);
+        if (lq_session_reauthorize_wait(session, request)) {
+            lq_silence_check_wait(request);
+        }
+    }
+    if (session->n_unchecked > 0) {
+        lq_session_schedule_progress(session);
+    }
+    return budget;
 }
 
 /* ---- Output. */
@@ -284,7 +313,7 @@ uint64_t lq_session_progress(struct lq_session *session, uint64_t budget)
     budget--;
     switch (session->state) {
     case LQ_SESSION_OPEN:
-        budget = lq_watches_check(session, lq_session_check_waits(session, budget));
+        budget = lq_watches_check(session, check_waits(session, budget));
         lq_session_resume(session);
         if (session->is_draining && session->n_pending == 0) {
             lq_session_end(session, LQ_WIRE_CERTIFICATE);
@@ -313,6 +342,7 @@ void lq_session_free(struct lq_session *session)
     lq_session_untouch(session);
     lq_session_watches_done(session);
     lq_list_remove(&session->in_progress);
+    lq_list_remove(&session->silence.in_checks);
     stop_stall_timer(session);
     lq_outbuf_done(&session->out, &session->hub->chunks);
     lq_session_free_carry(session);

@@ -54,6 +54,9 @@ void lq_session_set_client(struct lq_session *session, const char *known);
  * subject to the ACL. */
 void lq_session_set_names(struct lq_session *session, const char *names, const char *address);
 
+/* Declares that the client cannot ping while it waits, and has one request at a time, as over HTTP. */
+void lq_session_set_cannot_ping(struct lq_session *session);
+
 void *lq_session_link(const struct lq_session *session);
 
 /* Consumes up to LQ_READ_BYTES of input. Complete requests are queued for admission

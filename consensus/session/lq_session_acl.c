@@ -54,7 +54,7 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
         return false;
     }
     lq_session_report_denial(session, frame);
-    session->supports_failed = session->supports_failed || lq_op_needs_level_2(frame->op);
+    session->supports_failed = session->supports_failed || lq_op_level(frame->op) > 1;
     if (session->supports_failed) {
         lq_session_refuse_frame(session, frame, LQ_REASON_NO_RIGHT);
     } else if (frame->op == LQ_OP_ACQUIRE) {
@@ -74,8 +74,7 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
         lq_watches_recheck(session);
         if (session->state == LQ_SESSION_OPEN && session->n_pending > 0) {
-            session->n_unchecked = session->n_pending;
-            lq_session_schedule_progress(session);
+            lq_session_recheck_waits(session);
         }
     }
 }
@@ -87,30 +86,16 @@ static bool may_wait(const struct lq_request *request)
            (request->is_open || !lq_list_is_empty(&request->queued.in_arrived));
 }
 
-/* Each checked request is moved to the end of the list, so the next call can continue at the front
- * without a saved cursor. */
-uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
+bool lq_session_reauthorize_wait(struct lq_session *session, struct lq_request *request)
 {
-    for (; budget > 0 && session->n_unchecked > 0; budget--, session->n_unchecked--) {
-        struct lq_list *member = lq_list_take(&session->requests);
-        struct lq_request *request;
-        struct lq_need need;
-        if (member == NULL) {
-            continue;
-        }
-        lq_list_append(&session->requests, member);
-        request = LQ_CONTAINER(member, struct lq_request, in_session);
-        need = need_of(request->op, request->key, request->key_len);
-        if (may_wait(request) && !is_allowed(session, &need)) {
-            report_denial(session, &need);
-            request->cancel_reason = LQ_REASON_NO_RIGHT;
-            if (request->is_open) { /* otherwise lq_requests_execute rejects it */
-                lq_requests_cancel(session->hub, request);
-            }
-        }
+    struct lq_need need = need_of(request->op, request->key, request->key_len);
+    if (!may_wait(request) || is_allowed(session, &need)) {
+        return true;
     }
-    if (session->n_unchecked > 0) {
-        lq_session_schedule_progress(session);
+    report_denial(session, &need);
+    request->cancel_reason = LQ_REASON_NO_RIGHT;
+    if (request->is_open) { /* otherwise lq_requests_execute rejects it */
+        lq_requests_cancel(session->hub, request);
     }
-    return budget;
+    return false;
 }

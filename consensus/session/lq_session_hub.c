@@ -7,7 +7,8 @@
  * 3. Submit the last requests of ended sessions, then cancel their waiting acquires again. This
  *    comes before step 4 because the order of reading may differ from the order of arrival. These
  *    requests and the disconnect may have arrived before another client's release.
- * 4. Submit the other requests (lq_admission.h), and continue closing the sessions that are ending.
+ * 4. Submit the other requests (lq_admission.h), and continue closing the sessions that are ending
+ *    and withdrawing the waiters of silent clients.
  * 5. Time out the acquires whose wait has expired. This comes late, so that a grant wins over a
  *    timeout at the same instant.
  * 6. Run background work.
@@ -53,6 +54,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_admission_queue_init(&hub->orphan_queue, &hub->orphan_group);
     lq_list_init(&hub->stalled);
     lq_list_init(&hub->unindexed);
+    lq_list_init(&hub->silence_checks);
     lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
     lq_deadlines_init(&hub->waits);
     lq_heap_init(&hub->stalls);
@@ -206,6 +208,7 @@ void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
         budget = cancel_ended_waits(hub, budget);
     }
     lq_requests_submit(hub);
+    lq_silence_run_checks(hub);
     progress_sessions(hub, budget);
     if (may_cancel) {
         lq_requests_time_out(hub);
@@ -248,6 +251,7 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
     if (may_cancel) {
         deadline = lq_earlier(deadline, lq_deadlines_first_ms(&hub->waits));
     }
+    deadline = lq_earlier(deadline, lq_silence_deadline(hub));
     return lq_earlier(deadline, lq_heap_first_ms(&hub->stalls));
 }
 

@@ -24,6 +24,16 @@ enum lq_session_state {
     LQ_SESSION_GONE,     /* connection closed; freed once undelivered grants are released */
 };
 
+/* See lq_session_silence.c. */
+struct lq_session_silence {
+    struct lq_list
+        in_checks; /* in `hub->silence_checks` while the session may have a waiting claim */
+    uint64_t check_at_ms;
+    uint32_t n_checks; /* checks since the client's last input */
+    uint32_t limit_ms; /* no wait of the session ends after a shorter silence */
+    bool cannot_ping;
+};
+
 struct lq_session {
     struct lq_hub *hub;
     void *link;
@@ -54,7 +64,7 @@ struct lq_session {
     uint64_t n_pending;        /* length of `requests` plus `cancelling`; excludes CANCEL frames */
     uint64_t n_changes;        /* how many of `n_pending` are releases and renewals */
     /* Upper bound on the number of pending requests that have yet to be checked against a reloaded
-     * ACL. */
+     * ACL, or against the client's silence. */
     uint64_t n_unchecked;
     struct lq_admission_queue queue; /* requests that await admission */
     /* `queue.n`, plus one while a request is being submitted */
@@ -69,6 +79,7 @@ struct lq_session {
     struct lq_client_identity *identity; /* never NULL */
     struct lq_outbuf out;
     struct lq_session_watches watches;
+    struct lq_session_silence silence;
     uint64_t last_nonce; /* nonce of the latest PING; 0 before the first */
 };
 
@@ -108,6 +119,7 @@ struct lq_hub {
     struct lq_list unindexed; /* waiting acquires that are not in `by_owner` yet, oldest first */
     size_t n_unindexed;
     struct lq_deadlines waits;
+    struct lq_list silence_checks; /* sessions, in the order of their next check */
     /* newly stalled sessions, whose abort timeout is not running yet */
     struct lq_list stalled;
     struct lq_heap stalls;
@@ -120,12 +132,25 @@ struct lq_hub {
 
 /* ---- lq_request.c: creating and freeing requests. */
 
-/* Returns true if `op` requires feature level 2 or higher. A client that sends such a request
- * understands FAILED frames. */
-static inline bool lq_op_needs_level_2(uint8_t op)
+/* Returns the feature level that a request needs. A client that sends one above level 1 understands
+ * FAILED frames. */
+static inline uint8_t lq_op_level(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_WHO || op == LQ_OP_WATCH ||
-           lq_op_renews_in_ms(op);
+    switch (op) {
+    case LQ_OP_SHARE:
+    case LQ_OP_EXTEND:
+    case LQ_OP_WHO:
+        return 2;
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_VALUE:
+    case LQ_OP_WATCH:
+        return 3;
+    case LQ_OP_CLAIM:
+    case LQ_OP_ABANDON:
+        return LQ_CLAIM_LEVEL;
+    default:
+        return 1;
+    }
 }
 
 /* Validates a frame of level 2 or higher against the active feature level and the protocol's
@@ -138,7 +163,11 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
 
 void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 
-/* ---- lq_request_lifecycle.c: from a decoded frame to its response. */
+/* ---- lq_request_index.c: finding the waiting acquire that a CANCEL names. */
+
+/* These functions add a waiting acquire to the index, and remove it. */
+void lq_requests_index(struct lq_hub *hub, struct lq_request *request);
+void lq_requests_unindex(struct lq_hub *hub, struct lq_request *request);
 
 /* Hash function of `hub->by_owner`, which finds a waiting acquire by the owner id that its client
  * chose. */
@@ -146,6 +175,8 @@ uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 
 /* Returns the waiting acquire that the CANCEL request `cancel` names, or NULL. */
 struct lq_request *lq_requests_find_waiting(struct lq_hub *hub, const struct lq_request *cancel);
+
+/* ---- lq_request_lifecycle.c: from a decoded frame to its response. */
 
 /* Passes an admitted request to the backend, and collects the answers. May free `request`. */
 void lq_requests_execute(struct lq_hub *hub, struct lq_request *request);
@@ -242,6 +273,9 @@ void lq_session_abort(struct lq_session *session);
 /* Schedules a call to lq_session_progress in this event loop iteration or the next. */
 void lq_session_schedule_progress(struct lq_session *session);
 
+/* Schedules a check of the session's waiting acquires against the ACL and the client's silence. */
+void lq_session_recheck_waits(struct lq_session *session);
+
 /* Flags the session for the I/O layer's attention, so that lq_hub_take_touched returns it. */
 void lq_session_touch(struct lq_session *session);
 
@@ -293,9 +327,22 @@ void lq_session_report_denial(const struct lq_session *session, const struct lq_
  * first. */
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
 
-/* Cancels waiting acquires that a new ACL denies. Checks at most `budget` requests and returns the
- * remaining budget. */
-uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
+/* Cancels `request` if it is a waiting acquire that the ACL no longer allows, and then returns false.
+ * May free `request`. */
+bool lq_session_reauthorize_wait(struct lq_session *session, struct lq_request *request);
+
+/* ---- lq_session_silence.c: waiters with a claim whose client has stopped pinging. */
+
+/* Starts to track the client's silence for an acquire that has begun to wait, if it has a claim. */
+void lq_silence_track(const struct lq_request *request);
+
+/* Cancels `request` if it is a waiting claim whose client has been silent for too long. May free
+ * `request`. */
+void lq_silence_check_wait(struct lq_request *request);
+
+/* These functions check one batch of the sessions that are due, and return when the next is due. */
+void lq_silence_run_checks(struct lq_hub *hub);
+uint64_t lq_silence_deadline(const struct lq_hub *hub);
 
 /* ---- lq_session_readiness.c: status notifications and rejections. */
 

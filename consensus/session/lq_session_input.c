@@ -43,7 +43,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (hub->acl != NULL && !lq_session_is_authorized(session, frame)) {
         return lq_session_deny(session, frame);
     }
-    if (lq_op_needs_level_2(frame->op) && refuse_if_invalid(session, frame)) {
+    if (lq_op_level(frame->op) > 1 && refuse_if_invalid(session, frame)) {
         return true;
     }
     if (session->n_pending < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
@@ -207,6 +207,7 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
 {
     size_t used;
     LQ_CHECK(len <= LQ_READ_BYTES);
+    session->silence.n_checks = 0;
     if (session->state != LQ_SESSION_OPEN || session->is_held_back) {
         LQ_CHECK(!session->is_held_back || session->state != LQ_SESSION_OPEN);
         return;

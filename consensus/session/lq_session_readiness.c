@@ -110,6 +110,8 @@ static uint64_t request_id(const struct lq_frame *frame)
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
+    case LQ_OP_ABANDON:
     case LQ_OP_WATCH:
         return frame->owner;
     case LQ_OP_WHO:
