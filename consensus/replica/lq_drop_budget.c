@@ -15,7 +15,8 @@ void lq_drop_budget_init(struct lq_drop_budget *budget, const struct lq_table *t
 static bool may_drop(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_RELEASE || command->type == LQ_COMMAND_FORCE_RELEASE ||
-           command->type == LQ_COMMAND_CANCEL;
+           lq_command_is_cancel(command->type) || command->type == LQ_COMMAND_ABANDON ||
+           command->claim.attempt > 1;
 }
 
 bool lq_drop_budget_charge(struct lq_drop_budget *budget, const struct lq_command *command,
@@ -42,20 +43,12 @@ bool lq_drop_budget_charge(struct lq_drop_budget *budget, const struct lq_comman
 
 bool lq_drop_budget_needs_barrier(const struct lq_replica *replica, uint32_t node)
 {
-    const struct lq_lead *lead = &replica->lead;
     struct lq_origin_state origin;
-    uint64_t n_unapplied = 0; /* each of these commands may add a waiter */
     /* Below feature level 3, closing an origin drops all of its waiters. */
     if (lq_levels_in_log(replica) < 3 || !lq_table_origin(replica->table, node, &origin) ||
         !origin.is_open) {
         return false;
     }
-    for (size_t i = 0; i < lead->n_cursors; i++) {
-        const struct lq_cursor *cursor = &lead->cursors[i];
-        if (cursor->id.node == node && cursor->id.incarnation == origin.id.incarnation &&
-            cursor->last_seq > origin.last_seq) {
-            n_unapplied = cursor->last_seq - origin.last_seq;
-        }
-    }
-    return origin.n_waiters + n_unapplied > LQ_ENTRY_DROPS;
+    /* Each unapplied command may add a waiter. */
+    return origin.n_waiters + lq_lead_unapplied_commands(replica, &origin) > LQ_ENTRY_DROPS;
 }

@@ -359,8 +359,10 @@ static void add_segments(struct draft *draft)
 /* Handles an entry that libraft refused. Drops the queued commands, which the submitting nodes will
  * resend. Also clears the cache of the next sequence number expected from each node, so that these
  * numbers are read from the lock table again. */
-static void on_refused(struct lq_lead *lead)
+static void on_refused(struct lq_replica *replica)
 {
+    struct lq_lead *lead = &replica->lead;
+    lq_dead_origins_forget_closes(replica);
     lead->n_cursors = 0;
     while (!lq_list_is_empty(&lead->queue)) {
         drop_segment(lead);
@@ -380,7 +382,8 @@ static void fill(struct draft *draft, uint64_t time_ms)
     /* Every command without a value fits into an empty entry, even with the smallest journal segments. */
     LQ_CHECK(fits(draft, command_bytes(LQ_KEY_MAX, 0, 1)));
     add_controls(draft);
-    if (draft->needs_barrier || draft->replica->applied < lead->barrier_index) {
+    if (draft->needs_barrier || draft->replica->applied < lead->barrier_index ||
+        lq_dead_origins_block_commands(draft->replica)) {
         return;
     }
     lead->is_reserved = false;
@@ -416,7 +419,7 @@ void lq_lead_propose(struct lq_replica *replica)
         lq_entry_end(&lead->entry, &stamp);
     }
     if (!lq_engine_submit(replica->engine, LQ_ENTRY_COMMANDS, lead->entry.bytes, lead->entry.len)) {
-        on_refused(lead);
+        on_refused(replica);
         return;
     }
     lead->proposed = lq_raftlog_last(&replica->log).index;
@@ -446,7 +449,8 @@ uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
     uint64_t n_in_flight =
         lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
     uint64_t pause_ms = lead->pause_ms;
-    if (n_in_flight >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index) {
+    if (n_in_flight >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index ||
+        (lead->n_controls == 0 && lq_dead_origins_block_commands(replica))) {
         return LQ_NEVER;
     }
     if (n_in_flight >= LQ_INFLIGHT_MAX) {

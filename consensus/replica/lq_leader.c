@@ -60,6 +60,7 @@ void lq_lead_begin(struct lq_replica *replica)
     lq_lead_restart_pace(replica);
     lead->n_cursors = lead->n_controls = 0;
     lq_peer_rtt_begin(replica);
+    lq_dead_origins_forget_closes(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
         peer->received_loop = replica->loop_ms; /* start the peer's silence timeout now */
@@ -117,6 +118,21 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
         *cursor = (struct lq_cursor){.id = id, .last_seq = state.last_seq};
     }
     return cursor;
+}
+
+uint64_t lq_lead_unapplied_commands(const struct lq_replica *replica,
+                                    const struct lq_origin_state *origin)
+{
+    const struct lq_lead *lead = &replica->lead;
+    for (size_t i = 0; i < lead->n_cursors; i++) {
+        const struct lq_cursor *cursor = &lead->cursors[i];
+        if (cursor->id.node == origin->id.node &&
+            cursor->id.incarnation == origin->id.incarnation &&
+            cursor->last_seq > origin->last_seq) {
+            return cursor->last_seq - origin->last_seq;
+        }
+    }
+    return 0;
 }
 
 /* Returns whether `bytes` starts with a valid header for a segment (a batch of commands) submitted
@@ -329,17 +345,19 @@ void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id)
     }
 }
 
-void lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id)
+bool lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_origin_state state;
-    if (lq_table_origin(replica->table, id.node, &state) && state.is_open &&
-        state.id.incarnation == id.incarnation) {
-        if (queue_control(replica,
-                          (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id}) &&
-            id.node != replica->options.node) {
-            lq_effects_log_event(&replica->effects, LQ_NOTE_ORIGIN_DEAD, id.node, 0);
-        }
+    if (!lq_table_origin(replica->table, id.node, &state) || !state.is_open ||
+        state.id.incarnation != id.incarnation ||
+        !queue_control(replica,
+                       (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id})) {
+        return false;
     }
+    if (id.node != replica->options.node) {
+        lq_effects_log_event(&replica->effects, LQ_NOTE_ORIGIN_DEAD, id.node, 0);
+    }
+    return true;
 }
 
 /* ---- Sending outcomes to the nodes that submitted the commands. */

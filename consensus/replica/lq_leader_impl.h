@@ -28,7 +28,7 @@ void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 void lq_lead_request_resends(struct lq_replica *replica);
 
 /* Returns when the next entry may be proposed, or LQ_NEVER if earlier entries must be applied
- * first. */
+ * first, or a dead node's origin must be closed. */
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
 
 /* Proposes one log entry with as many commands as fit. These are queued client commands, and

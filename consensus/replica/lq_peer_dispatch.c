@@ -165,7 +165,7 @@ static bool receive_for_leader(struct lq_replica *replica, uint32_t node,
         lq_lead_open_origin(replica, id);
         return true;
     case LQ_MESSAGE_CLOSE:
-        lq_lead_close_origin(replica, id);
+        (void)lq_lead_close_origin(replica, id);
         return true;
     default:
         return message->term != replica->term ||

@@ -5,11 +5,6 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* After a peer refuses a connection, the leader waits this long before it treats the peer as dead.
- * It then revokes the peer's right to submit commands, which removes the peer's clients from all
- * wait queues. */
-#define REFUSED_MS 100
-
 /* ---- The peer list. */
 
 struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node)
@@ -194,6 +189,7 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
     peer->ready.len = peer->held.len = 0;
     peer->is_linked = true;
     peer->is_full = peer->is_refused = peer->has_received = false;
+    peer->has_restarted = peer->has_restarted || (peer->boot != 0 && hello->boot > peer->boot);
     peer->boot = hello->boot;
     peer->needs_boot_check = false;
     peer->level = hello->level;
@@ -281,22 +277,6 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
 
 /* ---- Timers. */
 
-/* On the leader, finds the nodes that are dead or have been silent for too long, and revokes their
- * right to submit commands. This also removes their clients from the wait queues. */
-static void watch_origins(struct lq_replica *replica)
-{
-    struct lq_origin_state origin = {0};
-    while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
-        bool is_other = origin.is_open && origin.id.node != replica->options.node;
-        struct lq_peer *peer = is_other ? lq_peer_get(replica, origin.id.node) : NULL;
-        if (peer != NULL &&
-            (replica->loop_ms >= peer->received_loop + replica->options.origin_timeout_ms ||
-             (peer->is_refused && replica->loop_ms >= peer->refused_loop + REFUSED_MS))) {
-            lq_lead_close_origin(replica, origin.id);
-        }
-    }
-}
-
 /* Returns why an established link must be closed, or NULL if it may stay open. Log entries that
  * arrive after a link was accepted can reveal that the peer should have been refused. */
 static const char *reason_to_unlink(const struct lq_replica *replica, const struct lq_peer *peer)
@@ -337,10 +317,6 @@ void lq_peers_iterate(struct lq_replica *replica)
             lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL,
                          false);
         }
-    }
-    if (replica->lead.is_ready && replica->loop_ms >= replica->watched_loop + REFUSED_MS / 2) {
-        replica->watched_loop = replica->loop_ms;
-        watch_origins(replica);
     }
 }
 

@@ -354,7 +354,7 @@ static void request_origin_change(struct lq_replica *replica)
     if (peer != NULL) {
         lq_peer_send(replica, peer, &message, NULL, NULL, false);
     } else if (proposer->is_open) {
-        lq_lead_close_origin(replica, proposer->id);
+        (void)lq_lead_close_origin(replica, proposer->id);
     } else {
         lq_lead_open_origin(replica, proposer->id);
     }

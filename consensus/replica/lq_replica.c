@@ -114,6 +114,7 @@ void lq_replica_iterate(struct lq_replica *replica)
     lq_fast_election_iterate(replica);
     lq_peers_iterate(replica);
     lq_apply(replica);
+    lq_dead_origins_iterate(replica);
     lq_change_iterate(replica);
     lq_lead_iterate(replica);
     lq_quarantine_iterate(replica);
@@ -199,6 +200,7 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
     deadline = lq_earlier(deadline, lq_quarantine_deadline(replica));
     deadline = lq_earlier(deadline, lq_fast_election_deadline(replica));
     deadline = lq_earlier(deadline, lq_peers_deadline(replica));
+    deadline = lq_earlier(deadline, lq_dead_origins_deadline(replica));
     deadline = lq_earlier(deadline, lq_lead_deadline(replica));
     deadline = lq_earlier(deadline, lq_proposer_deadline(replica));
     deadline = lq_earlier(deadline, lq_transfer_deadline(replica));

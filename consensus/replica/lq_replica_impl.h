@@ -58,9 +58,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
  * then. */
 void lq_peers_release_held(struct lq_replica *replica);
 
-/* Runs in every event loop iteration. Sends pings and rechecks the linked peers. The leader also
- * revokes a dead node's right to submit commands, which removes that node's waiters from the lock
- * table. */
+/* Runs in every event loop iteration. Sends pings and rechecks the linked peers. */
 void lq_peers_iterate(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
 
@@ -68,6 +66,19 @@ void lq_peers_free(struct lq_replica *replica);
 
 /* Returns whether a quorum of the voters in `members` is linked, counting this node. */
 bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_members *members);
+
+/* ---- lq_dead_origins.c */
+
+/* Runs in every event loop iteration. On the leader, closes the origins of dead and silent nodes. */
+void lq_dead_origins_iterate(struct lq_replica *replica);
+uint64_t lq_dead_origins_deadline(const struct lq_replica *replica);
+
+/* Returns whether the leader must propose only control commands, because any other could grant a lock
+ * to a waiter of a dead node. */
+bool lq_dead_origins_block_commands(const struct lq_replica *replica);
+
+/* Call this function if the closes that were queued may never reach the log. */
+void lq_dead_origins_forget_closes(struct lq_replica *replica);
 
 /* ---- lq_rollback_detection.c */
 
@@ -314,7 +325,13 @@ void lq_lead_end(struct lq_replica *replica);   /* called when this node steps d
  * invalid. */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
 void lq_lead_open_origin(struct lq_replica *replica, struct lq_origin_id id);
-void lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id);
+
+/* Returns true if it has queued the close of an open origin. */
+bool lq_lead_close_origin(struct lq_replica *replica, struct lq_origin_id id);
+
+/* Returns how many commands of `origin` the leader has accepted but not yet applied. */
+uint64_t lq_lead_unapplied_commands(const struct lq_replica *replica,
+                                    const struct lq_origin_state *origin);
 /* Queues a quarantine command. Returns false if it is already queued or cannot be queued now. */
 bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);

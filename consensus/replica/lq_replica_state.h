@@ -62,10 +62,11 @@ struct lq_peer {
     uint32_t node;
     bool is_linked;
     bool is_full;
-    bool is_refused;   /* the peer refused a TCP connection, so its process is dead */
-    bool is_new;       /* the peer's disk was empty, or had only the cluster's first log entry */
-    bool was_blank;    /* the peer reported an empty disk, other than at cluster creation */
-    bool has_received; /* a message has arrived on the current link */
+    bool is_refused;    /* the peer refused a TCP connection, so its process is probably dead */
+    bool has_restarted; /* the peer has connected with more than one boot number */
+    bool is_new;        /* the peer's disk was empty, or had only the cluster's first log entry */
+    bool was_blank;     /* the peer reported an empty disk, other than at cluster creation */
+    bool has_received;  /* a message has arrived on the current link */
     /* The peer must be checked for a disk rollback again, because one of its boot numbers has
      * entered the Raft log since the last check. */
     bool needs_boot_check;
@@ -87,8 +88,9 @@ struct lq_peer {
     uint64_t removed_sent_ms; /* when the peer was last told that it is no longer a member */
     uint64_t received_loop;   /* when the peer's last message arrived, in lq_replica.loop_ms */
     uint64_t refused_loop;
-    struct lq_buffer ready; /* messages that can be sent */
-    struct lq_buffer held;  /* messages that wait for the term and vote to be durable */
+    uint64_t closing_incarnation; /* the peer's dead origin that this leader is closing; 0: none */
+    struct lq_buffer ready;       /* messages that can be sent */
+    struct lq_buffer held;        /* messages that wait for the term and vote to be durable */
     /* Outcomes of the peer's commands that this leader has yet to send to the peer. */
     struct lq_message_outcome *outcomes;
     size_t n_outcomes, outcomes_cap;
