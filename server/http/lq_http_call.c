@@ -13,6 +13,8 @@
 #define HEX_DIGITS "0123456789abcdefABCDEF"
 #define BASE64     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
 
+#define UUID_LEN 36
+
 /* Hexadecimal digits of the instance ID in an event ID. */
 #define INSTANCE_DIGITS 16
 
@@ -166,6 +168,43 @@ static bool read_shorten(struct lq_http_call *call, const json_t *json,
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "shorten", "shorten must be true or false");
 }
 
+/* Accepts 32 hexadecimal digits, or a UUID, which has hyphens between groups of them. */
+static bool parse_claim(const char *text, size_t len, struct lq_claim *ret_claim)
+{
+    bool is_uuid =
+        len == UUID_LEN && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-';
+    size_t id_len = 0;
+    return (is_uuid || len == 2 * (size_t)LQ_CLAIM_ID_LEN) &&
+           sodium_hex2bin(ret_claim->id, sizeof ret_claim->id, text, len, "-", &id_len, NULL) ==
+               0 &&
+           id_len == sizeof ret_claim->id;
+}
+
+static bool read_claim(struct lq_http_call *call, const json_t *json,
+                       struct lq_http_error *ret_error)
+{
+    struct lq_claim *claim = &call->frame.claim;
+    claim->attempt = 1;
+    return (parse_claim(json_string_value(json), json_string_length(json), claim) &&
+            lq_claim_is_valid(claim)) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "claim",
+                        "claim must be a string of 32 random hexadecimal digits or a random UUID, "
+                        "new for each "
+                        "acquisition; openssl rand -hex 16 prints one");
+}
+
+static bool read_attempt(struct lq_http_call *call, const json_t *json,
+                         struct lq_http_error *ret_error)
+{
+    if (!lq_claim_is_set(&call->frame.claim)) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "claim",
+                            "attempt numbers the attempts of a claim, so it needs the field claim");
+    }
+    return get_integer(json, 1, UINT32_MAX, &call->frame.claim.attempt) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "attempt",
+                        "attempt must be an integer from 1 to %" PRIu32, UINT32_MAX);
+}
+
 /* ---- Bodies. */
 
 struct field {
@@ -175,10 +214,11 @@ struct field {
 };
 
 static const struct field acquire_fields[] = {
-    {"key", read_key, true},       {"lease_ms", read_lease, true},
-    {"wait_ms", read_wait, false}, {"limit", read_limit, false},
-    {"value", read_value, false},  {"value_base64", read_value_base64, false},
-    {"name", read_name, false},    {NULL, NULL, false}};
+    {"key", read_key, true},          {"lease_ms", read_lease, true},
+    {"wait_ms", read_wait, false},    {"limit", read_limit, false},
+    {"value", read_value, false},     {"value_base64", read_value_base64, false},
+    {"name", read_name, false},       {"claim", read_claim, false},
+    {"attempt", read_attempt, false}, {NULL, NULL, false}};
 static const struct field renew_fields[] = {{"key", read_key, true},
                                             {"token", read_token, true},
                                             {"lease_ms", read_lease, false},
@@ -186,6 +226,10 @@ static const struct field renew_fields[] = {{"key", read_key, true},
                                             {NULL, NULL, false}};
 static const struct field release_fields[] = {
     {"key", read_key, true}, {"token", read_token, true}, {NULL, NULL, false}};
+static const struct field abandon_fields[] = {{"key", read_key, true},
+                                              {"claim", read_claim, true},
+                                              {"attempt", read_attempt, false},
+                                              {NULL, NULL, false}};
 
 /* `error` has the position after the second occurrence of the name. */
 static bool reject_syntax(const struct field *fields, const char *body, const json_error_t *error,
@@ -257,6 +301,10 @@ static const struct field *begin_body(struct lq_http_call *call)
                                         .key = call->key};
         return renew_fields;
     }
+    if (call->operation == LQ_HTTP_ABANDON) {
+        call->frame = (struct lq_frame){.op = LQ_OP_ABANDON, .key = call->key};
+        return abandon_fields;
+    }
     LQ_CHECK(call->operation == LQ_HTTP_RELEASE);
     call->frame = (struct lq_frame){.op = LQ_OP_RELEASE, .key = call->key};
     return release_fields;
@@ -276,7 +324,9 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
     bool is_valid = object != NULL ? read_fields(call, fields, object, ret_error)
                                    : reject_syntax(fields, body + skip, &error, ret_error);
     json_decref(object);
-    if (call->frame.value_len > 0) {
+    if (call->operation == LQ_HTTP_ACQUIRE && lq_claim_is_set(&call->frame.claim)) {
+        call->frame.op = LQ_OP_CLAIM;
+    } else if (call->frame.value_len > 0) {
         call->frame.op = LQ_OP_VALUE;
     }
     return is_valid;

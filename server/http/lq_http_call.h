@@ -10,6 +10,7 @@ enum lq_http_operation {
     LQ_HTTP_ACQUIRE,
     LQ_HTTP_RENEW,
     LQ_HTTP_RELEASE,
+    LQ_HTTP_ABANDON,
     LQ_HTTP_HOLDERS,
     LQ_HTTP_WATCH,
     LQ_HTTP_OPENAPI,

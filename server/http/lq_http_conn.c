@@ -216,7 +216,7 @@ static bool is_waiting(const struct lq_http_conn *conn)
 void lq_http_conn_hangup(struct lq_http_conn *conn, uint64_t now_ms)
 {
     if (!conn->is_half_closed && conn->phase == LQ_HTTP_PENDING) {
-        conn->exchange.is_abandoned = now_ms >= conn->exchange.started_ms + LQ_HTTP_HALF_CLOSE_MS;
+        conn->exchange.has_left = now_ms >= conn->exchange.started_ms + LQ_HTTP_HALF_CLOSE_MS;
     }
     conn->is_half_closed = true;
     if (is_waiting(conn)) {

@@ -53,9 +53,10 @@ struct lq_http_exchange {
     enum lq_http_operation operation;
     uint64_t started_ms;
     uint32_t lease_ms;
-    bool may_wait;     /* a watch, or an acquire with a wait */
-    bool may_shorten;  /* a renewal that is not extend-only */
-    bool is_abandoned; /* the client has given up; see LQ_HTTP_HALF_CLOSE_MS */
+    bool may_wait;    /* a watch, or an acquire with a wait */
+    bool may_shorten; /* a renewal that is not extend-only */
+    bool has_claim;   /* an acquire with a claim */
+    bool has_left;    /* the client has given up; see LQ_HTTP_HALF_CLOSE_MS */
     bool is_head, is_http_1_0, keeps_alive;
     struct lq_http_event_id last_event; /* the latest that the client has */
 };

@@ -4,6 +4,9 @@
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
 
+#define NEXT_ATTEMPT                                                                               \
+    "do not assume that you hold the lock: send the next attempt of the claim, or abandon it"
+
 static bool is_query(const struct lq_http_conn *conn)
 {
     return conn->exchange.operation == LQ_HTTP_HOLDERS || conn->exchange.operation == LQ_HTTP_WATCH;
@@ -63,6 +66,10 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                             "the cluster's feature level %d is too low for this request: upgrade "
                             "all nodes and raise it; see loquet status",
                             http->backend->level);
+    case LQ_REASON_SUPERSEDED: /* a copy of this request may have been granted */
+        return lq_http_fail(
+            ret_error, LQ_HTTP_UNKNOWN, "",
+            "this attempt was already received, superseded or abandoned; " NEXT_ATTEMPT);
     case LQ_REASON_NO_LEADER:
         return fail_unavailable("no_leader", "this node has no leader", ret_error);
     case LQ_REASON_STOPPING:
@@ -146,6 +153,7 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_ABANDON:
         lq_http_respond_done(conn, frame);
         break;
     case LQ_OP_NOT_HELD:
@@ -176,7 +184,7 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
 static const char *advice_on_unknown(const struct lq_http_exchange *exchange)
 {
     if (exchange->operation == LQ_HTTP_ACQUIRE) {
-        return "do not assume that you hold the lock";
+        return exchange->has_claim ? NEXT_ATTEMPT : "do not assume that you hold the lock";
     }
     return exchange->may_shorten ? "it may still shorten the lease, even after a later renewal"
                                  : "it is safe to send it again";
@@ -225,7 +233,7 @@ void lq_http_take_outcome(struct lq_http_conn *conn)
     struct lq_frame frame;
     size_t len;
     while (conn->out.len == 0 && (len = lq_http_session_peek(conn, &frame)) > 0) {
-        if (frame.op == LQ_OP_ACQUIRE && conn->exchange.is_abandoned) {
+        if (frame.op == LQ_OP_ACQUIRE && conn->exchange.has_left) {
             /* A write to the closed socket would succeed, and leave the lock without an owner. */
             conn->phase = LQ_HTTP_CLOSING;
             return;

@@ -90,9 +90,13 @@ void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *fram
 {
     struct lq_buffer *body = &conn->http->scratch;
     body->len = 0;
-    add(body, "{\"token\":\"");
-    add_number(body, frame->token, 10, 1);
-    add(body, "\",\"key\":");
+    if (frame->op == LQ_OP_ABANDON) {
+        add(body, "{\"key\":");
+    } else {
+        add(body, "{\"token\":\"");
+        add_number(body, frame->token, 10, 1);
+        add(body, "\",\"key\":");
+    }
     lq_http_json_dump(lq_http_json_key(frame), body);
     if (conn->exchange.lease_ms > 0) {
         add(body, ",\"lease_ms\":");

@@ -15,10 +15,10 @@ struct route {
 };
 
 static const struct route routes[] = {
-    {"/v1/acquire", LQ_HTTP_ACQUIRE, true}, {"/v1/renew", LQ_HTTP_RENEW, true},
-    {"/v1/release", LQ_HTTP_RELEASE, true}, {"/v1/holders", LQ_HTTP_HOLDERS, false},
-    {"/v1/watch", LQ_HTTP_WATCH, false},    {"/v1/openapi.json", LQ_HTTP_OPENAPI, false},
-    {"/readyz", LQ_HTTP_READY, false},
+    {"/v1/acquire", LQ_HTTP_ACQUIRE, true},       {"/v1/renew", LQ_HTTP_RENEW, true},
+    {"/v1/release", LQ_HTTP_RELEASE, true},       {"/v1/abandon", LQ_HTTP_ABANDON, true},
+    {"/v1/holders", LQ_HTTP_HOLDERS, false},      {"/v1/watch", LQ_HTTP_WATCH, false},
+    {"/v1/openapi.json", LQ_HTTP_OPENAPI, false}, {"/readyz", LQ_HTTP_READY, false},
 };
 
 /* The parts of a request target. */
@@ -145,7 +145,7 @@ static bool check_route(const struct route *route, const char *method,
     if (route == NULL) {
         return lq_http_fail(ret_error, LQ_HTTP_NOT_FOUND, "",
                             "unknown path; this port has /v1/acquire, /v1/renew, /v1/release, "
-                            "/v1/holders, /v1/watch, /v1/openapi.json and /readyz");
+                            "/v1/abandon, /v1/holders, /v1/watch, /v1/openapi.json and /readyz");
     }
     if (route->is_post ? strcmp(method, "POST") == 0
                        : strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) {
@@ -227,6 +227,7 @@ static void submit(struct lq_http_conn *conn, const struct lq_http_call *call)
     conn->exchange.lease_ms = call->frame.lease_ms;
     conn->exchange.may_wait = call->frame.wait_ms > 0 || call->operation == LQ_HTTP_WATCH;
     conn->exchange.may_shorten = call->frame.op == LQ_OP_EXTEND;
+    conn->exchange.has_claim = call->frame.op == LQ_OP_CLAIM;
     conn->phase = LQ_HTTP_PENDING;
     conn->is_proven = true;
     lq_http_session_send(conn, &call->frame);

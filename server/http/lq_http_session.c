@@ -40,6 +40,7 @@ static bool open_session(struct lq_http_conn *conn, const char *name)
         memcpy(conn->bearer->name, name, strlen(name));
     }
     conn->session = lq_session_new(conn->http->hub, conn->link);
+    lq_session_set_cannot_ping(conn->session);
     if (lq_http_conn_names(conn) != NULL) {
         lq_session_set_names(conn->session, lq_http_conn_names(conn), conn->address);
     } else {
