@@ -143,3 +143,18 @@ class Frames(CliCase):
             outcome = self.loquet("run", "--keep-at-least", 60, "k", "--endpoints", server.endpoint, "true")
         self.assertEqual(outcome, (0, "", ""))
         self.assertLess(time.monotonic() - began, SLACK)
+
+    def test_an_outage_within_the_minimum_does_not_end_the_command(self):
+        """A confirmed renewal covers the rest of the minimum, which is longer than --lease."""
+
+        def script(peer):
+            if server.ops() == "":
+                peer.grant(peer.request())
+                peer.answer("K", peer.request())
+            peer.idle()
+
+        with FakeServer(script) as server:
+            words = ("--keep-at-least", 60, "--lease", 1, "--endpoints", server.endpoint)
+            status, out, _ = self.loquet("run", *words, "k", "--", "sh", "-c", "sleep 2; echo done")
+        self.assertEqual((status, out), (0, "done\n"))
+        self.assertRegex(server.ops(), "^AKK+$")

@@ -4,7 +4,7 @@ import pathlib
 import struct
 import time
 
-from pagecase import Keys, PageCase
+from pagecase import LONG_MS, Keys, PageCase
 from proxy import PATH, Proxy
 
 import lqwire
