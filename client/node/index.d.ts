@@ -319,7 +319,7 @@ export class BusyError extends LoquetError { readonly code: 'LOQUET_BUSY'; }
 export class UnavailableError extends LoquetError { readonly code: 'LOQUET_UNAVAILABLE'; }
 /**
  * The request was sent, but no response arrived in time. After an acquire, do not start the work. It is safe to try
- * again.
+ * again. From feature level 4, the client abandons the attempt in the background, so that it does not block the key.
  */
 export class UnknownError extends LoquetError { readonly code: 'LOQUET_UNKNOWN'; }
 /** The request was not executed because the client's certificate lacks the required permission. */

@@ -26,8 +26,8 @@ export interface FakeHolder {
 }
 
 /**
- * An in-memory lock service with FIFO queues, limits, increasing tokens, leases, values and watches. It opens no
- * socket.
+ * An in-memory lock service with FIFO queues, limits, increasing tokens, leases, claims, values and watches. It opens
+ * no socket.
  *
  * It needs no timer to respond. If a test advances fake timers, waits time out and leases expire accordingly, except that
  * a lock that is renewed automatically stays held while the server is available.
@@ -49,6 +49,11 @@ export class FakeServer {
   setAvailable(available: boolean): void;
   /** Makes the next acquire fail with a `BusyError` or an `UnknownError`, without being granted. Calls accumulate. */
   failNextAcquire(outcome: 'busy' | 'unknown'): void;
+  /**
+   * Executes the next acquire, but loses its response. As with a real server, a waiting call continues, and one without
+   * a wait fails with an `UnknownError` and abandons its attempt. Calls accumulate.
+   */
+  loseNextResponse(): void;
   /** Lists the holders of a key, oldest first, or those of all keys. */
   holders(key?: string): FakeHolder[];
   /** Returns the number of acquires that are queued for a key. */

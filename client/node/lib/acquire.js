@@ -1,21 +1,25 @@
-// Performs one acquire according to the client rules in docs/protocol.md. An acquire is resent only if a server
-// reported that it was not executed. A grant that is not returned to the caller is released.
+// Performs one acquire according to the client rules in docs/protocol.md. A grant that is not returned to the caller is
+// released.
+//
+// A call makes one attempt at a time. At feature level 4 its attempts share a claim, so a waiting call can supersede one
+// whose outcome is unknown. From then on the call ends granted or unknown, and in the second case abandons the claim.
 'use strict';
 
 const { randomBytes } = require('./builtins').builtins().crypto;
-const { anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy } = require('./idempotent');
+const { abandon, anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy } = require('./idempotent');
 const { BusyError, UnknownError } = require('./errors');
 const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
-const { LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS } = require('./limits');
+const { BACKOFF_MAX_MS, LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
 const { Lock, endOfLease } = require('./lock');
 const { Request } = require('./request');
-const { now, stalledTime } = require('./time');
+const { Backoff, now, pause, stalledTime } = require('./time');
 const { acquireFrame, renewFrame } = require('./wire');
 
 /** @import {Connection} from './connection' */
 
 let lastOwner = randomBytes(8).readBigUInt64BE() >> 1n;
+const newOwner = () => ++lastOwner;
 
 class Acquisition {
   /** @type {Connection | undefined} the connection used by the last attempt */ connection;
@@ -29,6 +33,9 @@ class Acquisition {
   #isLong;
   /** Whether an unanswered renewal may still be executed and shorten the lease. */
   #mayShorten = false;
+  /** When a working connection last ended an attempt. */
+  #requeuedAt = -Infinity;
+  /** @type {Backoff | undefined} */ #backoff;
 
   /** @param {import('./pool').Pool} pool @param {import('./arguments').AcquireParams} params */
   constructor(pool, params) {
@@ -58,17 +65,11 @@ class Acquisition {
   }
 
   async #acquire() {
-    const { key, lease } = this.#params;
+    const { lease } = this.#params;
     this.#throwIfAborted();
     if (this.#isLong) await this.#checkLength();
     const { response, sentAt } = await this.#requestGrant();
-    // Trust a timeout or busy response, however late it arrives (the "timeout and busy are definite" rule).
-    if (response.op !== 'A') {
-      this.#throwIfAborted();
-      if (response.op === 'T') return null;
-      const limit = response.op === 'F' ? `: ${failures.LIMITS.get(response.reason)}` : '';
-      throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is at a resource limit${limit}`, { key });
-    }
+    if (response.op !== 'A') return null;
     try {
       if (this.#params.wait > 0 && this.#params.renew) this.#pool.prepareForRenewals();
       this.#throwIfLate(Infinity);
@@ -116,10 +117,29 @@ class Acquisition {
     return stalled > (now() - this.#startedAt) / 2 ? failures.blocked(stalled) : '';
   }
 
-  /** @param {{failure: import('./failures').Failure, uncertain?: boolean}} outcome */
+  /**
+   * Returns the error of the call. No later outcome makes an unknown attempt definite.
+   * @param {{failure: import('./failures').Failure, uncertain?: boolean}} outcome
+   */
   #errorOf({ failure, uncertain }) {
-    const text = (failure.silent && this.#stall()) || failure.text;
-    return errorOf(this.#params.key, 'acquired', { failure: { ...failure, text }, uncertain });
+    const earlier = this.#request?.claim?.unknown;
+    let text = (failure.silent && this.#stall()) || failure.text;
+    if (earlier && earlier.text !== failure.text) text = `${earlier.text}; ${text}`;
+    if (earlier) text += '; the client is abandoning the attempt';
+    return errorOf(this.#params.key, 'acquired', { failure: { ...failure, text }, uncertain: uncertain || !!earlier });
+  }
+
+  /**
+   * Returns the lease of an attempt. A long lease is acquired as a short one, and extended after the grant (the "start with
+   * a short lease" rule).
+   */
+  get #firstLease() {
+    return this.#isLong ? LEASE_FIRST_MS : this.#params.lease;
+  }
+
+  /** @param {import('./claim').Claim} claim */
+  #abandonInBackground(claim) {
+    this.#pool.track(abandon(this.#pool, claim, { key: this.#params.key, lease: this.#firstLease, newOwner }));
   }
 
   /** @param {bigint} token */
@@ -140,40 +160,81 @@ class Acquisition {
     if (failure) throw this.#errorOf({ failure });
   }
 
+  /** Makes attempts until the response is a grant or a definite timeout. */
   async #requestGrant() {
-    const { key, wait, limit, value } = this.#params;
-    // If the caller wants a long lease, acquire with a short one and extend it after the grant (the "start with a short
-    // lease" rule).
-    const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease;
     const mayRetry = retryPolicy(this.#pool);
-    for (;;) {
-      const owner = ++lastOwner;
-      const request = new Request(
-        // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
-        (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit, value }),
-        this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
-      this.#request = request;
-      this.#pool.submit(request);
-      await request.until(this.#deadline, this.#signals);
-      this.connection = request.connection;
-      const outcome = request.outcome ?? await this.#cancel(request, owner);
-      if (outcome.response) return { response: outcome.response, sentAt: request.sentAt };
-      this.#throwIfAborted();
-      if (outcome.failure === failures.INSTANCE_CONFLICT) {
-        await this.#checkInstances();
-        continue;
+    try {
+      for (;;) {
+        const owner = newOwner();
+        const request = this.#submit(owner);
+        await request.until(this.#deadline, this.#signals);
+        this.connection = request.connection;
+        const outcome = request.outcome ?? await this.#cancel(request, owner);
+        if (outcome.response) return { response: this.#checkResponse(outcome.response), sentAt: request.sentAt };
+        const claim = request.frame?.op === 'Q' ? request.claim : undefined;
+        if (claim && request.outcome?.uncertain) claim.unknown = outcome.failure;
+        this.#throwIfAborted();
+        if (outcome.failure === failures.INSTANCE_CONFLICT) {
+          await this.#checkInstances();
+          continue;
+        }
+        // Only a claim may follow an acquire that may have been executed (the "never resend an acquire" and "supersede
+        // an unknown attempt" rules). Retry a non-waiting acquire only if it was never sent (the "prefer a ready server"
+        // rule).
+        const mustNotResend = (outcome.uncertain && !claim) || (this.#params.wait === 0 && !outcome.failure.unsent);
+        if (mustNotResend || !mayRetry(request, outcome.failure)) throw this.#errorOf(outcome);
+        if (request.connection?.usable) await this.#slowDown();
       }
-      // Do not retry an acquire that may have been executed (the "never resend an acquire" rule). Retry a non-waiting
-      // acquire only if it was never sent (the "prefer a ready server" rule).
-      const mustNotResend = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
-      if (mustNotResend || !mayRetry(request, outcome.failure)) throw this.#errorOf(outcome);
+    } catch (error) {
+      if (this.#request?.claim?.unknown) this.#abandonInBackground(this.#request.claim);
+      throw error;
     }
+  }
+
+  /** @param {bigint} owner */
+  #submit(owner) {
+    const { key, wait, limit, value } = this.#params;
+    const lease = this.#firstLease;
+    const request = new Request(
+      // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
+      (time, level) => acquireFrame(key, owner,
+        { wait: Math.min(wait, this.#deadline - time), lease, limit, value }, level),
+      this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
+    request.claim = this.#request?.claim;
+    this.#request = request;
+    this.#pool.submit(request);
+    return request;
+  }
+
+  /**
+   * Returns a grant or a definite timeout, however late it is (the "timeout and busy are definite" rule), or else throws.
+   * @param {import('./wire').Response} response
+   */
+  #checkResponse(response) {
+    if (response.op === 'A') return response;
+    this.#throwIfAborted();
+    if (response.op === 'T' && !this.#request?.claim?.unknown) return response;
+    const limit = response.op === 'F' ? `: ${failures.LIMITS.get(response.reason)}` : '';
+    const text = response.op === 'T' ? 'the wait then timed out'
+      : `${this.connection?.label} is at a resource limit${limit}`;
+    throw this.#errorOf({ failure: { type: BusyError, retry: 'never', text } });
+  }
+
+  /** The pool backs off only from servers that have failed, so one that ends every attempt would be flooded. */
+  async #slowDown() {
+    if (now() < this.#requeuedAt + BACKOFF_MAX_MS) {
+      this.#backoff ??= new Backoff();
+      const ms = Math.min(this.#backoff.next(), Math.max(0, this.#deadline - now()));
+      await pause(ms, this.#signals, { keepsProcess: true });
+      this.#throwIfAborted();
+    }
+    this.#requeuedAt = now();
   }
 
   async #checkInstances() {
     const failure = await checkInstances(this.#pool, () => now() >= this.#deadline || anyAborted(this.#signals));
     this.#throwIfAborted();
-    if (failure) throw errorOf(this.#params.key, 'acquired', { failure });
+    if (failure) throw this.#errorOf({ failure });
   }
 
   /**
@@ -202,7 +263,18 @@ class Acquisition {
    * @param {Connection} connection
    */
   async #cleanUp(request, connection) {
-    await request.until(request.kind === 'wait' ? now() + MARGIN_MS : this.#deadline);
+    const giveUpAt = request.kind === 'wait' ? now() + MARGIN_MS : this.#deadline;
+    const { claim } = request;
+    // An abandon works through any server, and closing the client leaves little time for it.
+    if (claim && request.frame?.op === 'Q' && !claim.unknown) {
+      await request.until(now() + RESPONSE_MIN_MS);
+      if (!request.outcome) this.#pool.leave(connection.server);
+      if (!request.outcome || request.outcome.uncertain) {
+        claim.unknown = failures.timedOut(connection.label);
+        this.#abandonInBackground(claim);
+      }
+    }
+    await request.until(giveUpAt);
     request.onSettled = () => {
       if (request.outcome?.response?.op === 'A') this.#releaseInBackground(request.outcome.response.token);
     };

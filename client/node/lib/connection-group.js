@@ -97,8 +97,9 @@ class ConnectionGroup {
    * Returns how many more connections to `server` the queued requests need.
    * @param {import('./server-selection').Server} server
    * @param {boolean} confirmed whether the server is known to be ready
+   * @param {boolean} needsOne whether a connection is needed even if nothing is queued
    */
-  missingConnections(server, confirmed) {
+  missingConnections(server, confirmed, needsOne) {
     const all = [...this.connections];
     const opening = all.filter((other) => other.state === 'opening' && other.server === server).length;
     const usable = this.usable();
@@ -107,7 +108,7 @@ class ConnectionGroup {
     const wanted = Math.min(Math.ceil((this.queue.size - room) / WAITS_MAX), confirmed ? DIALS_MAX : 1);
     // Retired connections count toward the limit, but must not leave the group without any connection.
     const allowed = Math.max(WAIT_CONNECTIONS_MAX - all.length, opening + usable.length > 0 ? 0 : 1);
-    return Math.min(wanted - opening, allowed);
+    return Math.min(Math.max(wanted, Number(needsOne)) - opening, allowed);
   }
 
   /** @param {Connection[]} connections @param {number} time */

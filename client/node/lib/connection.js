@@ -15,6 +15,7 @@
 'use strict';
 
 const { buffer: { Buffer }, net } = require('./builtins').builtins();
+const { Claim, ClaimSource } = require('./claim');
 const failures = require('./failures');
 const limits = require('./limits');
 const { withRealTicks } = require('./real-timers');
@@ -58,6 +59,8 @@ class Connection {
   established = false;
   hasResponded = false;
   receivedAt = 0;
+  writtenAt = 0;
+  level = 0;
   /** @type {Set<Request>} sent requests that a caller is still waiting for */ awaited = new Set();
 
   /**
@@ -69,7 +72,11 @@ class Connection {
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#watchOpening()));
-  #level = 0;
+  #claims = new ClaimSource();
+  /** How long a ping may be unanswered before a waiting claim is in doubt. */
+  #pongTimeout = limits.DOUBT_MS;
+  /** The running time since which the server has reported that it is not ready. */
+  #notReadySince = Infinity;
   /** @type {wire.Frame | undefined} the unanswered request that asks why the server is not ready */ #reasonQuery;
   #quietSince = 0;
   /** @type {number | undefined} when a ping or the probe was sent, unless something has been received since */ #pingedAt;
@@ -130,6 +137,16 @@ class Connection {
     return this.awaited.size > 0 || this.#watches.size > 0;
   }
 
+  get hasWaitingClaim() {
+    for (const { kind, frame } of this.awaited) if (kind === 'wait' && frame?.op === 'Q') return true;
+    return false;
+  }
+
+  /** The running time at which a waiting claim should look for another connection. */
+  get doubtfulAt() {
+    return Math.min((this.#pingedAt ?? Infinity) + this.#pongTimeout, this.#notReadySince + limits.DOUBT_MS);
+  }
+
   get isVerifying() {
     return this.established && this.attemptStart !== undefined;
   }
@@ -166,24 +183,19 @@ class Connection {
    * @param {number} time the current time
    */
   put(request, time) {
-    const frame = request.render(time, this.#level);
+    const frame = request.render(time, this.level);
     request.frame = frame;
     request.connection = this;
     request.sentAt = time;
     request.sentAtRunning = runningTime(time);
-    if (!this.hasInfo && 'SLW'.includes(frame.op)) {
-      request.settle({ failure: failures.tooOld(this.label) });
+    const failure = request.claim?.obstacle(this) ?? this.#whyNotSend(frame);
+    if (failure) {
+      request.settle({ failure });
       return;
     }
-    if (this.#level < 3 && 'VO'.includes(frame.op)) {
-      this.#pool.onLevel(this.#level);
-      request.settle({ failure: failures.belowLevel3(this.label) });
-      return;
-    }
-    if ('ASV'.includes(frame.op) && this.#pool.hasConflict()) {
-      request.settle({ failure: failures.INSTANCE_CONFLICT });
-      return;
-    }
+    if (frame.op === 'Q') this.#startAttempt(request, time);
+    if (frame.op === 'Q' || frame.op === 'Z') request.claim?.fillIn(frame);
+    this.writtenAt = time;
     if (!this.#isBusy) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
     this.#unwritten.push(wire.encode(frame));
@@ -197,6 +209,28 @@ class Connection {
     else this.#unanswered.set(frame.id, [{ frame, request }]);
   }
 
+  /** @param {wire.Frame} frame @returns {Failure | undefined} */
+  #whyNotSend({ op }) {
+    if (!this.hasInfo && 'SLW'.includes(op)) return failures.tooOld(this.label);
+    if (this.level < 3 && 'VO'.includes(op)) {
+      this.#pool.onLevel(this.level);
+      return failures.belowLevel3(this.label);
+    }
+    return wire.ACQUIRES.includes(op) && this.#pool.hasConflict() ? failures.INSTANCE_CONFLICT : undefined;
+  }
+
+  /**
+   * Makes an acquire the next attempt of its claim (the "claim each acquisition" rule).
+   * @param {Request} request
+   * @param {number} time
+   */
+  #startAttempt(request, time) {
+    request.claim ??= new Claim(this.#claims.draw(), this);
+    request.claim.attempt++;
+    request.claim.connection = this;
+    if (request.kind === 'wait') this.#pool.monitor.onWait(time);
+  }
+
   flush() {
     const frames = this.#unwritten.splice(0);
     if (frames.length > 0) this.#socket.write(frames.length === 1 ? frames[0] : Buffer.concat(frames));
@@ -207,13 +241,14 @@ class Connection {
    * @param {wire.Frame} frame
    */
   write(frame) {
+    this.writtenAt = now();
     if (this.state !== 'closed') this.#socket.write(wire.encode(frame));
   }
 
-  /** Sends a ping unless one is unanswered, and returns the running time at which it was sent. */
-  ping() {
-    if (this.#pingedAt === undefined) {
-      this.#pingedAt = runningTime();
+  /** Sends a ping if none is unanswered or `again` is set. Returns the running time of the oldest unanswered one. */
+  ping({ again = false } = {}) {
+    if (this.#pingedAt === undefined || again) {
+      this.#pingedAt ??= runningTime();
       this.write({ op: 'P', id: PING, text: '' });
     }
     return this.#pingedAt;
@@ -327,6 +362,7 @@ class Connection {
       }
     }
     this.#unread = at < bytes.length ? bytes.subarray(at) : undefined;
+    this.#pool.monitor.onInput(this.receivedAt);
     this.#closeIfDone();
   }
 
@@ -339,14 +375,15 @@ class Connection {
     } else if (frame.op === 'I') {
       const changed = this.ready !== (frame.ready !== 0);
       this.hasInfo = true;
-      this.#level = frame.level;
+      this.level = frame.level;
       this.ready = frame.ready !== 0;
+      this.#notReadySince = this.ready ? Infinity : Math.min(this.#notReadySince, this.#quietSince);
       if (frame.ready === READY_EXPIRED && this.established) {
         this.retire();
         this.#pool.dispatchSoon();
       }
       if (changed && this.state === 'open') this.#reportState();
-      else if (this.usable) this.#pool.onLevel(this.#level);
+      else if (this.usable) this.#pool.onLevel(this.level);
     } else if (frame.op === 'D') {
       this.instance = frame.id;
       this.#pool.onInstance();
@@ -361,11 +398,13 @@ class Connection {
     } else if (this.isVerifying) {
       this.#endAttempt();
       if (this.usable) this.#pool.onVerified(this);
+    } else if (this.usable && this.hasWaitingClaim) {
+      this.#pool.servers.succeeded(); // Otherwise the backoff would grow with each failover during a long wait.
     }
   }
 
   #handlePong() {
-    const key = !this.ready && this.#level >= 3 ? this.#pool.queuedKey() : '';
+    const key = !this.ready && this.level >= 3 ? this.#pool.queuedKey() : '';
     if (key) {
       this.#reasonQuery = { op: 'X', text: key, id: 0n, lease: 0 };
       this.write(this.#reasonQuery);
@@ -393,6 +432,7 @@ class Connection {
     this.#endAttempt();
     this.state = 'open';
     this.established = true;
+    this.#pongTimeout = Math.max(limits.DOUBT_MS, limits.DOUBT_TRIPS * this.roundTrip);
     this.#alarm.set(now() + limits.PING_AFTER_MS);
     if (this.hasInfo && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
   }
@@ -400,7 +440,7 @@ class Connection {
   #reportState(whyNotReady = failures.noLeader(this.label)) {
     if (this.ready) {
       this.#pool.onReady(this);
-      this.#pool.onLevel(this.#level);
+      this.#pool.onLevel(this.level);
     } else {
       this.#endWatches(whyNotReady);
       this.#pool.onFailure(this, whyNotReady);
@@ -447,14 +487,14 @@ class Connection {
     const [{ frame, request }] = same.splice(index, 1);
     if (same.length === 0) this.#unanswered.delete(response.id);
     this.awaited.delete(request);
-    if (response.op !== 'F' || ('ASV'.includes(frame.op) && failures.LIMITS.has(response.reason))) {
+    if (response.op !== 'F' || (wire.ACQUIRES.includes(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
       this.#pool.onResponse(this);
       request.settle({ response });
       return;
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
-    request.settle({ failure });
+    request.settle({ failure, uncertain: failure.superseded });
     // Fail over if the server has no leader. Do not fail over because of a non-waiting acquire (kind 'once'): even a
     // brief election makes such an acquire fail.
     if (failure.leaderless && request.kind !== 'once') this.#suspend(failure);

@@ -14,6 +14,7 @@ const { BusyError, ClosedError, DeniedError, InvalidError, TlsError, Unavailable
  * @property {boolean} [noDescriptor] this process cannot open another socket
  * @property {boolean} [silent] a timeout, which a stall of this process can cause too
  * @property {boolean} [unsent] the request was assigned to a connection, but never written
+ * @property {boolean} [superseded] another attempt of the claim may hold the key, so the outcome is unknown
  * @property {unknown} [cause]
  */
 
@@ -92,6 +93,12 @@ const belowLevel3 = (server) => ({
  */
 function ofReason(reason, { op, text }, server, identity) {
   const isRead = op === 'W' || op === 'O';
+  if (op === 'Q' && reason === 14) {
+    return { ...unreachable(`${server} reports that the attempt was superseded`), superseded: true };
+  }
+  if (op === 'Q' && reason === 15) {
+    return unreachable(`${server} ended the wait, because this client was silent for too long`);
+  }
   switch (reason) {
     case 1: return final(DeniedError, `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
     case 2: return final(InvalidError,

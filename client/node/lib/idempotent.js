@@ -1,14 +1,15 @@
-// Idempotent requests, which are safe to resend: releases, renewals and queries.
+// Idempotent requests, which are safe to resend: releases, renewals, abandons and queries.
 'use strict';
 
-const { UnknownError } = require('./errors');
+const { UnavailableError, UnknownError } = require('./errors');
 const failures = require('./failures');
-const { RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
+const { ABANDONS_MAX, CLOSE_MS, RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
 const { Request } = require('./request');
 const { now, runningTime } = require('./time');
 const { renewFrame } = require('./wire');
 
 /**
+ * @import {Claim} from './claim'
  * @import {Failure} from './failures'
  * @import {Pool} from './pool'
  * @import {Outcome} from './request'
@@ -79,7 +80,8 @@ async function attempt(pool, request, { giveUpAt, signals, resend, onFailure }) 
   request.wantedBy = time + left;
   pool.submit(request);
   for (;; time = now()) {
-    const readAt = await request.until(Math.min(deadline, time + Math.min(checkAt, giveUpAt) - runningTime(time)), signals);
+    const wakeAt = Math.min(deadline, time + Math.min(checkAt, giveUpAt) - runningTime(time));
+    const readAt = await request.until(wakeAt, signals, { keepsProcess: request.purpose !== 'hint' });
     const { outcome, connection, sentAtRunning } = request;
     if (outcome) return outcome;
     const running = runningTime();
@@ -107,13 +109,13 @@ async function attempt(pool, request, { giveUpAt, signals, resend, onFailure }) 
  * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
  * @param {Pool} pool
  * @param {Frame | ((level: number) => Frame)} frame
- * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal', resend?: boolean}} options
+ * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal' | 'hint', resend?: boolean, claim?: Claim}} options
  *   `resend`: whether to retry after an attempt that may have been executed
  * @returns {Promise<Result>}
  */
 async function sendIdempotent(pool, frame, {
   deadline = now() + REQUEST_MS, timeout = Infinity, signals = [], onFailure,
-  kind = 'persistent', purpose, resend = true,
+  kind = 'persistent', purpose, resend = true, claim,
 } = {}) {
   const mayRetry = retryPolicy(pool);
   const giveUpAt = runningTime() + timeout;
@@ -122,6 +124,7 @@ async function sendIdempotent(pool, frame, {
   for (;;) {
     const request = new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame),
       deadline, kind, purpose);
+    request.claim = claim;
     const outcome = await attempt(pool, request, { giveUpAt, signals, resend, onFailure });
     const server = request.connection?.label;
     if (outcome.response) return { response: outcome.response, sentAt: request.sentAt, server, uncertain, mayShorten };
@@ -178,4 +181,26 @@ function release(pool, key, token, deadline) {
   return pool.track(sendIdempotent(pool, { op: 'R', text: key, id: token }, { deadline }));
 }
 
-module.exports = { anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy, unansweredRenewalError };
+/**
+ * Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule). This keeps the
+ * process alive only for as long as close() would wait. Never rejects.
+ * @param {Pool} pool
+ * @param {Claim} claim
+ * @param {{key: string, lease: number, newOwner: () => bigint}} attempt After `lease`, an unseen grant has expired.
+ */
+async function abandon(pool, claim, { key, lease, newOwner }) {
+  const controller = new AbortController();
+  const startedAt = now();
+  const send = (/** @type {number} */ ms, /** @type {'hint' | undefined} */ purpose) => sendIdempotent(pool,
+    { op: 'Z', text: key, id: newOwner() }, { deadline: startedAt + ms, signals: [controller.signal], purpose, claim });
+  if (pool.abandons.add(controller).size > ABANDONS_MAX) {
+    const [oldest] = pool.abandons;
+    pool.abandons.delete(oldest);
+    oldest.abort();
+  }
+  const { failure } = await send(Math.min(lease, CLOSE_MS), undefined);
+  if (failure?.type === UnavailableError && lease > CLOSE_MS && !controller.signal.aborted) await send(lease, 'hint');
+  pool.abandons.delete(controller);
+}
+
+module.exports = { abandon, anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy, unansweredRenewalError };

@@ -5,6 +5,7 @@ module.exports = {
   // Protocol limits.
   TEXT_MAX: 1024,
   VALUE_MAX: 1024,
+  CLAIM_BYTES: 16,
   LIMIT_MAX: 65_535,
   INDEX_MAX: 999,
   LEASE_MIN_MS: 1000,
@@ -46,6 +47,15 @@ module.exports = {
    */
   PING_AFTER_MS: 2000,
   PING_TIMEOUT_MS: 5000,
+  /**
+   * A connection with a waiting claim is pinged after WAIT_PING_MS without output. It is in doubt after DOUBT_MS without a
+   * pong, or DOUBT_TRIPS round trips if that is longer, and once its server has not been ready for DOUBT_MS.
+   */
+  WAIT_PING_MS: 1000,
+  DOUBT_MS: 1000,
+  DOUBT_TRIPS: 4,
+  /** The shortest interval between those checks, so that many connections share one. */
+  WAIT_CHECK_MIN_MS: 50,
   /** If servers report different cluster instance IDs, each server has this long to respond to a ping. */
   INSTANCE_CHECK_MS: 2000,
   /** How often an observer checks whether such a conflict has ended. */
@@ -80,6 +90,10 @@ module.exports = {
   WAIT_CONNECTIONS_MAX: 64,
   /** After running out of file descriptors or reaching the connection quota, the client opens no more for this long. */
   SHORTAGE_MS: 1000,
+  /** Beyond this many pending abandons, the oldest is dropped, and its key may stay blocked for a lease. */
+  ABANDONS_MAX: 4096,
+  /** A draw from the random generator takes microseconds, whatever its size. */
+  CLAIMS_PER_DRAW: 256,
   /** Maximum concurrent dials; far below a server's listen backlog. */
   DIALS_MAX: 16,
   /** Maximum number of endpoints, and of addresses per endpoint. A cluster has at most nine members. */

@@ -20,6 +20,7 @@ const { race } = require('./race');
 const { after, immediately, soon } = require('./real-timers');
 const { Servers } = require('./server-selection');
 const { Alarm, now, onAbort } = require('./time');
+const { WaitMonitor } = require('./wait-monitor');
 
 /**
  * @import {Failure} from './failures'
@@ -36,6 +37,9 @@ const { Alarm, now, onAbort } = require('./time');
  * @property {(key: string, token: bigint) => void} onLockEnd called when the client stops renewing a grant
  */
 
+/** @param {Request} request */
+const isBackground = ({ onEvent, purpose }) => onEvent !== undefined || purpose === 'hint';
+
 class Pool {
   /** When an established connection last received input. */
   receivedAt = -Infinity;
@@ -43,7 +47,9 @@ class Pool {
   level = 0;
   /** @type {Set<() => void>} called when a server at feature level 3 becomes ready, or a ready one reaches that level */
   readyListeners = new Set();
-  /** Whether only watches were waiting for a connection when the last dial failed. */
+  monitor = new WaitMonitor(this);
+  /** @type {Set<AbortController>} one for each pending abandon, oldest first */ abandons = new Set();
+  /** Whether only watches and hints were waiting for a connection when the last dial failed. */
   #dialedForWatches = false;
   /** Until this time, nothing is dialed for hints alone. */
   #hintsPausedUntil = 0;
@@ -107,7 +113,7 @@ class Pool {
       request.settle({ failure: failures.CLOSED });
       return;
     }
-    if (this.#dialedForWatches && !request.onEvent) {
+    if (this.#dialedForWatches && !isBackground(request)) {
       // The backoff that a watch has built up during an outage must not delay a call.
       this.#dialedForWatches = false;
       this.servers.pausedUntil = 0;
@@ -146,6 +152,18 @@ class Pool {
   }
 
   /**
+   * Stops using all connections to a server that has not responded to a ping. Their pending requests continue.
+   * @param {import('./server-selection').Server} server
+   */
+  leave(server) {
+    const { servers } = this;
+    if (server === servers.current && servers.count > 1) servers.next();
+    for (const connection of this.connections()) if (connection.server === server && connection.usable) connection.retire();
+    servers.lookUpAll(); // The name may have moved.
+    this.#onServerChange();
+  }
+
+  /**
    * Makes close() wait for `work`, and marks a rejection of `work` as handled.
    * @template T
    * @param {Promise<T>} work
@@ -160,6 +178,7 @@ class Pool {
     const end = () => {
       this.#closed = true;
       this.#alarm.clear();
+      this.monitor.stop();
       for (const group of this.#groups) group.refuse(failures.CLOSED);
       for (const connection of this.connections()) connection.close(failures.CLOSED);
     };
@@ -267,13 +286,15 @@ class Pool {
     if (!connection.established) {
       if (failure.silent) this.#hintsPausedUntil = now() + limits.STAGGER_MS;
       const queued = [...this.#immediate.queue];
-      this.#dialedForWatches = this.#waits.queue.size === 0 && queued.length > 0 && queued.every(({ onEvent }) => onEvent);
+      this.#dialedForWatches = this.#waits.queue.size === 0 && queued.length > 0 && queued.every(isBackground);
     }
     if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
     if (server === servers.current) {
-      if (servers.confirmed && this.credentials) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
+      // A claim does not wait, because its unknown attempt may be blocking the key.
+      const mustSpread = servers.confirmed && this.credentials && this.level < 4;
+      if (mustSpread) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
       if (connection.hasResponded) servers.next();
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
@@ -347,16 +368,21 @@ class Pool {
     for (const group of this.#groups) {
       if (group.queue.size > 0) this.#send(group);
       if (group.queue.size > 0 && !servers.confirmed && servers.allFailedSince(0)) this.#refuseHopeless(group);
-      if (group.queue.size === 0) continue;
+      if (group.queue.size === 0 && !this.#replacesDoubted(group)) continue;
       if (now() < group.shortUntil && this.connections().some(({ usable }) => usable)) {
         due = Math.min(due, group.shortUntil);
-      } else if (this.#mustAllowExit(group)) {
+      } else if (!group.waits && this.#mustAllowExit(group)) {
         due = Math.min(due, now() + limits.STAGGER_MS);
       } else {
         due = Math.min(due, this.#dial(group), race(this, group));
       }
     }
     if (due < Infinity) this.#alarm.set(due);
+  }
+
+  /** @param {ConnectionGroup} group */
+  #replacesDoubted(group) {
+    return group.waits && this.monitor.needsConnection;
   }
 
   /**
@@ -411,7 +437,8 @@ class Pool {
       this.#onServerChange();
       return Infinity;
     }
-    for (let count = group.missingConnections(server, servers.confirmed); count > 0; count--) {
+    const missing = group.missingConnections(server, servers.confirmed, this.#replacesDoubted(group));
+    for (let count = 0; count < missing; count++) {
       group.connections.add(new Connection(this, server, group));
     }
     return Infinity;

@@ -18,6 +18,8 @@ const { Alarm, now, onAbort } = require('./time');
 class Request {
   /** @type {import('./connection').Connection | undefined} set once any byte may have been sent */ connection;
   /** @type {Outcome | undefined} */ outcome;
+  /** @type {import('./claim').Claim | undefined} set for a Z, and once an attempt of the call has been sent as Q */
+  claim;
   /** @type {(() => void) | undefined} */ onSettled;
   /** @type {Frame | undefined} the frame that was sent */ frame;
   /** @type {((event: import('./wire').WatchEvent) => void) | undefined} set for a watch; only a failure settles it */
@@ -33,7 +35,8 @@ class Request {
    * @param {number} deadline
    * @param {'wait' | 'once' | 'persistent'} kind A 'once' request fails after every server has been tried. The other
    *   kinds keep trying until the deadline. A 'wait' request is sent on a connection reserved for waiting acquires.
-   * @param {'acquire' | 'renewal' | 'watch' | 'hint' | 'other'} purpose A 'hint' is a watch that no caller asked for.
+   * @param {'acquire' | 'renewal' | 'watch' | 'hint' | 'other'} purpose A 'hint' is a watch or abandon that no caller
+   *   awaits, and that must not keep the process alive.
    */
   constructor(render, deadline, kind, purpose = 'other') {
     this.render = render;

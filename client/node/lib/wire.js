@@ -2,11 +2,14 @@
 'use strict';
 
 const { Buffer } = require('./builtins').builtins().buffer;
-const { BASIC_MAX_MS, TEXT_MAX, VALUE_MAX } = require('./limits');
+const { BASIC_MAX_MS, CLAIM_BYTES, TEXT_MAX, VALUE_MAX } = require('./limits');
 
 const LF = 0x0a;
 const PROBE = 0x6c6f717565743f32n; // "loquet?2"
 const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
+
+/** The opcodes of all acquires. */
+const ACQUIRES = 'QASV';
 
 // The modes of a watch.
 const WATCH_CHANGES = 0;
@@ -17,13 +20,13 @@ const WATCH_ONCE = 2;
  * `id` matches a response to its request. It is an owner ID, token, nonce, holder index or watch ID. `text` is the key,
  * in frames that have one.
  * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number, mode?: number,
- *   value?: Uint8Array, name?: string}} Frame
+ *   value?: Uint8Array, name?: string, claim?: Uint8Array, attempt?: number}} Frame
  * @typedef {{op: 'O', id: bigint, text: string, instance: bigint, revision: bigint, holders: number, name: string,
  *   value: Buffer}} WatchEvent
  * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
  *   held: bigint, left: number, name: string}} WhoResponse
  * @typedef {{op: 'A', id: bigint, text: string, token: bigint}
- *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P', id: bigint, text: string}
+ *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P' | 'Z', id: bigint, text: string}
  *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
  *   | WhoResponse | WatchEvent} Response
  * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}
@@ -42,6 +45,8 @@ const REQUESTS = layoutsOf({
   A: { wait: 1, lease: 1, id: 8 },
   S: { wait: 4, lease: 4, limit: 2, id: 8 },
   V: { wait: 4, lease: 4, limit: 2, id: 8, valueSize: 2 },
+  Q: { wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, reserved: 8, valueSize: 2 },
+  Z: { id: 8, claim: CLAIM_BYTES, attempt: 4 },
   K: { lease: 1, id: 8 },
   L: { lease: 4, id: 8 },
   X: { lease: 4, id: 8 },
@@ -62,6 +67,7 @@ const RESPONSES = layoutsOf({
   N: { id: 8 },
   K: { id: 8 },
   X: { id: 8 },
+  Z: { id: 8 },
   D: { id: 8 },
   P: { id: 8 },
   E: { code: 1 },
@@ -83,7 +89,10 @@ function encode(frame, layouts = REQUESTS) {
     let value = Reflect.get(frame, name);
     if (name === 'nameSize') value = nameSize;
     if (name === 'valueSize') value = valueSize;
-    at = size === 8 ? bytes.writeBigUInt64BE(value, at) : bytes.writeUIntBE(Number(value), at, size);
+    if (size === 8) bytes.writeBigUInt64BE(value, at);
+    else if (size === CLAIM_BYTES) bytes.set(value, at);
+    else bytes.writeUIntBE(Number(value), at, size);
+    at += size;
   }
   if (frame.name) at += bytes.write(frame.name, at);
   if (frame.value) bytes.set(frame.value, at);
@@ -137,7 +146,9 @@ function decode(bytes, start) {
 }
 
 /** @type {Record<string, string>} for each request opcode, the possible response opcodes besides FAILED */
-const RESPONSE_OPS = { A: 'ATB', S: 'ATB', V: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W', O: 'O' };
+const RESPONSE_OPS = {
+  A: 'ATB', S: 'ATB', V: 'ATB', Q: 'ATB', Z: 'Z', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W', O: 'O',
+};
 
 /** @param {Response} response @param {Frame} request a request with the same ID */
 function isResponseTo(response, request) {
@@ -147,7 +158,8 @@ function isResponseTo(response, request) {
     : RESPONSE_OPS[request.op].includes(response.op);
 }
 
-// The basic acquire (A) and renew (K) frames are used whenever the values fit, because every server supports them.
+// The basic acquire (A) and renew (K) frames are used whenever the values fit, because every server supports them. From
+// feature level 4, however, every acquire is a Q.
 
 /** @param {number} ms */
 const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
@@ -156,8 +168,12 @@ const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
  * @param {string} text
  * @param {bigint} id
  * @param {{wait: number, lease: number, limit: number, value?: Uint8Array}} params times in ms
+ * @param {number} level the server's feature level; the connection fills in the claim of a Q
  */
-function acquireFrame(text, id, { wait, lease, limit, value }) {
+function acquireFrame(text, id, { wait, lease, limit, value }, level) {
+  if (level >= 4) {
+    return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, reserved: 0n };
+  }
   if (value) return { op: 'V', text, id, wait: Math.ceil(wait), lease, limit, value };
   return limit === 1 && fitsByte(lease) && wait <= BASIC_MAX_MS
     ? { op: 'A', text, id, wait: Math.ceil(wait / 1000), lease: lease / 1000 }
@@ -175,6 +191,6 @@ let lastWatchId = 0n;
 const watchFrame = (text, mode) => ({ op: 'O', text, id: ++lastWatchId, mode });
 
 module.exports = {
-  PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE, encode, decode, isResponseTo, acquireFrame,
-  renewFrame, watchFrame,
+  ACQUIRES, PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE, encode, decode, isResponseTo,
+  acquireFrame, renewFrame, watchFrame,
 };

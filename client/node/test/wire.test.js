@@ -9,6 +9,7 @@ const { ROOT } = require('./helpers');
 const NAMES = {
   owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease',
 };
+const BIGINTS = ['id', 'token', 'held', 'instance', 'revision', 'reserved'];
 const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/, 13: /value that is too long/ };
 
 function ours(golden) {
@@ -18,8 +19,8 @@ function ours(golden) {
     const name = isId ? 'id' : NAMES[field] ?? field;
     if (field === 'index') frame.id = BigInt(value);
     else if (field === 'failed') frame.failed = value.charCodeAt(0);
-    else if (field === 'value') frame.value = Buffer.from(value, 'hex');
-    else frame[name] = ['id', 'token', 'held', 'instance', 'revision'].includes(name) ? BigInt(`0x${value}`) : value;
+    else if (field === 'value' || field === 'claim') frame[field] = Buffer.from(value, 'hex');
+    else frame[name] = BIGINTS.includes(name) ? BigInt(`0x${value}`) : value;
     if (field === 'name') frame.nameSize = Buffer.byteLength(value);
     if (field === 'value') frame.valueSize = frame.value.length;
   }
@@ -34,7 +35,7 @@ function expect({ name, hex, frame, error }, bytes, at) {
   return found?.end;
 }
 
-for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch']) {
+for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims']) {
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);

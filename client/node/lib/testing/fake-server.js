@@ -32,7 +32,7 @@ class FakeServer {
     args.checkOptions(options, ['maxLease']);
     const maxLease = args.checkLease(options.maxLease ?? MAX_LEASE_MS);
     const instance = randomBytes(8).readBigUInt64BE() | 1n;
-    this.#state = { table: this.#table, available: true, nextFailures: [], maxLease, instance };
+    this.#state = { table: this.#table, available: true, nextFailures: [], failing: new Set(), maxLease, instance };
   }
 
   /** @param {import('../../index').ClientOptions} options */
@@ -95,6 +95,10 @@ class FakeServer {
   failNextAcquire(outcome) {
     if (outcome !== 'busy' && outcome !== 'unknown') throw args.invalid('outcome', "'busy' or 'unknown'", outcome);
     this.#state.nextFailures.push(outcome);
+  }
+
+  loseNextResponse() {
+    this.#state.nextFailures.push('lost');
   }
 
   /** @param {string} [key] */

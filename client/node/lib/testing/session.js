@@ -11,14 +11,16 @@ const wire = require('../wire');
 /**
  * @import {Table, Waiter} from './table'
  * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
- *   value?: Uint8Array}} Request times in ms
- * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown')[], maxLease: number,
- *   instance: bigint}} State
+ *   value?: Uint8Array, claim: string, attempt: number}} Request times in ms; `claim` includes the key
+ * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown' | 'lost')[], failing: Set<string>,
+ *   maxLease: number, instance: bigint}} State `failing` has the claims that must end unknown, so that their later
+ *   attempts are refused
  */
 
-const LEVEL = 3;
+const LEVEL = 4;
 const OUT_OF_RANGE = 2;
 const NO_LEADER = 4;
+const SUPERSEDED = 14;
 const IDENTITY = '127.0.0.1';
 
 /**
@@ -31,13 +33,15 @@ function* decodeRequests(bytes) {
     /** @type {any} the fields come from the layout table */
     const request = { op: String.fromCharCode(bytes[at++]), limit: 1 };
     for (const { name, size } of wire.REQUESTS.get(request.op)?.fields ?? []) {
-      const value = size === 8 ? bytes.readBigUInt64BE(at) : bytes.readUIntBE(at, size);
-      request[name] = size === 1 && name !== 'mode' ? Number(value) * 1000 : value; // One-byte times are seconds.
+      if (name === 'claim') request.claim = bytes.toString('hex', at, at + size);
+      else if (size === 8) request[name] = bytes.readBigUInt64BE(at);
+      else request[name] = bytes.readUIntBE(at, size) * (size === 1 && name !== 'mode' ? 1000 : 1); // seconds in one byte
       at += size;
     }
     if (request.valueSize) request.value = Buffer.from(bytes.subarray(at, at += request.valueSize));
     const end = bytes.indexOf('\n', at);
-    yield { ...request, id: BigInt(request.id ?? 0), text: bytes.toString('utf8', at, end) };
+    const text = bytes.toString('utf8', at, end);
+    yield { ...request, id: BigInt(request.id ?? 0), text, claim: request.claim && request.claim + text };
     at = end + 1;
   }
 }
@@ -140,7 +144,8 @@ class Session extends EventEmitter {
     else if (op === 'U') this.#watches.delete(id);
     else if (!this.#state.available) this.#fail(request, NO_LEADER);
     else if (lease > this.#state.maxLease) this.#fail(request, OUT_OF_RANGE);
-    else if ('ASV'.includes(op)) this.#acquire(request);
+    else if (op === 'Q') this.#acquire(request);
+    else if (op === 'Z') this.#abandon(request);
     else if (op === 'O') this.#watch(request);
     else if (op === 'W') this.#who(request);
     else this.#releaseOrRenew(request);
@@ -148,25 +153,35 @@ class Session extends EventEmitter {
 
   /** @param {Request} request A wait needs no timer, because the client cancels it at its deadline. */
   #acquire(request) {
-    const { table, nextFailures } = this.#state;
-    const { id, text: key, wait, lease, limit, value } = request;
-    const failure = nextFailures.shift();
-    const onGrant = (/** @type {bigint} */ token) => {
-      this.#waiting.delete(id);
-      this.#respond(request, 'A', { token });
-    };
-    const waiter = { key, name: this.#name, limit, lease, value, onGrant };
-    const grant = !failure && table.tryAcquire(waiter);
-    if (grant) {
-      onGrant(grant.token);
-    } else if (failure === 'unknown') {
-      this.#lose(id);
-    } else if (failure === 'busy' || wait === 0) {
-      this.#respond(request, failure ? 'B' : 'T');
-    } else {
-      this.#waiting.set(id, { request, waiter });
-      table.enqueue(waiter);
+    const { table, nextFailures, failing } = this.#state;
+    const { id, text: key, wait, lease, limit, value, claim, attempt } = request;
+    if (attempt <= table.latestAttempt(key, claim)) {
+      this.#fail(request, SUPERSEDED);
+      return;
     }
+    const failure = failing.has(claim) ? 'busy' : nextFailures.shift();
+    const end = (/** @type {() => void} */ respond) => {
+      this.#waiting.delete(id);
+      if (failure === 'lost' || failure === 'unknown') this.#lose(id);
+      else respond();
+    };
+    /** @type {Waiter} */
+    const waiter = {
+      key, name: this.#name, limit, lease, value, claim, attempt,
+      onGrant: (token) => end(() => this.#respond(request, 'A', { token })),
+      onSuperseded: () => end(() => this.#fail(request, SUPERSEDED)),
+    };
+    this.#waiting.set(id, { request, waiter });
+    if (failure === 'unknown') failing.add(claim);
+    if (failure === 'busy' || failure === 'unknown') end(() => this.#respond(request, 'B'));
+    else if (!table.acquire(waiter, wait > 0)) end(() => this.#respond(request, 'T'));
+  }
+
+  /** @param {Request} request */
+  #abandon(request) {
+    this.#state.failing.delete(request.claim);
+    this.#state.table.abandon(request.text, request.claim, request.attempt);
+    this.#respond(request, 'Z');
   }
 
   /** @param {bigint} owner Makes the outcome of one acquire unknown. Closing the connection would affect others too. */
@@ -189,8 +204,9 @@ class Session extends EventEmitter {
     this.#state.table.withdraw(waiting.waiter);
   }
 
-  /** Cancels the newest wait first, so that canceling one does not grant another. */
+  /** Cancels the newest wait first, so that canceling one does not grant another. The waiters keep their positions. */
   #cancelAll() {
+    for (const { waiter } of this.#waiting.values()) this.#state.table.keepPosition(waiter);
     for (const owner of [...this.#waiting.keys()].reverse()) this.#cancel(owner);
   }
 
@@ -198,6 +214,7 @@ class Session extends EventEmitter {
   #releaseOrRenew(request) {
     const { table } = this.#state;
     const grant = table.find(request.text, request.id);
+    if (grant) grant.isImmune = true;
     if (!grant) {
       this.#respond(request, 'N');
     } else if (request.op === 'R') {

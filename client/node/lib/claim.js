@@ -1,0 +1,61 @@
+// The claim of one acquisition, through which the client can end a grant that it never saw ("Claims" in
+// docs/protocol.md). A connection creates it with the first attempt at feature level 4.
+'use strict';
+
+const { randomBytes } = require('./builtins').builtins().crypto;
+const { InvalidError } = require('./errors');
+const { CLAIM_BYTES, CLAIMS_PER_DRAW } = require('./limits');
+
+/**
+ * @import {Connection} from './connection'
+ * @import {Failure} from './failures'
+ */
+
+class Claim {
+  /** The number of the last attempt that may have been sent. */
+  attempt = 0;
+  /** @type {Failure | undefined} why the outcome of an attempt is unknown, if there is such an attempt */ unknown;
+  /** A secret, and private so that no inspection shows it. */
+  #bits;
+
+  /** @param {Uint8Array} bits @param {Connection} connection */
+  constructor(bits, connection) {
+    this.#bits = bits;
+    /** The connection of the last attempt. */
+    this.connection = connection;
+  }
+
+  /** @param {import('./wire').Frame} frame a Q or Z, which then names the last attempt */
+  fillIn(frame) {
+    frame.claim = this.#bits;
+    frame.attempt = this.attempt;
+  }
+
+  /**
+   * Returns why the server of a connection cannot supersede or abandon the unknown attempt, if that is so.
+   * @param {Connection} connection
+   * @returns {Failure | undefined}
+   */
+  obstacle({ instance, level, label }) {
+    const isOther = instance !== this.connection.instance;
+    if (!this.unknown || (!isOther && level >= 4)) return undefined;
+    const text = `${label} ${isOther ? 'belongs to another cluster instance' : 'is below feature level 4'}`;
+    return { type: InvalidError, retry: 'never', unsent: true, text };
+  }
+}
+
+/** Random bits for claims. Each connection has its own, because no copy of this process can use that connection. */
+class ClaimSource {
+  /** @type {Uint8Array} */ #random = new Uint8Array(0);
+  #used = 0;
+
+  draw() {
+    if (this.#used === this.#random.length) {
+      this.#random = randomBytes(CLAIMS_PER_DRAW * CLAIM_BYTES);
+      this.#used = 0;
+    }
+    return this.#random.subarray(this.#used, this.#used += CLAIM_BYTES);
+  }
+}
+
+module.exports = { Claim, ClaimSource };

@@ -1,0 +1,92 @@
+// Moves waiting claims away from a server that is frozen or cut off (the "ping while you wait" rule in docs/protocol.md).
+//
+//   pinged each second --no pong, or not ready--> in doubt --another connection is ready--> closed
+//            ^                                       |
+//            +---------------recovers----------------+
+//
+// The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede
+// them. One alarm serves all connections, so that a short wait costs no timer.
+'use strict';
+
+const failures = require('./failures');
+const { WAIT_CHECK_MIN_MS, WAIT_PING_MS } = require('./limits');
+const { Alarm, now, runningTime } = require('./time');
+
+/** @import {Connection} from './connection' */
+
+class WaitMonitor {
+  /** @type {Map<Connection, number>} since when each connection has been in doubt */ #doubted = new Map();
+  #alarm = new Alarm(() => this.#check());
+  #checkAt = Infinity;
+  #pool;
+
+  /** @param {import('./pool').Pool} pool */
+  constructor(pool) {
+    this.#pool = pool;
+  }
+
+  /** Whether a connection is in doubt, and no other is ready to replace it. */
+  get needsConnection() {
+    if (this.#doubted.size === 0) return false;
+    return [...this.#doubted].some(([{ state }, since]) => state !== 'closed' && !this.#hasWinner(since));
+  }
+
+  /** @param {number} time when a waiting claim was sent */
+  onWait(time) {
+    this.#checkBy(time + WAIT_PING_MS);
+  }
+
+  /** @param {number} time when a connection received input, which may end a doubt in either way */
+  onInput(time) {
+    if (this.#doubted.size > 0) this.#checkBy(time);
+  }
+
+  stop() {
+    this.#alarm.clear();
+  }
+
+  /** @param {number} time */
+  #checkBy(time) {
+    if (time >= this.#checkAt) return;
+    this.#checkAt = time;
+    this.#alarm.set(time);
+  }
+
+  /** @param {number} since */
+  #hasWinner(since) {
+    return this.#pool.connections().some(({ usable, receivedAt }) => usable && receivedAt >= since);
+  }
+
+  #check() {
+    const time = now();
+    const before = this.#doubted;
+    let soonest = Infinity;
+    this.#doubted = new Map();
+    this.#checkAt = Infinity;
+    for (const connection of this.#pool.connections().filter(({ hasWaitingClaim }) => hasWaitingClaim)) {
+      // The server counts a client's silence in real time, but only running time counts against the server.
+      if (time >= connection.writtenAt + WAIT_PING_MS) connection.ping({ again: true });
+      soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_MS - time);
+      const left = connection.doubtfulAt - runningTime(time);
+      if (left > 0) soonest = Math.min(soonest, left);
+      else this.#doubt(connection, before.get(connection), time);
+    }
+    this.#checkBy(time + Math.max(soonest, WAIT_CHECK_MIN_MS));
+  }
+
+  /** @param {Connection} connection @param {number | undefined} since unset for a new doubt @param {number} time */
+  #doubt(connection, since, time) {
+    const { ready, label } = connection;
+    if (since !== undefined && this.#hasWinner(since)) {
+      connection.close(ready ? failures.timedOut(label) : failures.noLeader(label), { failed: true });
+      return;
+    }
+    this.#doubted.set(connection, since ?? time);
+    if (since !== undefined) return;
+    if (ready) this.#pool.leave(connection.server); // The pool has already left a server that is not ready.
+    for (const other of this.#pool.connections()) if (other.usable) other.ping();
+    this.#pool.dispatchSoon();
+  }
+}
+
+module.exports = { WaitMonitor };

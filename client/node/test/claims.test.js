@@ -1,0 +1,153 @@
+// Tests claims (client rules 24 to 27) with the FakeServer, and with a real server behind faulty links. The conformance
+// suite covers the frames and their timing.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const net = require('node:net');
+const test = require('node:test');
+const { setImmediate: turn } = require('node:timers/promises');
+const { inspect } = require('node:util');
+const { Claim } = require('../lib/claim');
+const { abandon } = require('../lib/idempotent');
+const { ABANDONS_MAX } = require('../lib/limits');
+const { Pool } = require('../lib/pool');
+const { Table } = require('../lib/testing/table');
+const { FakeServer } = require('../testing');
+const { ROOT, open, serve, start, until } = require('./helpers');
+
+const HOUR = 3_600_000;
+const ABANDONING = { code: 'LOQUET_UNKNOWN', message: /the client is abandoning the attempt$/ };
+
+function setUp(t) {
+  const server = new FakeServer();
+  t.after(() => server.close());
+  return { server, client: server.client({ name: 'app' }) };
+}
+
+/** Relays connections to a port. While `link.frozen` is set, nothing passes. `onResponse` runs before each response. */
+async function relay(t, port, onResponse = () => {}) {
+  const sockets = [];
+  const link = { frozen: false, used: false, cut: () => sockets.forEach((socket) => socket.destroy()) };
+  link.listener = net.createServer((near) => {
+    const far = net.connect(port, '127.0.0.1');
+    sockets.push(near.on('error', () => {}), far.on('error', () => {}));
+    near.on('data', (bytes) => link.frozen || far.write(bytes));
+    far.on('data', (bytes) => {
+      onResponse(String.fromCharCode(bytes[0]));
+      link.used = true;
+      if (!link.frozen) near.write(bytes);
+    });
+  }).listen(0, '127.0.0.1');
+  await once(link.listener, 'listening');
+  t.after(() => link.listener.close(link.cut()));
+  link.endpoint = `127.0.0.1:${link.listener.address().port}`;
+  return link;
+}
+
+test('a waiting call replaces a grant whose response was lost', async (t) => {
+  const { server, client } = setUp(t);
+  const hold = server.hold('k');
+  server.loseNextResponse();
+  const first = client.acquire('k', { wait: HOUR });
+  await turn();
+  server.client().acquire('k', { wait: HOUR }).catch(() => {});
+  await turn();
+  hold.release();
+  assert.equal((await first).token, hold.token + 2n);
+  assert.deepEqual([server.holders('k').map(({ name }) => name), server.waiters('k')], [['app'], 1]);
+});
+
+test('a single attempt is abandoned and not repeated', async (t) => {
+  const { server, client } = setUp(t);
+  const { token } = server.hold('other');
+  server.loseNextResponse();
+  await assert.rejects(client.tryAcquire('k'), ABANDONING);
+  await client.close();
+  assert.equal(server.hold('k').token, token + 2n);
+});
+
+test('no timeout is definite after an unknown attempt', async (t) => {
+  const { port, client: holder } = await serve(t);
+  const link = await relay(t, port);
+  await holder.acquire('k');
+  const waiting = assert.rejects(open(t, link.endpoint).tryAcquire('k', { wait: 2000 }), ABANDONING);
+  await until(async () => (await holder.who('k')).waiters === 1);
+  link.cut();
+  await waiting;
+});
+
+for (const action of ['waits', 'closes its client']) {
+  test(`a grant that a frozen link withholds does not block the key if its caller ${action}`, async (t) => {
+    const { port, client: holder } = await serve(t);
+    const links = [await relay(t, port), await relay(t, port)];
+    const client = open(t, links.map(({ endpoint }) => endpoint));
+    const lock = await holder.acquire('k');
+    const waiting = client.acquire('k', { wait: 60_000, lease: 200_000 }).catch((error) => error);
+    await until(async () => (await holder.who('k')).waiters === 1);
+    links.find(({ used }) => used).frozen = true;
+    await lock.release();
+    if (action === 'waits') assert.equal(await (await waiting).release(), true);
+    else await client.close();
+    assert.equal((await holder.who('k')).holder, null);
+  });
+}
+
+for (const isReachable of [true, false]) {
+  test(`a process that ends after an unknown attempt ${isReachable ? 'abandons it' : 'exits in an outage'}`, async (t) => {
+    const { port, client } = await serve(t);
+    const link = await relay(t, port, (op) => {
+      if (op !== 'A') return;
+      if (!isReachable) link.listener.close();
+      link.cut();
+    });
+    const program = start(t, process.execPath, ['-e', `const { Client } = require('${ROOT}/client/node');
+      new Client('${link.endpoint}').acquire('k', { lease: 200_000 }).catch(({ code }) => console.log(code));`]);
+    assert.equal(await program.succeeds(), 'LOQUET_UNKNOWN\n');
+    assert.equal((await client.who('k')).holder === null, isReachable);
+  });
+}
+
+test('pending abandons are bounded, and a claim cannot be inspected', async () => {
+  const pool = new Pool([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
+  const claim = new Claim(Buffer.alloc(16, 0xab), {});
+  pool.submit = () => {};
+  const pending = Array.from({ length: ABANDONS_MAX + 1 },
+    () => abandon(pool, claim, { key: 'k', lease: HOUR, newOwner: () => 1n }));
+  await pending[0];
+  assert.equal(pool.abandons.size, ABANDONS_MAX);
+  for (const controller of pool.abandons) controller.abort();
+  await Promise.all(pending);
+  assert.doesNotMatch(inspect(claim, { showHidden: true }), /ab ab/);
+});
+
+test('the fake table follows the rules of claims', () => {
+  const table = new Table(() => {}, () => {});
+  const log = [];
+  const attempt = (claim, number, limit = 1) => {
+    const name = claim + number;
+    const waiter = {
+      key: 'k', name, limit, lease: Infinity, claim, attempt: number,
+      onGrant: () => log.push(`+${name}`), onSuperseded: () => log.push(`-${name}`),
+    };
+    table.acquire(waiter, true);
+    return waiter;
+  };
+  attempt('a', 1);
+  attempt('b', 1);
+  const third = attempt('c', 1);
+  attempt('d', 1);
+  attempt('a', 2);
+  attempt('b', 2);
+  table.keepPosition(third);
+  table.withdraw(third);
+  attempt('c', 2);
+  attempt('a', 3, 2);
+  table.abandon('k', 'b', 1);
+  assert.deepEqual(log.splice(0), ['+a1', '+a2', '-b1', '+b2']);
+  table.abandon('k', 'b', 5);
+  table.holders('k')[0].isImmune = true;
+  table.abandon('k', 'c', 2);
+  table.abandon('k', 'd', 1);
+  assert.deepEqual([log, table.holders('k')[0].name, table.latestAttempt('k', 'b')], [['+c2', '-d1'], 'c2', 5]);
+});
