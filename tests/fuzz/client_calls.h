@@ -22,6 +22,7 @@ struct call {
     uint64_t owner;               /* final owner ID, saved with the outcome */
     uint64_t token;               /* token of the acquired lock */
     uint64_t sent_ms, ends_ms;
+    struct lq_claim claim; /* of the last attempt that was written completely */
     bool is_acquired, is_auto_renewed;
     uint8_t responses[256]; /* number of responses sent for this call, indexed by opcode */
 };
@@ -32,10 +33,28 @@ static struct lq_lease leases[CALLS_MAX];
 static size_t n_calls;
 static uint64_t now_ms;
 
-/* Returns the call's current owner ID. An acquire gets a new ID after a FAILED response. */
+/* Returns the call's current owner ID. An acquire gets a new ID for each attempt. */
 static inline uint64_t owner_of(const struct call *call)
 {
     return call->request != NULL ? call->request->outcome.owner : call->owner;
+}
+
+/* Checks a CLAIM or ABANDON frame once its last byte is written. Campaigns and sets have
+ * several claims, some of which may be abandoned. */
+static inline void check_claim(const struct lq_frame *frame)
+{
+    LQ_CHECK(lq_claim_is_valid(&frame->claim));
+    for (size_t i = 0; i < n_calls; i++) {
+        struct call *call = &calls[i];
+        if (frame->op == LQ_OP_ABANDON) {
+            LQ_CHECK(!call->is_acquired || call->params.is_campaign ||
+                     call->params.key_set != NULL ||
+                     !lq_claim_matches(&call->claim, &frame->claim));
+        } else if (call->params.goal == LQ_GOAL_ACQUIRE && owner_of(call) == frame->owner) {
+            LQ_CHECK(call->params.wait_ms > 0 || frame->claim.attempt == 1);
+            call->claim = frame->claim;
+        }
+    }
 }
 
 /* Turns some calls into the requests of feature level 3, campaigns or sets of keys. */
@@ -84,10 +103,13 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
 
 /* Checks that a server response justifies the outcome. These outcomes need no matching response:
  * - INDETERMINATE;
- * - TIMEOUT, BUSY or CLOSED, if the request was never sent or was rejected with FAILED. */
+ * - TIMEOUT, BUSY or CLOSED, if the request was never sent or was rejected with FAILED;
+ * - TIMEOUT, if the caller canceled and the unknown attempts are abandoned. */
 static inline void check_outcome(const struct call *call,
                                  const struct lq_operation_outcome *outcome)
 {
+    LQ_CHECK(!outcome->is_abandoned || outcome->result == LOQUET_INDETERMINATE ||
+             outcome->why == LQ_WHY_CANCELED || outcome->why == LQ_WHY_CLIENT_CLOSING);
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
         LQ_CHECK(call->responses[LQ_OP_ACQUIRE] > 0);
@@ -95,7 +117,8 @@ static inline void check_outcome(const struct call *call,
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_TIMEOUT:
-        LQ_CHECK(!outcome->maybe_sent || call->responses[LQ_OP_TIMEOUT] > 0);
+        LQ_CHECK(!outcome->maybe_sent || call->responses[LQ_OP_TIMEOUT] > 0 ||
+                 outcome->is_abandoned);
         break;
     case LOQUET_BUSY:
         LQ_CHECK(

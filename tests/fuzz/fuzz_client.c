@@ -2,7 +2,8 @@
  * The invariants are:
  * - Every request has exactly one outcome. The outcome must come from a response to that request,
  *   unless it is INDETERMINATE or reports that nothing was sent.
- * - The client writes only valid requests.
+ * - The client writes only valid requests. It abandons no claim whose grant the caller has
+ *   received, and makes one attempt without a wait.
  * - An observer never goes backwards without a reset.
  * - The client never busy-loops, and it finishes after it is closed.
  *
@@ -37,7 +38,8 @@ enum event {
     EVENT_BREAK,    /* breaks a connection; one byte selects the error */
     EVENT_BYTES,    /* a length byte, then that many arbitrary bytes from the server */
     EVENT_RESPONSE, /* a well-formed response; two bytes select the opcode and the request */
-    EVENT_CORRUPT,  /* like EVENT_RESPONSE, with one more byte that corrupts the frame */
+    EVENT_CORRUPT,  /* like EVENT_RESPONSE, with one more byte that corrupts the frame; but
+                     * if an abandon is unanswered, one byte selects its response */
     EVENT_SLOW,     /* toggles slow mode, in which a connection sends output only on EVENT_WRITE */
     EVENT_WRITE,    /* argument n: sends n bytes of the client's output */
     EVENT_TIME,     /* argument n: advances the clock by 4n ms */
@@ -53,7 +55,10 @@ struct wire {
     struct lq_channel *channel;
     bool is_connecting; /* not connected yet */
     bool is_slow;
-    uint64_t nonce; /* nonce of the last ping sent */
+    uint64_t nonce;         /* nonce of the last ping sent */
+    uint64_t abandon_owner; /* of the last abandon sent, or 0 */
+    uint8_t abandon_key[16];
+    uint16_t abandon_key_len;
     struct lq_buffer written;
 };
 
@@ -87,6 +92,14 @@ static void check_written(struct wire *wire)
         wire->nonce = frame.op == LQ_OP_PING ? frame.owner : wire->nonce;
         if (frame.op == LQ_OP_WATCH) {
             remember_watch(&frame);
+        } else if (frame.op == LQ_OP_ABANDON) {
+            LQ_CHECK(frame.key_len <= sizeof wire->abandon_key);
+            memcpy(wire->abandon_key, frame.key, frame.key_len);
+            wire->abandon_key_len = frame.key_len;
+            wire->abandon_owner = frame.owner;
+        }
+        if (frame.op == LQ_OP_CLAIM || frame.op == LQ_OP_ABANDON) {
+            check_claim(&frame);
         }
     }
     LQ_CHECK(decoded == LQ_DECODED_MORE);
@@ -246,6 +259,21 @@ static bool is_also_for(const struct call *call, const struct lq_frame *frame)
             memcmp(request->key, frame->key, frame->key_len) == 0);
 }
 
+/* Responds to the last abandon on the connection, with FAILED unless `reason` is 0. */
+static void respond_to_abandon(struct wire *wire, uint8_t reason)
+{
+    const struct lq_frame frame = {.op = reason == 0 ? LQ_OP_ABANDON : LQ_OP_FAILED,
+                                   .failed_op = LQ_OP_ABANDON,
+                                   .code = reason,
+                                   .owner = wire->abandon_owner,
+                                   .key = wire->abandon_key,
+                                   .key_len = wire->abandon_key_len};
+    uint8_t bytes[LQ_FRAME_MAX];
+
+    wire->abandon_owner = 0;
+    receive(wire, bytes, lq_response_encode(&frame, bytes, sizeof bytes));
+}
+
 static void respond(struct input *input, struct wire *wire, bool is_corrupted)
 {
     static const char ops[] = "ATBRKNPEIFW";
@@ -261,7 +289,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .owner = owner_of(call),
                               .token = token_of(call, op),
                               .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
-                              .level = which < 64 ? 0 : 3,
+                              .level = (uint8_t[]){0, 3, 4, 4}[which / 64],
                               .ready = op == LQ_OP_INFO ? which % 3 : 0,
                               .index = call->params.index,
                               .holders = op == LQ_OP_WHO ? which : 0,
@@ -395,7 +423,9 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
         break;
     case EVENT_RESPONSE:
     case EVENT_CORRUPT:
-        if (is_open) {
+        if (is_open && event == EVENT_CORRUPT && wire->abandon_owner != 0) {
+            respond_to_abandon(wire, take(input) % 16);
+        } else if (is_open) {
             respond(input, wire, event == EVENT_CORRUPT);
         }
         break;

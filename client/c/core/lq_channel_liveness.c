@@ -122,7 +122,9 @@ uint64_t lq_channel_doubt_ms(const struct lq_channel *channel)
         return LQ_NEVER;
     }
     if (channel->liveness != LQ_LIVENESS_LIVE) {
-        at_ms = channel->pinged_ms + lq_later(LQ_DOUBT_MS, LQ_DOUBT_RTTS * channel->probe_ms);
+        /* A server that still sends other frames is not frozen. */
+        at_ms = lq_later(channel->pinged_ms, channel->heard_ms) +
+                lq_later(LQ_DOUBT_MS, LQ_DOUBT_RTTS * channel->probe_ms);
     }
     if (channel->unready_ms != LQ_NEVER) {
         at_ms = lq_earlier(at_ms, channel->unready_ms + LQ_DOUBT_MS);

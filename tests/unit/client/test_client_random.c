@@ -6,14 +6,17 @@
  * - ACQUIRED is returned before the deadline and within that token's lease, by the server's clock.
  *   The expiry reported to the caller is also within the lease.
  * - An acquire that ends with TIMEOUT, BUSY or CLOSED was not granted, and never will be.
- * - INDETERMINATE occurs only after a fault or a late grant.
+ * - INDETERMINATE occurs only after a fault, a duplicated attempt or a late grant.
  * - Each request has exactly one outcome, delivered on time.
  * - A grant that reached the client but was not delivered to the caller is released.
  * - No acquire is sent twice or after its deadline, and each carries its remaining wait. CANCEL
  *   follows at the deadline. A connection carries at most LQ_CHANNEL_WAITS waiting acquires.
  * - With several addresses, no acquire is sent on a connection that has received nothing.
  * - No acquire is sent to a server that reported it is not ready, and a ready server is found.
- * - An acquire is retried only if it was definitely not executed, and then with a new owner.
+ * - An acquire is retried only if it was definitely not executed or has a claim, and then with a new owner.
+ * - At level 4, each acquire has its own claim, and an unknown attempt is superseded or abandoned. It
+ *   is never reported as definite. Neither happens after a grant, and wait 0 has one attempt.
+ * - A waiting claim pings each second, and leaves a server that is not ready for one that is.
  * - An auto-renewed lease is reported as lost before it expires.
  * - A renewal for less time shortens the lease. A delayed copy does not shorten a later lease
  *   unless the caller was warned, and at level 3 a successful renewal leaves no such copy.
@@ -35,9 +38,6 @@
 #include "support/client_network.h"
 
 #include <stdlib.h>
-
-#ifdef LOQUET_PLANTED
-#endif
 
 /* The number of simulation runs (rounds) is LQ_SEEDS times this value. */
 #define ROUNDS 100
@@ -138,6 +138,7 @@ static void turn(void)
         }
     }
     check_watches();
+    check_waiting_claims();
 }
 
 /* ---- The simulated application, which submits requests to the client. */
@@ -319,7 +320,7 @@ static void reset(uint64_t round)
     memset(model.by_owner, 0, sizeof model.by_owner);
     model.n_outages = 0;
     model.outage_ms = 0;
-    model.level = chance(2) ? 3 : 1 + (uint8_t)below(2);
+    model.level = chance(3) ? 4 : 1 + (uint8_t)below(3);
     for (size_t i = 0; i < model.n_addresses; i++) { /* a 0.1.0 node keeps its cluster at level 1 */
         model.is_old[i] = model.level == 1 && chance(2);
     }
@@ -363,12 +364,14 @@ START_TEST(rounds)
         drain();
         LQ_FAST_ASSERT(all_done());
         check_given_back();
+        check_abandoned();
         lq_core_free(core);
     }
     for (size_t i = 0; i < sizeof seen / sizeof *seen; i++) {
         MUST(seen[i] > 0, "a result was never seen, so this proves nothing");
     }
     MUST(model.n_states > 0, "no observer reported a state");
+    MUST(model.n_superseded > 0 && model.n_abandoned > 0, "no attempt was superseded or abandoned");
 }
 END_TEST
 

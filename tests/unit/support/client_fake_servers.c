@@ -91,8 +91,7 @@ static bool is_renewal(uint8_t op)
     return op == LQ_OP_RENEW || op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
 }
 
-static void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request,
-                        uint8_t reason)
+void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request, uint8_t reason)
 {
     bool by_token = op == LQ_OP_RELEASE || is_renewal(op);
     struct lq_frame frame = {.op = LQ_OP_FAILED,
@@ -130,7 +129,7 @@ static void send_info(struct conn *conn)
 
 struct lq_frame about(const struct call *call)
 {
-    return (struct lq_frame){.owner = call->owner,
+    return (struct lq_frame){.owner = call->served_owner,
                              .key = (const uint8_t *)model_keys[call->key],
                              .key_len = (uint16_t)strlen(model_keys[call->key])};
 }
@@ -138,8 +137,8 @@ struct lq_frame about(const struct call *call)
 static void respond_to_call(struct call *call, uint8_t op)
 {
     struct lq_frame frame = about(call);
-    struct conn *conn = &model.conns[call->conn];
-    if (conn->channel != NULL && !conn->broken) {
+    struct conn *conn = call->conn == NO_CONN ? NULL : &model.conns[call->conn];
+    if (conn != NULL && conn->channel != NULL && !conn->broken) {
         respond(conn, op, &frame, call->token);
     }
 }
@@ -148,8 +147,12 @@ static void respond_to_call(struct call *call, uint8_t op)
 
 void grant(struct call *call)
 {
-    MUST(!call->done || call->result == LOQUET_INDETERMINATE,
+    MUST(!call->done || call->result == LOQUET_INDETERMINATE || call->owes_abandon,
          "an acquire was granted after a definite failure was reported");
+    if (call->token != 0) { /* a superseded grant */
+        model.by_token[call->token - MODEL_TOKENS] = NULL;
+        call->released = false;
+    }
     call->waiting = false;
     call->token = MODEL_TOKENS + ++model.tokens;
     model.by_token[model.tokens] = call;
@@ -227,6 +230,7 @@ static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
 {
     bool is_level_3 = frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_VALUE ||
                       frame->op == LQ_OP_WATCH || frame->op == LQ_OP_UNWATCH;
+    bool is_level_4 = frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON;
     bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
                   is_level_3;
     uint8_t reason = model.level < 2 ? LQ_REASON_LEVEL : LQ_REASON_RANGE;
@@ -234,6 +238,7 @@ static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
     MUST(!is_new || !model.is_old[conn->address],
          "a frame was sent that the server does not support");
     MUST(!is_level_3 || conn->probed_3, "a frame of level 3 was sent below level 3");
+    MUST(!is_level_4 || model.level >= 4, "a frame of level 4 was sent below level 4");
     if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
         send_failed(conn, frame->op, frame, reason);
         return true;
@@ -254,19 +259,18 @@ static void send_holder(struct conn *conn, const struct lq_frame *request)
     send_frame(conn, frame, NULL);
 }
 
-static void serve_acquire(int index, const struct lq_frame *frame)
+void execute_acquire(int index, const struct lq_frame *frame)
 {
     struct call *call = call_of_owner(frame->owner);
 
     call->conn = index;
     call->op = frame->op;
+    call->served_owner = frame->owner;
     call->limit = frame->op != LQ_OP_ACQUIRE ? frame->limit : 1;
     call->length_ms = frame->op != LQ_OP_ACQUIRE ? frame->lease_ms : frame->lease_s * 1000U;
-    if (model.conns[index].probed && (is_unready(&model.conns[index]) || refuses_randomly())) {
-        send_not_executed(&model.conns[index], frame->op, frame);
-    } else if (fits(call) && !is_awaited(call->key)) {
+    if (fits(call) && !is_awaited(call->key)) {
         grant(call);
-    } else if (frame->wait_s == 0 && frame->wait_ms == 0) {
+    } else if (index == NO_CONN || (frame->wait_s == 0 && frame->wait_ms == 0)) {
         respond_to_call(call, LQ_OP_TIMEOUT);
     } else if (chance(10)) {
         respond_to_call(call, LQ_OP_BUSY);
@@ -280,7 +284,7 @@ static void serve_acquire(int index, const struct lq_frame *frame)
 
 static void serve_renewal(int index, const struct lq_frame *frame)
 {
-    if (delay_renewal(frame)) {
+    if (delay_request(frame)) {
         model.conns[index].broken = true; /* serve_pipe closes the connection */
     } else {
         respond(&model.conns[index], execute_renewal(frame), frame, frame->token);
@@ -317,7 +321,7 @@ void serve(int index, const struct lq_frame *frame)
         return;
     }
     if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO ||
-         frame->op == LQ_OP_WATCH) &&
+         frame->op == LQ_OP_WATCH || frame->op == LQ_OP_ABANDON || is_acquire(frame->op)) &&
         conn->probed && (is_unready(conn) || refuses_randomly())) {
         send_not_executed(conn, frame->op, frame);
         return;
@@ -326,7 +330,13 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
-        serve_acquire(index, frame);
+        execute_acquire(index, frame);
+        break;
+    case LQ_OP_CLAIM:
+        serve_claim(index, frame);
+        break;
+    case LQ_OP_ABANDON:
+        serve_abandon(conn, frame);
         break;
     case LQ_OP_WATCH:
     case LQ_OP_UNWATCH:
@@ -346,7 +356,7 @@ void serve(int index, const struct lq_frame *frame)
         break;
     case LQ_OP_CANCEL:
         waiter = call_of_owner(frame->owner);
-        if (waiter->waiting && waiter->conn == index && waiter->owner == frame->owner) {
+        if (waiter->waiting && waiter->conn == index && waiter->served_owner == frame->owner) {
             waiter->waiting = false;
             respond_to_call(waiter, LQ_OP_TIMEOUT);
         }
@@ -494,6 +504,7 @@ void serve_all(void)
 {
     change_leaders();
     execute_delayed();
+    remove_silent_waiters();
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
         bool awake = model.now_ms >= model.frozen_ms[conn->address];

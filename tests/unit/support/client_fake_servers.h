@@ -1,6 +1,7 @@
 /* A model of the servers for the randomized test of the client core, in virtual time. It has one
  * lock table behind several addresses, and connections that delay, reorder, drop, break and freeze.
- * The lock state is stored in each `struct call`, since an acquire is executed at most once. */
+ * The lock state is stored in each `struct call`, since an acquire is executed at most once, or else
+ * supersedes its earlier attempts. */
 #ifndef CLIENT_FAKE_SERVERS_H
 #define CLIENT_FAKE_SERVERS_H
 
@@ -25,7 +26,8 @@
 #define MODEL_INSTANCE  77
 #define MODEL_OWNERS    UINT64_C(0x5000000000000000)
 #define MODEL_ATTEMPTS  16384
-#define UNKNOWN_REASON  99 /* a FAILED reason that the client does not know */
+#define NO_CONN         (-1) /* the connection of a request whose response nobody gets */
+#define UNKNOWN_REASON  99   /* a FAILED reason that the client does not know */
 #define MODEL_TOKENS    UINT64_C(0x0A00000000000A0A)
 #define MODEL_LEASE_MAX 600000 /* the servers' max_lease */
 
@@ -58,11 +60,20 @@ struct call {
     uint32_t stray_ms;   /* shortest lease of any unanswered renewal of this grant */
     uint64_t claimed_ms; /* the lease expiry time that the client has promised to its caller */
 
+    struct lq_claim claim; /* of the last attempt that the client began to write */
+    bool was_unknown;      /* an earlier attempt is unknown, or one was answered as superseded */
+    bool was_copied;       /* the network duplicated an attempt */
+    bool owes_abandon;     /* the outcome promised an abandon */
+    uint64_t attempted_ms, done_ms;
+
     uint64_t kept_ms, forced_ms; /* when automatic renewal began, and a forced release; or 0 */
     uint8_t value;
 
     size_t key;
-    uint8_t op; /* LQ_OP_ACQUIRE, LQ_OP_SHARE or LQ_OP_VALUE */
+    uint8_t op;            /* LQ_OP_ACQUIRE, LQ_OP_SHARE, LQ_OP_VALUE or LQ_OP_CLAIM */
+    uint64_t served_owner; /* of the attempt that was executed last */
+    uint32_t recorded;     /* the latest attempt that was executed or abandoned */
+    bool abandon_seen;
     uint16_t limit;
     uint32_t length_ms; /* length of the current lease */
     bool waiting;
@@ -73,11 +84,11 @@ struct call {
     uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
     size_t delivered_faults;
     /* The position in the connection's received byte stream (see `in_total`) at which this call's
-     * grant or FAILED frame ends. */
+     * response ends. */
     uint64_t delivered_end;
 };
 
-/* A renewal that is still in the network after its connection has closed. */
+/* A renewal or an attempt that is still in the network after its connection has closed. */
 struct delayed {
     struct lq_frame frame;
     uint64_t due_ms;
@@ -119,6 +130,8 @@ struct conn {
     bool named;             /* the client has sent its name */
     uint64_t ready_ms;      /* when the dial succeeds or fails */
     uint64_t full_until_ms;
+    uint64_t wrote_ms;   /* when the client last wrote */
+    uint64_t unready_ms; /* since when `unready` is set */
     size_t rest;         /* unwritten bytes of a partially written frame */
     size_t open_waits;   /* waiting acquires that are sent and unanswered */
     uint8_t pipe[16384]; /* bytes in transit to the server */
@@ -165,9 +178,10 @@ struct model {
     size_t n_delayed;
     uint64_t turns, numbers;
     uint64_t tokens, revision;
-    uint64_t n_states; /* reported by observers */
+    uint64_t n_states;                  /* reported by observers */
+    uint64_t n_superseded, n_abandoned; /* calls with an unknown attempt, by how they ended */
     struct observed observed[MODEL_KEYS];
-    struct call *by_token[MODEL_CALLS + 1];
+    struct call *by_token[MODEL_ATTEMPTS];
     struct call *by_owner[MODEL_ATTEMPTS];
 };
 
@@ -192,7 +206,7 @@ bool is_held(const struct call *call);
 
 static inline bool is_acquire(uint8_t op)
 {
-    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE;
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM;
 }
 
 /* Schedules a response. Responses that share the same non-NULL `ordered_ms` arrive in the order in
@@ -201,11 +215,16 @@ void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms);
 
 void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token);
 
+void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request, uint8_t reason);
+
 struct lq_frame about(const struct call *call);
 
 /* ---- The lock table. */
 
 void grant(struct call *call);
+
+/* Grants, refuses or queues an acquire. With NO_CONN it is never queued. */
+void execute_acquire(int index, const struct lq_frame *frame);
 
 void serve(int index, const struct lq_frame *frame);
 
@@ -221,14 +240,39 @@ void end_conn(int index);
 /* Executes a RENEW, EXTEND or EXTEND_ONLY frame, and returns the opcode of the response. */
 uint8_t execute_renewal(const struct lq_frame *frame);
 
-/* Occasionally delays a renewal, so that it is executed seconds later. Returns whether it did. */
-bool delay_renewal(const struct lq_frame *frame);
+/* Occasionally delays a renewal or CLAIM, so that it is executed seconds later. Returns whether it did. */
+bool delay_request(const struct lq_frame *frame);
 
 void execute_delayed(void);
 
 /* begin_renewal records the start of a manual renewal. check_renewal checks its outcome. */
 void begin_renewal(struct call *grant, uint32_t lease_ms);
 void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome);
+
+/* ---- Claims (client_model_claims.c). */
+
+/* Executes a CLAIM frame. serve_claim may also delay or duplicate it. */
+void execute_claim(int index, const struct lq_frame *frame);
+void serve_claim(int index, const struct lq_frame *frame);
+
+void serve_abandon(struct conn *conn, const struct lq_frame *frame);
+
+/* Occasionally removes a waiter as if its client had been silent. */
+void remove_silent_waiters(void);
+
+/* Returns whether the call has an attempt of a claim whose outcome the client does not know. */
+bool is_unknown(const struct call *call);
+
+/* These check an acquire at level 4 and an abandon as they are written, and an acquire's outcome. */
+void check_attempt(struct call *call, const struct lq_frame *frame);
+void check_abandon(const struct lq_frame *frame);
+void check_claim_outcome(struct call *call, const struct lq_operation_outcome *outcome);
+
+/* Checks that waiting claims ping, and leave a server that is not ready. */
+void check_waiting_claims(void);
+
+/* Checks at the end of a round that the promised abandons have arrived. */
+void check_abandoned(void);
 
 /* ---- Watches (client_model_watches.c). */
 

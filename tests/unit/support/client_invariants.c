@@ -4,7 +4,7 @@
 bool shut;
 
 /* Returns the acquire that is being sent with the owner id `owner`. An acquire keeps its initial
- * owner id unless it is resent after a FAILED frame. */
+ * owner id unless it is resent after a FAILED frame, or superseded. */
 static struct call *take_owner(uint64_t owner)
 {
     uint64_t index = owner - MODEL_OWNERS;
@@ -15,7 +15,8 @@ static struct call *take_owner(uint64_t owner)
         struct call *call = &model.calls[i];
         if (!call->done && call->params.goal == LQ_GOAL_ACQUIRE &&
             call->request->outcome.owner == owner) {
-            MUST(call->may_resend || call->owner == owner, "the owner changed without a retry");
+            MUST(call->may_resend || is_unknown(call) || call->owner == owner,
+                 "the owner changed without a retry");
             call->owner = owner;
             model.by_owner[index] = call;
             return call;
@@ -36,6 +37,9 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     struct call *call = take_owner(frame->owner);
     uint64_t left_ms;
 
+    if (model.level >= 4) {
+        check_attempt(call, frame);
+    }
     MUST(!conn->unready, "an acquire was sent to a server that is not ready");
     MUST(!call->begun, "an acquire was sent twice");
     MUST(!call->done, "an acquire was sent after its outcome");
@@ -44,7 +48,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     MUST(model.now_ms < call->deadline_ms, "an acquire was sent after its deadline");
     left_ms = call->deadline_ms - model.now_ms;
     left_ms = call->params.wait_ms == 0 ? 0 : left_ms;
-    if (is_plain(&call->params)) {
+    if (is_plain(&call->params) && model.level < 4) {
         MUST(frame->op == LQ_OP_ACQUIRE, "SHARE was sent where ACQUIRE would suffice");
         MUST(frame->wait_s == (left_ms + 999) / 1000, "a wrong wait");
         MUST(frame->lease_s * 1000U == call->params.lease_ms, "a wrong lease");
@@ -62,6 +66,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
          "an acquire was sent before the client's name");
     call->begun = true;
     call->answered = false;
+    call->delivered_end = 0;
     call->wire_conn = index;
     call->wire_number = conn->number;
     if (call->params.wait_ms > 0) {
@@ -73,6 +78,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
 static void check_acquired(struct call *call, const struct lq_operation_outcome *outcome)
 {
     MUST(call->token != 0 && outcome->token == call->token, "the token belongs to another acquire");
+    MUST(call->served_owner == call->owner, "the grant of an earlier attempt was used");
     MUST(is_held(call), "a grant was delivered outside its lease");
     MUST(outcome->ends_ms <= call->ends_ms, "the reported expiry is after the end of the lease");
     MUST(model.now_ms < call->deadline_ms, "a grant was delivered after its deadline");
@@ -97,8 +103,9 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
                 (call->given_up || shut || model.now_ms >= call->deadline_ms ||
                  outcome->why == LQ_WHY_LEASE_OVER || outcome->why == LQ_WHY_LATE_GRANT);
 
-    MUST(call->begun, "nothing was sent, so it is not indeterminate");
-    MUST(late || had_fault(call) || (call->is_checked && had_outage(call)),
+    MUST(call->begun || call->was_unknown, "nothing was sent, so it is not indeterminate");
+    MUST(late || had_fault(call) || call->was_copied ||
+             ((call->is_checked || is_unknown(call)) && had_outage(call)),
          "indeterminate without a fault");
     /* If the response timed out, the client must have closed the connection (the "cancel at the
      * deadline" rule in docs/protocol.md). */
@@ -148,8 +155,9 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     /* After a timeout, the client may ask who holds the key, which delays the outcome. */
     uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
 
-    LQ_FAST_ASSERT(call->may_resend || outcome->owner == call->owner);
-    LQ_FAST_ASSERT(outcome->maybe_sent == call->begun);
+    check_claim_outcome(call, outcome);
+    LQ_FAST_ASSERT(call->may_resend || is_unknown(call) || outcome->owner == call->owner);
+    LQ_FAST_ASSERT(outcome->maybe_sent == (call->begun || call->was_unknown));
     if (call->begun && call->params.wait_ms > 0 && outcome->why != LQ_WHY_PING_TIMEOUT &&
         model.now_ms > call->deadline_ms + late_ms && !had_fault(call)) {
         MUST(call->cancel, "no CANCEL was sent at the deadline");
@@ -161,7 +169,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     case LOQUET_TIMEOUT:
     case LOQUET_BUSY:
     case LOQUET_CLOSED:
-        MUST(call->token == 0, "a granted acquire was reported as failed");
+        MUST(call->token == 0 || is_unknown(call), "a granted acquire was reported as failed");
         if (!call->begun && !call->may_resend) {
             check_unasked(call);
         }

@@ -21,13 +21,18 @@ uint8_t execute_renewal(const struct lq_frame *frame)
     return LQ_OP_RENEW;
 }
 
-bool delay_renewal(const struct lq_frame *frame)
+bool delay_request(const struct lq_frame *frame)
 {
-    if (model.fault_free || frame->token == 0 || model.n_delayed == MODEL_DELAYED || !chance(8)) {
+    bool is_claim = frame->op == LQ_OP_CLAIM;
+
+    if (model.fault_free || (!is_claim && frame->token == 0) || model.n_delayed == MODEL_DELAYED ||
+        !chance(is_claim ? 30 : 8)) {
         return false;
     }
     model.delayed[model.n_delayed++] = (struct delayed){*frame, model.now_ms + below(4000)};
-    call_of_token(frame->token)->has_stray |= frame->op != LQ_OP_EXTEND_ONLY;
+    if (!is_claim) {
+        call_of_token(frame->token)->has_stray |= frame->op != LQ_OP_EXTEND_ONLY;
+    }
     fault(6000);
     return true;
 }
@@ -35,10 +40,16 @@ bool delay_renewal(const struct lq_frame *frame)
 void execute_delayed(void)
 {
     for (size_t i = model.n_delayed; i-- > 0;) {
-        if (model.delayed[i].due_ms <= model.now_ms) {
-            (void)execute_renewal(&model.delayed[i].frame);
-            model.delayed[i] = model.delayed[--model.n_delayed];
+        const struct lq_frame *frame = &model.delayed[i].frame;
+        if (model.delayed[i].due_ms > model.now_ms) {
+            continue;
         }
+        if (frame->op == LQ_OP_CLAIM) {
+            execute_claim(NO_CONN, frame);
+        } else {
+            (void)execute_renewal(frame);
+        }
+        model.delayed[i] = model.delayed[--model.n_delayed];
     }
 }
 

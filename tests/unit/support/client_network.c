@@ -32,6 +32,8 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
         LQ_FAST_ASSERT(lq_request_decode(bytes + at, len - at, &frame, &used) == LQ_DECODED_FRAME);
         if (is_acquire(frame.op)) {
             check_acquire(conn, index, &frame);
+        } else if (frame.op == LQ_OP_ABANDON) {
+            check_abandon(&frame);
         } else if (frame.op == LQ_OP_INFO) {
             MUST(!conn->named, "the name was sent twice");
             conn->named = true;
@@ -66,6 +68,7 @@ void write_out(int index)
     }
     memcpy(conn->pipe + conn->pipe_len, bytes, n);
     conn->pipe_len += n;
+    conn->wrote_ms = model.now_ms;
     lq_core_wrote(core, conn->channel, n);
     if (n < len && chance(2)) {
         conn->full_until_ms = model.now_ms + below(20);
@@ -101,6 +104,7 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
     struct call *call;
 
     if (frame->op == LQ_OP_INFO) {
+        conn->unready_ms = conn->unready ? conn->unready_ms : model.now_ms;
         conn->unready = frame->ready == 0;
         conn->informed |= !conn->probe_answered;
     } else if (frame->op == LQ_OP_PING) {
@@ -116,19 +120,26 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
     if (call->params.wait_ms > 0 && conn->open_waits > 0) {
         conn->open_waits--;
     }
+    if (frame->owner != call->owner) {
+        return; /* the client has given this attempt up */
+    }
+    if (undone && frame->code == LQ_REASON_SUPERSEDED) {
+        call->was_unknown = true;
+        undone = false;
+    }
     call->answered = true;
+    call->delivered_end = conn->in_total;
     if (undone) {
         record_not_executed(conn, call);
     }
     if (frame->op == LQ_OP_ACQUIRE) {
         call->delivered_ms = model.now_ms;
         call->delivered_faults = model.n_faults;
-        call->delivered_end = conn->in_total;
     }
 }
 
-/* Handles a connection that the client closed with unread input. The client never saw any grant or
- * FAILED frame in that input. */
+/* Handles a connection that the client closed with unread input. The client never saw any response
+ * in that input. */
 static void note_unread(const struct conn *conn, int index)
 {
     size_t undecoded = conn->channel->in_len - conn->channel->in_used;
@@ -140,6 +151,7 @@ static void note_unread(const struct conn *conn, int index)
             call->delivered_end > read) {
             call->delivered_ms = 0;
             call->begun = true;
+            call->answered = false;
         }
     }
 }

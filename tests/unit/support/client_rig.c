@@ -211,9 +211,14 @@ struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms)
 
 struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms)
 {
+    return connect_at_level(3, instance, ready, now_ms);
+}
+
+struct lq_channel *connect_at_level(uint8_t level, uint64_t instance, bool ready, uint64_t now_ms)
+{
     struct lq_channel *channel = dial(now_ms);
     struct lq_frame info = {
-        .op = LQ_OP_INFO, .level = 3, .ready = ready, .key = (const uint8_t *)""};
+        .op = LQ_OP_INFO, .level = level, .ready = ready, .key = (const uint8_t *)""};
     struct lq_frame probe;
 
     lq_core_connected(core, channel, now_ms);

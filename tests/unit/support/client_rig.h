@@ -78,7 +78,8 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
 /* Writes the two handshake PINGs (probes) of a new connection, and returns the second PING. */
 struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
 
-/* Dials, and completes the handshake like a server at feature level 3. */
+/* Dials, and completes the handshake like a server at feature level 3, or at `level`. */
+struct lq_channel *connect_at_level(uint8_t level, uint64_t instance, bool ready, uint64_t now_ms);
 struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
 
 /* Completes the handshake of a new connection like an old server that sends no INFO. */

@@ -1,0 +1,56 @@
+/* Tests that claims never repeat, within a process or across a fork. */
+#include "lq_claim_pool.h"
+#include "lq_test.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define N_CLAIMS (3 * (size_t)LQ_CLAIM_POOL_SIZE)
+
+START_TEST(claims_differ_across_batches)
+{
+    struct lq_claim_pool pool = {0};
+    struct lq_claim claims[N_CLAIMS];
+
+    for (size_t i = 0; i < N_CLAIMS; i++) {
+        lq_claim_pool_draw(&pool, claims[i].id);
+        for (size_t j = 0; j < i; j++) {
+            ck_assert(!lq_claim_matches(&claims[i], &claims[j]));
+        }
+    }
+}
+END_TEST
+
+START_TEST(a_child_does_not_continue_the_batch)
+{
+    struct lq_claim_pool pool = {0};
+    struct lq_claim own, childs;
+    int fds[2], status;
+    pid_t child;
+
+    lq_claim_pool_draw(&pool, own.id);
+    ck_assert_int_eq(pipe(fds), 0);
+    child = fork();
+    ck_assert_int_ge(child, 0);
+    lq_claim_pool_draw(&pool, own.id);
+    if (child == 0) {
+        _exit(write(fds[1], own.id, sizeof own.id) == sizeof own.id ? 0 : 1);
+    }
+    (void)close(fds[1]);
+    ck_assert_int_eq(read(fds[0], childs.id, sizeof childs.id), sizeof childs.id);
+    (void)close(fds[0]);
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert(!lq_claim_matches(&own, &childs));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client claim pool");
+    TCase *tcase = tcase_create("client claim pool");
+
+    tcase_add_test(tcase, claims_differ_across_batches);
+    tcase_add_test(tcase, a_child_does_not_continue_the_batch);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,216 @@
+/* Tests the "ping while you wait" rule of docs/protocol.md: the pings of a waiting claim, and when it
+ * leaves its server. */
+#include "support/client_rig.h"
+
+#include <errno.h>
+
+static struct lq_channel *waiting;
+static struct lq_frame attempt;
+
+static struct lq_channel *connect_4(uint64_t now_ms)
+{
+    return connect_at_level(4, 5, true, now_ms);
+}
+
+static void run_at(uint64_t now_ms)
+{
+    lq_core_wake(core, now_ms);
+    lq_core_tick(core, now_ms);
+}
+
+static void announce(struct lq_channel *channel, bool ready, uint64_t now_ms)
+{
+    const struct lq_frame info = {
+        .op = LQ_OP_INFO, .level = 4, .ready = ready, .key = (const uint8_t *)""};
+
+    answer_frame(channel, &info, now_ms);
+}
+
+/* Sends a waiting claim at time 1000. */
+static void start_waiting(void)
+{
+    (void)acquire(60000, 30, 1000);
+    waiting = connect_4(1000);
+    attempt = written(waiting, 1000);
+}
+
+static struct lq_frame ping_at(uint64_t now_ms)
+{
+    struct lq_frame ping;
+
+    run_at(now_ms);
+    ping = written(waiting, now_ms);
+    ck_assert_int_eq(ping.op, 'P');
+    return ping;
+}
+
+/* Checks that `winner` has replaced the first channel. */
+static void expect_moved(struct lq_channel *winner, uint64_t now_ms)
+{
+    struct lq_frame frame = written(winner, now_ms);
+
+    ck_assert(lq_core_is_closed(waiting));
+    ck_assert(frame.claim.attempt == 2 && lq_claim_matches(&frame.claim, &attempt.claim));
+    expect_no_dial(now_ms);
+}
+
+static void expect_stayed(uint64_t now_ms)
+{
+    expect_no_dial(now_ms);
+    answer(waiting, attempt, 'B', now_ms);
+    expect(LOQUET_BUSY, now_ms);
+}
+
+START_TEST(a_waiting_claim_pings_each_second_until_it_is_granted)
+{
+    start_waiting();
+    for (uint64_t at_ms = 2000; at_ms <= 4000; at_ms += 1000) {
+        ck_assert_uint_eq(lq_core_due_ms(core), at_ms);
+        answer(waiting, ping_at(at_ms), 'P', at_ms + 10);
+    }
+    answer(waiting, attempt, 'A', 4100);
+    expect(LOQUET_ACQUIRED, 4100);
+    ck_assert_uint_eq(lq_core_due_ms(core), 4100 + LQ_CHANNEL_IDLE_MS);
+}
+END_TEST
+
+START_TEST(a_silent_server_loses_the_race)
+{
+    struct lq_channel *winner;
+
+    use_addresses((size_t)_i);
+    start_waiting();
+    (void)ping_at(2000);
+    run_at(2999);
+    expect_no_dial(2999);
+    run_at(3000);
+    ck_assert(lq_core_is_open(waiting));
+    winner = connect_4(3000);
+    ck_assert((winner->address == waiting->address) == (_i == 1));
+    expect_moved(winner, 3000);
+}
+END_TEST
+
+START_TEST(a_server_that_recovers_first_keeps_the_wait)
+{
+    struct lq_frame first, second;
+    struct lq_channel *rival;
+
+    use_addresses(2);
+    start_waiting();
+    first = ping_at(2000);
+    second = ping_at(3000); /* the server may be slow only in its responses */
+    rival = dial(3000);
+    answer(waiting, first, 'P', 3100);
+    answer(waiting, second, 'P', 3100);
+    ck_assert(lq_core_is_closed(rival));
+    expect_stayed(3100);
+}
+END_TEST
+
+START_TEST(a_server_that_is_not_ready_has_one_second)
+{
+    use_addresses(2);
+    start_waiting();
+    announce(waiting, false, 1500);
+    answer(waiting, ping_at(2000), 'P', 2000);
+    announce(waiting, _i == 0, 2499);
+    expect_no_dial(2499);
+    run_at(2500);
+    if (_i == 0) {
+        expect_stayed(2500);
+        return;
+    }
+    lq_core_lost(core, dial(2500), 2500, LQ_WHY_DIAL, ECONNREFUSED);
+    (void)connect_at_level(4, 5, false, 2550);
+    ck_assert(lq_core_is_open(waiting));
+    expect_moved(connect_4(2600), 2600);
+}
+END_TEST
+
+START_TEST(other_connections_to_a_doubted_server_await_a_pong)
+{
+    struct lq_channel *common;
+    struct lq_frame ping;
+
+    use_addresses(2);
+    start_waiting();
+    (void)ping_at(2000);
+    (void)submit(LQ_GOAL_PING, 2900);
+    common = connect_4(2900);
+    answer(common, written(common, 2900), 'P', 2900);
+    run_at(3000);
+    (void)submit(LQ_GOAL_RELEASE, 3000);
+    ping = written(common, 3000);
+    expect_silence(common, 3000);
+    answer(common, ping, 'P', 3010);
+    ck_assert_int_eq(written(common, 3010).op, 'R');
+    ck_assert(lq_core_is_open(waiting));
+}
+END_TEST
+
+START_TEST(a_slow_link_has_four_round_trips)
+{
+    struct lq_frame probe;
+
+    (void)acquire(60000, 30, 400);
+    waiting = dial(400);
+    lq_core_connected(core, waiting, 400);
+    probe = probes_written(waiting, 400);
+    announce(waiting, true, 1000);
+    answer(waiting, probe, 'P', 1000);
+    attempt = written(waiting, 1000);
+    for (uint64_t at_ms = 2000; at_ms <= 4000; at_ms += 1000) {
+        (void)ping_at(at_ms);
+    }
+    expect_no_dial(4399);
+    ck_assert_uint_eq(lq_core_due_ms(core), 2000 + 4 * 600);
+    run_at(4400);
+    (void)dial(4400);
+}
+END_TEST
+
+START_TEST(a_stall_is_not_doubt)
+{
+    struct lq_frame ping;
+
+    use_addresses(2);
+    start_waiting();
+    ping = ping_at(2000);
+    run_at(6000);
+    expect_no_dial(6000);
+    answer(waiting, ping, 'P', 6100);
+    expect_stayed(6100);
+}
+END_TEST
+
+START_TEST(a_stalled_client_returns_to_the_queue_on_the_same_connection)
+{
+    use_addresses(2);
+    start_waiting();
+    (void)ping_at(2000);
+    lq_core_wake(core, 6000);
+    refuse(waiting, attempt, LQ_REASON_SILENT, 6000);
+    attempt = written(waiting, 6000);
+    lq_core_tick(core, 6000);
+    expect_stayed(6000);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client doubt");
+    TCase *tcase = tcase_create("client doubt");
+
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, a_waiting_claim_pings_each_second_until_it_is_granted);
+    tcase_add_loop_test(tcase, a_silent_server_loses_the_race, 1, 3);
+    tcase_add_test(tcase, a_server_that_recovers_first_keeps_the_wait);
+    tcase_add_loop_test(tcase, a_server_that_is_not_ready_has_one_second, 0, 2);
+    tcase_add_test(tcase, other_connections_to_a_doubted_server_await_a_pong);
+    tcase_add_test(tcase, a_slow_link_has_four_round_trips);
+    tcase_add_test(tcase, a_stall_is_not_doubt);
+    tcase_add_test(tcase, a_stalled_client_returns_to_the_queue_on_the_same_connection);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,187 @@
+/* Models how servers execute claims, including attempts that arrive late or twice. Checks how the
+ * client uses them (client rules 24 to 27). The servers never lose a record, so each call has at most
+ * one waiter or grant. */
+#include "client_invariants.h"
+
+static struct call *call_of_claim(const struct lq_claim *claim)
+{
+    for (size_t i = 0; i < model.n_calls; i++) {
+        if (lq_claim_is_set(&model.calls[i].claim) &&
+            lq_claim_matches(&model.calls[i].claim, claim)) {
+            return &model.calls[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---- The servers. */
+
+static void fail_waiter(struct call *call, uint8_t reason)
+{
+    const struct lq_frame frame = about(call);
+
+    call->waiting = false;
+    send_failed(&model.conns[call->conn], LQ_OP_CLAIM, &frame, reason);
+}
+
+/* Removes the waiter, and ends the grant, of the attempts before `claim`. */
+static void end_earlier(struct call *call, const struct lq_claim *claim)
+{
+    MUST(!call->told, "a grant was superseded or abandoned after it was delivered");
+    if (call->waiting) {
+        fail_waiter(call, LQ_REASON_SUPERSEDED);
+    }
+    call->released = call->token != 0;
+    call->recorded = claim->attempt;
+}
+
+void execute_claim(int index, const struct lq_frame *frame)
+{
+    struct call *call = call_of_claim(&frame->claim);
+
+    if (frame->claim.attempt > call->recorded) {
+        end_earlier(call, &frame->claim);
+        execute_acquire(index, frame);
+    } else if (index != NO_CONN) {
+        send_failed(&model.conns[index], LQ_OP_CLAIM, frame, LQ_REASON_SUPERSEDED);
+    }
+}
+
+void serve_claim(int index, const struct lq_frame *frame)
+{
+    if (delay_request(frame)) {
+        model.conns[index].broken = true;
+        return;
+    }
+    if (chance(25)) { /* a proxy has sent a copy on another connection, and dropped the response */
+        call_of_claim(&frame->claim)->was_copied = true;
+        execute_claim(NO_CONN, frame);
+    }
+    execute_claim(index, frame);
+}
+
+void serve_abandon(struct conn *conn, const struct lq_frame *frame)
+{
+    struct call *call = call_of_claim(&frame->claim);
+
+    end_earlier(call, &frame->claim);
+    call->abandon_seen = true;
+    respond(conn, LQ_OP_ABANDON, frame, 0);
+}
+
+void remove_silent_waiters(void)
+{
+    for (size_t i = 0; i < model.n_calls; i++) {
+        struct call *call = &model.calls[i];
+        if (call->waiting && call->op == LQ_OP_CLAIM && chance(500)) {
+            fail_waiter(call, LQ_REASON_SILENT);
+        }
+    }
+}
+
+/* ---- The client. */
+
+/* Returns the connection on which the client still awaits the response to the call, or NULL. */
+static const struct conn *awaited_on(const struct call *call)
+{
+    const struct conn *conn = call->begun && !call->answered ? &model.conns[call->wire_conn] : NULL;
+
+    return conn != NULL && conn->number == call->wire_number && lq_core_is_open(conn->channel)
+               ? conn
+               : NULL;
+}
+
+bool is_unknown(const struct call *call)
+{
+    return lq_claim_is_set(&call->claim) && (call->was_unknown || (call->begun && !call->answered));
+}
+
+void check_attempt(struct call *call, const struct lq_frame *frame)
+{
+    MUST(frame->op == LQ_OP_CLAIM, "an acquire at level 4 has no claim");
+    MUST(lq_claim_is_valid(&frame->claim) && frame->reserved == 0, "an invalid claim");
+    MUST(call_of_claim(&frame->claim) == (lq_claim_is_set(&call->claim) ? call : NULL),
+         "a claim must belong to exactly one call");
+    MUST(frame->claim.attempt == call->claim.attempt + 1, "a wrong attempt number");
+    MUST(frame->claim.attempt == 1 || call->params.wait_ms > 0, "two attempts without a wait");
+    MUST(call->delivered_ms == 0, "an attempt follows a grant");
+    MUST(awaited_on(call) == NULL, "an attempt was superseded before it was given up");
+    call->was_unknown = is_unknown(call);
+    call->claim = frame->claim;
+    call->attempted_ms = model.now_ms;
+    call->begun = false;
+}
+
+void check_abandon(const struct lq_frame *frame)
+{
+    const struct call *call = call_of_claim(&frame->claim);
+
+    MUST(call != NULL && call->done && !call->told,
+         "the claim of a live call or lock was abandoned");
+    MUST(is_unknown(call) || call->owes_abandon, "a definite outcome was abandoned");
+    MUST(frame->claim.attempt == call->claim.attempt, "an abandon must name the last attempt");
+    MUST(model.now_ms < call->done_ms + lq_earlier(call->params.lease_ms, LQ_LEASE_FIRST_MS),
+         "an abandon was resent for longer than a lease");
+}
+
+void check_claim_outcome(struct call *call, const struct lq_operation_outcome *outcome)
+{
+    bool is_canceled = call->given_up || shut;
+
+    call->done_ms = model.now_ms;
+    call->owes_abandon = outcome->is_abandoned;
+    if (!is_unknown(call) || call->delivered_ms != 0) {
+        return;
+    }
+    MUST(outcome->result == LOQUET_INDETERMINATE ||
+             (is_canceled &&
+              (outcome->why == LQ_WHY_CANCELED || outcome->why == LQ_WHY_CLIENT_CLOSING)),
+         "an unknown attempt was reported as definite");
+    MUST(outcome->is_abandoned, "an unknown attempt was neither superseded nor abandoned");
+    MUST(call->params.wait_ms == 0 || is_canceled || !call->begun || call->answered ||
+             model.now_ms >= call->deadline_ms,
+         "a wait ended early instead of superseding its attempt");
+}
+
+/* Checks that a wait on a server that is not ready moves to one that is. */
+static void check_moved(const struct call *call, const struct conn *conn)
+{
+    uint64_t doubted_ms = lq_later(conn->unready_ms, call->attempted_ms) + LQ_DOUBT_MS;
+
+    for (size_t i = 0; i < model.n_addresses; i++) {
+        MUST(model.ready_from_ms[i] == UINT64_MAX ||
+                 model.now_ms <
+                     lq_later(doubted_ms, model.ready_from_ms[i]) + LQ_BACKOFF_MAX_MS + LATE_MS,
+             "a wait stayed on a server that is not ready");
+    }
+}
+
+void check_waiting_claims(void)
+{
+    for (size_t i = 0; i < model.n_calls; i++) {
+        const struct call *call = &model.calls[i];
+        const struct conn *conn = awaited_on(call);
+        if (conn == NULL || call->done || !lq_claim_is_set(&call->claim) ||
+            call->params.wait_ms == 0) {
+            continue;
+        }
+        MUST(model.now_ms <=
+                 lq_later(conn->wrote_ms + LQ_CLAIM_PING_MS, conn->full_until_ms) + LATE_MS,
+             "a waiting claim was silent");
+        if (model.fault_free && conn->unready) {
+            check_moved(call, conn);
+        }
+    }
+}
+
+void check_abandoned(void)
+{
+    for (size_t i = 0; i < model.n_calls; i++) {
+        const struct call *call = &model.calls[i];
+        if (call->owes_abandon && model.faulty_ms < call->done_ms && model.n_outages == 0) {
+            MUST(call->abandon_seen, "an abandon never reached a working server");
+            model.n_abandoned++;
+        }
+        model.n_superseded += call->was_unknown && call->told;
+    }
+}
