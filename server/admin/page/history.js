@@ -18,7 +18,7 @@ const KINDS = {
   late_renewal: ["Late renewal", "warn", "Rejected: the token did not hold the lock."],
   cancelled: ["Stopped waiting", ""],
   dropped: ["Dropped", "", "The waiter's node went away."],
-  superseded: ["Superseded", "", "The client never received this grant. Its retry replaced it.", "The client's retry took this place in the queue."],
+  superseded: ["Superseded", "", "The client never received this grant. Its retry replaced it.", "A retry took this place in the queue."],
   abandoned: ["Abandoned", "", "The client never received this grant, and gave it up.", "The client gave up the wait."],
   suspended: ["Suspended", "", "The waiter was disconnected or silent. It keeps its place if it returns."],
 };
@@ -34,7 +34,7 @@ function timesOf(event) {
 
 /** @param {LockEvent} event @param {AsOf} now */
 function rowOf(event, now) {
-  const [title, tone, meaning = "", forWaiter = meaning] = KINDS[event.event] || [event.event, ""];
+  const [title, tone, meaning = "", forWaiter = ""] = KINDS[event.event] || [event.event, ""];
   const name = event.event === "late_renewal" ? event.by : event.name;
   const by = event.by && (event.by !== name || event.event === "forced") ? [meaning ? " By " : "By ", foreign(event.by)] : [];
   const reason = event.reason ? [": ", el("q", foreign(event.reason))] : [];
@@ -44,7 +44,7 @@ function rowOf(event, now) {
       [clock(now.wall_ms - event.ago_ms), el("small", `${duration(event.ago_ms)} ago`)],
       el(`span.state.${tone}`, title),
       client({ ...event, name }),
-      [event.token === null ? forWaiter : meaning, ...by, ...reason, el("small", timesOf(event))],
+      [(event.token === null && forWaiter) || meaning, ...by, ...reason, el("small", timesOf(event))],
       event.token !== null && el("code", event.token),
     ],
   };
