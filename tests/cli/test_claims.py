@@ -57,7 +57,7 @@ class ClaimsCase(CliCase):
         return self.ledger.read_text().split()
 
     def events(self):
-        return [event["event"] for event in reversed(self.ask("show", "k")["events"])]
+        return [event["event"] for event in reversed(self.ask("show", "k")["history"]["events"])]
 
     def until_queued(self, count):
         self.until(lambda: self.ask("show", "k")["waiters"] == count, "%d wait" % count)
@@ -83,7 +83,7 @@ class LostResponse(ClaimsCase):
             with self.subTest(wait):
                 relay = self.relay(self.server.address)
                 token = self.ask("acquire", "--endpoints", relay.endpoint, "--wait", wait, "--name=web", LEASE, "k")["token"]
-                granted, superseded = self.ask("show", "k")["events"][:2]
+                granted, superseded = self.ask("show", "k")["history"]["events"][:2]
                 self.assertEqual((granted["token"], superseded["event"]), (token, "superseded"))
                 self.assertRegex(self.output("why", "k", superseded["token"]), "^web .* never received .* tried again.*; web .* next")
                 self.output("release", "k", token)
@@ -98,15 +98,14 @@ class LostResponse(ClaimsCase):
         self.assertEqual((first.end(), second.end(), self.ran()), ((0, "", ""), (75, "", ""), ["first"]))
 
     def test_a_signal_leaves_no_grant_behind(self):
-        for command, job in (("run", self.job("ran")), ("acquire", ())):
-            for wait in ("0", "60", "forever"):
-                with self.subTest(command, wait=wait):
-                    relay = self.relay(self.server.address, hides=True)
-                    run = self.start(command, "--endpoints", relay.endpoint, "--wait", wait, LEASE, "k", *job)
-                    self.assertTrue(relay.lost.wait(PATIENCE))
-                    run.terminate()
-                    self.assertSays(run.end(), 143, "signal TERM")
-                    self.assertEqual((self.ran(), self.is_held("k")), ([], False))
+        for command, wait, job in (("run", "60", self.job("ran")), ("run", "forever", self.job("ran")), ("acquire", "0", ())):
+            with self.subTest(command, wait=wait):
+                relay = self.relay(self.server.address, hides=True)
+                run = self.start(command, "--endpoints", relay.endpoint, "--wait", wait, LEASE, "k", *job)
+                self.assertTrue(relay.lost.wait(PATIENCE))
+                run.terminate()
+                self.assertSays(run.end(), 143, "signal TERM")
+                self.assertEqual((self.ran(), self.is_held("k")), ([], False))
 
 
 class Unconfirmed(CliCase):

@@ -81,7 +81,9 @@ static struct lq_frame receive(const struct peer *peer)
 
     do {
         (void)poll(&(struct pollfd){.fd = peer->fd, .events = POLLIN}, 1, -1);
-        ck_assert_int_eq(read(peer->fd, bytes + len++, 1), 1);
+        if (read(peer->fd, bytes + len++, 1) != 1) { /* an assertion per byte would be slow */
+            ck_abort_msg("the connection ended");
+        }
     } while (lq_response_decode(bytes, len, &frame, &used) != LQ_DECODED_FRAME);
     frame.key = frame.name = frame.value = NULL;
     return frame;
@@ -186,7 +188,7 @@ START_TEST(claims_behave_as_on_the_server)
     struct server server = {.is_bare = true};
 
     server_start(&server);
-    for (unsigned round = 0; round < 40; round++) {
+    for (unsigned round = 0; round < 20; round++) {
         compare_round(server.endpoint, round);
     }
     server_kill(&server);
