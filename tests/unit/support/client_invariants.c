@@ -155,6 +155,9 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     /* After a timeout, the client may ask who holds the key, which delays the outcome. */
     uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
 
+    MUST(outcome->deadline_ms - call->submitted_ms ==
+             (call->params.wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : call->params.wait_ms),
+         "a wrong deadline");
     check_claim_outcome(call, outcome);
     LQ_FAST_ASSERT(call->may_resend || is_unknown(call) || outcome->owner == call->owner);
     LQ_FAST_ASSERT(outcome->maybe_sent == (call->begun || call->was_unknown));

@@ -148,6 +148,8 @@ static void check_moved(const struct call *call, const struct conn *conn)
 {
     uint64_t doubted_ms = lq_later(conn->unready_ms, call->attempted_ms) + LQ_DOUBT_MS;
 
+    MUST(conn->channel->is_doubted || model.now_ms < doubted_ms + LATE_MS,
+         "a server that is not ready is not in doubt");
     for (size_t i = 0; i < model.n_addresses; i++) {
         MUST(model.ready_from_ms[i] == UINT64_MAX ||
                  model.now_ms <
