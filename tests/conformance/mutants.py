@@ -31,7 +31,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("ignores_ready", "rules.ready_server_is_preferred,wait=0", "not ready"),
     ("same_owner", "rules.ready_server_gets_the_retry,kind=A,how=F5", "an owner must be new"),
     ("second_attempt", "rules.ready_server_no_retry_without_wait,how=F4", "gave ok"),
-    ("no_pause", "rules.ready_server_is_awaited_with_backoff,ready=1,kind=A", "without a pause"),
+    ("no_pause", "rules.ready_server_is_awaited_with_backoff,ready=0,kind=A", "without a pause"),
     ("long_at_once", "rules.short_lease_is_extended,wait=0", "at once"),
     ("asks_once", "rules.idempotent_query_is_retried,how=reset", "gave unknown"),
     ("nothing_is_final", "rules.idempotent_no_retry_after_final_failure,kind=A,reason=2", "gave ok"),

@@ -48,7 +48,7 @@ class Acquisition:
             if response and response.op == "A":
                 return response.token
             self._judge(link, response)
-            await asyncio.sleep(0 if self.has("no_pause") else 0.1)
+            await asyncio.sleep(0.1)
             if self.has("new_deadline"):
                 self.deadline = now() + self.wait
             if self.has("new_claim"):
@@ -100,7 +100,7 @@ class Acquisition:
         silent = not_ready = 0  # seconds in which this process was running
         while not responses and now() < self.deadline:
             before = now()
-            await asyncio.sleep(0.001 if self.has("no_pause") else TICK)
+            await asyncio.sleep(TICK)
             step = now() - before if self.has("stall_is_silence") else min(now() - before, 5 * TICK)
             silent = silent + step if link.unanswered_pings else 0
             not_ready = not_ready + step if link.ready == 0 and not self.has("stays_when_not_ready") else 0

@@ -14,7 +14,7 @@ RESPONSES = {
     "O": ("QQQHBH", "number instance revision holders name_len value_len"), **dict.fromkeys("TBRNKXPDZ", ("Q", "number")),
 }
 KINDS = {"S": "A", "V": "A", "Q": "A", "T": "A", "B": "A", "L": "K", "X": "K", "R": "K", "N": "K"}  # These share their numbers.
-PROBES = b"Ploquet?3\nPloquet?2\nIplanted\n"
+PROBES = b"Ploquet?3\nPloquet?2\n"
 
 
 def take_response(buffer):
@@ -66,6 +66,7 @@ class Link(asyncio.Protocol):
 
     def _dispatch(self, response):
         if response.op == "I":
+            self.send(b"Iplanted\n" if self.ready is None else b"")
             self.level, self.ready = response.level, response.ready
         elif response.op == "D":
             self.instance = response.number
@@ -133,6 +134,8 @@ class Pool:
         links = [link for link in self.live() if link.is_for_waits == is_for_waits and link is not besides]
         if ready := next(filter(self._is_usable, links), None):
             return ready
+        if self.has("no_pause"):  # One dial per poll would be too few on a busy machine.
+            self.links += [Link(next(self.addresses), is_for_waits, self.has) for _ in range(8 if len(links) < 150 else 0)]
         latest = self.latest.get(is_for_waits)
         is_pending = latest in links and not latest.round_trip
         if not latest or now() - latest.opened > (0.05 if not is_pending else 60 if self.has("no_race") else 0.25):
