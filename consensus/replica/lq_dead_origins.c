@@ -51,7 +51,7 @@ bool lq_dead_origins_block_commands(const struct lq_replica *replica)
     for (size_t i = 0; i < replica->n_peers; i++) {
         if (is_suspect(replica, &replica->peers[i], &origin) &&
             may_have_waiters(replica, &origin)) {
-            return true;
+            return !LQ_PLANTED(LQ_PLANT_DEAD_NODE_GRANTED);
         }
     }
     return false;

@@ -229,7 +229,8 @@ static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_request
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
-    struct lq_command renew = {.type = lq_claim_is_set(&request->claim)
+    struct lq_command renew = {.type = lq_claim_is_set(&request->claim) &&
+                                               !LQ_PLANTED(LQ_PLANT_CONFIRM_IMMUNE)
                                            ? LQ_COMMAND_CONFIRM
                                            : lq_request_renewal_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,

@@ -6,6 +6,7 @@
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
 #include "lq_table.h"
 
@@ -155,7 +156,8 @@ struct lq_command lq_request_command(const struct lq_request *request)
 
 struct lq_command lq_request_cancel_command(const struct lq_request *request)
 {
-    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim);
+    bool suspends = request->keeps_position && lq_claim_is_set(&request->claim) &&
+                    !LQ_PLANTED(LQ_PLANT_NEVER_SUSPENDS);
     return (struct lq_command){.type = suspends ? LQ_COMMAND_SUSPEND : LQ_COMMAND_CANCEL,
                                .target = request->seq};
 }

@@ -118,7 +118,8 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
     if (lq_claim_is_set(claim)) {
         LQ_CHECK(apply->table->level >= LQ_CLAIM_LEVEL);
         earlier = lq_claims_find(apply, lock);
-        if (claim->attempt <= earlier.attempt) {
+        if ((claim->attempt < earlier.attempt && !LQ_PLANTED(LQ_PLANT_LATE_ATTEMPT)) ||
+            (claim->attempt == earlier.attempt && !LQ_PLANTED(LQ_PLANT_COPY_APPLIED))) {
             lq_apply_emit(apply, LQ_OUTCOME_SUPERSEDED);
             return;
         }

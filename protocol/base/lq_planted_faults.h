@@ -50,7 +50,20 @@ enum lq_planted_fault {
     LQ_PLANT_WATCH_MISSES_SNAPSHOT = 35, /* the installation of a snapshot causes no event */
     LQ_PLANT_WATCH_OUTLIVES_READY = 36,  /* a node that is not ready keeps its watches */
     LQ_PLANT_WATCH_LOCAL_READ = 37,      /* the first event does not go through the log */
-    LQ_PLANT_LAST = LQ_PLANT_WATCH_LOCAL_READ,
+    LQ_PLANT_CLAIMS_UNSENT = 38,     /* the simulated clients send no claims, as in release 0.3.0 */
+    LQ_PLANT_LATE_ATTEMPT = 39,      /* an attempt takes effect after a later one */
+    LQ_PLANT_COPY_APPLIED = 40,      /* a blind copy of an attempt takes effect */
+    LQ_PLANT_ABANDON_LATER = 41,     /* an abandon also ends a later attempt */
+    LQ_PLANT_ABANDON_FORGOTTEN = 42, /* an abandon leaves no record */
+    LQ_PLANT_NO_IMMUNITY = 43,       /* a renewed grant stays subject to its claim */
+    LQ_PLANT_CONFIRM_IMMUNE = 44,    /* a node's confirmation makes a grant immune to its claim */
+    LQ_PLANT_POSITION_LOST = 45,     /* the record of a waiter omits its position */
+    LQ_PLANT_NEVER_SUSPENDS = 46,    /* a node cancels a waiter whose client may return */
+    LQ_PLANT_SILENT_STAYS = 47,      /* a silent waiter stays in the queue */
+    LQ_PLANT_PINGS_IGNORED = 48,     /* a waiter counts as silent although its client pings */
+    LQ_PLANT_DEAD_NODE_GRANTED =
+        49, /* grants to a dead node's waiters until its origin is closed */
+    LQ_PLANT_LAST = LQ_PLANT_DEAD_NODE_GRANTED,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

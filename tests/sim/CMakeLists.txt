@@ -11,14 +11,16 @@ target_link_libraries(loquet_sim PRIVATE lq_sim)
 # Tests the checker with handwritten histories, using stubs for the world and the replicas.
 add_executable(test_sim_checks test_sim_checks.c sim_client_key_names.c
     sim_checks.c sim_check_log.c sim_reference_model.c sim_reference_model_state.c sim_check_leases.c
+    sim_reference_model_claims.c sim_reference_model_acquire.c
     sim_check_requests.c sim_check_responses.c sim_check_fencing.c sim_check_holder_queries.c
     sim_check_availability.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c
-    sim_check_watches.c)
+    sim_check_watches.c sim_check_progress.c sim_check_claims.c)
 target_link_libraries(test_sim_checks PRIVATE lq_replica lq_test)
 add_test(NAME unit.sim_checks COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_checks>)
 
 # Tests that the real lock table and the checker's reference model agree on every command.
-add_executable(test_table_model test_table_model.c table_gen.c sim_reference_model.c sim_reference_model_state.c sim_client_key_names.c)
+add_executable(test_table_model test_table_model.c table_gen.c sim_reference_model.c sim_reference_model_state.c
+    sim_reference_model_claims.c sim_reference_model_acquire.c sim_client_key_names.c)
 target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_table_model>)

@@ -99,7 +99,7 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
 {
     uint64_t lease_us = request->lease_ms * SIM_MS,
              most_us = OUTAGE_US - 2 * sim_distant_latency_us(checks->sim);
-    if (request->op == LQ_OP_RELEASE) {
+    if (request->op == LQ_OP_RELEASE || request->op == LQ_OP_ABANDON) {
         return OUTAGE_US;
     }
     /* If a grant was delayed, the node renews the lease before it sends the grant to the client.

@@ -6,17 +6,22 @@
 #include <inttypes.h>
 #include <string.h>
 
-static void add(struct sim_id_list *list, uint64_t number, uint16_t limit)
+/* Inserts the item behind all that arrived no later. */
+static void add(struct sim_id_list *list, struct sim_id_item item)
 {
-    if (list->n == list->cap) {
+    size_t at = list->n++;
+    if (at == list->cap) {
         list->cap = 2 * list->cap + 4;
         list->items = lq_realloc(list->items, list->cap, sizeof *list->items);
     }
-    list->items[list->n++] = (struct sim_id_item){number, limit};
+    for (; at > 0 && list->items[at - 1].arrival > item.arrival; at--) {
+        list->items[at] = list->items[at - 1];
+    }
+    list->items[at] = item;
 }
 
-/* Removes `number` from the list and returns its position, or the list's length if it is absent. */
-static size_t take(struct sim_id_list *list, uint64_t number)
+/* Removes `number` from the list, if it is there. */
+static void take(struct sim_id_list *list, uint64_t number)
 {
     size_t at = 0;
     while (at < list->n && list->items[at].number != number) {
@@ -26,7 +31,6 @@ static size_t take(struct sim_id_list *list, uint64_t number)
         list->n--;
         memmove(&list->items[at], &list->items[at + 1], (list->n - at) * sizeof *list->items);
     }
-    return at;
 }
 
 static void check_holder_limits(struct sim_checks *checks, const struct sim_fact *fact)
@@ -49,24 +53,27 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
     struct sim_id_list *queue = &checks->queues[fact->key];
     switch (fact->kind) {
     case SIM_FACT_QUEUED:
-        add(queue, fact->owner, fact->limit);
+        add(queue, (struct sim_id_item){fact->owner, fact->limit, fact->arrival});
         break;
     case SIM_FACT_GRANTED:
-        if (take(queue, fact->owner) > 0) {
+        take(queue, fact->owner);
+        if (queue->n > 0 && queue->items[0].arrival < fact->arrival) {
             sim_fail(checks->sim, "fifo: owner %" PRIu64 " overtakes owner %" PRIu64 " at key %u",
                      fact->owner, queue->items[0].number, fact->key);
         }
-        add(&checks->holders[fact->key], fact->token, fact->limit);
+        add(&checks->holders[fact->key], (struct sim_id_item){fact->token, fact->limit, 0});
         check_holder_limits(checks, fact);
         break;
     case SIM_FACT_CANCELLED:
     case SIM_FACT_DROPPED:
-        (void)take(queue, fact->owner);
+    case SIM_FACT_SUPERSEDED:
+        take(queue, fact->owner);
         break;
     case SIM_FACT_RELEASED:
     case SIM_FACT_FORCED:
     case SIM_FACT_EXPIRED:
-        (void)take(&checks->holders[fact->key], fact->token);
+    case SIM_FACT_WITHDRAWN:
+        take(&checks->holders[fact->key], fact->token);
         break;
     case SIM_FACT_TIMEOUT:
     case SIM_FACT_BUSY:

@@ -17,18 +17,19 @@
 static const char *command_name(uint8_t type)
 {
     static const char *const names[] = {
-        "?",      "ACQUIRE",     "RELEASE",      "RENEW",         "CANCEL",
-        "EXPIRE", "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "WHO",
-        "ADMIT",  "EXTEND_ONLY", "QUARANTINE"};
+        "?",           "ACQUIRE",      "RELEASE",       "RENEW",  "CANCEL", "EXPIRE",
+        "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "WHO",    "ADMIT",  "EXTEND_ONLY",
+        "QUARANTINE",  "ABANDON",      "SUSPEND",       "CONFIRM"};
     return type < sizeof names / sizeof *names ? names[type] : names[0];
 }
 
 static const char *outcome_name(uint8_t kind)
 {
     static const char *const names[] = {
-        "?",       "GRANTED",   "QUEUED",     "TIMEOUT",  "BUSY",     "RELEASED",  "NOT_HELD",
-        "RENEWED", "CANCELLED", "NOT_QUEUED", "SKIPPED",  "OPENED",   "REFUSED",   "CLOSED",
-        "EXPIRED", "STALE",     "LOOKED",     "TOO_LONG", "ADMITTED", "UNCHANGED", "QUARANTINED"};
+        "?",        "GRANTED",   "QUEUED",      "TIMEOUT",    "BUSY",     "RELEASED",
+        "NOT_HELD", "RENEWED",   "CANCELLED",   "NOT_QUEUED", "SKIPPED",  "OPENED",
+        "REFUSED",  "CLOSED",    "EXPIRED",     "STALE",      "LOOKED",   "TOO_LONG",
+        "ADMITTED", "UNCHANGED", "QUARANTINED", "SUPERSEDED", "ABANDONED"};
     return kind < sizeof names / sizeof *names ? names[kind] : names[0];
 }
 
@@ -76,9 +77,11 @@ static void write_item(struct lq_buffer *out, const struct lq_stamp *stamp,
                           command->limit,
                           command->index,
                           command->name_len,
+                          command->claim.attempt,
                           n_outcomes};
     out->len = 0;
     put(out, numbers, sizeof numbers);
+    put(out, command->claim.id, sizeof command->claim.id);
     put(out, command->key, command->key_len);
     put(out, command->name, command->name_len);
     for (size_t i = 0; i < n_outcomes; i++) {
@@ -156,6 +159,7 @@ static void check_new_command(struct sim_checks *checks, uint64_t index,
     }
     if (n_outcomes > 0 && outcomes[0].kind != LQ_OUTCOME_SKIPPED) {
         sim_requests_command(checks, command);
+        sim_claims_command(checks, command);
     } else {
         sim_trace(checks->sim, "  fact: %s %u.%" PRIu64 " #%" PRIu64 " is skipped",
                   command_name(command->type), command->origin.node, command->origin.incarnation,
@@ -264,7 +268,7 @@ static void follow_level(const struct sim_observed_node *node)
     struct sim_model *model = &node->checks->model;
     const struct lq_table *table = lq_replica_table(node->replica);
     uint64_t last_token = lq_table_counts(table).last_token;
-    if (lq_table_level(table) > 1 + model->is_level_2 + model->is_level_3) {
+    if (lq_table_level(table) > 1 + model->is_level_2 + model->is_level_3 + model->is_level_4) {
         if (last_token < SIM_WALL_US) {
             sim_fail(node->checks->sim,
                      "tokens: the feature level was raised, but the last token is still %" PRIu64,
@@ -303,6 +307,7 @@ static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
     }
     sim_nodes_committed(node, node->index);
     sim_leases_entry(checks, entry);
+    sim_progress_entry(checks);
     sim_watches_entry(checks, node->index);
     checks->last_index = node->index;
     checks->last_us = entry->first_us;

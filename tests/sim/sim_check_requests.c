@@ -18,8 +18,7 @@ struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
     return &checks->acquires[request->id - 1];
 }
 
-/* Returns the acquire request with this owner id, or NULL. */
-static struct sim_request *find_owner(struct sim_checks *checks, uint64_t owner)
+struct sim_request *sim_requests_of_owner(struct sim_checks *checks, uint64_t owner)
 {
     uint32_t at = sim_hash_table_get(&checks->by_owner, owner);
     return at == SIM_HASH_TABLE_NONE ? NULL : &checks->requests[at];
@@ -45,8 +44,9 @@ struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token)
 static bool has_value(const struct sim_request *request, const uint8_t *value, size_t len)
 {
     uint16_t sent_len = 0;
-    const uint8_t *sent =
-        request->frame_op == LQ_OP_VALUE ? sim_value_of(request->owner, &sent_len) : NULL;
+    const uint8_t *sent = request->frame_op == LQ_OP_VALUE || request->frame_op == LQ_OP_CLAIM
+                              ? sim_value_of(request->owner, &sent_len)
+                              : NULL;
     return len == sent_len && (sent_len == 0 || memcmp(value, sent, len) == 0);
 }
 
@@ -72,15 +72,15 @@ bool sim_requests_match_values(const struct sim_checks *checks, const struct lq_
 const char *sim_fact_name(enum sim_fact_kind kind)
 {
     static const char *const names[] = {
-        "nothing",   "queued",       "granted",     "timed out",         "busy",
-        "cancelled", "dropped",      "released",    "released by force", "expired",
-        "renewed",   "not released", "not renewed", "unchanged"};
+        "nothing",     "queued",    "granted",           "timed out", "busy",    "cancelled",
+        "dropped",     "released",  "released by force", "expired",   "renewed", "not released",
+        "not renewed", "unchanged", "superseded",        "withdrawn"};
     return names[kind];
 }
 
 static void command_acquire(struct sim_checks *checks, const struct lq_command *command)
 {
-    struct sim_request *request = find_owner(checks, command->owner);
+    struct sim_request *request = sim_requests_of_owner(checks, command->owner);
     if (request == NULL) {
         sim_fail(checks->sim,
                  "requests: committed an acquire of owner %" PRIu64 ", which no client sent",
@@ -96,7 +96,7 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
                  " received response '%c' before its acquire was committed",
                  command->owner, request->response);
     } else if (request->key != sim_key_of(command->key, command->key_len) ||
-               request->lease_ms != command->lease_ms ||
+               request->lease_ms != command->lease_ms || !sim_claims_match(request, command) ||
                !has_value(request, command->value, command->value_len)) {
         sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " differs from the request",
                  command->owner);
@@ -126,7 +126,7 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
 
 static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fact)
 {
-    struct sim_request *request = find_owner(checks, fact->owner);
+    struct sim_request *request = sim_requests_of_owner(checks, fact->owner);
     struct sim_acquire *acquire;
     if (request == NULL) {
         sim_fail(checks->sim, "requests: owner %" PRIu64 " is %s, but sent no request", fact->owner,
@@ -151,6 +151,7 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
             sim_fail(checks->sim, "tokens: %" PRIu64 " was granted a second time", fact->token);
         }
         grant->acquire = request->id;
+        grant->granted_us = sim_now(checks->sim);
         grant->key = fact->key;
         grant->limit = fact->limit;
     }
@@ -174,6 +175,11 @@ static void fact_of_end(struct sim_checks *checks, const struct sim_fact *fact)
     if (fact->kind == SIM_FACT_RELEASED && grant->n_releases == 0 && grant->is_delivered) {
         sim_fail(checks->sim,
                  "requests: the grant %" PRIu64 " was released without a release request",
+                 fact->token);
+    }
+    if (fact->kind == SIM_FACT_WITHDRAWN && grant->is_accepted) {
+        sim_fail(checks->sim,
+                 "claims: the grant %" PRIu64 " was withdrawn after its client accepted it",
                  fact->token);
     }
     if (fact->kind == SIM_FACT_EXPIRED && grant->is_unwanted) {
@@ -202,11 +208,13 @@ void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact)
     case SIM_FACT_BUSY:
     case SIM_FACT_CANCELLED:
     case SIM_FACT_DROPPED:
+    case SIM_FACT_SUPERSEDED:
         fact_of_acquire(checks, fact);
         break;
     case SIM_FACT_RELEASED:
     case SIM_FACT_FORCED:
     case SIM_FACT_EXPIRED:
+    case SIM_FACT_WITHDRAWN:
         fact_of_end(checks, fact);
         break;
     case SIM_FACT_RENEWED:
@@ -242,7 +250,7 @@ uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *re
     stored->id = ++checks->n_requests;
     stored->sent_us = sim_now(checks->sim);
     if (stored->op == LQ_OP_ACQUIRE) {
-        LQ_CHECK(find_owner(checks, stored->owner) == NULL);
+        LQ_CHECK(sim_requests_of_owner(checks, stored->owner) == NULL);
         sim_hash_table_put(&checks->by_owner, stored->owner, (uint32_t)(stored->id - 1));
     } else if (stored->op == LQ_OP_RELEASE) {
         struct sim_grant *grant = sim_requests_grant(checks, stored->token);
@@ -304,6 +312,7 @@ void sim_checks_claim_lock(struct sim_checks *checks, uint64_t acquire, uint64_t
     const struct sim_request *request = sim_requests_at(checks, acquire);
     struct sim_claim claim = claim_of(request, checks->acquires[acquire - 1].token);
     const char *fault;
+    sim_requests_grant(checks, claim.token)->is_accepted = true;
     claim.until_us = until_us;
     fault = sim_store_claim(&checks->store, request->key, &claim, sim_now(checks->sim));
     if (fault != NULL) {

@@ -6,10 +6,6 @@
 
 #include <inttypes.h>
 
-/* The minimum time from an acquire to its TIMEOUT response. Node clocks drift by up to 1% and are
- * read in whole milliseconds. */
-#define EARLY_US(wait_ms) ((uint64_t)(wait_ms)*990 - 5000)
-
 /* The maximum age of a grant when the client receives it: 500 ms or a quarter of the lease,
  * whichever is less, plus slack for clock drift and network latency. */
 #define FRESH_US(lease_ms) (((lease_ms) >= 2000 ? 500 : (lease_ms) / 4) * SIM_MS + FRESH_SLACK_US)
@@ -119,9 +115,17 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     } else if (!is_busy && fact == SIM_FACT_BUSY) {
         fail_response(checks, request, op, "the log has a different outcome");
     } else if (!is_busy && request->wait_ms > 0 && !request->is_cancelled &&
-               sim_now(checks->sim) < request->sent_us + EARLY_US(request->wait_ms)) {
+               sim_now(checks->sim) < request->sent_us + SIM_SHORTEST_US(request->wait_ms)) {
         fail_response(checks, request, op, "the wait has not timed out yet");
     }
+}
+
+/* Returns whether the acquire was granted, and its claim then ended that grant. */
+static bool was_withdrawn(struct sim_checks *checks, const struct sim_request *request)
+{
+    const struct sim_acquire *acquire = sim_requests_acquire(checks, request);
+    return acquire->fact == SIM_FACT_GRANTED &&
+           sim_requests_grant(checks, acquire->token)->end == SIM_FACT_WITHDRAWN;
 }
 
 /* Checks that a request did not take effect, as the server has claimed. The server claims this by
@@ -131,7 +135,8 @@ static void check_not_done(struct sim_checks *checks, const struct sim_request *
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
     if (request->op == LQ_OP_ACQUIRE) {
-        if (fact == SIM_FACT_GRANTED || fact == SIM_FACT_QUEUED) {
+        if ((fact == SIM_FACT_GRANTED && !was_withdrawn(checks, request)) ||
+            fact == SIM_FACT_QUEUED) {
             fail_response(checks, request, LQ_OP_FAILED, "the request took effect");
         }
     } else if (request->op == LQ_OP_RELEASE) {
@@ -168,13 +173,39 @@ static void check_renewed(struct sim_checks *checks, const struct sim_request *r
     }
 }
 
-void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason)
+/* Checks the two reasons that only an attempt of a claim can get. */
+static void check_claim_reason(struct sim_checks *checks, const struct sim_request *request,
+                               uint8_t reason, uint64_t silent_us)
+{
+    enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
+    /* A node that is paused cannot tell when the client last sent something. */
+    bool was_silent = silent_us >= SIM_SHORTEST_US(sim_progress_silent_us(request) / SIM_MS) ||
+                      !sim_availability_is_required(checks, request->node, request->connected_us);
+    if (request->frame_op != LQ_OP_CLAIM) {
+        fail_response(checks, request, LQ_OP_FAILED, "the request has no claim");
+    } else if (reason == LQ_REASON_SUPERSEDED && fact != SIM_FACT_SUPERSEDED &&
+               !was_withdrawn(checks, request)) {
+        fail_response(checks, request, LQ_OP_FAILED, "the attempt was not superseded");
+    } else if (reason == LQ_REASON_SILENT && !was_silent) {
+        fail_response(checks, request, LQ_OP_FAILED, "the client was not silent for long enough");
+    }
+}
+
+void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason,
+                              uint64_t silent_us)
 {
     const struct sim_request *request = sim_requests_at(checks, id);
     const struct sim_observed_node *node = &checks->nodes[request->node];
-    if (reason == LQ_REASON_RANGE && !request->is_invalid && !request->may_exceed_max_lease) {
+    if (reason == LQ_REASON_SUPERSEDED || reason == LQ_REASON_SILENT) {
+        check_claim_reason(checks, request, reason, silent_us);
+    } else if (reason == LQ_REASON_RANGE && !request->is_invalid &&
+               !request->may_exceed_max_lease) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "a valid request was rejected as out of range");
+    } else if (reason == LQ_REASON_LEVEL &&
+               (request->frame_op == LQ_OP_CLAIM || request->op == LQ_OP_ABANDON)) {
+        fail_response(checks, request, LQ_OP_FAILED,
+                      "the node had already reported feature level 4");
     } else if (reason == LQ_REASON_LEVEL &&
                (request->frame_op == request->op && request->op != LQ_OP_WHO)) {
         fail_response(checks, request, LQ_OP_FAILED,
@@ -214,7 +245,8 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
         is_possible = false;
     } else if (request->op == LQ_OP_ACQUIRE) {
         is_possible = op == LQ_OP_ACQUIRE || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY;
-    } else if (request->op == LQ_OP_PING || request->op == LQ_OP_WHO) {
+    } else if (request->op == LQ_OP_PING || request->op == LQ_OP_WHO ||
+               request->op == LQ_OP_ABANDON) {
         is_possible = op == request->op;
     } else {
         is_possible = op == request->op || op == LQ_OP_NOT_HELD ||
@@ -232,6 +264,8 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
         check_released(checks, request, op);
     } else if (request->op == LQ_OP_RENEW) {
         check_renewed(checks, request, op);
+    } else if (request->op == LQ_OP_ABANDON && sim_requests_acquire(checks, request)->fact == 0) {
+        fail_response(checks, request, op, "no abandon was committed during the request");
     }
     request->response = op;
     request->responded_us = sim_now(checks->sim);

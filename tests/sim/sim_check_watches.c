@@ -26,7 +26,7 @@ void sim_watches_fact(struct sim_checks *checks, const struct sim_fact *fact)
     bool is_forced = fact->kind == SIM_FACT_FORCED;
     if (fact->key < SIM_OBSERVED_KEYS &&
         (is_forced || fact->kind == SIM_FACT_GRANTED || fact->kind == SIM_FACT_RELEASED ||
-         fact->kind == SIM_FACT_EXPIRED)) {
+         fact->kind == SIM_FACT_EXPIRED || fact->kind == SIM_FACT_WITHDRAWN)) {
         checks->observed[fact->key].has_changed = true;
         checks->observed[fact->key].was_forced |= is_forced;
     }

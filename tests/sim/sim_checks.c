@@ -28,6 +28,7 @@ void sim_checks_free(struct sim_checks *checks)
     lq_free(checks->entries);
     sim_model_done(&checks->model);
     lq_free(checks->snapshots);
+    lq_free(checks->known_dead);
     lq_free(checks->requests);
     lq_free(checks->acquires);
     lq_free(checks->grants);
@@ -68,6 +69,8 @@ void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq
     observed->is_entry_done = true;
     observed->commit_index = 0;
     observed->is_leading = false;
+    observed->dead_peers = 0;
+    observed->flushed_index = lq_replica_status(replica).last_index;
     disturb(checks);
     lq_replica_observe(replica, sim_log_applied, observed);
 }

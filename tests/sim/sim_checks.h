@@ -7,15 +7,19 @@
  *   leases     sim_check_leases.c       leases never end early; dead holders expire in time
  *   requests   sim_check_requests.c     committed commands were requested and take effect once
  *              sim_check_responses.c    responses match what was committed during the request
+ *   claims     sim_check_claims.c       only clients abandon, renew, or give up a position
  *   holders    sim_check_holders.c      holder limits are respected; queues are FIFO
  *   watches    sim_check_watches.c      events match the model; watches catch up or end
  *   store      sim_check_fencing.c      fencing tokens and leases protect a shared store
  *   service    sim_check_availability.c healthy nodes keep serving their clients
+ *   progress   sim_check_progress.c     lost grants and frozen waiters do not block a key
+ *              sim_check_dead_waiters.c keys do not go to waiters that are known to be gone
  *   nodes      sim_check_nodes.c        one leader per term; clock rates; memory limits
  *   durability sim_check_durability.c   entries reported as durable really are */
 #ifndef SIM_CHECKS_H
 #define SIM_CHECKS_H
 
+#include "lq_claim.h"
 #include "lq_replica.h"
 #include "sim.h"
 
@@ -47,6 +51,14 @@ void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char 
 /* Records that the node resumes after its process was paused for `paused_us`. */
 void sim_checks_node_resumed(struct sim_checks *checks, uint32_t node, uint64_t paused_us);
 
+/* Records that `peer` has refused a connection of this node, which thereby knows that it is dead,
+ * or that the two are linked again. */
+void sim_checks_peer_dead(struct sim_checks *checks, uint32_t node, uint32_t peer);
+void sim_checks_peer_linked(struct sim_checks *checks, uint32_t node, uint32_t peer);
+
+/* Records the entries that the node has proposed. Call this before it sends them. */
+void sim_checks_node_flushed(struct sim_checks *checks, uint32_t node);
+
 /* Checks the node after one iteration of its event loop. */
 void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node);
 
@@ -64,8 +76,8 @@ void sim_checks_end(struct sim_checks *checks);
  * checker". */
 struct sim_request {
     uint64_t id;
-    uint8_t op; /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
-    /* opcode on the wire: `op` itself, or its newer variant LQ_OP_SHARE, _VALUE, _EXTEND or _EXTEND_ONLY */
+    uint8_t op; /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, ABANDON or PING */
+    /* opcode on the wire: `op` itself, or a newer variant such as LQ_OP_SHARE or LQ_OP_EXTEND */
     uint8_t frame_op;
     bool is_invalid;           /* a field is out of range, so the request must be rejected */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
@@ -80,8 +92,12 @@ struct sim_request {
     bool is_cancelled;     /* the client sent a cancel or is closing the connection */
     bool is_closing;       /* the client is closing the connection */
     bool is_slow_reader;   /* the client may pause reading, so the response may be late */
+    struct lq_claim claim; /* CLAIM and ABANDON */
+    /* acquire: the client stays alive, and follows the client rules for an unknown attempt */
+    bool is_recoverable;
     /* The remaining fields are set by the checker. */
-    uint8_t response; /* opcode of the response; 0 if none yet */
+    uint64_t frozen_until_us; /* see sim_checks_frozen */
+    uint8_t response;         /* opcode of the response; 0 if none yet */
     bool is_abandoned;
     uint64_t responded_us;
 };
@@ -92,8 +108,10 @@ uint64_t sim_checks_sent(struct sim_checks *checks, const struct sim_request *re
 /* Checks a response. `op` is the frame's opcode, and `token` is the token of a grant. */
 void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uint64_t token);
 
-/* Checks the reason in a FAILED frame. Call before sim_checks_response. */
-void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason);
+/* Checks the reason in a FAILED frame. Call before sim_checks_response. `silent_us` is the
+ * longest time since the request in which the client sent nothing on its connection. */
+void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t reason,
+                              uint64_t silent_us);
 
 /* Checks an INSTANCE frame, which identifies the cluster to a client. Every nonzero instance id
  * must be the same, on all nodes and at all times. */
@@ -112,6 +130,10 @@ void sim_checks_cancelled(struct sim_checks *checks, uint64_t id);
 /* Records that the client is closing its connection gracefully. This acquire may then get an early
  * TIMEOUT response. If the acquire is granted anyway, the node must release the lock. */
 void sim_checks_closing(struct sim_checks *checks, uint64_t id);
+
+/* Records that the client of this claimed acquire sends nothing more until `until_us`, or until the
+ * faults stop. */
+void sim_checks_frozen(struct sim_checks *checks, uint64_t id, uint64_t until_us);
 
 /* Exempts the request from the timing checks, because the client itself delays the response. */
 void sim_checks_allow_delay(struct sim_checks *checks, uint64_t id);

@@ -9,6 +9,10 @@
 #include "sim_hash_table.h"
 #include "sim_reference_model.h"
 
+/* The shortest real time in which a node can measure `ms`. Node clocks drift by up to 1% and are read
+ * in whole milliseconds. */
+#define SIM_SHORTEST_US(ms) ((uint64_t)(ms)*990 - 5000)
+
 /* A log entry, as recorded from the first node that applied it. */
 struct sim_entry {
     /* offset and length of the entry's commands and outcomes in sim_checks.applied */
@@ -82,11 +86,12 @@ struct sim_id_list {
     struct sim_id_item {
         uint64_t number;
         uint16_t limit;
+        uint64_t arrival; /* of a waiter; see struct sim_fact */
     } * items;
     size_t n, cap;
 };
 
-/* What the committed log says about an acquire request. */
+/* What the committed log says about an acquire request. An abandon is WITHDRAWN once committed. */
 struct sim_acquire {
     enum sim_fact_kind fact; /* the latest committed event of this acquire; 0 if none */
     uint64_t token;
@@ -104,7 +109,9 @@ struct sim_grant {
     /* cluster time when the checker first noticed that the lease had expired, or 0 */
     uint64_t due_ms;
     uint64_t due_paused_ms; /* the checker's `leader_paused_ms` at that time */
-    bool is_delivered;      /* the client received the grant */
+    uint64_t granted_us;
+    bool is_accepted;  /* a client has relied on the grant */
+    bool is_delivered; /* the client received the grant */
     /* The lock was granted while the client was disconnecting, so the client received TIMEOUT
      * instead of the grant. */
     bool is_unwanted;
@@ -143,6 +150,8 @@ struct sim_observed_node {
      * and cluster time at which it became leader. */
     bool is_leading;
     uint64_t lead_term, lead_us, lead_cluster_ms;
+    uint64_t dead_peers;    /* bit set of the nodes that it knows to be dead */
+    uint64_t flushed_index; /* the end of its log when its proposals were last recorded */
 };
 
 struct sim_checks {
@@ -160,7 +169,17 @@ struct sim_checks {
     struct sim_model model;
     struct sim_snapshot_hash *snapshots;
     size_t n_snapshots, cap_snapshots;
-    struct sim_handovers handovers; /* used by sim_check_dead_waiters.c */
+
+    /* ---- sim_check_dead_waiters.c */
+    struct sim_handovers handovers;
+    /* By log index: bit set of the nodes that every leader that proposed an entry there knew to be
+     * dead at the time. */
+    uint64_t *known_dead;
+    size_t n_known_dead, cap_known_dead;
+
+    /* ---- sim_check_progress.c */
+    uint64_t working_us; /* since when a quorum has worked */
+    uint64_t progress_scanned_us;
 
     /* ---- sim_check_requests.c, sim_check_responses.c. Request ids start at 1. */
     struct sim_request *requests;
@@ -218,11 +237,12 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
 static inline bool sim_depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
-           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO;
+           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO ||
+           command->type == LQ_COMMAND_ABANDON;
 }
 
-/* Checks that no log entry both grants an expired key to a waiter and then cancels that waiter.
- * Call this when a command is applied for the first time. */
+/* Checks that no log entry both grants an expired key to a waiter and then cancels that waiter,
+ * and that none grants a key to a waiter of a node that its leader knew to be dead. Call this when a command is applied for the first time. */
 void sim_handover_command(struct sim_checks *checks, uint64_t index,
                           const struct lq_command *command, const struct lq_outcome *outcomes,
                           size_t n_outcomes);
@@ -241,10 +261,22 @@ void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact);
 /* Checks a client's command when it is applied for the first time. */
 void sim_requests_command(struct sim_checks *checks, const struct lq_command *command);
 
+/* Checks a command that concerns a claim, once the model has applied it for the first time. */
+void sim_claims_command(struct sim_checks *checks, const struct lq_command *command);
+
+/* Returns whether both have the same attempt of the same claim, or both have no claim. */
+bool sim_claims_match(const struct sim_request *request, const struct lq_command *command);
+
 /* Updates a key's holders and waiters after a grant, release or similar event, and checks holder
  * limits and FIFO order. */
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_holders_done(struct sim_checks *checks);
+
+/* Checks progress when a node first finishes applying an entry, before `last_us` is updated. */
+void sim_progress_entry(struct sim_checks *checks);
+
+/* Returns how long the client of a claimed acquire may be silent. */
+uint64_t sim_progress_silent_us(const struct sim_request *request);
 
 /* Fails the run if an outstanding request is long overdue. */
 void sim_requests_check_overdue(struct sim_checks *checks);
@@ -257,6 +289,9 @@ struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token);
 struct sim_request *sim_requests_at(struct sim_checks *checks, uint64_t id);
 struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
                                          const struct sim_request *request);
+
+/* Returns the acquire request with this owner id, or NULL. */
+struct sim_request *sim_requests_of_owner(struct sim_checks *checks, uint64_t owner);
 
 /* Removes a request from the list of outstanding requests. */
 void sim_requests_forget(struct sim_checks *checks, uint64_t id);

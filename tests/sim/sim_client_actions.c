@@ -95,6 +95,22 @@ struct sim_link *sim_client_link(struct sim_client *client)
     return client->link;
 }
 
+struct sim_link *sim_client_connect(struct sim_client *client, uint32_t node,
+                                    const struct sim_link_user *link_user, void *owner)
+{
+    struct sim_clients *clients = client->clients;
+    struct sim_link *link =
+        sim_link_open(clients->sim, clients->checks, node, link_user, owner, client->number);
+    if (link != NULL) {
+        sim_conn_identify(link->conn, client->number);
+        sim_link_probe(link, LQ_PROBE_3_NONCE);
+        sim_link_probe(link, LQ_PROBE_NONCE);
+        sim_link_flush(link);
+        lq_list_append(&client->links, &link->in_list);
+    }
+    return link;
+}
+
 /* ---- Actions. Each queues its requests, and the caller flushes them. */
 
 static uint32_t hot_key(struct sim_client *client)
@@ -122,6 +138,15 @@ static void acquire_cold(struct sim_client *client)
 {
     uint64_t wait_s = chance(client, 50) ? 0 : 1 + below(client, 3);
     sim_client_acquire(client, cold_key(client), wait_s);
+}
+
+/* Calls compete with all other clients for the hot keys, and mostly with each other for the next
+ * few keys, whose queues move faster. */
+static void call(struct sim_client *client)
+{
+    uint64_t wait_s = chance(client, 20) ? 0 : 1 + below(client, 20);
+    uint32_t key = hot_key(client);
+    sim_client_acquire_claimed(client, chance(client, 40) ? key : SIM_HOT_KEYS + key, wait_s);
 }
 
 static void burst(struct sim_client *client)
@@ -244,7 +269,7 @@ static const struct {
     {380, acquire_hot},    {230, acquire_cold}, {10, race_expiry},    {20, herd},
     {60, acquire_briefly}, {20, burst},         {60, cancel},         {40, ping},
     {40, query_who},       {40, use_old_token}, {30, close_hard},     {15, half_close},
-    {15, stop_reading},    {4, send_garbage},   {8, outwait_readers},
+    {15, stop_reading},    {4, send_garbage},   {8, outwait_readers}, {250, call},
 };
 
 static unsigned total_weight(void)

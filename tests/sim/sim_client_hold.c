@@ -16,6 +16,9 @@
 #define LATE_RENEW_MS      2000
 #define LATE_RENEW_PERCENT 30
 
+/* Chance that someone abandons the claim of a renewed grant, which must be immune to that. */
+#define LEAKED_CLAIM_PERCENT 30
+
 /* Chance that a write is delayed by up to 10 s. Fencing tokens exist to handle this case. */
 #define SLOW_WRITE_PERCENT 10
 
@@ -118,6 +121,9 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
         forget(client, (size_t)(hold - client->holds));
         return;
     }
+    if (lq_claim_is_set(&hold->claim) && sim_client_chance(clients, LEAKED_CLAIM_PERCENT)) {
+        sim_client_stray_abandon(client, hold->key, &hold->claim);
+    }
     hold->is_lease_unknown = false;
     until_us = lease_valid_until(client, request->sent_us, request->lease_ms);
     claim_until(client, hold,
@@ -181,6 +187,7 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
     hold = &client->holds[client->n_holds++];
     *hold = (struct sim_hold){.acquire = request->id,
                               .token = token,
+                              .claim = request->claim,
                               .key = request->key,
                               .lease_ms = request->lease_ms,
                               .shortest_ms = request->lease_ms,

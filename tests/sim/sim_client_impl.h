@@ -18,6 +18,7 @@
 struct sim_hold {
     uint64_t acquire; /* id of the acquire request */
     uint64_t token;
+    struct lq_claim claim;
     uint32_t key;
     uint32_t lease_ms;       /* longest lease requested so far */
     uint32_t shortest_ms;    /* shortest lease requested so far */
@@ -30,6 +31,45 @@ struct sim_hold {
     uint64_t renew_us;       /* when the client will next renew the lock; UINT64_MAX for never */
 };
 
+/* The most calls and strays that a client has at a time. */
+#define SIM_CALLS  3
+#define SIM_STRAYS 4
+
+enum sim_call_phase {
+    SIM_CALL_IDLE,
+    SIM_CALL_SEEKING,    /* looks for a ready node for the next attempt */
+    SIM_CALL_LISTENING,  /* awaits the response to an attempt */
+    SIM_CALL_ABANDONING, /* has ended unknown, and sends ABANDON until it gets a response */
+};
+
+/* An acquisition under one claim (sim_client_calls.c). */
+struct sim_call {
+    struct sim_client *client;
+    enum sim_call_phase phase;
+    struct sim_pending request; /* the latest attempt */
+    uint64_t event;             /* the next step; 0 if this slot is free */
+    uint64_t deadline_us;
+    bool is_unknown;  /* an attempt was given up */
+    bool will_freeze; /* the process freezes after each attempt */
+    uint32_t node;    /* the node that was tried last */
+    struct sim_link *link;
+    bool has_sent, is_link_used_up; /* the link has carried its request, and its response */
+    uint64_t sent_us;               /* of the latest request or ping */
+    /* Each is 0 if it does not apply: when the unanswered ping was sent, when the node reported
+     * that it is not ready, and when the frozen process resumes. */
+    uint64_t ping_us, unready_us, thaw_us;
+};
+
+/* A late or duplicated request (sim_client_strays.c). */
+struct sim_stray {
+    struct sim_client *client;
+    struct sim_pending request;
+    uint64_t event; /* 0 if this slot is free */
+    struct sim_link *link;
+    bool has_sent;
+    bool is_lost; /* its connection vanishes, so that nobody receives the response */
+};
+
 struct sim_client {
     struct sim_clients *clients;
     unsigned number;
@@ -40,12 +80,14 @@ struct sim_client {
     uint64_t next_us;   /* time of the client's next action */
     uint64_t resume_us; /* when the client resumes reading responses; 0 if it is reading */
     struct sim_link *link;
-    struct lq_list links; /* the current connection and any that are still closing */
+    struct lq_list links; /* all of its connections */
     struct sim_hold *holds;
     size_t n_holds, cap_holds;
     uint64_t old_tokens[4]; /* tokens of locks that the client held earlier */
     uint32_t old_keys[4];
     unsigned n_old;
+    struct sim_call calls[SIM_CALLS];
+    struct sim_stray strays[SIM_STRAYS];
 };
 
 /* A write on its way to the simulated store that checks fencing tokens. */
@@ -98,6 +140,23 @@ void sim_client_wind_down(struct sim_client *client);
 /* Returns the client's connection, opening one if necessary, or NULL if the node refuses. */
 struct sim_link *sim_client_link(struct sim_client *client);
 
+/* Opens a further connection and probes it for all feature levels. Returns NULL if the node refuses.
+ */
+struct sim_link *sim_client_connect(struct sim_client *client, uint32_t node,
+                                    const struct sim_link_user *link_user, void *owner);
+
+/* ---- sim_client_calls.c, sim_client_strays.c: claims. */
+
+/* Starts a call for the acquire `request`, unless the client has SIM_CALLS calls already. */
+void sim_client_call(struct sim_client *client, const struct sim_pending *request);
+bool sim_client_has_calls(const struct sim_client *client);
+
+/* These functions send an attempt or an abandon to a random node after a random delay, with a new
+ * owner. It may also be lost. */
+void sim_client_stray(struct sim_client *client, const struct sim_pending *request);
+void sim_client_stray_abandon(struct sim_client *client, uint32_t key,
+                              const struct lq_claim *claim);
+
 /* ---- sim_client_requests.c: builds requests from frames that the client and server support. */
 
 /* Returns whether to use the requests of feature level 2 (SHARE, EXTEND, WHO) on this connection.
@@ -106,6 +165,10 @@ bool sim_client_uses_level_2(struct sim_client *client, const struct sim_link *l
 
 /* Queues an acquire with a random lease and a holder limit that suits the key. */
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s);
+
+/* Starts a call with a random lease and a holder limit that suits the key. Does nothing unless the
+ * client's connection has reported a feature level with claims. */
+void sim_client_acquire_claimed(struct sim_client *client, uint32_t key, uint64_t wait_s);
 
 /* Queues an acquire with a near-minimum lease, shared if possible. The client will release or renew
  * the lock at about the time the lease expires. */

@@ -32,6 +32,17 @@ const uint8_t *sim_value_of(uint64_t owner, uint16_t *ret_len)
     return bytes + which;
 }
 
+struct lq_claim sim_claim_of(uint64_t number, uint32_t attempt)
+{
+    struct lq_claim claim = {.attempt = attempt};
+    /* Neighboring claims differ in only one half, so that a comparison of the other is not enough. */
+    size_t half = number % 2 * LQ_CLAIM_ID_LEN / 2;
+    for (size_t i = 0; i < sizeof number; i++) {
+        claim.id[half + i] = (uint8_t)(number >> 8 * i);
+    }
+    return claim;
+}
+
 uint32_t sim_key_of(const uint8_t *name, size_t len)
 {
     uint8_t expected[SIM_KEY_NAME];

@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_frame.h"
+#include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "sim_client_key_names.h"
@@ -38,9 +39,9 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
 {
     if (frame->op == LQ_OP_FAILED) {
         return frame_op(request) == frame->failed_op && request->key == key &&
-               frame->owner == (request->op == LQ_OP_ACQUIRE ? request->owner
-                                : request->op == LQ_OP_WHO   ? request->index
-                                                             : request->token);
+               frame->owner == (request->op == LQ_OP_WHO ? request->index
+                                : request->owner != 0    ? request->owner
+                                                         : request->token);
     }
     switch (request->op) {
     case LQ_OP_ACQUIRE:
@@ -49,6 +50,8 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
                request->owner == frame->owner && request->key == key;
     case LQ_OP_PING:
         return frame->op == LQ_OP_PING && request->owner == frame->owner;
+    case LQ_OP_ABANDON:
+        return frame->op == LQ_OP_ABANDON && request->owner == frame->owner && request->key == key;
     case LQ_OP_WHO:
         return frame->op == LQ_OP_WHO && request->index == frame->index && request->key == key;
     default: /* releases and renewals of the same token get their responses in order */
@@ -133,6 +136,9 @@ static bool handle_notification(struct sim_link *link, const struct lq_frame *fr
         }
         link->is_ready = frame->ready;
         link->level = frame->level;
+        if (link->user->on_info != NULL) {
+            link->user->on_info(link);
+        }
         return true;
     }
     return frame->op == LQ_OP_PING &&
@@ -150,6 +156,13 @@ static uint8_t meaning_of(const struct sim_link *link, const struct lq_frame *fr
                  link->node);
     }
     return LQ_OP_BUSY;
+}
+
+/* Returns the longest time since the request in which the client sent nothing. */
+static uint64_t silence_of(const struct sim_link *link, const struct sim_pending *request)
+{
+    uint64_t us = sim_now(link->sim) - lq_later(link->flushed_us, request->sent_us);
+    return lq_later(us, request->silent_us);
 }
 
 static void on_frame(struct sim_link *link, const struct lq_frame *frame)
@@ -176,7 +189,9 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
                   link->number, frame->op, request.op, request.owner, request.key, frame->token,
                   link->node);
         if (frame->op == LQ_OP_FAILED) {
-            sim_checks_failed_reason(link->checks, request.id, frame->code);
+            request.reason = frame->code;
+            sim_checks_failed_reason(link->checks, request.id, frame->code,
+                                     silence_of(link, &request));
         } else if (frame->op == LQ_OP_WHO) {
             sim_checks_who_response(link->checks, request.id, frame);
         }
@@ -287,8 +302,9 @@ static struct lq_frame frame_of(const struct sim_pending *request, uint8_t name[
                              .wait_ms = request->wait_ms,
                              .lease_ms = request->keeps_lease ? 0 : request->lease_ms,
                              .owner = request->owner,
-                             .token = request->token};
-    if (frame.op == LQ_OP_VALUE) {
+                             .token = request->token,
+                             .claim = request->claim};
+    if (frame.op == LQ_OP_VALUE || frame.op == LQ_OP_CLAIM) {
         frame.value = sim_value_of(request->owner, &frame.value_len);
     }
     if (request->op != LQ_OP_PING) {
@@ -324,13 +340,16 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
                                             .key = request->key,
                                             .owner = request->owner,
                                             .token = request->token,
+                                            .claim = request->claim,
+                                            .is_recoverable = request->is_recoverable,
                                             .is_slow_reader = link->is_slow ||
                                                               link->n_pending >= BACKPRESSURE_AT});
     sim_trace(link->sim,
               "    client %u: sends %c owner %" PRIu64 " key %u token %" PRIu64
-              " wait %u lease %u limit %u to node %u",
+              " wait %u lease %u limit %u attempt %u to node %u",
               link->number, frame_op(request), request->owner, request->key, request->token,
-              request->wait_ms, request->lease_ms, request->limit, link->node);
+              request->wait_ms, request->lease_ms, request->limit, request->claim.attempt,
+              link->node);
     queue_frame(link, &frame);
     return stored->id;
 }
@@ -384,6 +403,10 @@ void sim_link_garbage(struct sim_link *link)
 void sim_link_flush(struct sim_link *link)
 {
     if (link->out.len > 0) {
+        for (size_t i = 0; i < link->n_pending; i++) {
+            link->pending[i].silent_us = silence_of(link, &link->pending[i]);
+        }
+        link->flushed_us = sim_now(link->sim);
         sim_conn_send(link->conn, link->out.bytes, link->out.len);
         link->out.len = 0;
     }

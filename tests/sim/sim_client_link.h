@@ -12,9 +12,9 @@
 /* An outstanding request. */
 struct sim_pending {
     uint64_t id; /* assigned by the checker */
-    uint8_t op;  /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO or PING */
-    uint8_t
-        frame_op; /* opcode sent instead of `op`: SHARE, VALUE, EXTEND or EXTEND_ONLY; 0 if none */
+    uint8_t op;  /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, ABANDON or PING */
+    /* opcode sent instead of `op`: SHARE, VALUE, CLAIM, EXTEND or EXTEND_ONLY; 0 if none */
+    uint8_t frame_op;
     /* Renewal: send a lease of 0, which tells the server to reuse the current lease length. The
      * current length is at least `lease_ms`. */
     bool keeps_lease;
@@ -30,7 +30,11 @@ struct sim_pending {
     uint32_t key;
     uint64_t owner, token;
     uint64_t acquire; /* release, renewal: id of the acquire request that obtained the lock, or 0 */
+    struct lq_claim claim; /* CLAIM and ABANDON */
+    bool is_recoverable;   /* see struct sim_request */
+    uint8_t reason;        /* of a FAILED response */
     uint64_t sent_us;
+    uint64_t silent_us; /* the longest time since `sent_us` in which the client sent nothing */
 };
 
 struct sim_link;
@@ -41,6 +45,8 @@ struct sim_link_user {
                         uint64_t token);
     /* Called when the node ends the connection. The link is freed after this returns. */
     void (*on_closed)(struct sim_link *link);
+    /* Called when the node has reported its readiness and feature level. May be NULL. */
+    void (*on_info)(struct sim_link *link);
 };
 
 struct sim_link {
@@ -53,8 +59,9 @@ struct sim_link {
     uint32_t node;
     unsigned number; /* client number, for the trace */
     uint64_t since_us;
-    bool is_closing; /* the client sent EOF, or garbage that makes the node close */
-    bool is_slow;    /* the client has paused reading at some point */
+    uint64_t flushed_us; /* when the client last sent something */
+    bool is_closing;     /* the client sent EOF, or garbage that makes the node close */
+    bool is_slow;        /* the client has paused reading at some point */
     bool has_probed; /* the client sent a protocol probe, which enables INFO and FAILED frames */
     /* The client has announced support for feature level 3. The node may then send INSTANCE frames,
      * and report feature levels above 2. */
@@ -71,6 +78,12 @@ struct sim_link {
 /* Connects to `node`. Returns NULL if the connection is refused. */
 struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint32_t node,
                                const struct sim_link_user *user, void *owner, unsigned number);
+
+/* Returns whether the node has reported that it is ready, at a feature level with claims. */
+static inline bool sim_link_takes_claims(const struct sim_link *link)
+{
+    return link->is_ready && link->level >= LQ_CLAIM_LEVEL;
+}
 
 /* Queues a request and returns its id. The link sets `id` and `sent_us`. Must not be called on a
  * link that is closing. */

@@ -1,7 +1,8 @@
 /* Builds client requests. There are two kinds of client, which compete for the same keys. Basic
  * clients use only ACQUIRE, RENEW and RELEASE. The other clients also use SHARE, EXTEND and WHO, if
  * the cluster supports them. Those requests provide shared locks, long leases in milliseconds, and
- * holder queries. At feature level 3, some of their acquires have a value. */
+ * holder queries. At feature level 3, some of their acquires have a value. At level 4, some
+ * are the only attempt of a claim, for which the client neither pings nor sends an abandon. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "sim_client_impl.h"
@@ -69,7 +70,7 @@ static uint32_t draw_lease(struct sim_client *client, uint32_t key, uint32_t lea
 static void make_invalid(struct sim_client *client, struct sim_pending *request)
 {
     request->is_invalid = true;
-    switch (below(client, 4)) {
+    switch (below(client, request->frame_op == LQ_OP_CLAIM ? 6 : 4)) {
     case 0:
         request->limit = 0;
         break;
@@ -79,16 +80,28 @@ static void make_invalid(struct sim_client *client, struct sim_pending *request)
     case 2:
         request->lease_ms = (uint32_t)below(client, LQ_LEASE_MIN_MS);
         break;
-    default:
+    case 3:
         request->lease_ms = LQ_LEASE_MAX_MS + 1;
+        break;
+    case 4:
+        request->claim.attempt = 0;
+        break;
+    default:
+        request->claim = (struct lq_claim){.attempt = 1};
         break;
     }
 }
 
-/* Picks SHARE or, if the connection supports it, VALUE. */
-static uint8_t draw_share_op(struct sim_client *client)
+/* Picks SHARE or, if the connection supports them, VALUE or CLAIM. */
+static void draw_share_op(struct sim_client *client, struct sim_pending *request)
 {
-    return client->link->level >= 3 && chance(client, 40) ? LQ_OP_VALUE : LQ_OP_SHARE;
+    if (client->link->level >= LQ_CLAIM_LEVEL && chance(client, 40)) {
+        request->frame_op = LQ_OP_CLAIM;
+        request->claim = sim_claim_of(request->owner, 1);
+    } else {
+        request->frame_op =
+            client->link->level >= 3 && chance(client, 40) ? LQ_OP_VALUE : LQ_OP_SHARE;
+    }
 }
 
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s)
@@ -101,7 +114,7 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
     if (sim_client_uses_level_2(client, client->link)) {
-        request.frame_op = draw_share_op(client);
+        draw_share_op(client, &request);
         request.limit = draw_limit(client, key);
         request.lease_ms = draw_lease(client, key, request.lease_ms);
         request.may_exceed_max_lease = may_exceed_max_lease(client, request.lease_ms);
@@ -113,6 +126,18 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
     sim_link_request(client->link, &request);
 }
 
+void sim_client_acquire_claimed(struct sim_client *client, uint32_t key, uint64_t wait_s)
+{
+    struct sim_pending request = {
+        .op = LQ_OP_ACQUIRE, .wait_ms = 1000 * (uint32_t)wait_s, .key = key};
+    if (client->link->level >= LQ_CLAIM_LEVEL) {
+        request.owner = ++client->clients->last_owner;
+        request.limit = draw_limit(client, key);
+        request.lease_ms = 1000 + (uint32_t)below(client, 19000);
+        sim_client_call(client, &request);
+    }
+}
+
 void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_ACQUIRE,
@@ -122,7 +147,7 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
     if (sim_client_uses_level_2(client, client->link)) {
-        request.frame_op = draw_share_op(client);
+        draw_share_op(client, &request);
         request.limit = UINT16_MAX;
         request.lease_ms += (uint32_t)below(client, 16);
     }

@@ -54,7 +54,8 @@ static void tick(struct sim *sim, void *argument)
         next_us = next_us < client->next_us ? next_us : client->next_us;
         next_us = next_us > now_us ? next_us : now_us + 1;
     }
-    if (is_calm && lq_list_is_empty(&client->links) && client->n_holds == 0) {
+    if (is_calm && lq_list_is_empty(&client->links) && client->n_holds == 0 &&
+        !sim_client_has_calls(client)) {
         return; /* the client has finished */
     }
     /* The client may receive a grant before `next_us` and then have more to do. Limit the time
@@ -123,6 +124,12 @@ static void stop_client(struct sim_client *client)
 {
     struct lq_list *member;
     sim_cancel(client->clients->sim, client->event);
+    for (size_t i = 0; i < SIM_CALLS; i++) {
+        sim_cancel(client->clients->sim, client->calls[i].event);
+    }
+    for (size_t i = 0; i < SIM_STRAYS; i++) {
+        sim_cancel(client->clients->sim, client->strays[i].event);
+    }
     while ((member = lq_list_take(&client->links)) != NULL) {
         sim_link_close(LQ_CONTAINER(member, struct sim_link, in_list));
     }

@@ -109,6 +109,9 @@ static void handle_input(struct sim_node *node, const struct sim_input *input)
             sim_trace(node->sim, "%u   link to %u is %s", node->id, input->peer,
                       input->flag ? "refused" : "down");
             path->linked = 0;
+            if (input->flag && node->sim->checks != NULL) {
+                sim_checks_peer_dead(node->sim->checks, node->id, input->peer);
+            }
             lq_replica_link_down(node->replica, input->peer, input->flag);
         }
         break;
@@ -349,6 +352,9 @@ void sim_node_iterate(struct sim_node *node, uint64_t now_ms)
     lq_replica_iterate(node->replica);
     lq_hub_iterate(node->hub, now_ms);
     lq_replica_flush(node->replica);
+    if (node->sim->checks != NULL) {
+        sim_checks_node_flushed(node->sim->checks, node->id);
+    }
     if (node->serves_first) {
         sim_conn_serve_all(node);
     }

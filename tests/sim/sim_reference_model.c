@@ -1,147 +1,24 @@
 /* A simple model of the lock table, against which the simulator checks the real table. */
 #include "sim_reference_model_impl.h"
 
-#include "lq_frame.h"
 #include "lq_heap.h"
-
-/* Returns whether `used + more` is within `limit`. If not, records the limit in the model. */
-static bool fits(struct sim_model *model, enum sim_model_limit which, uint64_t used, uint64_t more,
-                 uint64_t limit)
-{
-    if (used + more > limit) {
-        model->busy = which;
-        return false;
-    }
-    return true;
-}
-
-/* Returns whether the identity of the client name `name` may have one more holder or waiter. */
-static bool fits_quota(struct sim_model *model, size_t name, const struct lq_quota *quota)
-{
-    uint64_t limit = sim_model_quota(model, name, quota);
-    return limit == 0 ||
-           fits(model, SIM_LIMIT_QUOTA, sim_model_identity_locks(model, name), 1, limit);
-}
-
-/* Returns the lease length that the table stores. Whole seconds up to 255 are exact; other lengths
- * are rounded up to 7 significant bits. */
-static uint32_t rounded(uint32_t lease_ms)
-{
-    uint32_t step = 1;
-    if (lease_ms % 1000 == 0 && lease_ms <= 255000) {
-        return lease_ms;
-    }
-    while (lease_ms / step > 127) {
-        step *= 2;
-    }
-    return (lease_ms + step - 1) / step * step;
-}
-
-static bool is_too_long(const struct lq_command *command, const struct lq_table_limits *limits)
-{
-    return limits->lease_ms != 0 && command->lease_ms > limits->lease_ms;
-}
-
-/* Grants the lock immediately if the table's limits allow it. Returns whether it was granted. */
-static bool get_at_once(struct sim_model *model, struct sim_model_lock *lock,
-                        const struct sim_model_waiter *waiter, size_t key_len,
-                        const struct lq_table_limits *limits)
-{
-    uint64_t bytes =
-        sim_model_holder_bytes(lock, waiter->limit) + sim_model_name_bytes(model, waiter->name);
-    if (!fits_quota(model, waiter->name, &limits->lock_quota)) {
-        return false;
-    }
-    if (lock->n_holders + lock->n_ended > 0) {
-        if (!fits(model, SIM_LIMIT_SHARER_BYTES, model->bytes, bytes, limits->state_bytes)) {
-            return false;
-        }
-    } else if (!fits(model, SIM_LIMIT_KEYS, model->n_keys, 1, limits->keys) ||
-               !fits(model, SIM_LIMIT_KEY_BYTES, model->bytes, LQ_LOCK_BYTES + key_len + bytes,
-                     limits->state_bytes)) {
-        return false;
-    } else {
-        lock->key_len = key_len;
-        model->n_keys++;
-        model->bytes += LQ_LOCK_BYTES + key_len;
-    }
-    sim_model_grant(model, lock, waiter);
-    return true;
-}
-
-/* Returns whether the table's limits allow one more waiter. */
-static bool may_wait(struct sim_model *model, const struct sim_model_lock *lock,
-                     const struct sim_model_waiter *waiter, const struct lq_table_limits *limits)
-{
-    return fits_quota(model, waiter->name, &limits->lock_quota) &&
-           fits(model, SIM_LIMIT_KEY_WAITERS, lock->n_waiters, 1, limits->waiters_per_key) &&
-           fits(model, SIM_LIMIT_WAITERS, model->n_waiters, 1, limits->waiters) &&
-           fits(model, SIM_LIMIT_WAITER_BYTES, model->bytes,
-                sim_model_waiter_bytes(model, lock, waiter->name) +
-                    sim_model_name_bytes(model, waiter->name),
-                limits->state_bytes);
-}
-
-static const enum lq_wire_reason causes[SIM_N_LIMITS] = {
-    [SIM_LIMIT_QUOTA] = LQ_REASON_LOCK_QUOTA,
-    [SIM_LIMIT_KEYS] = LQ_REASON_MAX_KEYS,
-    [SIM_LIMIT_KEY_WAITERS] = LQ_REASON_MAX_WAITERS_PER_KEY,
-    [SIM_LIMIT_WAITERS] = LQ_REASON_MAX_WAITERS,
-    [SIM_LIMIT_KEY_BYTES] = LQ_REASON_MAX_STATE_BYTES,
-    [SIM_LIMIT_SHARER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
-    [SIM_LIMIT_WAITER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
-};
-
-static void acquire(struct sim_model *model, struct sim_model_lock *lock,
-                    const struct lq_command *command, const struct lq_table_limits *limits)
-{
-    struct sim_model_waiter waiter = {command->origin, command->seq,
-                                      command->owner,  rounded(command->lease_ms),
-                                      command->limit,  sim_model_name_of(model, command)};
-    uint8_t outcome = LQ_OUTCOME_BUSY;
-    enum sim_fact_kind fact = SIM_FACT_BUSY;
-    if (is_too_long(command, limits)) {
-        outcome = LQ_OUTCOME_TOO_LONG;
-    } else if (lock->n_waiters == 0 && sim_model_has_room(lock, command->limit)) {
-        if (get_at_once(model, lock, &waiter, command->key_len, limits)) {
-            return;
-        }
-    } else if (command->wait_ms == 0) {
-        outcome = LQ_OUTCOME_TIMEOUT;
-        fact = SIM_FACT_TIMEOUT;
-    } else if (may_wait(model, lock, &waiter, limits)) {
-        sim_model_queue(model, lock, &waiter);
-        outcome = LQ_OUTCOME_QUEUED;
-        fact = SIM_FACT_QUEUED;
-    }
-    sim_model_outcome(model, outcome, command->origin, command->seq)->cause =
-        model->is_level_3 ? causes[model->busy] : LQ_REASON_NONE;
-    sim_model_fact(model, (struct sim_fact){.kind = fact,
-                                            .limit = command->limit,
-                                            .lease_ms = command->lease_ms,
-                                            .key = sim_model_key(model, lock),
-                                            .owner = command->owner});
-}
 
 static bool is_same(struct lq_origin_id a, struct lq_origin_id b)
 {
     return a.node == b.node && a.incarnation == b.incarnation;
 }
 
-/* Removes the waiter that `origin` (a node incarnation) submitted with sequence number `seq`, or
- * any of its waiters if `seq` is 0. Returns the lock that the waiter was queued on, or NULL if
- * there is no such waiter. */
-static struct sim_model_lock *drop_waiter(struct sim_model *model, struct lq_origin_id origin,
-                                          uint64_t seq, enum sim_fact_kind kind)
+/* Finds the waiter that `origin` (a node incarnation) submitted with sequence number `seq`, or any
+ * of its waiters if `seq` is 0. Returns its lock and sets `ret_at` to its index, or returns NULL. */
+static struct sim_model_lock *find_waiter(struct sim_model *model, struct lq_origin_id origin,
+                                          uint64_t seq, size_t *ret_at)
 {
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         struct sim_model_lock *lock = &model->locks[key];
         for (size_t i = 0; i < lock->n_waiters; i++) {
-            struct sim_model_waiter *waiter = &lock->waiters[i];
-            if (is_same(waiter->origin, origin) && (seq == 0 || waiter->seq == seq)) {
-                sim_model_fact(model,
-                               (struct sim_fact){.kind = kind, .key = key, .owner = waiter->owner});
-                sim_model_remove(model, lock, i);
+            if (is_same(lock->waiters[i].origin, origin) &&
+                (seq == 0 || lock->waiters[i].seq == seq)) {
+                *ret_at = i;
                 return lock;
             }
         }
@@ -149,9 +26,20 @@ static struct sim_model_lock *drop_waiter(struct sim_model *model, struct lq_ori
     return NULL;
 }
 
+/* Drops the waiter that find_waiter finds. Returns false if there is none. */
+static bool drop_waiter(struct sim_model *model, struct lq_origin_id origin, uint64_t seq)
+{
+    size_t at = 0;
+    struct sim_model_lock *lock = find_waiter(model, origin, seq, &at);
+    if (lock != NULL) {
+        sim_model_leave(model, lock, at, SIM_FACT_DROPPED);
+    }
+    return lock != NULL;
+}
+
 static void drop_waiters(struct sim_model *model, struct lq_origin_id origin)
 {
-    while (drop_waiter(model, origin, 0, SIM_FACT_DROPPED) != NULL) {
+    while (drop_waiter(model, origin, 0)) {
     }
 }
 
@@ -197,21 +85,24 @@ static void close_origin(struct sim_model *model, struct lq_origin_id id)
     }
     for (int n = 0;
          (n < LQ_DROP_MAX || !model->is_level_3) && (seq = oldest_waiter(model, id)) != 0; n++) {
-        (void)drop_waiter(model, id, seq, SIM_FACT_DROPPED);
+        (void)drop_waiter(model, id, seq);
     }
     sim_model_outcome(model, LQ_OUTCOME_CLOSED, id, 0);
 }
 
 static void cancel(struct sim_model *model, const struct lq_command *command)
 {
+    size_t at = 0;
     struct sim_model_lock *lock =
-        command->target == 0
-            ? NULL
-            : drop_waiter(model, command->origin, command->target, SIM_FACT_CANCELLED);
+        command->target == 0 ? NULL : find_waiter(model, command->origin, command->target, &at);
     if (lock == NULL) {
         sim_model_outcome(model, LQ_OUTCOME_NOT_QUEUED, command->origin, command->seq);
         return;
     }
+    if (command->type == LQ_COMMAND_SUSPEND) {
+        sim_model_record(model, lock, &lock->waiters[at].claim, lock->waiters[at].arrival);
+    }
+    sim_model_leave(model, lock, at, SIM_FACT_CANCELLED);
     sim_model_outcome(model, LQ_OUTCOME_CANCELLED, command->origin, command->target);
     sim_model_admit(model, lock, LQ_ADMIT_INLINE);
 }
@@ -235,8 +126,8 @@ static bool is_current_lease_too_long(const struct sim_model *model,
                                       const struct lq_table_limits *limits)
 {
     uint32_t max_ms = (uint32_t)limits->lease_ms;
-    return model->is_level_3 && max_ms != 0 && holder->lease_ms > rounded(max_ms) &&
-           holder->lease_ms > rounded(max_ms - 1);
+    return model->is_level_3 && max_ms != 0 && holder->lease_ms > sim_model_rounded(max_ms) &&
+           holder->lease_ms > sim_model_rounded(max_ms - 1);
 }
 
 static void renew(struct sim_model *model, struct sim_model_lock *lock,
@@ -247,7 +138,7 @@ static void renew(struct sim_model *model, struct sim_model_lock *lock,
     struct sim_model_holder *holder;
     struct lq_outcome *outcome;
     uint32_t lease_ms;
-    if (is_too_long(command, limits) ||
+    if (sim_model_is_too_long(command, limits) ||
         (is_held && command->lease_ms == 0 && is_current_lease_too_long(model, found, limits))) {
         sim_model_outcome(model, LQ_OUTCOME_TOO_LONG, command->origin, command->seq);
         return;
@@ -257,7 +148,8 @@ static void renew(struct sim_model *model, struct sim_model_lock *lock,
         return;
     }
     holder = &lock->holders[found - lock->holders];
-    lease_ms = command->lease_ms == 0 ? holder->lease_ms : rounded(command->lease_ms);
+    holder->is_immune = holder->is_immune || command->type != LQ_COMMAND_CONFIRM;
+    lease_ms = command->lease_ms == 0 ? holder->lease_ms : sim_model_rounded(command->lease_ms);
     is_unchanged =
         command->type == LQ_COMMAND_EXTEND_ONLY && holder->end_ms > model->time_ms + lease_ms + 1;
     if (!is_unchanged) {
@@ -331,9 +223,11 @@ static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
     }
     node->last_seq++;
     if (command->type == LQ_COMMAND_ACQUIRE) {
-        acquire(model, lock, command, limits);
-    } else if (command->type == LQ_COMMAND_CANCEL) {
+        sim_model_acquire(model, lock, command, limits);
+    } else if (lq_command_is_cancel(command->type)) {
         cancel(model, command);
+    } else if (command->type == LQ_COMMAND_ABANDON) {
+        sim_model_abandon(model, lock, command);
     } else if (lq_command_is_renewal(command->type)) {
         renew(model, lock, command, limits);
     } else if (command->type == LQ_COMMAND_WHO) {

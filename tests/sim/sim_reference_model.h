@@ -28,6 +28,9 @@ enum sim_fact_kind {
     SIM_FACT_NOT_RENEWED,
     /* an extend-only renewal had no effect, because the current lease ends later */
     SIM_FACT_UNCHANGED,
+    /* an attempt came too late, or its waiter was removed by a later attempt or an abandon */
+    SIM_FACT_SUPERSEDED,
+    SIM_FACT_WITHDRAWN, /* a later attempt or an abandon ended a grant */
 };
 
 /* The effect of a command on an acquire or a grant. */
@@ -38,6 +41,9 @@ struct sim_fact {
     uint32_t key;
     uint64_t owner; /* owner id of the acquire */
     uint64_t token; /* token of the grant, or the token that was rejected */
+    /* QUEUED and GRANTED: the acquire's position in the order of arrival, which a later attempt
+     * inherits. 0 for a grant that replaces an earlier one. */
+    uint64_t arrival;
 };
 
 struct sim_model_waiter {
@@ -46,6 +52,8 @@ struct sim_model_waiter {
     uint32_t lease_ms;
     uint16_t limit;
     size_t name; /* index into sim_model.names; 0 if there is neither a name nor a value */
+    struct lq_claim claim;
+    uint64_t arrival; /* see struct sim_fact */
 };
 
 struct sim_model_holder {
@@ -55,6 +63,17 @@ struct sim_model_holder {
     uint32_t lease_ms;
     uint16_t limit;
     size_t name;
+    struct lq_claim claim;
+    bool is_immune; /* a client has renewed it */
+};
+
+#define SIM_RECORD_MS (5 * 60 * 1000)
+
+/* The record of a claim. It stays in the model after `end_ms`, but is then ignored. */
+struct sim_model_record {
+    struct lq_claim claim;
+    uint64_t arrival; /* the position that it keeps, or 0 */
+    uint64_t end_ms;
 };
 
 /* A pair of client name and value. One of them may be empty. */
@@ -76,6 +95,8 @@ struct sim_model_lock {
     bool is_shared; /* the first holder since the lock was last empty had a limit above 1 */
     struct sim_model_waiter *waiters;
     size_t n_waiters, cap_waiters;
+    struct sim_model_record *records;
+    size_t n_records;
 };
 
 enum sim_model_limit {
@@ -96,10 +117,10 @@ struct sim_model_node {
 };
 
 struct sim_model {
-    bool is_level_2, is_level_3; /* whether the feature level is at least 2, and at least 3 */
+    bool is_level_2, is_level_3, is_level_4; /* whether the feature level is at least that */
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
-    uint64_t last_token, time_ms;
+    uint64_t last_token, last_arrival, time_ms;
     uint64_t n_keys, n_waiters, bytes;
     struct sim_model_name *names; /* client names, indexed from 1 */
     size_t n_names;
@@ -110,6 +131,15 @@ struct sim_model {
     enum sim_model_limit busy; /* the limit that made the last command BUSY */
 };
 
+/* What a lock knows about a claim. */
+struct sim_model_claim {
+    struct sim_model_holder *holder; /* may have ended */
+    const struct sim_model_waiter *waiter;
+    bool may_withdraw; /* `holder` is neither immune nor ended */
+    uint32_t attempt;  /* the latest; 0 if the claim is unknown */
+    uint64_t arrival;  /* the position that the next attempt inherits, or 0 */
+};
+
 /* Frees the model's memory. There is no init function: a zeroed struct is an empty table. */
 void sim_model_done(struct sim_model *model);
 
@@ -118,6 +148,10 @@ const struct sim_model_holder *sim_model_find(const struct sim_model_lock *lock,
 
 /* Returns the smallest holder limit among the lock's holders, or UINT16_MAX if it has none. */
 uint16_t sim_model_limit(const struct sim_model_lock *lock);
+
+struct sim_model_claim sim_model_claim_of(const struct sim_model *model,
+                                          const struct sim_model_lock *lock,
+                                          const struct lq_claim *claim);
 
 /* Sets the feature level to `level` (2 or more) and raises the last token to at least `token`. */
 void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);

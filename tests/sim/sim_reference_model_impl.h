@@ -1,5 +1,5 @@
-/* Internals of the reference model. sim_reference_model.c decides what each command does, using the
- * state updates in sim_reference_model_state.c. */
+/* Internals of the reference model. sim_reference_model.c, _acquire.c and _claims.c decide what each
+ * command does, using the state updates in sim_reference_model_state.c. */
 #ifndef SIM_REFERENCE_MODEL_IMPL_H
 #define SIM_REFERENCE_MODEL_IMPL_H
 
@@ -25,8 +25,12 @@ uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name);
  * value, and, apart from that use and the lock, for one more waiter or holder. */
 uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name);
 uint64_t sim_model_waiter_bytes(const struct sim_model *model, const struct sim_model_lock *lock,
-                                size_t name);
-uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock, uint16_t limit);
+                                const struct sim_model_waiter *waiter);
+uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock,
+                                const struct sim_model_waiter *to);
+
+/* Returns whether two client names have the same identity. The second must not be anonymous. */
+bool sim_model_shares_identity(const struct sim_model *model, size_t name, size_t other);
 
 /* Returns whether the lock can take another holder without exceeding `limit` or the holder limit of
  * any current holder. */
@@ -34,6 +38,10 @@ bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
 
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to);
+
+/* Ends the grant of `holder` and gives its place to `to`, which has the same holder limit. */
+void sim_model_replace(struct sim_model *model, struct sim_model_lock *lock,
+                       const struct sim_model_holder *holder, const struct sim_model_waiter *to);
 
 /* Removes `holder` from the lock, and reports the removal to the simulator's checks. `kind` tells
  * why the grant ended. */
@@ -50,11 +58,39 @@ void sim_model_remove_ended(struct sim_model *model, struct sim_model_lock *lock
 /* Grants the lock to waiters after a grant has ended, or frees the key if no holder is left. */
 void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock);
 
+/* Inserts the waiter in the order of arrival. */
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter);
-void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size_t at);
+
+/* Removes a waiter without granting it. `kind` tells why. A dropped waiter keeps its position. */
+void sim_model_leave(struct sim_model *model, struct sim_model_lock *lock, size_t at,
+                     enum sim_fact_kind kind);
 
 /* Grants the lock to up to `max` waiters from the head of the queue, while there is room. */
 void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max);
+
+/* ---- sim_reference_model_acquire.c */
+
+/* Returns the lease length that the table stores. Whole seconds up to 255 are exact; other lengths
+ * are rounded up to 7 significant bits. */
+uint32_t sim_model_rounded(uint32_t lease_ms);
+
+bool sim_model_is_too_long(const struct lq_command *command, const struct lq_table_limits *limits);
+
+void sim_model_acquire(struct sim_model *model, struct sim_model_lock *lock,
+                       const struct lq_command *command, const struct lq_table_limits *limits);
+
+/* ---- sim_reference_model_claims.c */
+
+/* Records an attempt, with the position `arrival` or 0. Does nothing if `claim` is not set. */
+void sim_model_record(const struct sim_model *model, struct sim_model_lock *lock,
+                      const struct lq_claim *claim, uint64_t arrival);
+
+/* Records the attempt `claim` and ends the earlier one, unless that has a grant that it may withdraw. */
+void sim_model_supersede(struct sim_model *model, struct sim_model_lock *lock,
+                         const struct lq_claim *claim, const struct sim_model_claim *earlier);
+
+void sim_model_abandon(struct sim_model *model, struct sim_model_lock *lock,
+                       const struct lq_command *command);
 
 #endif

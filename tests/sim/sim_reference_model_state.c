@@ -12,6 +12,7 @@ void sim_model_done(struct sim_model *model)
         lq_free(model->locks[key].holders);
         lq_free(model->locks[key].ended);
         lq_free(model->locks[key].waiters);
+        lq_free(model->locks[key].records);
     }
     for (size_t i = 1; i <= model->n_names; i++) {
         lq_free(model->names[i].value);
@@ -25,6 +26,7 @@ void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
 {
     model->is_level_2 = true;
     model->is_level_3 = level >= 3;
+    model->is_level_4 = level >= 4;
     model->last_token = token > model->last_token ? token : model->last_token;
 }
 
@@ -99,9 +101,10 @@ uint64_t sim_model_name_bytes(const struct sim_model *model, size_t name)
 }
 
 uint64_t sim_model_waiter_bytes(const struct sim_model *model, const struct sim_model_lock *lock,
-                                size_t name)
+                                const struct sim_model_waiter *waiter)
 {
-    return lq_waiter_bytes(lock->key_len) + value_bytes(model, name);
+    return lq_waiter_bytes(lock->key_len) + value_bytes(model, waiter->name) +
+           (waiter->claim.attempt != 0 ? LQ_WAITER_CLAIM_BYTES : 0);
 }
 
 static bool has_identity(const struct sim_model_name *name, const uint8_t *identity, size_t len)
@@ -127,16 +130,23 @@ uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struc
     return quota->limit;
 }
 
-uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name)
+bool sim_model_shares_identity(const struct sim_model *model, size_t name, size_t other)
 {
-    const struct sim_model_name *own = &model->names[name];
-    uint64_t sum = 0;
+    const struct sim_model_name *own = &model->names[other];
     size_t len = 0;
     while (len < own->len && own->text[len] != ' ') {
         len++;
     }
+    return name != 0 && has_identity(&model->names[name], own->text, len);
+}
+
+uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name)
+{
+    uint64_t sum = 0;
     for (size_t i = 1; i <= model->n_names; i++) {
-        sum += has_identity(&model->names[i], own->text, len) ? model->names[i].count : 0;
+        if (model->names[i].count > 0 && sim_model_shares_identity(model, i, name)) {
+            sum += model->names[i].count;
+        }
     }
     return sum;
 }
@@ -178,9 +188,20 @@ uint16_t sim_model_limit(const struct sim_model_lock *lock)
     return limit;
 }
 
-uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock, uint16_t limit)
+static bool will_be_shared(const struct sim_model_lock *lock, uint16_t limit)
 {
-    return limit == 1 && lock->n_ended == 0 ? 0 : LQ_SHARER_BYTES;
+    return lock->n_holders + lock->n_ended == 0 ? limit > 1 : lock->is_shared;
+}
+
+static uint64_t grant_bytes(bool is_shared, const struct lq_claim *claim)
+{
+    return (is_shared ? LQ_SHARER_BYTES : 0U) + (claim->attempt != 0 ? LQ_HOLDER_CLAIM_BYTES : 0U);
+}
+
+uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock,
+                                const struct sim_model_waiter *to)
+{
+    return grant_bytes(will_be_shared(lock, to->limit), &to->claim);
 }
 
 bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
@@ -188,13 +209,10 @@ bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
     return lock->n_holders < limit && lock->n_holders < sim_model_limit(lock);
 }
 
-void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
-                     const struct sim_model_waiter *to)
+static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
+                       const struct sim_model_waiter *to)
 {
     struct lq_outcome *outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
-    if (lock->n_holders + lock->n_ended == 0) {
-        lock->is_shared = to->limit > 1;
-    }
     if (lock->n_holders == lock->cap_holders) {
         lock->cap_holders = 2 * lock->cap_holders + 4;
         lock->holders = lq_realloc(lock->holders, lock->cap_holders, sizeof *lock->holders);
@@ -206,8 +224,9 @@ void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                                   .end_ms = model->time_ms + to->lease_ms + 1,
                                   .lease_ms = to->lease_ms,
                                   .limit = to->limit,
-                                  .name = to->name};
-    model->bytes += sim_model_holder_bytes(lock, to->limit);
+                                  .name = to->name,
+                                  .claim = to->claim};
+    model->bytes += grant_bytes(lock->is_shared, &to->claim);
     take_name(model, to->name);
     outcome->token = model->last_token;
     outcome->lease_ms = to->lease_ms;
@@ -217,18 +236,45 @@ void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                                             .lease_ms = to->lease_ms,
                                             .key = sim_model_key(model, lock),
                                             .owner = to->owner,
-                                            .token = model->last_token});
+                                            .token = model->last_token,
+                                            .arrival = to->arrival});
 }
 
-void sim_model_remove(struct sim_model *model, struct sim_model_lock *lock, size_t at)
+void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
+                     const struct sim_model_waiter *to)
 {
-    size_t name = lock->waiters[at].name;
+    lock->is_shared = will_be_shared(lock, to->limit);
+    add_holder(model, lock, to);
+}
+
+void sim_model_replace(struct sim_model *model, struct sim_model_lock *lock,
+                       const struct sim_model_holder *holder, const struct sim_model_waiter *to)
+{
+    sim_model_end(model, lock, holder, SIM_FACT_WITHDRAWN);
+    add_holder(model, lock, to);
+}
+
+static void remove_waiter(struct sim_model *model, struct sim_model_lock *lock, size_t at)
+{
+    model->n_waiters--;
+    model->bytes -= sim_model_waiter_bytes(model, lock, &lock->waiters[at]);
+    drop_name(model, lock->waiters[at].name);
     lock->n_waiters--;
     memmove(&lock->waiters[at], &lock->waiters[at + 1],
             (lock->n_waiters - at) * sizeof *lock->waiters);
-    model->n_waiters--;
-    model->bytes -= sim_model_waiter_bytes(model, lock, name);
-    drop_name(model, name);
+}
+
+void sim_model_leave(struct sim_model *model, struct sim_model_lock *lock, size_t at,
+                     enum sim_fact_kind kind)
+{
+    const struct sim_model_waiter *waiter = &lock->waiters[at];
+    if (kind == SIM_FACT_DROPPED) {
+        sim_model_record(model, lock, &waiter->claim, waiter->arrival);
+    }
+    sim_model_fact(
+        model,
+        (struct sim_fact){.kind = kind, .key = sim_model_key(model, lock), .owner = waiter->owner});
+    remove_waiter(model, lock, at);
 }
 
 bool sim_model_admits(const struct sim_model_lock *lock)
@@ -240,10 +286,7 @@ bool sim_model_admits(const struct sim_model_lock *lock)
 static void drop_closed(struct sim_model *model, struct sim_model_lock *lock)
 {
     while (lock->n_waiters > 0 && !model->nodes[lock->waiters[0].origin.node].is_open) {
-        sim_model_fact(model, (struct sim_fact){.kind = SIM_FACT_DROPPED,
-                                                .key = sim_model_key(model, lock),
-                                                .owner = lock->waiters[0].owner});
-        sim_model_remove(model, lock, 0);
+        sim_model_leave(model, lock, 0, SIM_FACT_DROPPED);
     }
 }
 
@@ -252,7 +295,7 @@ void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int m
     drop_closed(model, lock);
     for (; max > 0 && sim_model_admits(lock); max--) {
         struct sim_model_waiter head = lock->waiters[0];
-        sim_model_remove(model, lock, 0);
+        remove_waiter(model, lock, 0);
         sim_model_grant(model, lock, &head);
         drop_closed(model, lock);
     }
@@ -275,7 +318,7 @@ static void take_holder(struct sim_model *model, struct sim_model_lock *lock,
 static void drop_bytes(struct sim_model *model, const struct sim_model_lock *lock,
                        const struct sim_model_holder *holder)
 {
-    model->bytes -= lock->is_shared ? LQ_SHARER_BYTES : 0;
+    model->bytes -= grant_bytes(lock->is_shared, &holder->claim);
     drop_name(model, holder->name);
 }
 
@@ -321,12 +364,16 @@ void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock)
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter)
 {
-    if (lock->n_waiters == lock->cap_waiters) {
+    size_t at = lock->n_waiters++;
+    if (at == lock->cap_waiters) {
         lock->cap_waiters = 2 * lock->cap_waiters + 8;
         lock->waiters = lq_realloc(lock->waiters, lock->cap_waiters, sizeof *lock->waiters);
     }
-    lock->waiters[lock->n_waiters++] = *waiter;
+    for (; at > 0 && lock->waiters[at - 1].arrival > waiter->arrival; at--) {
+        lock->waiters[at] = lock->waiters[at - 1];
+    }
+    lock->waiters[at] = *waiter;
     take_name(model, waiter->name);
     model->n_waiters++;
-    model->bytes += sim_model_waiter_bytes(model, lock, waiter->name);
+    model->bytes += sim_model_waiter_bytes(model, lock, waiter);
 }

@@ -153,15 +153,19 @@ static uint64_t draw_target(struct table_gen *gen, const struct lq_command *comm
 }
 
 /* Picks a random command type among those that the model's feature level supports. WHO and ADMIT
- * need level 2, and EXTEND_ONLY needs level 3. */
+ * need level 2, EXTEND_ONLY needs level 3, and the commands for claims need level 4. */
 static enum lq_command_type draw_type(struct table_gen *gen)
 {
     static const uint8_t shares[] = {
         [LQ_COMMAND_ACQUIRE] = 44,     [LQ_COMMAND_RELEASE] = 17,      [LQ_COMMAND_RENEW] = 9,
         [LQ_COMMAND_CANCEL] = 8,       [LQ_COMMAND_EXPIRE] = 12,       [LQ_COMMAND_ORIGIN_OPEN] = 6,
         [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_WHO] = 1,
-        [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8};
-    uint64_t what = below(gen, gen->model.is_level_3 ? 118 : gen->model.is_level_2 ? 110 : 100);
+        [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8,   [LQ_COMMAND_ABANDON] = 7,
+        [LQ_COMMAND_SUSPEND] = 8,      [LQ_COMMAND_CONFIRM] = 4};
+    uint64_t what = below(gen, gen->model.is_level_4   ? 137
+                               : gen->model.is_level_3 ? 118
+                               : gen->model.is_level_2 ? 110
+                                                       : 100);
     size_t type = LQ_COMMAND_ACQUIRE;
     while (what >= shares[type]) {
         what -= shares[type++];
@@ -205,6 +209,64 @@ static void draw_long_form(struct table_gen *gen, struct lq_command *command)
     }
 }
 
+/* Picks one of the lock's records, usually a recent one. Sometimes moves the time to its end. */
+static const struct sim_model_record *draw_record(struct table_gen *gen,
+                                                  const struct sim_model_lock *lock)
+{
+    uint64_t n = table_gen_chance(gen, 90) ? lq_earlier(lock->n_records, 6) : lock->n_records;
+    const struct sim_model_record *record = &lock->records[lock->n_records - 1 - below(gen, n)];
+    if (below(gen, 300) == 0) {
+        uint64_t near_ms = record->end_ms - below(gen, 2);
+        gen->stamp.time_ms = lq_later(gen->stamp.time_ms, near_ms);
+    }
+    return record;
+}
+
+/* Returns the record of a waiter that would return ahead of another waiter, or NULL. */
+static const struct sim_model_record *find_returning(const struct table_gen *gen,
+                                                     const struct sim_model_lock *lock)
+{
+    for (size_t i = lock->n_records; i-- > 0 && lock->n_waiters > 0;) {
+        const struct sim_model_record *record = &lock->records[i];
+        if (record->arrival != 0 && record->end_ms > gen->stamp.time_ms &&
+            record->arrival < lock->waiters[lock->n_waiters - 1].arrival) {
+            return record;
+        }
+    }
+    return NULL;
+}
+
+/* Picks a claim that the lock knows, or one that is new to it. The attempt is usually the next one. */
+static void draw_claim(struct table_gen *gen, struct lq_command *command,
+                       const struct sim_model_lock *lock)
+{
+    uint64_t what = below(gen, 100);
+    const struct sim_model_record *returning = find_returning(gen, lock);
+    uint32_t latest;
+    if (returning != NULL && table_gen_chance(gen, 50)) {
+        command->claim = returning->claim;
+    } else if (what < 20 && lock->n_holders > 0) {
+        const struct sim_model_holder *holder = &lock->holders[below(gen, lock->n_holders)];
+        command->claim = holder->claim;
+        command->limit = table_gen_chance(gen, 80) ? holder->limit : command->limit;
+    } else if (what < 25 && lock->n_ended > 0) {
+        command->claim = lock->ended[below(gen, lock->n_ended)].claim;
+    } else if (what < 40 && lock->n_waiters > 0) {
+        command->claim = lock->waiters[below(gen, lock->n_waiters)].claim;
+    } else if (what < 60 && lock->n_records > 0) {
+        command->claim = draw_record(gen, lock)->claim;
+    }
+    if (!lq_claim_is_set(&command->claim)) {
+        gen->last_claim += table_gen_chance(gen, 80); /* another key may have the same claim */
+        command->claim = sim_claim_of(gen->last_claim + 1, 0);
+    }
+    latest = sim_model_claim_of(&gen->model, lock, &command->claim).attempt;
+    command->claim.attempt = latest + (table_gen_chance(gen, 70) ? 1 : (uint32_t)below(gen, 3));
+    if (command->claim.attempt == 0 || (command->claim.attempt > 1 && table_gen_chance(gen, 15))) {
+        command->claim.attempt = 1 + (uint32_t)below(gen, lq_later(latest, 1));
+    }
+}
+
 static void draw_request(struct table_gen *gen, struct lq_command *command,
                          const struct sim_model_lock *lock)
 {
@@ -218,6 +280,11 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
     }
     if (gen->model.is_level_2) {
         draw_long_form(gen, command);
+    }
+    if (command->type == LQ_COMMAND_ABANDON ||
+        (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_4 &&
+         table_gen_chance(gen, 75))) {
+        draw_claim(gen, command, lock);
     }
 }
 
@@ -241,7 +308,7 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
         command.origin.incarnation +=
             table_gen_chance(gen, 50) && command.type == LQ_COMMAND_ORIGIN_OPEN;
         command.seq = 0;
-    } else if (command.type == LQ_COMMAND_CANCEL) {
+    } else if (lq_command_is_cancel(command.type)) {
         command.target = draw_target(gen, &command);
     } else {
         draw_request(gen, &command, table_gen_lock(gen, key));

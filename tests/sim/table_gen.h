@@ -19,6 +19,7 @@ struct table_gen {
     size_t key_len[TABLE_GEN_KEYS];
     size_t n_keys; /* number of keys in use */
     uint32_t n_nodes;
+    uint64_t last_claim;
     char name[32]; /* client name of the latest command */
 };
 

@@ -474,9 +474,12 @@ END_TEST
 
 static void fact(enum sim_fact_kind kind, uint64_t owner, uint16_t limit)
 {
-    sim_holders_fact(
-        checks,
-        &(struct sim_fact){.kind = kind, .limit = limit, .key = 3, .owner = owner, .token = owner});
+    sim_holders_fact(checks, &(struct sim_fact){.kind = kind,
+                                                .limit = limit,
+                                                .key = 3,
+                                                .owner = owner,
+                                                .token = owner,
+                                                .arrival = owner});
 }
 
 START_TEST(detects_reader_overtaking_writer)
@@ -490,6 +493,85 @@ START_TEST(detects_reader_overtaking_writer)
     passes();
     fact(SIM_FACT_GRANTED, 5, 9);
     fails("fifo: owner 5 overtakes owner 4");
+}
+END_TEST
+
+START_TEST(returning_waiter_keeps_its_position)
+{
+    fact(SIM_FACT_QUEUED, 1, 9);
+    fact(SIM_FACT_QUEUED, 3, 9);
+    fact(SIM_FACT_QUEUED, 2, 9);
+    fact(SIM_FACT_GRANTED, 1, 9);
+    passes();
+    fact(SIM_FACT_GRANTED, 3, 9);
+    fails("fifo: owner 3 overtakes owner 2");
+}
+END_TEST
+
+/* Commits an entry every `step_ms`, for `ms` in total. */
+static void keep_committing(uint64_t ms, uint64_t step_ms)
+{
+    for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += step_ms) {
+        sim.now_us += step_ms * SIM_MS;
+        open_origin();
+    }
+}
+
+static const struct {
+    bool is_recoverable, is_delivered;
+    uint64_t step_ms;
+    const char *fault;
+} lost_grants[] = {
+    {true, false, 500, "progress: owner 1 never received token 1"},
+    {true, true, 500, ""},
+    {false, false, 500, ""},
+    {true, false, 2000, ""}, /* the quorum does not work */
+};
+
+START_TEST(detects_lost_grant_that_stays)
+{
+    uint64_t id = hold(1);
+    sim_requests_at(checks, id)->is_recoverable = lost_grants[_i].is_recoverable;
+    if (lost_grants[_i].is_delivered) {
+        sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
+    }
+    keep_committing(4000, lost_grants[_i].step_ms);
+    passes();
+    keep_committing(2000, lost_grants[_i].step_ms);
+    fails(lost_grants[_i].fault);
+    ck_assert_int_eq(sim_has_failed(&sim), lost_grants[_i].fault[0] != 0);
+}
+END_TEST
+
+START_TEST(detects_frozen_waiter_that_stays)
+{
+    (void)hold(1);
+    sim_checks_frozen(checks, send(LQ_OP_ACQUIRE, 2, 0), UINT64_MAX);
+    apply(command_of(LQ_COMMAND_ACQUIRE, 2, 0));
+    keep_committing(7000, 500);
+    passes();
+    keep_committing(500, 500);
+    fails("progress: owner 2 still waits");
+}
+END_TEST
+
+/* The leader learns that the waiter's node is dead before (0) or after (1) it proposes the expiry. */
+START_TEST(detects_grant_to_waiter_of_dead_node)
+{
+    (void)hold(1);
+    (void)send(LQ_OP_ACQUIRE, 2, 0);
+    apply(command_of(LQ_COMMAND_ACQUIRE, 2, 0));
+    sim.now_us += 10100 * SIM_MS;
+    replicas[1].status.last_index = last_index + (uint64_t)_i;
+    sim_checks_peer_dead(checks, 1, 2);
+    replicas[1].status.last_index = last_index + 1;
+    sim_checks_node_flushed(checks, 1);
+    apply(expire_of(1));
+    if (_i == 0) {
+        fails("knew that its node was dead");
+    } else {
+        passes();
+    }
 }
 END_TEST
 
@@ -719,6 +801,11 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, checks_shared_claims);
     tcase_add_test(tcase, store_rejects_stale_tokens);
     tcase_add_test(tcase, detects_reader_overtaking_writer);
+    tcase_add_test(tcase, returning_waiter_keeps_its_position);
+    tcase_add_loop_test(tcase, detects_lost_grant_that_stays, 0,
+                        (int)(sizeof lost_grants / sizeof *lost_grants));
+    tcase_add_test(tcase, detects_frozen_waiter_that_stays);
+    tcase_add_loop_test(tcase, detects_grant_to_waiter_of_dead_node, 0, 2);
     tcase_add_test(tcase, detects_too_many_holders);
     tcase_add_test(tcase, detects_close_by_healthy_node);
     tcase_add_test(tcase, allows_close_by_faulty_node);

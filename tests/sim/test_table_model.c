@@ -1,6 +1,6 @@
 /* Compares the lock table with the simulator's reference model (sim_reference_model.h) over long random
  * sequences of all commands (table_gen.h). Each sequence, called a history, starts at feature level
- * 1 and moves to level 2 and then 3. After each command, every outcome, count, holder and deadline
+ * 1 and moves to levels 2, 3 and 4. After each command, every outcome, count, holder and deadline
  * must match.
  *
  * Two tables with different hash secrets get the same commands and must have equal digests. The
@@ -9,6 +9,7 @@
  *
  * LQ_OPS sets the number of commands, and LQ_SEED sets the seed. */
 #include "fast_assert.h"
+#include "lq_feature_level.h"
 #include "lq_heap.h"
 #include "lq_snapshot.h"
 #include "table_gen.h"
@@ -36,7 +37,7 @@
 #define HISTORY   20000
 #define EPISODE   500
 #define RECOMPUTE 64
-#define RESTORE   701
+#define RESTORE   301
 #define CONTINUE  5
 
 /* The values of enum sim_model_limit, after SIM_LIMIT_NONE. */
@@ -51,10 +52,12 @@ struct run {
     struct table_gen gen;
     struct lq_table *tables[2];
     struct lq_outcomes outcomes[2];
-    uint64_t seen[LQ_OUTCOME_UNCHANGED + 1];
+    uint64_t seen[LQ_OUTCOME_ABANDONED + 1];
     uint64_t limits_hit[N_LIMITS];
     uint64_t n_shared; /* commands that left their key with more than one holder */
     uint64_t n_ended;  /* commands that left their key with ended holders */
+    /* waiters that returned ahead of another: all, and those while a snapshot was being written */
+    uint64_t n_returned, n_returned_in_snapshot;
     /* a snapshot of the first table that is being written, and the bytes that it must have */
     struct lq_snapshot *snapshot;
     struct lq_buffer written, expected;
@@ -295,6 +298,14 @@ static void count_seen(struct run *run, size_t key)
     for (size_t i = 0; i < model->n_outcomes; i++) {
         run->seen[model->outcomes[i].kind]++;
     }
+    for (size_t i = 0; i < model->n_facts; i++) {
+        const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
+        if (model->facts[i].kind == SIM_FACT_QUEUED &&
+            model->facts[i].arrival < lock->waiters[lock->n_waiters - 1].arrival) {
+            run->n_returned++;
+            run->n_returned_in_snapshot += run->snapshot != NULL;
+        }
+    }
     if (model->busy != SIM_LIMIT_NONE) {
         run->limits_hit[model->busy - 1]++;
     }
@@ -379,7 +390,8 @@ static void step(struct run *run, uint64_t op)
 /* Runs one history of `n_ops` commands, starting from empty tables. */
 static void run_history(struct run *run, uint64_t n_ops)
 {
-    uint64_t raised_at = 1000 + lq_rand_below(&run->gen.rand, HISTORY / 2);
+    uint64_t raised_at = 1000 + lq_rand_below(&run->gen.rand, HISTORY / 4);
+    uint8_t level = 1;
     for (int i = 0; i < 2; i++) {
         uint8_t secret[16];
         new_secret(run, secret);
@@ -387,8 +399,9 @@ static void run_history(struct run *run, uint64_t n_ops)
     }
     for (uint64_t op = 0; op < n_ops; op++) {
         step(run, op);
-        if (op == raised_at || op == raised_at + HISTORY / 4) {
-            raise(run, op == raised_at ? 2 : 3);
+        if (op == raised_at && level < LQ_LEVEL_MAX) {
+            raise(run, ++level);
+            raised_at += HISTORY / 5;
         }
     }
     abandon_snapshot(run);
@@ -404,13 +417,14 @@ static void print_coverage(const struct run *run, uint64_t n_ops)
         "%llu commands, %llu of them left several holders, %llu ended holders; outcomes by kind:",
         (unsigned long long)n_ops, (unsigned long long)run->n_shared,
         (unsigned long long)run->n_ended);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_ABANDONED; kind++) {
         printf(" %llu", (unsigned long long)run->seen[kind]);
     }
     for (size_t i = 0; i < N_LIMITS; i++) {
         printf("; busy for %s: %llu", limit_names[i], (unsigned long long)run->limits_hit[i]);
     }
-    printf("\n");
+    printf("; %llu waiters returned, %llu during a snapshot\n", (unsigned long long)run->n_returned,
+           (unsigned long long)run->n_returned_in_snapshot);
 }
 
 START_TEST(table_matches_reference_model)
@@ -424,12 +438,15 @@ START_TEST(table_matches_reference_model)
         run_history(&run, n_ops - done < HISTORY ? n_ops - done : HISTORY);
     }
     print_coverage(&run, n_ops);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED && n_ops >= OPS_DEFAULT / 10; kind++) {
-        ck_assert_msg(run.seen[kind] > 0, "outcome %zu never occurred", kind);
+    for (size_t kind = 1; kind <= LQ_OUTCOME_ABANDONED && n_ops >= OPS_DEFAULT / 10; kind++) {
+        /* The model has no quarantine. */
+        ck_assert_msg(run.seen[kind] > 0 || kind == LQ_OUTCOME_QUARANTINED,
+                      "outcome %zu never occurred", kind);
     }
     for (size_t i = 0; i < N_LIMITS && n_ops >= OPS_DEFAULT / 10; i++) {
         ck_assert_msg(run.limits_hit[i] > 0, "the limit on %s was never reached", limit_names[i]);
     }
+    ck_assert(run.n_returned_in_snapshot > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_ended > 0 || n_ops < OPS_DEFAULT / 10);
     lq_buffer_done(&run.written);
     lq_buffer_done(&run.expected);
