@@ -44,6 +44,8 @@ REASON_STOPPING = 5
 REASON_QUARANTINE = 6
 REASON_MAX_STATE_BYTES = 11
 REASON_MAX_WATCHES = 13
+REASON_SUPERSEDED = 14
+REASON_SILENT = 15
 
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = 0, 1, 2  # the modes of O
 
@@ -112,6 +114,16 @@ def value_frame(key, owner, value, wait_ms=0, lease_ms=30000, limit=1):
     return b"V" + struct.pack(">IIHQH", wait_ms, lease_ms, limit, owner, len(value)) + value + key + b"\n"
 
 
+def claim_frame(key, owner, claim, attempt=1, wait_ms=0, lease_ms=30000, limit=1, value=b""):
+    """Q wait(u32) lease(u32) limit(u16) owner(u64) claim(16 bytes) attempt(u32) reserved(u64) value_len(u16) value key LF"""
+    return b"Q" + struct.pack(">IIHQ16sIQH", wait_ms, lease_ms, limit, owner, claim, attempt, 0, len(value)) + value + key + b"\n"
+
+
+def abandon_frame(key, owner, claim, attempt=1):
+    """Z owner(u64) claim(16 bytes) attempt(u32) key LF"""
+    return b"Z" + struct.pack(">Q16sI", owner, claim, attempt) + key + b"\n"
+
+
 def prolong_frame(key, token, lease_ms=0):
     """L lease(u32) token(u64) key LF"""
     return b"L" + lease_ms.to_bytes(4, "big") + token.to_bytes(8, "big") + key + b"\n"
@@ -138,7 +150,7 @@ def unwatch_frame(key, watch_id):
 class Answer(NamedTuple):
     """One answer; the fields that its op does not have are None.
 
-    op A: token, owner, key    T, B: owner, key    R, N, K: token, key    P: nonce    E: code, text
+    op A: token, owner, key    T, B, Z: owner, key    R, N, K: token, key    P: nonce    E: code, text
     I: level, ready, text    F: failed (the op of the request), code, owner, token or index, key
     W: index, holders, limit, waiters, held, left (ms), name, key
     O: owner (the ID of the watch), instance, revision, holders, name, value, key
@@ -196,7 +208,7 @@ def pong(nonce):
 
 def not_done(op, reason, number, key):
     """F: `number` is the owner of an acquire, the ID of a watch, the index of a question, the token of anything else."""
-    if op in "ASVO":
+    if op in "ASVQZO":
         return Answer("F", failed=op, code=reason, owner=number, key=key)
     if op == "W":
         return Answer("F", failed=op, code=reason, index=number, key=key)
@@ -208,7 +220,7 @@ class AnswerParser:
 
     # op byte -> size of the binary header with it; a byte of the header may be 0A, so it is consumed by its size
     HEADER_BYTES = {0x41: 17, 0x54: 9, 0x42: 9, 0x52: 9, 0x4E: 9, 0x4B: 9, 0x50: 9, 0x45: 2, 0x49: 3, 0x46: 11,
-                    0x57: 24, 0x44: 9, 0x4F: 30}  # fmt: skip
+                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9}  # fmt: skip
 
     def __init__(self):
         self._buffer = bytearray()
@@ -269,7 +281,7 @@ class AnswerParser:
             return Answer("A", token=number, owner=int.from_bytes(header[9:17], "big"), key=tail)
         if op == "F":
             return not_done(chr(header[1]), header[2], int.from_bytes(header[3:11], "big"), tail)
-        if op in "TB":
+        if op in "TBZ":
             return Answer(op, owner=number, key=tail)
         return Answer(op, token=number, key=tail)
 
