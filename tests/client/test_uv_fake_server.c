@@ -200,6 +200,34 @@ START_TEST(waiting_acquire_is_retried)
 }
 END_TEST
 
+/* An abandon that finds no server is retried for a lease, but the loop may end long before. */
+START_TEST(abandon_keeps_the_loop_alive_briefly)
+{
+    const struct lq_frame info = {
+        .op = LQ_OP_INFO, .level = 4, .ready = 1, .key = (const uint8_t *)""};
+    uint8_t probes[20], op;
+    uint64_t began_ms;
+
+    acquire("a");
+    await_connection();
+    peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+    receive_bytes(probes, sizeof probes);
+    say(&info, 1);
+    ck_assert_int_eq(send(peer, probes, sizeof probes, MSG_NOSIGNAL), sizeof probes);
+    do { /* skip the client's name */
+        receive_bytes(&op, 1);
+    } while (op != '\n');
+    receive_bytes(&op, 1);
+    ck_assert_int_eq(op, LQ_OP_CLAIM);
+    began_ms = loquet_now_ms();
+    reset_peer();
+    ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
+    ck_assert_uint_gt(loquet_now_ms() - began_ms, 1000);
+    ck_assert_uint_lt(loquet_now_ms() - began_ms, 4000);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("client_uv_peer");
@@ -210,6 +238,7 @@ int main(void)
     tcase_add_test(tcase, reset_after_a_response);
     tcase_add_test(tcase, waiting_acquire_is_retried);
     tcase_add_test(tcase, connection_closed_before_callback);
+    tcase_add_test(tcase, abandon_keeps_the_loop_alive_briefly);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

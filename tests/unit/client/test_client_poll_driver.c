@@ -260,6 +260,26 @@ START_TEST(driver_reconnects_after_dropping_its_sockets)
 }
 END_TEST
 
+START_TEST(cleanup_is_awaited_within_its_bound)
+{
+    const struct lq_request_params lock = {.key = "k", .key_len = 1, .lease_ms = 30000};
+    uint64_t by_ms = lq_time_now_ms() + 50;
+    uint8_t bytes[LQ_FRAME_MAX];
+    struct lq_frame release;
+    size_t len;
+
+    ck_assert(lq_driver_finish_cleanup(&driver, 0));
+    (void)lq_core_release_grant(driver.cluster.core, &lock, 7, lq_time_now_ms());
+    ck_assert(!lq_driver_finish_cleanup(&driver, by_ms));
+    ck_assert_uint_ge(lq_time_now_ms(), by_ms);
+    accept_peer();
+    release = receive_request();
+    len = lq_response_encode(&release, bytes, sizeof bytes);
+    ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
+    ck_assert(lq_driver_finish_cleanup(&driver, lq_time_now_ms() + LQ_CLOSE_MS));
+}
+END_TEST
+
 /* A request does not wait for a host name whose lookup has failed. */
 START_TEST(failed_dns_lookup_is_not_awaited)
 {
@@ -397,6 +417,7 @@ int main(void)
     tcase_add_test(tcase, granted_and_released);
     tcase_add_test(tcase, acquire_avoids_a_closed_idle_connection);
     tcase_add_test(tcase, driver_reconnects_after_dropping_its_sockets);
+    tcase_add_test(tcase, cleanup_is_awaited_within_its_bound);
     tcase_add_test(tcase, failed_dns_lookup_is_not_awaited);
     tcase_add_test(tcase, reordered_addresses_keep_the_error_report);
     tcase_add_test(tcase, sending_resumes_after_a_full_socket_buffer);
