@@ -13,6 +13,7 @@ set -euo pipefail
 releases=(
     0.1.0=ed3e6715a283d3447eb0d3a2815a5a5249e87a3c
     0.2.0=0b10d7c8379c969f53db53792d3e8db50bc4de4a
+    0.3.0=1577ab268c530f1496feca9fb506003b11f3b5fa
 )
 
 die() {
@@ -39,6 +40,9 @@ build_test_programs() {
     else
         build_c_program lq_conformance "$tests"/conformance/drivers/c/*.c
         step env -C "$tests/conformance/drivers/go" go build -buildvcs=false -o "$prefix/bin/lq_conformance_go" .
+    fi
+    if [ -d "$tests/conformance/drivers/java" ]; then # since 0.3.0
+        step "$tests/conformance/drivers/java/build.sh" "$prefix/java"
     fi
 }
 
