@@ -362,6 +362,18 @@ judge() {
     LOQUETD=$out/release/server/loquetd tests/judge/run.py
 }
 
+# porcupine build | test: the linearizability checker that the failover suite and the Jepsen-style runs use.
+porcupine() {
+    environment
+    default_to LQ_JUDGE_SEEDS 2 100
+    LQ_BUILD=$out tests/porcupine/check.sh "$@"
+}
+
+# without_porcupine COMMAND...: for the quick run, which does not install Go.
+without_porcupine() {
+    LQ_PORCUPINE=off "$@"
+}
+
 # Runs the tests that start real clusters and inject faults into their nodes.
 cluster() {
     need "$out/release/tests/faults/liblqfaults.so"
