@@ -9,7 +9,7 @@ import bisect
 import collections
 from typing import NamedTuple
 
-from history import ANY_NODE, NS
+from history import ANY_NODE, NS, Acquire
 
 FOREVER = 1 << 62
 STALE_NS = NS // 4  # of the shortest lease, 1 s
@@ -22,6 +22,7 @@ class Limits(NamedTuple):
     slow: float = 1.01  # clocks of the service may be slower than ours
     late_ms: int = 1500  # a lease ends, a wait is over and a grant is told at the latest so long after it should
     answer_s: float = 10.0  # whatever need not wait is answered within, or its connection ends
+    stall_ms: int = 5000  # outside of faults, the lost grants of persistent clients keep nobody waiting for longer
     fresh_ms: int = 2000  # a grant that is told is not older
     grace_ms: int = 1500  # a fault excuses for so long after it is healed
     exact: bool = True  # a release after the lease gets N (cluster mode); else R is right, too, until a sweep
@@ -32,6 +33,22 @@ class Violation(NamedTuple):
     rule: str
     text: str
     events: list
+
+
+def was_ended(acquire):
+    """Whether something else than the end of its wait may have ended it. E comes behind the T of those that wait."""
+    return acquire.conn.error is not None or any(
+        end is not None and end <= acquire.answered for end in (acquire.cancelled, acquire.conn.shut))  # fmt: skip
+
+
+def settling(acquire):
+    """The successors of an attempt whose responses show that they reached the lock table."""
+    return [each for each in acquire.successors if each.outcome in ("A", "Z") or (each.outcome == "T" and not was_ended(each))]
+
+
+def settled(acquire):
+    """The time from which an attempt certainly neither waits nor holds its key, unless it was renewed."""
+    return min((each.answered for each in settling(acquire)), default=FOREVER)
 
 
 class Hold:
@@ -64,6 +81,11 @@ class Hold:
         once more before it is told, and refused if the lock is gone by then."""
         return [k for k in self.refused if k.op == "K"]
 
+    @property
+    def given_up_at(self):
+        """When its client sent the requests by which the claim may have ended it. A renewal makes it immune to them."""
+        return [] if any(k.outcome == "K" for k in self.renewals) else [each.sent for each in self.acquire.successors]
+
     def find_leases(self):
         """A renewal for as long as the lease it has: that of the grant, or of any renewal."""
         known = [self.acquire] + [k for k in self.renewals + self.withdrawn if k.lease]
@@ -81,6 +103,7 @@ class Hold:
         ends = [max(k.sent, alive) + int(early * k.lease) for k in self.renewals if case.done_by(k) >= newest]
         if not confirmed:
             ends.append(self.low + int(early * self.acquire.lease))
+        ends += self.given_up_at
         ends += [r.sent for r in self.releases if case.done_by(r) >= newest]
         ends += [max(k.sent, alive) + int(early * k.lease) for k in self.withdrawn if k.answered >= newest]
         released = self.released
@@ -90,6 +113,8 @@ class Hold:
     def derive_latest_end(self, case):
         told = self.acquire.answered
         over = min((touch.answered for touch in self.refused if touch.sent > told), default=FOREVER)  # N is true
+        if not self.renewals and not self.withdrawn:
+            over = min(over, settled(self.acquire))
         if self.released:
             self.due_end = self.latest_end = min(over, self.released.answered)
             return
@@ -112,7 +137,7 @@ class Hold:
         for base in bases:
             begin, sent = base.answered, base.sent
             end = base.answer.get("until", sent + int(share * base.lease))
-            end = min([end] + [r.sent for r in self.releases if case.done_by(r) >= sent])
+            end = min([end] + [r.sent for r in self.releases if case.done_by(r) >= sent] + self.given_up_at)
             for k in self.renewals + self.withdrawn:  # one that may come after this one may make the lease shorter
                 if k is not base and case.done_by(k) >= sent:
                     end = min(end, max(k.sent, sent) + int(share * k.lease))
@@ -198,6 +223,11 @@ class Case:
         """Whether the acquire is a campaign whose earlier attempts may have been granted without anybody's knowledge."""
         return acquire.is_campaign and self.in_fault(acquire.sent, acquire.answered or acquire.conn.closed or FOREVER)
 
+    def may_have_superseded(self, acquire):
+        """Whether the acquire is a library's call whose grant may have replaced one that was lost."""
+        is_granted_call = acquire.conn.node == ANY_NODE and acquire.outcome == "A" and acquire.wait > 0
+        return is_granted_call and self.in_fault(acquire.sent, acquire.answered)
+
     def stretch(self, begin, end):
         """`end`, made later by what faults from `begin` on may cost, and by the bound of lateness."""
         end += self.late
@@ -246,6 +276,13 @@ class Case:
             self._may_matter(fault, conn.closed - HOLDER_QUERY_NS, conn.closed, echo=0) for fault in self.history.faults
         )
 
+    def superseded_late(self, conn):
+        """Whether a fault of any node may explain why a connection ended: it delayed a grant, which its node then could not
+        confirm, because the client had superseded it."""
+        open_ones = (each for each in conn.operations if isinstance(each, Acquire) and each.outcome is None)
+        return any(each.successors and each.successors[0].sent < conn.closed and self.in_fault(each.sent, conn.closed)
+                   for each in open_ones)
+
     def quieted(self, conn, begin, end):
         """Whether what a node said may have reached its client late: by a fault, or because that did not read."""
         return conn.reads_late or conn.node == ANY_NODE or any(
@@ -258,4 +295,5 @@ class Case:
         if request.answered is not None:
             return request.answered
         closed = request.conn.closed
-        return FOREVER if closed is None else self.stretch(request.sent, closed)
+        done = FOREVER if closed is None else self.stretch(request.sent, closed)
+        return min(done, settled(request)) if isinstance(request, Acquire) else done

@@ -45,12 +45,14 @@ class Wire:
         self.is_plain = count % 2 == 0 and not client.wants_more  # does not know the frames I and F
         self.is_known = False  # that the server knows I, S, L and W, at whatever level
         self.level = 0
+        self.is_ready, self.ready_changed_at = False, time.monotonic()  # as the server last reported
         self.watches = {}  # ID -> (key, mode), of those that can have further events
         self.parser = lqwire.AnswerParser()
         self.out = bytearray()
         self.is_open = self.is_dead = self.is_stalled = self.is_shut = False
         self.asked = {}  # what is open: (op, id, key) -> [fields of the event]
         self.heard_at, self.pinged_at = time.monotonic(), None
+        self.sent_at = time.monotonic()
         self.sock = lqtls.Socket(socket.AF_INET, socket.SOCK_STREAM)
         self.sock.setblocking(False)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -79,17 +81,22 @@ class Wire:
             self.drop("silent")
             return
         elif self.pinged_at is None and now > self.heard_at + QUIET_S:
-            self.pinged_at = now
-            nonce = self.driver.owner()
-            self.driver.recorder.event("send", conn=self.number, op="P", nonce=nonce)
-            self.out += lqwire.ping_frame(nonce)
-            self.flush()
+            self.ping()
         self.driver.after(1, self._watch)
+
+    def ping(self):
+        self.sent_at = time.monotonic()
+        self.pinged_at = self.pinged_at or self.sent_at
+        nonce = self.driver.owner()
+        self.driver.recorder.event("send", conn=self.number, op="P", nonce=nonce)
+        self.out += lqwire.ping_frame(nonce)
+        self.flush()
 
     def ask(self, *requests):
         """Sends requests in one piece: ("A", key, {"owner": ..}), and so on."""
         data = b"".join(self.encode(op, key, fields) for op, key, fields in requests)
         now = time.monotonic_ns()  # before the first byte can leave
+        self.sent_at = now / NS
         for op, key, fields in requests:
             self.driver.recorder.event("send", now, conn=self.number, op=op, key=key, **fields)
             self.driver.asked += 1
@@ -174,7 +181,7 @@ class Wire:
         if lqtls.CONTEXT is not None and not self._has_shaken():
             return
         self.is_open = True
-        self.heard_at = time.monotonic()
+        self.heard_at = self.ready_changed_at = time.monotonic()
         self.driver.recorder.event("open", conn=self.number, client=self.client.name, node=self.node)
         self.driver.selector.modify(self.sock, selectors.EVENT_READ, self)
         self.greet()
@@ -205,12 +212,17 @@ class Wire:
             return
         if not self.is_known and any(a.op == "I" for a in answers):
             self._say_name()
-        self.level = max([self.level] + [a.level for a in answers if a.op == "I"])
+        news = [a for a in answers if a.op == "I"]
+        self.level = max([self.level] + [a.level for a in news])
+        if news and self.is_ready != bool(news[-1].ready):
+            self.is_ready, self.ready_changed_at = not self.is_ready, time.monotonic()
         answers = [a for a in answers if a.op not in "ID" and a.nonce not in (lqwire.PROBE, PROBE_3)]
         for answer in answers:
             self._record(answer, now)
         for answer in answers:
             self.client.answered(_in_old_words(answer))
+        if news and self.is_ready and not self.is_dead:
+            self.client.server_ready()
 
     def _say_name(self):
         self.is_known = True
@@ -271,6 +283,12 @@ def encode(op, key, fields):
     if op == "V":
         value = fields["value"].encode("latin-1")
         return lqwire.value_frame(raw, fields["owner"], value, fields["wait_ms"], fields["lease_ms"], fields["limit"])
+    if op == "Q":
+        claim, value = bytes.fromhex(fields["claim"]), fields.get("value", "").encode("latin-1")
+        terms = {name: fields[name] for name in ("attempt", "wait_ms", "lease_ms", "limit")}
+        return lqwire.claim_frame(raw, fields["owner"], claim, value=value, **terms)
+    if op == "Z":
+        return lqwire.abandon_frame(raw, fields["owner"], bytes.fromhex(fields["claim"]), fields["attempt"])
     if op == "O":
         return lqwire.watch_frame(raw, fields["watch"], fields["mode"])
     if op == "U":
@@ -315,7 +333,7 @@ class Driver:
         self.random = random.Random(seed)
         self.name = options.get("name") or ""
         self.step_ns = NS // (options.get("rate") or 2000)
-        prefix = options.get("prefix") or ""
+        prefix = self.prefix = options.get("prefix") or ""
         self.keys = ["%skey-%d" % (prefix, n) for n in range(options.get("keys") or 512)]
         self.hot_keys = ["%shot-%d" % (prefix, n) for n in range(options.get("hot_keys") or 3)]
         self.crowd_key, self.sleepers_key, self.brinks_key = prefix + "crowd", prefix + "sleepers", prefix + "brinks"
@@ -331,6 +349,7 @@ class Driver:
         self.asked = self.answered = self._count = 0
         self.owner_base = random.Random("%s-%s" % (seed, self.name)).getrandbits(40) << 20
         self.next_slot = 0
+        self.doubted_at = {}  # node -> when a client last left it because it did not work
         self.ending = False
 
     def count(self):

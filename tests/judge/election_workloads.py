@@ -125,8 +125,7 @@ class Resident(Observer):
 
     def __init__(self, driver, name):
         super().__init__(driver, name)
-        nodes = sorted(driver.nodes)
-        self.node = nodes[sum(type(client) is type(self) for client in driver.clients) % len(nodes)]
+        self.node = self.own_node()
 
     def next_node(self):
         return self.node

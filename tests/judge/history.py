@@ -7,6 +7,8 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
     send      conn, op A: key owner wait lease / R: key token / K: key token lease / C: key owner / P: nonce / I: name
               S: key owner wait_ms lease_ms limit / L: key token lease_ms / W: key index
               V: as S, and value; campaign, if a client repeats it until it is granted / O: key watch mode / U: key watch
+              Q: as S or V, and claim attempt / Z: key owner claim attempt
+              persistent, in an acquire: its client survives all faults, so nothing excuses a grant that it does not receive
     recv      conn, op and fields of an answer         E: code; A, K: until, if the client says how long it is certain
               O: key watch instance revision holders name value
     shut      conn                                     the client says that it will send nothing more
@@ -17,6 +19,7 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
               mild                                     true: it must not change anything, so it excuses nothing
               slow                                     true: what goes by these nodes takes long, whoever asked for it
               quiet                                    true: what these nodes said may reach their clients late
+              down                                     true: these nodes do nothing at all, and the others are unharmed
     healed    id                                       that fault has ended
     lead      node, term                               a node says that it leads in that term
     snapshot  node                                     a node says that it has installed a snapshot
@@ -28,16 +31,18 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
 A send is stamped before its bytes go to the kernel, an answer after they came. So a request takes effect after its `send`,
 and before the answer's `recv`. Owners are used once in a history. Keys are text, one character for each byte. Clients of
 libloquet, which goes to any node, are at node 0; they don't know when it sends C, and record it beside the acquire.
+They record a whole call as one acquire without a claim, however many attempts the library makes.
 """
 
 import json
 import os
 import time
 
-NS = 1_000_000_000
-MS = NS // 1000
+from operations import MS, NS, Abandon, Acquire, Claim, Connection, Fault, Look, Touch, Watch  # noqa: F401
+
 ANY_NODE = 0  # of clients that go where they like
 LEVEL = 3  # reason of F: the cluster does not know that request yet
+SUPERSEDED, SILENT = 14, 15  # reasons of F for an attempt of a claim
 EVERY_CHANGE, ONCE = 0, 2  # modes of a watch
 TORN_NS = NS  # so long a thread may take from the time in a line to its writing
 
@@ -105,103 +110,6 @@ def _read(path):
     return events, not line.endswith("\n")
 
 
-class Connection:
-    def __init__(self, event):
-        self.open_event = event
-        self.client = event["client"]
-        self.node = event["node"]
-        self.opened = event["t"]
-        self.closed = None  # time
-        self.close_event = None
-        self.shut = None  # time of the half-close
-        self.reads_late = False
-        self.error = None  # the E that came
-        self.operations = []  # in the order sent
-        self.pings = []  # nonces without their answer
-        self.name = ""  # what the client said with I
-        self.last_answer = None
-
-
-def _span(event, name):
-    """Of a request, in ns: seconds of A and K, or milliseconds of S and L."""
-    return event[name] * NS if name in event else event[name + "_ms"] * MS
-
-
-def longest(lease):
-    """What a lease may become: one that is no whole number of seconds up to 255 may be up to 1/64 longer."""
-    return lease if lease % NS == 0 and lease <= 255 * NS else lease + lease // 64 + MS
-
-
-class Acquire:
-    """An acquire and what came of it: outcome A, T, B, or None (unknown, or still open at the end)."""
-
-    __slots__ = (
-        "event", "answer", "conn", "key", "owner", "wait", "lease", "longest", "limit", "name", "sent", "answered", "outcome",
-        "token", "cancelled", "given_up", "value", "is_campaign",
-    )  # fmt: skip
-
-    def __init__(self, event, conn):
-        self.event, self.conn, self.answer = event, conn, None
-        self.key, self.owner = event["key"], event["owner"]
-        self.wait, self.lease = _span(event, "wait"), _span(event, "lease")
-        self.longest, self.limit, self.name = longest(self.lease), event.get("limit", 1), conn.name
-        self.value, self.is_campaign = event.get("value", ""), bool(event.get("campaign"))
-        self.sent, self.answered = event["t"], None
-        self.outcome = self.token = None
-        self.cancelled = None  # when the first C was sent, at the earliest
-        self.given_up = None  # when it was sent for certain, or the connection shut
-
-
-class Touch:
-    """A release (op R) or a renewal (op K, for L too): outcome R, K, N, F or None. A renewal without a lease of its own, an L
-    with 0, has one between `lease` and `longest`, which the case finds out."""
-
-    __slots__ = ("event", "answer", "conn", "op", "key", "token", "lease", "longest", "sent", "answered", "outcome", "place")
-
-    def __init__(self, event, conn):
-        self.event, self.conn, self.answer = event, conn, None
-        self.place = len(conn.operations)
-        self.op, self.key, self.token = "R" if event["op"] == "R" else "K", event["key"], event["token"]
-        self.lease = 0 if self.op == "R" else _span(event, "lease")
-        self.longest = longest(self.lease)
-        self.sent, self.answered, self.outcome = event["t"], None, None
-
-
-class Look:
-    """A question (W) with its answer, if it has one."""
-
-    __slots__ = ("event", "answer", "conn", "key", "index", "sent", "answered", "outcome")
-
-    def __init__(self, event, conn):
-        self.event, self.conn, self.answer = event, conn, None
-        self.key, self.index = event["key"], event["index"]
-        self.sent, self.answered, self.outcome = event["t"], None, None
-
-
-class Watch:
-    """A watch (O) and its events. The watch of a client library is everything that one of its observers reports."""
-
-    def __init__(self, event, conn):
-        self.event, self.conn = event, conn
-        self.key, self.mode, self.sent = event["key"], event["mode"], event["t"]
-        self.events = []
-        self.failure = None  # the F that ended it
-        self.unwatched = None  # when U was sent
-
-    def end(self, history):
-        """Returns the time from which the server owes it no further events."""
-        ends = (self.failure and self.failure["t"], self.unwatched, self.conn.shut, self.conn.closed, history.end)
-        return min(end for end in ends if end is not None)
-
-
-class Fault:
-    def __init__(self, event):
-        self.event = event
-        self.begin, self.end = event["t"], None
-        self.nodes = set(event["nodes"])
-        self.is_slow, self.is_quiet = bool(event.get("slow")), bool(event.get("quiet"))
-
-
 class History:
     """Events, sorted into operations. What does not fit becomes a complaint: (text, events)."""
 
@@ -211,12 +119,14 @@ class History:
         self.acquires, self.touches, self.looks = [], [], []
         self.faults, self.stores, self.leads = [], [], []
         self.watches, self.snapshots = [], []
+        self.claims = {}  # (key, claim) -> Claim
+        self.abandons = []
         self.complaints = []
         self.calm = None  # event
         self.torn = []  # events
         self.begin = events[0]["t"] if events else 0
         self.end = events[-1]["t"] if events else 0
-        self._owners = {}  # owner -> Acquire
+        self._owners = {}  # owner -> Acquire or Abandon
         self._open_touches = {}  # (conn, token, key) -> [Touch]
         self._open_looks = {}  # (conn, index, key) -> [Look]
         self._watches = {}  # (conn, ID, key) -> Watch
@@ -242,12 +152,11 @@ class History:
     def _on_send(self, event):
         conn = self.connections[event["conn"]]
         op = event["op"]
-        if op in "ASV":
-            acquire = Acquire(event, conn)
-            if self._owners.setdefault(acquire.owner, acquire) is not acquire:
-                raise BadHistory("owner %d was used twice" % acquire.owner)
-            self.acquires.append(acquire)
-            conn.operations.append(acquire)
+        conn.sends.append(event["t"])
+        if op in "ASVQ":
+            self.acquires.append(self._add_owner(Acquire(event, conn)))
+        elif op == "Z":
+            self.abandons.append(self._add_owner(Abandon(event, conn)))
         elif op in "RKL":
             touch = Touch(event, conn)
             self.touches.append(touch)
@@ -255,7 +164,7 @@ class History:
             self._open_touches.setdefault((event["conn"], touch.token, touch.key), []).append(touch)
         elif op == "C":
             acquire = self._owners.get(event["owner"])
-            if acquire is not None and acquire.conn is conn and acquire.key == event["key"]:
+            if isinstance(acquire, Acquire) and acquire.conn is conn and acquire.key == event["key"]:
                 acquire.cancelled = acquire.cancelled or event["t"]
                 if conn.node != ANY_NODE:
                     acquire.given_up = acquire.given_up or event["t"]
@@ -275,6 +184,16 @@ class History:
         else:
             raise BadHistory("unknown request %r" % (event,))
 
+    def _add_owner(self, request):
+        if self._owners.setdefault(request.owner, request) is not request:
+            raise BadHistory("owner %d was used twice" % request.owner)
+        request.conn.operations.append(request)
+        if request.event["op"] in "QZ":
+            claim = self.claims.setdefault((request.key, request.event["claim"]), Claim())
+            if not claim.add(request):
+                raise BadHistory("the attempts of a claim were not sent in order: %r" % (request.event,))
+        return request
+
     def _on_recv(self, event):
         conn = self.connections[event["conn"]]
         op = event["op"]
@@ -287,6 +206,8 @@ class History:
             conn.error = event
         elif "watch" in event:
             self._watch_answered(event)
+        elif op == "Z" or (op == "F" and event.get("failed") == "Z"):
+            self._abandon_answered(event, conn)
         elif op in "ATB":
             self._acquire_answered(event, conn)
         elif op in "RKN":
@@ -304,13 +225,20 @@ class History:
 
     def _acquire_answered(self, event, conn):
         acquire = self._owners.get(event["owner"])
-        if acquire is None or acquire.conn is not conn or acquire.key != event["key"]:
+        if not isinstance(acquire, Acquire) or acquire.conn is not conn or acquire.key != event["key"]:
             self._complain("an answer to an acquire that was never sent on this connection", event)
         elif acquire.outcome is not None:
             self._complain("an acquire was answered twice", acquire.event, acquire.answer, event)
         else:
             acquire.answer, acquire.answered, acquire.outcome = event, event["t"], event["op"]
             acquire.token = event.get("token")
+
+    def _abandon_answered(self, event, conn):
+        abandon = self._owners.get(event["owner"])
+        if not isinstance(abandon, Abandon) or abandon.conn is not conn or abandon.key != event["key"] or abandon.outcome:
+            self._complain("a response to an abandon that was never sent on this connection, or that had its response", event)
+        else:
+            abandon.answer, abandon.answered, abandon.outcome = event, event["t"], event["op"]
 
     def _touch_answered(self, event, conn):
         """R and K with the same token on one connection are answered in their order, so an answer belongs to the
@@ -389,4 +317,4 @@ class History:
         self.end = event["t"]
 
     def operations(self):
-        return len(self.acquires) + len(self.touches)
+        return len(self.acquires) + len(self.touches) + len(self.abandons)

@@ -11,15 +11,18 @@ one holder (grants, releases, renewals and ends of leases have an order in which
 smallest limit among them, and no lease is cut short), certain leases (no more clients than that are certain of a key), store
 (the fenced store), N (not for a token that certainly holds), R and K (only for one that may), fifo, T (nobody was passed
 over, or refused while there was room), B, late, fresh (a grant that is told is news), W (it tells what was so), levels (what
-a cluster can do it does not unlearn), in time, connections, leaders, progress. For watches: observed leader, first event,
-revisions, equal revisions, grant order, convergence.
+a cluster can do it does not unlearn), in time, connections, leaders, progress, key progress (a grant that nobody received
+does not block its key). For claims: superseded, silent, kept position. For watches: observed leader, first event, revisions,
+equal revisions, grant order, convergence.
 """
 
 import argparse
 import sys
 
+import rules_claims
 import rules_holds
 import rules_look
+import rules_progress
 import rules_queue
 import rules_service
 import rules_shared
@@ -46,6 +49,8 @@ def judge(events, limits=None):
     rules_queue.check_late_grants(case)
     rules_queue.check_fresh(case)
     rules_shared.check_shared(case, positions)
+    rules_claims.check_claims(case, positions)
+    rules_progress.check_key_progress(case)
     rules_look.check_looks(case)
     rules_look.check_levels(case)
     rules_watch.check_watches(case)
@@ -81,6 +86,9 @@ def tell(case, out=sys.stdout):
         counts[name] = counts.get(name, 0) + 1
     print("outcomes: " + ", ".join("%s %d" % item for item in sorted(counts.items())), file=out)
     print("looked at: " + ", ".join("%s %d" % item for item in sorted(case.checked.items())), file=out)
+    if history.claims:
+        print("%d claims with %d later attempts and %d abandons" % (
+            len(history.claims), sum(each.attempt > 1 for each in history.acquires), len(history.abandons)), file=out)  # fmt: skip
     if history.watches:
         print("%d watches with %d events; %d snapshots were installed" % (
             len(history.watches), sum(len(watch.events) for watch in history.watches), len(history.snapshots)), file=out)  # fmt: skip
@@ -110,6 +118,7 @@ def parse_options():
     parser.add_argument("history", nargs="+")
     parser.add_argument("--late-ms", type=int, default=defaults.late_ms, help="bound of lateness without faults")
     parser.add_argument("--grace-ms", type=int, default=defaults.grace_ms, help="a fault excuses so long after its end")
+    parser.add_argument("--stall-ms", type=int, default=defaults.stall_ms, help="lost grants block a key for at most so long")
     parser.add_argument("--answer-s", type=float, default=defaults.answer_s, help="whatever need not wait is answered within")
     parser.add_argument("--lazy", action="store_true", help="simple mode: a release after the lease may get R")
     parser.add_argument("--no-busy", action="store_true", help="no cap is near, so B needs a fault")
@@ -120,7 +129,7 @@ def main():
     options = parse_options()
     limits = Limits(
         late_ms=options.late_ms, grace_ms=options.grace_ms, answer_s=options.answer_s, exact=not options.lazy,
-        busy=not options.no_busy,
+        busy=not options.no_busy, stall_ms=options.stall_ms,
     )  # fmt: skip
     try:
         case = judge(load(options.history), limits)

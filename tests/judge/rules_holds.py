@@ -3,7 +3,7 @@
 import bisect
 import itertools
 
-from case import FOREVER
+from case import FOREVER, settled
 from history import ANY_NODE
 from room import Presence, Room
 
@@ -76,7 +76,7 @@ def _report_overlap(case, before, hold):
 def check_certain(case):
     """No more clients are certain of a key at once than may be. Tokens play no part in it."""
     for key in case.keys.values():
-        intervals = [(*span, hold) for hold in key.holds for span in _merged(hold.certain(case, case.limits.certain))]
+        intervals = [(*span, hold) for hold in key.holds for span in merged(hold.certain(case, case.limits.certain))]
         intervals.sort(key=lambda interval: interval[:2])
         room = Room()
         for begin, end, hold in intervals:
@@ -89,15 +89,15 @@ def check_certain(case):
             room.add(end, hold)
 
 
-def _merged(spans):
+def merged(spans):
     """[(from, to)] that overlap or touch, as one."""
-    merged = []
+    joined = []
     for begin, end in sorted(spans):
-        if merged and begin <= merged[-1][1]:
-            merged[-1] = merged[-1][0], max(merged[-1][1], end)
+        if joined and begin <= joined[-1][1]:
+            joined[-1] = joined[-1][0], max(joined[-1][1], end)
         else:
-            merged.append((begin, end))
-    return merged
+            joined.append((begin, end))
+    return joined
 
 
 def check_store(case):
@@ -197,17 +197,19 @@ def _had_a_turn(case, key, acquire, touch):
     return begin <= min(touch.answered, case.done_by(acquire), next_one) and touch.sent <= next_one
 
 
-def unknown_spans(case, key):
-    """[(from, to)]: when acquires whose answer nobody saw may have held the key."""
-    spans = []
+def lost_grants(case, key):
+    """Yields (acquire, from, to) for each acquire whose answer nobody saw, and that may have held the key."""
     for acquire in key.unknown:
-        begin = _first_turn(case, key, acquire)
-        if begin is not None:
-            spans.append((begin, _unknown_end(case, key, acquire)))
-    return sorted(spans)
+        if (begin := first_turn(case, key, acquire)) is not None:
+            yield acquire, begin, _unknown_end(case, key, acquire)
 
 
-def _first_turn(case, key, acquire):
+def unknown_spans(case, key):
+    """[(from, to)], sorted: when lost grants may have held the key."""
+    return sorted((begin, end) for _, begin, end in lost_grants(case, key))
+
+
+def first_turn(case, key, acquire):
     """When an acquire whose answer nobody saw can have been granted first, between those of which we know; or None."""
     free, last = acquire.sent, case.done_by(acquire)
     if key.is_shared:
@@ -222,13 +224,15 @@ def _first_turn(case, key, acquire):
 
 def _unknown_end(case, key, acquire):
     closed = acquire.answered or acquire.conn.closed  # only a campaign can have an answer
-    if closed is None or any(touch.op == "K" and touch.outcome != "N" for touch in key.strange):
+    if any(touch.op == "K" and touch.outcome != "N" for touch in key.strange):
         return FOREVER
+    if closed is None:
+        return settled(acquire)
     end = case.stretch(acquire.sent, closed + case.late + int(case.limits.slow * acquire.longest))
     for touch in key.strange:
         if touch.outcome == "R" and len(key.unknown) == 1:
             end = min(end, touch.answered)
-    return end
+    return min(end, settled(acquire))
 
 
 def crossed_from(case, acquire):
@@ -255,14 +259,14 @@ def untold_spans(case, key):
 
 def untold_grants(case, key):
     """Yields (acquire, from, to) for each acquire that may have held the key without its client's knowledge."""
-    for acquire in key.unknown:
-        if (begin := _first_turn(case, key, acquire)) is not None:
-            yield acquire, begin, _unknown_end(case, key, acquire)
+    yield from lost_grants(case, key)
     for acquire in key.acquires:
         if (begin := crossed_from(case, acquire)) is not None:
             yield acquire, begin, acquire.answered
+        elif case.may_have_superseded(acquire):
+            yield acquire, acquire.sent, acquire.answered
 
 
 def possible_holders(case, key):
     """[(from, to)], merged: when the key may have been held by anybody."""
-    return _merged([(hold.acquire.sent, hold.latest_end) for hold in key.holds] + untold_spans(case, key))
+    return merged([(hold.acquire.sent, hold.latest_end) for hold in key.holds] + untold_spans(case, key))

@@ -1,5 +1,5 @@
-"""What a W tells was so at some moment between question and answer. And who was served with S, L or W once is never told
-again that the cluster does not know them yet."""
+"""What a W tells was so at some moment between question and answer. And who was served at a feature level once is never
+told again that the cluster does not have it yet."""
 
 import bisect
 
@@ -12,6 +12,8 @@ UNKNOWN_AGE = (1 << 64) - 1
 SWEEP = 6 * NS  # simple mode: a lock may lie there for so long after its lease
 TRIES = 1000  # holds that are compared with one answer
 ROUNDING = 50_000_000
+LEVELS = {"S": 2, "W": 2, "V": 3, "Q": 4, "Z": 4}  # that requests need
+SERVED = ("A", "T", "W", "Z")
 
 
 def check_looks(case):
@@ -76,12 +78,15 @@ class View:
 
 
 def check_levels(case):
-    served = [each.answered for each in case.history.acquires if each.event["op"] == "S" and each.outcome in ("A", "T")]
-    served += [each.answered for each in case.history.looks if each.outcome == "W"]
-    if not served:
-        return
-    known = case.stretch(min(served), min(served))
-    for each in case.history.acquires + case.history.looks:
-        case.checked["levels"] += 1
-        if each.answer is not None and each.answer.get("code") == LEVEL and each.sent > known:
-            case.report("levels", "F 3, though others were served with S or W before", each.event, each.answer)
+    requests = case.history.acquires + case.history.looks + case.history.abandons
+    known = {}  # level -> the time from which every node knows that the cluster has it
+    for level in set(LEVELS.values()):
+        served = [each.answered for each in requests if LEVELS.get(each.event["op"], 1) >= level and each.outcome in SERVED]
+        if served:
+            known[level] = case.stretch(min(served), min(served))
+    for each in requests:
+        level = LEVELS.get(each.event["op"], 2)  # What every level supports is no reason for F 3 at level 2 either.
+        if level in known:
+            case.checked["levels"] += 1
+            if each.answer is not None and each.answer.get("code") == LEVEL and each.sent > known[level]:
+                case.report("levels", "F 3, though others were served at level %d before" % level, each.event, each.answer)

@@ -3,9 +3,11 @@
 import bisect
 import itertools
 
-from case import FOREVER
-from history import ANY_NODE, LEVEL
+from case import FOREVER, was_ended
+from history import ANY_NODE, LEVEL, NS, SILENT, SUPERSEDED, Acquire
 from rules_holds import crossed_from, possible_holders, untold_spans
+
+SHORTEST_SILENCE = 3 * NS
 
 
 def mark_positions(case):
@@ -16,7 +18,7 @@ def mark_positions(case):
     for conn in case.history.connections.values():
         soonest = FOREVER
         for operation in reversed(conn.operations):
-            if hasattr(operation, "owner"):
+            if isinstance(operation, Acquire):
                 positions[operation] = min(soonest, _came_by(case, operation))
             if operation.outcome in ("A", "R", "K", "N"):
                 soonest = min(soonest, operation.answered)
@@ -31,22 +33,37 @@ def _came_by(case, acquire):
     return max(acquire.sent, min(acquire.sent + case.late, acquire.answered - int(case.limits.early * acquire.wait)))
 
 
+def silent_from(case, acquire):
+    """When an attempt of a claim may first have counted as silent, because its connection sent nothing for so long."""
+    limit = int(case.limits.early * max(acquire.lease // 2, SHORTEST_SILENCE))
+    sends = acquire.conn.sends
+    at = bisect.bisect_left(sends, acquire.sent)
+    while at + 1 < len(sends) and sends[at + 1] < sends[at] + limit:
+        at += 1
+    return sends[at] + limit
+
+
+def wants_until(case, acquire, came=None):
+    """Up to when the client of an acquire certainly goes on waiting, if the acquire came to its queue then."""
+    ends = [acquire.answered, acquire.cancelled, acquire.conn.closed, acquire.conn.shut]
+    if acquire.claim:
+        ends += [silent_from(case, acquire), *(each.sent for each in acquire.successors)]
+    return min([(came or acquire.sent) + int(case.limits.early * acquire.wait)] + [end for end in ends if end is not None])
+
+
 def waits_until(case, acquire, came=None):
     """Up to when an acquire that got no grant certainly waits, if it came to its queue then. A node that is cut off loses
     its waiters, long before it hears of that itself; and by a slow one a grant may come too late to be told."""
-    until = (came or acquire.sent) + int(case.limits.early * acquire.wait)
-    for end in (acquire.answered, acquire.cancelled, acquire.conn.closed, acquire.conn.shut):
-        if end is not None:
-            until = min(until, end)
+    until = wants_until(case, acquire, came)
     fault = case.first_excuse(acquire.conn.node, acquire.sent, until, or_slow=True)
     return until if fault is None else min(until, fault)
 
 
 def check_fifo(case, positions):
-    """Whoever certainly stood in the queue before another asked is granted before it."""
+    """Whoever certainly stood in the queue before another first asked is granted before it."""
     for key in case.keys.values():
-        later = sorted((hold for hold in key.holds), key=lambda hold: hold.acquire.sent)
-        sent = [hold.acquire.sent for hold in later]
+        later = sorted((hold for hold in key.holds), key=lambda hold: hold.acquire.since)
+        sent = [hold.acquire.since for hold in later]
         least_token, least_answer = _suffix_least(later)
         for acquire in key.acquires:
             position = positions[acquire]
@@ -150,12 +167,6 @@ def _was_passed_over(case, acquire, position, spans, starts):
     return True
 
 
-def was_ended(acquire):
-    """Whether something else than the end of its wait may have ended it. E comes behind the T of those that wait."""
-    return acquire.conn.error is not None or any(
-        end is not None and end <= acquire.answered for end in (acquire.cancelled, acquire.conn.shut))  # fmt: skip
-
-
 def _check_early(case, acquire):
     if was_ended(acquire) or acquire.answered >= acquire.sent + int(case.limits.early * acquire.wait):
         return
@@ -177,8 +188,8 @@ def check_busy(case):
     for acquire in case.history.acquires:
         if acquire.outcome == "B":
             case.checked["B"] += 1
-            is_unknown = acquire.answer.get("code") == LEVEL  # see check_levels
-            if not case.limits.busy and not is_unknown and not case.in_fault(acquire.sent, acquire.answered):
+            has_own_rule = acquire.reason == LEVEL or (acquire.claim and acquire.reason in (SUPERSEDED, SILENT))
+            if not case.limits.busy and not has_own_rule and not case.in_fault(acquire.sent, acquire.answered):
                 case.report("B", "B, though no cap was near and no fault", acquire.event, acquire.answer)
 
 

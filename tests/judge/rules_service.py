@@ -21,7 +21,7 @@ def check_connections(case):
         elif conn.close_event is not None and conn.close_event["why"] != "own":
             is_due = conn.shut is not None and all(operation.outcome for operation in conn.operations)
             is_excused = case.excused(conn.node, conn.closed, conn.closed) or case.slowed(conn) or case.delayed_holder_query(conn)
-            if conn.error is None and not is_due and not is_excused:
+            if conn.error is None and not is_due and not is_excused and not case.superseded_late(conn):
                 text = "the connection of client %s ended (%s), though node %s was up" % (
                     conn.client, conn.close_event["why"], conn.node)  # fmt: skip
                 case.report("connections", text, conn.open_event, conn.close_event)
@@ -45,7 +45,7 @@ def check_answered(case):
         if operation.given_up is not None:
             wait_end = min(wait_end, operation.given_up)
         _check_due(case, operation, wait_end)
-    for operation in case.history.touches:
+    for operation in case.history.touches + case.history.abandons:
         _check_due(case, operation, operation.sent)
 
 

@@ -18,14 +18,14 @@ def check_shared(case, positions):
 def _check_late(case, key, positions):
     """Each grant in its turn: by when the one before it was due, those in front of it had given up, and so many holders had
     ended that it fitted. Where answers got lost, nobody knows who held the key."""
-    quitters = sorted((each for each in key.acquires if each.wait and each.outcome != "A"), key=lambda each: each.sent)
+    quitters = sorted((each for each in key.acquires if each.wait and each.outcome != "A"), key=lambda each: each.since)
     left = list(itertools.accumulate((case.done_by(each) for each in quitters), max))
     lost_end = max((end for _, end in unknown_spans(case, key)), default=0)
     room, turn, at = Room(), 0, 0
     for hold in key.holds:
         acquire = hold.acquire
         begin = max(turn, acquire.sent)
-        while at < len(quitters) and quitters[at].sent <= positions[acquire]:
+        while at < len(quitters) and quitters[at].since <= positions[acquire]:
             at += 1
         if at > 0:
             begin = max(begin, left[at - 1])

@@ -10,11 +10,13 @@
     0.3 a  > W k 0          key, index     < W k 0 1 3 0 200 9800 bob: index, holders, limit, waiters, held, left, name
     0.3 a  < F k 1          an acquire was not done        < FR k 5: a release or renewal was not
     0.1 a  > V k 1 0 10 1 x like S, with a value; ... campaign=1
+    0.1 a  > Q k 1 9 30 1 c 2   like S, with a claim and an attempt; ... persistent=1
+    0.2 a  > Z k 3 c 2      key, owner, claim, attempt     < Z k 3     < FS k 1 14: an acquire failed for that reason
     0.4 a  > O k 1 0        key, ID, mode     > U k 1     < FO k 1 4: key, ID, reason
     0.5 a  < O k 1 9 1 b x  key, ID, revision, holders, the holder's own name and its value (- is empty); ... instance=7
     1.0 a  shut             half-close
     1.0 a  closes eof       why; own: by the client itself
-    2.0 -  fault 1 2,3      number, nodes; slow, quiet     - healed 1
+    2.0 -  fault 1 2,3      number, nodes; slow, quiet, down     - healed 1
     2.0 -  store k 5 yes    the fenced store: key, token, taken or not; shared: not a writer's
     3.0 -  calm 2           everybody makes progress within 2 s
     9.0 -  end
@@ -31,10 +33,11 @@ LIMITS = Limits(late_ms=300, grace_ms=500, answer_s=5)
 SENDS = {"A": ("key", "owner", "wait", "lease"), "R": ("key", "token"), "K": ("key", "token", "lease"),
          "C": ("key", "owner"), "P": ("nonce",), "S": ("key", "owner", "wait", "lease", "limit"),
          "L": ("key", "token", "lease"), "W": ("key", "index"), "I": ("name",),
-         "V": ("key", "owner", "wait", "lease", "limit", "value"), "O": ("key", "watch", "mode"), "U": ("key", "watch")}  # fmt: skip
+         "V": ("key", "owner", "wait", "lease", "limit", "value"), "O": ("key", "watch", "mode"), "U": ("key", "watch"),
+         "Q": ("key", "owner", "wait", "lease", "limit", "claim", "attempt"), "Z": ("key", "owner", "claim", "attempt")}  # fmt: skip
 ANSWERS = {"A": ("key", "owner", "token"), "T": ("key", "owner"), "B": ("key", "owner"), "R": ("key", "token"),
            "N": ("key", "token"), "K": ("key", "token"), "E": ("code",), "P": ("nonce",),
-           "F": ("key", "owner"), "FR": ("key", "token"), "FS": ("key", "owner", "code"),
+           "F": ("key", "owner"), "FR": ("key", "token"), "FS": ("key", "owner", "code"), "Z": ("key", "owner"),
            "O": ("key", "watch", "revision", "holders", "name", "value"), "FO": ("key", "watch", "code"),
            "W": ("key", "index", "holders", "limit", "waiters", "held", "left", "name")}  # fmt: skip
 
@@ -42,10 +45,10 @@ ANSWERS = {"A": ("key", "owner", "token"), "T": ("key", "owner"), "B": ("key", "
 def _fields(names, words):
     if words and words[-1].startswith("until="):
         return {"until": round(float(words[-1][6:]) * NS), **_fields(names, words[:-1])}
-    if words and words[-1].startswith(("instance=", "campaign=")):
+    if words and words[-1].startswith(("instance=", "campaign=", "persistent=")):
         name, _, number = words[-1].partition("=")
         return {**_fields(names, words[:-1]), name: int(number)}
-    fields = {name: word if name in ("key", "name", "value") else int(word) for name, word in zip(names, words, strict=True)}
+    fields = {name: word if name in ("key", "name", "value", "claim") else int(word) for name, word in zip(names, words, strict=True)}
     if "revision" in fields:
         name = "127.0.0.1 " + fields["name"] if fields["holders"] else ""
         fields.update(instance=7, name=name, value=fields["value"].strip("-"))

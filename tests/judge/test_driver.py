@@ -98,6 +98,16 @@ class DriverTest(unittest.TestCase):
         self.assertGreater(max(look.answer["holders"] for look in case.history.looks), 1)
         self.assertLessEqual({"W", "levels", "fifo", "T", "late", "store"}, set(case.checked))
 
+    def test_claims(self):
+        """Clients give up attempts without any fault. A single grant that outlived its claim would block its key."""
+        self.finish(self.drive(self.server.address, more=("--mix", "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2")))
+        self.server.stop()
+        case = self.judged("driver-")
+        self.assertEqual(case.violations, [])
+        self.assertLessEqual({"superseded", "kept position", "key progress"}, set(+case.checked))
+        self.assertTrue(any(each.outcome == "Z" for each in case.history.abandons))
+        self.assertTrue(any(each.outcome == "A" and each.attempt > 1 for each in case.history.acquires))
+
     def test_elections_over_both_protocols(self):
         server = lqserver.Server("--http", "127.0.0.1:0").start()
         self.addCleanup(server.kill)

@@ -7,7 +7,9 @@ import time
 import unittest
 
 import judge
+import simclaims
 import simhistory
+from case import Limits
 
 SEED = int(os.environ.get("LOQUET_TEST_SEED") or time.time_ns() % (1 << 32))
 SEEDS = int(os.environ.get("LQ_JUDGE_SEEDS") or 4)
@@ -48,6 +50,15 @@ PINNED = (
     ("tells of holders that are gone", 1, {"W": 142}),
     ("tells of another holder", 1, {"W": 152}),
     ("forgets what it knew", 1, {"levels": 41}),
+)
+# The same for the bugs of simclaims.py.
+PINNED_CLAIMS = (
+    ("keeps an abandoned grant", 2, {"T": 22, "key progress": 2}),
+    ("forgets a position", 2, {"kept position": 10}),
+    ("puts a later attempt first", 1, {"fifo": 62}),
+    ("grants a late attempt", 1, {"superseded": 8}),
+    ("lets a late attempt end a later one", 1, {"N": 1, "certain leases": 1, "one holder": 1}),
+    ("refuses a new attempt", 1, {"superseded": 657}),
 )
 
 
@@ -91,6 +102,25 @@ class GeneratedTest(unittest.TestCase):
         self.assertEqual(case.violations, [])
         self.assertEqual(case.history.operations(), 100_000)
         self.assertLess(time.process_time() - began, 20)
+
+
+class ClaimsTest(unittest.TestCase):
+    def judged(self, *arguments, **more):
+        return judge.judge(simclaims.World(*arguments, **more).run(), Limits(stall_ms=2000))  # Leases last up to 5 s.
+
+    def test_the_truth_passes(self):
+        for seed in range(SEED, SEED + SEEDS):
+            for shares in (False, True):
+                case = self.judged(seed, shares=shares)
+                self.assertEqual(case.violations, [], "seed %d" % seed)
+                self.assertLessEqual({"superseded", "kept position", "key progress"}, set(+case.checked), "seed %d" % seed)
+
+    def test_pinned_violations_are_reported(self):
+        self.assertEqual([bug for bug, _, _ in PINNED_CLAIMS], list(simclaims.LIES))
+        for bug, seed, expected in PINNED_CLAIMS:
+            with self.subTest(bug, seed=seed):
+                reported = collections.Counter(violation.rule for violation in self.judged(seed, bug).violations)
+                self.assertGreaterEqual(reported, collections.Counter(expected))
 
 
 def big_history(rng, operations):

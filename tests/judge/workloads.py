@@ -41,11 +41,19 @@ class Client:
         if not self.driver.ending:
             self.soon(self.act)
 
+    def server_ready(self):
+        """The server has responded to the probe as ready, or has become ready."""
+
     def disconnected(self):
         self.wire = None
         self.asking.clear()
         self.node = self.next_node()
         self.driver.after(RETRY_S * (0.5 + self.random.random()), self.connect)
+
+    def own_node(self):
+        """Returns a node for a new client, such that those of its kind are spread evenly."""
+        nodes = sorted(self.driver.nodes)
+        return nodes[sum(type(client) is type(self) for client in self.driver.clients) % len(nodes)]
 
     def next_node(self):
         others = [node for node in sorted(self.driver.nodes) if node != self.node]
