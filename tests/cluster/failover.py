@@ -5,8 +5,8 @@
 
 64 clients, on the two other nodes alone, acquire, hold, queue and release on a few hot keys and on many others. Then
 the leader gets SIGKILL, or SIGSTOP for some seconds. For each run the judge (tests/judge) must find nothing, a closed
-connection at the survivors included. Prints each time, and at the end the median, 90 % and the longest; fails above
-the bounds.
+connection at the survivors included, and neither must Porcupine (build it with tests/porcupine/check.sh). Prints each time,
+and at the end the median, 90 % and the longest; fails above the bounds.
 
 The time is from just before the signal to the arrival of the first A that can't have been decided before it: its acquire
 was sent after the leader was certainly gone (reaped, or stopped as the kernel says), or it waited for a holder whose
@@ -23,7 +23,7 @@ import tempfile
 import time
 
 from lqcluster import Cluster
-from load import NS, Load, previous_holds, verdict
+from load import NS, Load, previous_holds, second_opinion, verdict
 
 MIX = "hot=24,churn=16,poll=6,long=4,burst=4,cancel=4,stranger=6"  # 64 clients
 BOUNDS_MS = {"kill": (150, 1500), "freeze": (600, 2500)}  # median, and longest
@@ -123,7 +123,7 @@ def trouble(run):
         return verdict(run.case)
     if len({c.client for c in run.case.history.connections.values()}) < 64:
         return "not all of the clients ever connected"
-    return "" if run.ms is not None else "nothing was granted after the loss of the leader"
+    return second_opinion(run.case) if run.ms is not None else "nothing was granted after the loss of the leader"
 
 
 def parse_options():

@@ -7,6 +7,7 @@
     load.healed(fault)
     load.end()
     case = load.judge()                          # tests/judge: case.violations, case.history
+    second_opinion(case)                         # tests/porcupine: empty if the history is linearizable
 """
 
 import contextlib
@@ -28,6 +29,7 @@ for path in (JUDGE, HERE):
 import case as judge_case  # noqa: E402
 import history  # noqa: E402
 import judge  # noqa: E402
+import porcupine  # noqa: E402
 
 import lqserver  # noqa: E402
 from lqcluster import wait_until  # noqa: E402
@@ -77,10 +79,10 @@ class Load:
     def event(self, kind, t=None, **fields):
         self.events.append({"t": time.monotonic_ns() if t is None else t, "e": kind, **fields})
 
-    def fault(self, what, *nodes):
-        """Begins now; returns what healed() wants."""
+    def fault(self, what, *nodes, **traits):
+        """Begins now; returns what healed() wants. `traits` are further fields of the event (tests/judge/history.py)."""
         number = len(self.events)
-        self.event("fault", id=number, what=what, nodes=[node.id for node in nodes])
+        self.event("fault", id=number, what=what, nodes=[node.id for node in nodes], **traits)
         return number
 
     def healed(self, fault):
@@ -125,6 +127,14 @@ def verdict(case):
     text = io.StringIO()
     judge.tell(case, text)
     return text.getvalue()
+
+
+def second_opinion(case):
+    """Returns Porcupine's objection to the history, or "". LQ_PORCUPINE=off is for the quick run, which has no Go."""
+    if os.environ.get("LQ_PORCUPINE") == "off":
+        return ""
+    found = porcupine.check(case.history.events)
+    return "" if found.status == porcupine.LINEARIZABLE else found.text
 
 
 def previous_holds(case):

@@ -1,4 +1,4 @@
-"""Forces a snapshot installation under observers, and checks that a run has exercised elections and HTTP at all.
+"""Forces a snapshot installation under observers, and checks that a run has exercised elections, claims and HTTP at all.
 
 A snapshot replaces a node's state without applying the entries in between, so watches need a path of their own. The
 first phase of a run therefore freezes a follower, changes the leader of a key that nobody else acquires, and lets the
@@ -30,6 +30,8 @@ MINIMUMS = {
     "httpcandidate": {"grants": 10, "grants without a wait": 1, "renewals": 1, "handovers across protocols": 1},
     "httphot": {"grants": 5, "timeouts": 3, "releases": 5, "handovers across protocols": 3},
     "httplong": {"renewals": 5},
+    "worker": {"grants": 20},
+    "fickle": {"grants": 10, "later attempts": 3, "abandons": 3},
     "httpobserver": {"first events": 3, "events": 20},
 }
 
@@ -144,6 +146,8 @@ def achievements(history):
     counts.update((workload_of(each.conn), "grants without a wait") for each in history.acquires if each.outcome == "A" and not each.wait)
     counts.update((workload_of(each.conn), "timeouts") for each in history.acquires if each.outcome == "T")
     counts.update((workload_of(each.conn), {"K": "renewals", "R": "releases"}.get(each.outcome)) for each in history.touches)
+    counts.update((workload_of(each.conn), "later attempts") for each in history.acquires if each.attempt > 1)
+    counts.update((workload_of(each.conn), "abandons") for each in history.abandons if each.outcome == "Z")
     counts.update((workload_of(watch.conn), "events") for watch in history.watches for _ in watch.events[1:])
     counts.update((workload_of(watch.conn), "first events") for watch in history.watches if watch.events)
     # A grant to one protocol that was requested before the previous holder, of the other protocol, began to release.

@@ -5,8 +5,8 @@
 
 run.sh builds what is needed and calls this. Nemeses are the names that --list prints; `mix` are all that work
 here, 'kill-*' is a pattern. Several are drawn from at random, up to --at-once at a time. The folder of the run has the logs,
-the histories, verdict.txt, timeline.svg, and command.txt, which repeats it. Exit status 0: good; 1: a rule was broken; 2: the
-run itself failed, so there is no verdict.
+the histories, verdict.txt, timeline.svg, and command.txt, which repeats it. Exit status 0: good; 1: a rule was broken, or
+Porcupine found the history not linearizable; 2: the run itself or Porcupine's search failed, so there is no verdict.
 
 As root, or where unprivileged user namespaces are allowed, everything is in namespaces that end with the run: one per node,
 one for the clients. Elsewhere, or with --loopback, nodes are processes on loopback and the network is left alone.
@@ -42,10 +42,12 @@ import inside  # noqa: E402
 import judge  # noqa: E402
 import lqtls  # noqa: E402
 import net as network  # noqa: E402
+import porcupine  # noqa: E402
 import timeline  # noqa: E402
 
 MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
        "candidate=6,incumbent=2,observer=3,resident=%(nodes)d,"
+       "worker=6,sharedworker=3,fickle=4,hotclaimant=3,"
        "httphot=4,httplong=2,httpcandidate=4,httpobserver=3,httpresident=%(nodes)d")
 # In half of the runs the log is short, so that they see many segments and snapshots; in the others a node that was away
 # goes through all of the log.
@@ -139,7 +141,7 @@ class Build:
         self.server = os.path.join(self.folder, "server", "loquetd")
         self.layer = os.path.join(self.folder, "tests", "faults", "liblqfaults.so")
         self.users = os.path.join(self.folder, "tests", "client", "lq_users")
-        for program in (self.server, self.users):
+        for program in (self.server, self.users, porcupine.PROGRAM):
             if not os.access(program, os.X_OK):
                 refuse("%s is not there; tests/jepsen/run.sh builds it" % program)
         text = subprocess.run([self.server, "--version"], capture_output=True, text=True, check=True).stdout
@@ -345,7 +347,7 @@ class Run:
 
     def tell_verdict(self):
         """To the folder and to who started it. The exit status."""
-        violations, is_judged = [], False
+        violations, is_judged, opinion = [], False, porcupine.NO_VERDICT
         path = os.path.join(self.folder, "verdict.txt")
         with open(path, "w", encoding="utf-8") as file:
             struck = sorted(self.schedule.struck.items()) if self.schedule else []
@@ -356,6 +358,8 @@ class Run:
                 case = self.judge()
                 print(elections.summary(case.history), file=file)
                 judge.tell(case, file)
+                opinion, text = porcupine.check(case.history.events, max(porcupine.TIMEOUT_S, self.options.time))
+                print(text, file=file)
                 violations, is_judged = case.violations, self.was_of_use(case, file)
             except history.BadHistory as trouble:
                 print("no verdict: %s" % trouble, file=file)
@@ -363,9 +367,9 @@ class Run:
             print(file.read(), end="")
         timeline.draw_folder(self.folder, [(max(e["t"] for e in v.events if e), v.rule, v.text) for v in violations])
         print("%s" % self.folder)
-        if violations:
+        if violations or opinion == porcupine.VIOLATED:
             return 1
-        return 0 if is_judged and not self.troubles else 2
+        return 0 if is_judged and opinion == porcupine.LINEARIZABLE and not self.troubles else 2
 
 
 def list_nemeses(build, is_loopback):

@@ -84,7 +84,7 @@ def down(strike, what, places, act, *lasts, undo=restart, quiet=False):
     """act(places) takes them down; undo(strike, places) ends it."""
     if not strike.claim(places):
         return
-    fault = strike.hurt(what, places, quiet=quiet)
+    fault = strike.hurt(what, places, quiet=quiet, only_down=True)
     act(places)
     yield strike.draw(*lasts)
     undo(strike, places)
@@ -145,7 +145,7 @@ def rolling(strike):
     for place in strike.random.sample(strike.world.voters(), len(strike.world.voters())):
         if not strike.claim([place]):
             continue
-        fault = strike.hurt("rolling", [place])
+        fault = strike.hurt("rolling", [place], only_down=True)
         place.stop()
         restart(strike, [place])
         strike.healed(fault)

@@ -56,7 +56,7 @@ def hunt(number, nemeses, options):
         command += ["--out", options.out] if options.out else []
         command += ["--build", options.build] if options.build else ["--with", options.preset]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
-        bad = re.search(r"verdict: BAD: (.*)", done.stdout)
+        bad = re.search(r"verdict: BAD: (.*)", done.stdout) or re.search(r"(Porcupine): NOT", done.stdout)
         if done.returncode == 1 and bad:
             return time.monotonic() - began, bad.group(1)
         noticed = re.search(r"level=error msg=\"([^\"]*)", done.stdout)

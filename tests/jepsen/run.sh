@@ -58,7 +58,7 @@ fi
 if [ -z "$build" ]; then
     echo "building (the first build takes a few minutes)..." >&2
     log=$(mktemp)
-    if ! tests/lib/parts.sh packages >"$log" 2>&1 || ! tests/lib/parts.sh build "$preset" >>"$log" 2>&1; then
+    if ! { tests/lib/parts.sh packages && tests/lib/parts.sh build "$preset" && tests/lib/parts.sh porcupine build; } >"$log" 2>&1; then
         tail -20 "$log"
         rm -f "$log"
         exit 2

@@ -24,14 +24,14 @@ class Faults:
         self.count = 0
         self.no_majority = None  # id of the fault that says so
 
-    def begin(self, what, excused, down=(), pairs=(), detail="", mild=False, slow=False, quiet=False):
+    def begin(self, what, excused, down=(), pairs=(), detail="", mild=False, slow=False, quiet=False, only_down=False):
         """`excused`: places whose clients may suffer. `mild`: nothing is excused at all. `slow`: what goes by them takes
-        long. `quiet`: what they said may reach their clients late."""
+        long. `quiet`: what they said may reach their clients late. `only_down`: the other places must go on working."""
         with self.lock:
             self.count += 1
             number = self.count
             nodes = [p.number for p in excused]
-            self._write("fault", number, what=what, nodes=nodes, detail=detail, mild=mild, slow=slow, quiet=quiet)
+            self._write("fault", number, what=what, nodes=nodes, detail=detail, mild=mild, slow=slow, quiet=quiet, down=only_down)
             self.active[number] = (what, {p.number for p in down}, {(a.number, b.number) for a, b in pairs},
                                    self.world.seconds())  # fmt: skip
             self._look()
@@ -120,10 +120,11 @@ class Strike:
                 self.schedule.claims.discard(thing)
                 self.claimed.remove(thing)
 
-    def hurt(self, what, places, detail="", pairs=(), is_of_clients=False, slow=False, quiet=False):
-        """Begins now. Places that are only in `pairs` hear some others, those in `places` count as down."""
+    def hurt(self, what, places, detail="", pairs=(), is_of_clients=False, **traits):
+        """Begins now. Places that are only in `pairs` hear some others, those in `places` count as down. `traits` are
+        those of Faults.begin."""
         down = () if pairs or is_of_clients else places
-        fault = self.schedule.faults.begin(what, places, down, pairs, detail, slow=slow, quiet=quiet)
+        fault = self.schedule.faults.begin(what, places, down, pairs, detail, **traits)
         self.open.append(fault)
         return fault
 
