@@ -42,7 +42,7 @@ build_test_programs() {
         step env -C "$tests/conformance/drivers/go" go build -buildvcs=false -o "$prefix/bin/lq_conformance_go" .
     fi
     if [ -d "$tests/conformance/drivers/java" ]; then # since 0.3.0
-        step "$tests/conformance/drivers/java/build.sh" "$prefix/java"
+        step "$tests/conformance/drivers/java/build.sh" "$prefix/bin"
     fi
 }
 

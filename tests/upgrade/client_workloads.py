@@ -10,6 +10,7 @@ from pathlib import Path
 from upgradecase import HERE, TODAY, V0_1_0, Load, wait_until
 
 DRIVERS = "tests/conformance/drivers"
+JAVA = ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
 
 
 def library_path(version):
@@ -75,22 +76,27 @@ class DriverLoad(ProgramLoad):
 def drivers(release, folder):
     """Returns a release's conformance drivers as {name: driver.json entry}. Each driver appears twice: with that
     release's client library, and with the current library."""
-    # The Node.js and Go drivers find their library by a relative path, so copy them next to the current client/.
+    # The Node.js, Go and Java drivers find their library by a relative path, so copy them next to the current client/.
     tree = Path(folder, "tree")
     shutil.copytree(release.source / DRIVERS, tree / DRIVERS)
     (tree / "client").symlink_to(TODAY.source / "client")
     subprocess.run(["go", "build", "-buildvcs=false", "-o", tree / "lq_conformance_go", "."], cwd=tree / DRIVERS / "go", check=True)
+    has_java = (tree / DRIVERS / "java").exists()
+    if has_java:
+        subprocess.run([tree / DRIVERS / "java/build.sh", tree], check=True)
 
     found, bin_dir = {}, Path(release.loquet).parent
-    for library, root, go_dir in ((release, release.source, bin_dir), (TODAY, tree, tree)):
+    for library, root, built in ((release, release.source, bin_dir), (TODAY, tree, tree)):
         environment = {"LD_LIBRARY_PATH": library_path(library), "PYTHONPATH": str(root / "client/python/src")}
         commands = {
             "c": [bin_dir / "lq_conformance"],
             "python": [sys.executable, root / DRIVERS / "python/with_threads.py"],
             "asyncio": [sys.executable, root / DRIVERS / "python/with_asyncio.py"],
             "node": ["node", root / DRIVERS / "node/driver.js"],
-            "go": [go_dir / "lq_conformance_go"],
+            "go": [built / "lq_conformance_go"],
         }
+        if has_java:
+            commands["java"] = [*JAVA, "-cp", built / "driver.jar", "conformance.Main"]
         for language, command in commands.items():
             found["%s-%s" % (language, library.name)] = {"run": [str(word) for word in command], "env": environment}
     return found

@@ -36,7 +36,7 @@ class DataOfTheRelease:
 
 @for_releases(SINCE_0_2_0)
 class Level2Data:
-    """Shared locks, client names and long leases, in the log, in snapshots and in backups."""
+    """Shared locks, client names, long leases and, from level 3, values, in the log, in snapshots and in backups."""
 
     options = ("--snapshot-entries=100", "--trailing-entries=10", "--segment-bytes=1M", "--max-lease=24h")
 
@@ -50,7 +50,10 @@ class Level2Data:
                 with lqwire.Connection(self.random.choice(self.cluster.running()).client) as c:
                     c.probe()
                     c.send(lqwire.name_frame(name.encode()))
-                    answer = c.share(key, self.owner(), lease_ms=lease_ms, limit=limit)
+                    if self.release.level >= 3:
+                        answer = c.acquire_with(key, self.owner(), key, lease_ms=lease_ms, limit=limit)
+                    else:
+                        answer = c.share(key, self.owner(), lease_ms=lease_ms, limit=limit)
                 self.assertEqual(answer.op, "A")
                 locks.setdefault(key, []).append((answer.token, "127.0.0.1 " + name, limit, lease_ms))
         return locks
@@ -77,6 +80,8 @@ class Level2Data:
                     self.assertGreater(token, int(holder["token"]))
                     self.assertAlmostEqual(holder["left_ms"], holder["lease_ms"], delta=self.seconds * 1000)
                 self.assertHeld(c, key)
+                if self.release.level >= 3:
+                    self.assertEqual(c.watch(key, self.owner(), lqwire.WATCH_ONCE).value, key)
 
     def test_log_and_snapshot_in_both_directions(self):
         locks = {}

@@ -2,7 +2,7 @@
 
 import itertools
 
-from upgradecase import BELOW_TODAYS_LEVEL, RELEASES, TODAY, V0_1_0, Held, for_releases, wait_until
+from upgradecase import BELOW_LEVEL_3, BELOW_TODAYS_LEVEL, RELEASES, TODAY, V0_1_0, Held, for_releases, wait_until
 
 import lqwire
 
@@ -56,7 +56,7 @@ class Status(MixedCluster):
         self.assertIn("node 1 is not ready for feature level %d" % TODAY.level, self.command(TODAY, "status").stdout)
 
 
-@for_releases(BELOW_TODAYS_LEVEL)
+@for_releases(BELOW_LEVEL_3)
 class Values(MixedCluster):
     def test_values_are_refused_until_the_level_is_raised(self):
         key, owner = self.key(), self.owner()

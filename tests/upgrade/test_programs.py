@@ -87,8 +87,9 @@ class Threads(Scenario):
 
 @for_releases(RELEASES if LONG else SINCE_0_2_0)
 class Drivers(Scenario):
-    """The C, Python, Node.js and Go programs of 0.2.0."""
+    """The release's C, Python, Node.js and Go programs, and its Java program from 0.3.0. 0.1.0 has none, and gets 0.2.0's."""
 
     def test_with_released_and_todays_libraries(self):
-        mix = drivers(V0_2_0, self.cluster.folder)
-        self.check(DriverLoad(self.cluster.folder, self.nodes(), mix, self.random.getrandbits(32), level=self.release.level), V0_2_0)
+        programs = self.release if self.release in SINCE_0_2_0 else V0_2_0
+        mix = drivers(programs, self.cluster.folder)
+        self.check(DriverLoad(self.cluster.folder, self.nodes(), mix, self.random.getrandbits(32), level=self.release.level), programs)

@@ -1,12 +1,12 @@
 """Quotas in an upgraded cluster, and released clients that meet them."""
 
-from upgradecase import BELOW_TODAYS_LEVEL, TODAY, for_releases, wait_until
+from upgradecase import BELOW_LEVEL_3, TODAY, for_releases, wait_until
 
 import lqadmin
 import lqwire
 
 
-@for_releases(BELOW_TODAYS_LEVEL)
+@for_releases(BELOW_LEVEL_3)
 class Quotas:
     def test_the_lock_quota_is_reported_until_the_level_is_raised(self):
         for node in self.nodes():

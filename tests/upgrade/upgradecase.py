@@ -61,9 +61,11 @@ def _today():
 
 V0_1_0 = _released("0.1.0", 1)
 V0_2_0 = _released("0.2.0", 2)
+V0_3_0 = _released("0.3.0", 3)
 TODAY = _today()
-RELEASES = (V0_1_0, V0_2_0)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0)
 SINCE_0_2_0 = RELEASES[1:]
+BELOW_LEVEL_3 = RELEASES[:2]
 BELOW_TODAYS_LEVEL = [release for release in RELEASES if release.level < TODAY.level]
 
 
