@@ -9,103 +9,103 @@ void sim_store_done(struct sim_store *store)
     }
 }
 
-/* Removes all expired claims, and the claim that belongs to the request with id `acquire`. */
-static void forget(struct sim_claims *claims, uint64_t acquire, uint64_t now_us)
+/* Removes all expired beliefs, and the belief that belongs to the request with id `acquire`. */
+static void forget(struct sim_beliefs *beliefs, uint64_t acquire, uint64_t now_us)
 {
     size_t n = 0;
-    for (size_t i = 0; i < claims->n; i++) {
-        if (claims->items[i].until_us > now_us && claims->items[i].acquire != acquire) {
-            claims->items[n++] = claims->items[i];
+    for (size_t i = 0; i < beliefs->n; i++) {
+        if (beliefs->items[i].until_us > now_us && beliefs->items[i].acquire != acquire) {
+            beliefs->items[n++] = beliefs->items[i];
         }
     }
-    claims->n = n;
+    beliefs->n = n;
 }
 
-static struct sim_claim *find(const struct sim_claims *claims, uint64_t acquire, uint64_t now_us)
+static struct sim_belief *find(const struct sim_beliefs *beliefs, uint64_t acquire, uint64_t now_us)
 {
-    for (size_t i = 0; i < claims->n; i++) {
-        if (claims->items[i].acquire == acquire && claims->items[i].until_us > now_us) {
-            return &claims->items[i];
+    for (size_t i = 0; i < beliefs->n; i++) {
+        if (beliefs->items[i].acquire == acquire && beliefs->items[i].until_us > now_us) {
+            return &beliefs->items[i];
         }
     }
     return NULL;
 }
 
-static void add(struct sim_claims *claims, const struct sim_claim *claim)
+static void add(struct sim_beliefs *beliefs, const struct sim_belief *belief)
 {
-    if (claims->n == claims->cap) {
-        claims->cap = 2 * claims->cap + 4;
-        claims->items = lq_realloc(claims->items, claims->cap, sizeof *claims->items);
+    if (beliefs->n == beliefs->cap) {
+        beliefs->cap = 2 * beliefs->cap + 4;
+        beliefs->items = lq_realloc(beliefs->items, beliefs->cap, sizeof *beliefs->items);
     }
-    claims->items[claims->n++] = *claim;
-    if (claim->token > claims->last_token) {
-        claims->last_token = claim->token;
-        claims->last_by = claim->acquire;
+    beliefs->items[beliefs->n++] = *belief;
+    if (belief->token > beliefs->last_token) {
+        beliefs->last_token = belief->token;
+        beliefs->last_by = belief->acquire;
     }
-    if (claim->limit == 1) {
-        claims->last_writer = claim->token;
+    if (belief->limit == 1) {
+        beliefs->last_writer = belief->token;
     }
 }
 
-/* Returns whether the key has since been granted to a holder that conflicts with this claim. Shared
+/* Returns whether the key has since been granted to a holder that conflicts with this belief. Shared
  * holders may receive their grants in any order. */
-static bool is_old(const struct sim_claims *claims, const struct sim_claim *claim)
+static bool is_old(const struct sim_beliefs *beliefs, const struct sim_belief *belief)
 {
-    if (claim->limit > 1) {
-        return claim->token <= claims->last_writer;
+    if (belief->limit > 1) {
+        return belief->token <= beliefs->last_writer;
     }
-    return claim->token < claims->last_token ||
-           (claim->token == claims->last_token && claim->acquire != claims->last_by);
+    return belief->token < beliefs->last_token ||
+           (belief->token == beliefs->last_token && belief->acquire != beliefs->last_by);
 }
 
-static uint16_t smallest_limit(const struct sim_claims *claims)
+static uint16_t smallest_limit(const struct sim_beliefs *beliefs)
 {
     uint16_t limit = UINT16_MAX;
-    for (size_t i = 0; i < claims->n; i++) {
-        limit = claims->items[i].limit < limit ? claims->items[i].limit : limit;
+    for (size_t i = 0; i < beliefs->n; i++) {
+        limit = beliefs->items[i].limit < limit ? beliefs->items[i].limit : limit;
     }
     return limit;
 }
 
-const char *sim_store_claim(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
-                            uint64_t now_us)
+const char *sim_store_believe(struct sim_store *store, uint32_t key,
+                              const struct sim_belief *belief, uint64_t now_us)
 {
-    struct sim_claims *claims = &store->keys[key];
-    struct sim_claim *own = find(claims, claim->acquire, now_us);
-    if (own != NULL && claim->until_us > now_us) {
-        own->until_us = claim->until_us;
+    struct sim_beliefs *beliefs = &store->keys[key];
+    struct sim_belief *own = find(beliefs, belief->acquire, now_us);
+    if (own != NULL && belief->until_us > now_us) {
+        own->until_us = belief->until_us;
         return NULL;
     }
-    forget(claims, claim->acquire, now_us);
-    if (claim->until_us <= now_us) {
+    forget(beliefs, belief->acquire, now_us);
+    if (belief->until_us <= now_us) {
         return NULL;
     }
-    if (claims->n >= claim->limit || claims->n >= smallest_limit(claims)) {
+    if (beliefs->n >= belief->limit || beliefs->n >= smallest_limit(beliefs)) {
         return "more clients are certain to hold the key than one of them allows";
     }
-    if (is_old(claims, claim)) {
+    if (is_old(beliefs, belief)) {
         return "a holder's token is not greater than an earlier holder's";
     }
-    add(claims, claim);
+    add(beliefs, belief);
     return NULL;
 }
 
-const char *sim_store_write(struct sim_store *store, uint32_t key, const struct sim_claim *claim,
+const char *sim_store_write(struct sim_store *store, uint32_t key, const struct sim_belief *belief,
                             uint64_t now_us, bool *ret_is_accepted)
 {
-    struct sim_claims *claims = &store->keys[key];
-    *ret_is_accepted = claim->token >= claims->written;
+    struct sim_beliefs *beliefs = &store->keys[key];
+    *ret_is_accepted = belief->token >= beliefs->written;
     if (!*ret_is_accepted) {
-        return find(claims, claim->acquire, now_us) != NULL
+        return find(beliefs, belief->acquire, now_us) != NULL
                    ? "a client that is certain to hold the key was rejected by the store"
                    : NULL;
     }
-    if (claim->token == claims->written && claims->written_by != claim->acquire) {
+    if (belief->token == beliefs->written && beliefs->written_by != belief->acquire) {
         return "two holders wrote to the store with the same token";
     }
-    if (claim->limit == 1) {
-        claims->written = claim->token;
-        claims->written_by = claim->acquire;
+    if (belief->limit == 1) {
+        beliefs->written = belief->token;
+        beliefs->written_by = belief->acquire;
     }
     return NULL;
 }

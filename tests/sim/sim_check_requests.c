@@ -278,9 +278,9 @@ void sim_requests_forget(struct sim_checks *checks, uint64_t id)
     checks->n_open = n;
 }
 
-void sim_checks_abandoned(struct sim_checks *checks, uint64_t id)
+void sim_checks_unanswered(struct sim_checks *checks, uint64_t id)
 {
-    sim_requests_at(checks, id)->is_abandoned = true;
+    sim_requests_at(checks, id)->is_unanswered = true;
     sim_requests_forget(checks, id);
 }
 
@@ -302,19 +302,19 @@ void sim_checks_allow_delay(struct sim_checks *checks, uint64_t id)
 
 /* ---- The simulated external store, which checks fencing tokens. */
 
-static struct sim_claim claim_of(const struct sim_request *request, uint64_t token)
+static struct sim_belief belief_of(const struct sim_request *request, uint64_t token)
 {
-    return (struct sim_claim){.acquire = request->id, .token = token, .limit = request->limit};
+    return (struct sim_belief){.acquire = request->id, .token = token, .limit = request->limit};
 }
 
-void sim_checks_claim_lock(struct sim_checks *checks, uint64_t acquire, uint64_t until_us)
+void sim_checks_believe(struct sim_checks *checks, uint64_t acquire, uint64_t until_us)
 {
     const struct sim_request *request = sim_requests_at(checks, acquire);
-    struct sim_claim claim = claim_of(request, checks->acquires[acquire - 1].token);
+    struct sim_belief belief = belief_of(request, checks->acquires[acquire - 1].token);
     const char *fault;
-    sim_requests_grant(checks, claim.token)->is_accepted = true;
-    claim.until_us = until_us;
-    fault = sim_store_claim(&checks->store, request->key, &claim, sim_now(checks->sim));
+    sim_requests_grant(checks, belief.token)->is_accepted = true;
+    belief.until_us = until_us;
+    fault = sim_store_believe(&checks->store, request->key, &belief, sim_now(checks->sim));
     if (fault != NULL) {
         sim_fail(checks->sim, "certain leases: key %u, owner %" PRIu64 ": %s", request->key,
                  request->owner, fault);
@@ -324,10 +324,10 @@ void sim_checks_claim_lock(struct sim_checks *checks, uint64_t acquire, uint64_t
 void sim_checks_store_write(struct sim_checks *checks, uint64_t acquire, uint64_t token)
 {
     const struct sim_request *request = sim_requests_at(checks, acquire);
-    struct sim_claim claim = claim_of(request, token);
+    struct sim_belief belief = belief_of(request, token);
     bool is_accepted;
     const char *fault =
-        sim_store_write(&checks->store, request->key, &claim, sim_now(checks->sim), &is_accepted);
+        sim_store_write(&checks->store, request->key, &belief, sim_now(checks->sim), &is_accepted);
     if (fault != NULL) {
         sim_fail(checks->sim, "store: key %u, owner %" PRIu64 ", token %" PRIu64 ": %s",
                  request->key, request->owner, token, fault);

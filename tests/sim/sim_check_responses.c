@@ -235,7 +235,7 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
 {
     struct sim_request *request = sim_requests_at(checks, id);
     bool is_possible = false;
-    if (request->response != 0 || request->is_abandoned) {
+    if (request->response != 0 || request->is_unanswered) {
         fail_response(checks, request, op, "duplicate response");
         return;
     }

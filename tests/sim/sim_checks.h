@@ -98,7 +98,7 @@ struct sim_request {
     /* The remaining fields are set by the checker. */
     uint64_t frozen_until_us; /* see sim_checks_frozen */
     uint8_t response;         /* opcode of the response; 0 if none yet */
-    bool is_abandoned;
+    bool is_unanswered;
     uint64_t responded_us;
 };
 
@@ -122,7 +122,7 @@ void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
                              const struct lq_frame *response);
 
 /* Records that the client's connection ended before this request got a response. */
-void sim_checks_abandoned(struct sim_checks *checks, uint64_t id);
+void sim_checks_unanswered(struct sim_checks *checks, uint64_t id);
 
 /* Records that the client canceled this acquire, so a TIMEOUT response may arrive early. */
 void sim_checks_cancelled(struct sim_checks *checks, uint64_t id);
@@ -149,8 +149,8 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
 
 /* Records that the client that sent request `acquire` is certain that it holds the key until real
  * time `until_us`. Call this again after each renewal. A time that is not in the future withdraws
- * the claim. */
-void sim_checks_claim_lock(struct sim_checks *checks, uint64_t acquire, uint64_t until_us);
+ * the belief. */
+void sim_checks_believe(struct sim_checks *checks, uint64_t acquire, uint64_t until_us);
 
 /* Checks a write that arrives at the simulated external store. `token` is the write's fencing
  * token, and `acquire` is the id of the request that obtained it. */

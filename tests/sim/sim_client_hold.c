@@ -97,11 +97,11 @@ static void send_renew(struct sim_client *client, struct sim_hold *hold)
     }
 }
 
-static void claim_until(struct sim_client *client, struct sim_hold *hold, uint64_t until_us)
+static void believe_until(struct sim_client *client, struct sim_hold *hold, uint64_t until_us)
 {
     hold->valid_until_us = until_us;
     if (until_us > sim_now(client->clients->sim)) {
-        sim_checks_claim_lock(client->clients->checks, hold->acquire, until_us);
+        sim_checks_believe(client->clients->checks, hold->acquire, until_us);
         write_to_store(client, hold);
     }
 }
@@ -117,7 +117,7 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
     }
     hold->is_renewing = false;
     if (!is_renewed) {
-        sim_checks_claim_lock(clients->checks, hold->acquire, sim_now(clients->sim));
+        sim_checks_believe(clients->checks, hold->acquire, sim_now(clients->sim));
         forget(client, (size_t)(hold - client->holds));
         return;
     }
@@ -126,9 +126,9 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
     }
     hold->is_lease_unknown = false;
     until_us = lease_valid_until(client, request->sent_us, request->lease_ms);
-    claim_until(client, hold,
-                hold->extends_only && hold->valid_until_us > until_us ? hold->valid_until_us
-                                                                      : until_us);
+    believe_until(client, hold,
+                  hold->extends_only && hold->valid_until_us > until_us ? hold->valid_until_us
+                                                                        : until_us);
     hold->renew_us = sim_client_chance(clients, 50)
                          ? request->sent_us + request->lease_ms * SIM_MS / 2
                          : UINT64_MAX;
@@ -193,7 +193,7 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
                               .shortest_ms = request->lease_ms,
                               .renew_us = UINT64_MAX};
     schedule_renew_and_release(clients, request, hold);
-    claim_until(client, hold, lease_valid_until(client, request->sent_us, request->lease_ms));
+    believe_until(client, hold, lease_valid_until(client, request->sent_us, request->lease_ms));
     if (now_us - request->sent_us > lease_us / 2) {
         send_renew(client, hold);
         hold->release_us += 200 * SIM_MS;
@@ -229,7 +229,7 @@ static bool release(struct sim_client *client, size_t at)
     if (sim_client_chance(clients, 50)) {
         write_to_store(client, hold);
     }
-    sim_checks_claim_lock(clients->checks, hold->acquire, sim_now(clients->sim));
+    sim_checks_believe(clients->checks, hold->acquire, sim_now(clients->sim));
     sim_link_request(link, &request);
     if (sim_client_chance(clients, 3)) {
         sim_link_request(link, &request); /* a duplicate release must get NOT_HELD */

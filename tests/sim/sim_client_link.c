@@ -18,7 +18,7 @@
 static void free_link(struct sim_link *link)
 {
     for (size_t i = 0; i < link->n_pending; i++) {
-        sim_checks_abandoned(link->checks, link->pending[i].id);
+        sim_checks_unanswered(link->checks, link->pending[i].id);
     }
     lq_list_remove(&link->in_list);
     lq_buffer_done(&link->in);
@@ -68,7 +68,7 @@ static void end_pending(struct sim_link *link)
     while (link->n_pending > 0 && !sim_has_failed(link->sim)) {
         struct sim_pending request = link->pending[--link->n_pending];
         if (request.op == LQ_OP_PING) {
-            sim_checks_abandoned(link->checks, request.id);
+            sim_checks_unanswered(link->checks, request.id);
         } else {
             sim_checks_response(link->checks, request.id, LQ_OP_FAILED, 0);
         }

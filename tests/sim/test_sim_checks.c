@@ -8,16 +8,16 @@ START_TEST(valid_history_passes)
 {
     uint64_t first = hold(1), second = send(LQ_OP_ACQUIRE, 2, 0), release;
     sim_checks_response(checks, first, LQ_OP_ACQUIRE, 1);
-    sim_checks_claim_lock(checks, first, sim.now_us + 9 * SIM_S);
+    sim_checks_believe(checks, first, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, first, 1);
     apply(command_of(LQ_COMMAND_ACQUIRE, 2, 0));
     release = send(LQ_OP_RELEASE, 0, 1);
-    sim_checks_claim_lock(checks, first, sim.now_us);
+    sim_checks_believe(checks, first, sim.now_us);
     sim.now_us += SIM_MS;
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
     sim_checks_response(checks, release, LQ_OP_RELEASE, 1);
     sim_checks_response(checks, second, LQ_OP_ACQUIRE, 2);
-    sim_checks_claim_lock(checks, second, sim.now_us + 9 * SIM_S);
+    sim_checks_believe(checks, second, sim.now_us + 9 * SIM_S);
     sim_checks_store_write(checks, second, 2);
     sim_checks_store_write(checks, first, 1); /* the store rejects this late write */
     sim.now_us += 10100 * SIM_MS;
@@ -402,54 +402,54 @@ END_TEST
 
 /* ---- The simulated store that checks fencing tokens. */
 
-static const char *add_claim(struct sim_store *store, uint32_t key, struct sim_claim claim,
-                             uint64_t now_us)
+static const char *add_belief(struct sim_store *store, uint32_t key, struct sim_belief belief,
+                              uint64_t now_us)
 {
-    return sim_store_claim(store, key, &claim, now_us);
+    return sim_store_believe(store, key, &belief, now_us);
 }
 
-START_TEST(detects_overlapping_exclusive_claims)
+START_TEST(detects_overlapping_exclusive_beliefs)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 200}, 100));
-    ck_assert_ptr_null(add_claim(&store, 4, (struct sim_claim){2, 2, 1, 200}, 100));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 200}, 100));
+    ck_assert_ptr_null(add_belief(&store, 4, (struct sim_belief){2, 2, 1, 200}, 100));
     /* the holder renews */
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 300}, 150));
-    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 300}, 150));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){3, 3, 1, 400}, 299));
     /* the holder releases */
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 1, 1, 299}, 299));
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 400}, 299));
-    /* The same holder renews after its previous claim has run out. */
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 3, 1, 600}, 500));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 299}, 299));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){3, 3, 1, 400}, 299));
+    /* The same holder renews after its previous belief has run out. */
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){3, 3, 1, 600}, 500));
     /* a different acquire reuses the token */
-    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){4, 3, 1, 900}, 800));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){4, 3, 1, 900}, 800));
     sim_store_done(&store);
 }
 END_TEST
 
-START_TEST(checks_shared_claims)
+START_TEST(checks_shared_beliefs)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){1, 5, 3, 200}, 100));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 5, 3, 200}, 100));
     /* A second shared holder has a lower token, but learns of its grant later. */
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 2, 300}, 100));
-    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){3, 6, 3, 300}, 100));
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){3, 6, 3, 300}, 200));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){2, 4, 2, 300}, 100));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){3, 6, 3, 300}, 100));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){3, 6, 3, 300}, 200));
     /* an exclusive holder overlaps the shared holders */
-    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){4, 7, 1, 500}, 299));
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){4, 7, 1, 500}, 300));
-    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){5, 8, 9, 500}, 400));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){4, 7, 1, 500}, 299));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){4, 7, 1, 500}, 300));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){5, 8, 9, 500}, 400));
     /* stale token */
-    ck_assert_ptr_nonnull(add_claim(&store, 3, (struct sim_claim){6, 3, 9, 700}, 600));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){6, 3, 9, 700}, 600));
     sim_store_done(&store);
 }
 END_TEST
 
-static const char *store_write(struct sim_store *store, struct sim_claim claim, uint64_t now_us,
+static const char *store_write(struct sim_store *store, struct sim_belief belief, uint64_t now_us,
                                bool expected)
 {
     bool is_accepted;
-    const char *fault = sim_store_write(store, 3, &claim, now_us, &is_accepted);
+    const char *fault = sim_store_write(store, 3, &belief, now_us, &is_accepted);
     ck_assert(is_accepted == expected);
     return fault;
 }
@@ -457,15 +457,15 @@ static const char *store_write(struct sim_store *store, struct sim_claim claim, 
 START_TEST(store_rejects_stale_tokens)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(store_write(&store, (struct sim_claim){1, 5, 1, 0}, 100, true));
-    ck_assert_ptr_null(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 100, false));
-    ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 5, 1, 0}, 100, true));
-    ck_assert_ptr_null(add_claim(&store, 3, (struct sim_claim){2, 4, 1, 200}, 100));
-    ck_assert_ptr_nonnull(store_write(&store, (struct sim_claim){2, 4, 1, 0}, 150, false));
+    ck_assert_ptr_null(store_write(&store, (struct sim_belief){1, 5, 1, 0}, 100, true));
+    ck_assert_ptr_null(store_write(&store, (struct sim_belief){2, 4, 1, 0}, 100, false));
+    ck_assert_ptr_nonnull(store_write(&store, (struct sim_belief){2, 5, 1, 0}, 100, true));
+    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){2, 4, 1, 200}, 100));
+    ck_assert_ptr_nonnull(store_write(&store, (struct sim_belief){2, 4, 1, 0}, 150, false));
     /* The store accepts token 8 after token 9, because a write by a shared holder does not fence
      * off lower tokens. */
-    ck_assert_ptr_null(store_write(&store, (struct sim_claim){3, 9, 5, 0}, 300, true));
-    ck_assert_ptr_null(store_write(&store, (struct sim_claim){4, 8, 5, 0}, 300, true));
+    ck_assert_ptr_null(store_write(&store, (struct sim_belief){3, 9, 5, 0}, 300, true));
+    ck_assert_ptr_null(store_write(&store, (struct sim_belief){4, 8, 5, 0}, 300, true));
     sim_store_done(&store);
 }
 END_TEST
@@ -797,8 +797,8 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, detects_uncommitted_release);
     tcase_add_test(tcase, detects_release_committed_before_request);
     tcase_add_test(tcase, detects_unrequested_release);
-    tcase_add_test(tcase, detects_overlapping_exclusive_claims);
-    tcase_add_test(tcase, checks_shared_claims);
+    tcase_add_test(tcase, detects_overlapping_exclusive_beliefs);
+    tcase_add_test(tcase, checks_shared_beliefs);
     tcase_add_test(tcase, store_rejects_stale_tokens);
     tcase_add_test(tcase, detects_reader_overtaking_writer);
     tcase_add_test(tcase, returning_waiter_keeps_its_position);
