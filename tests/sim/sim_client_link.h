@@ -37,6 +37,11 @@ struct sim_pending {
     uint64_t silent_us; /* the longest time since `sent_us` in which the client sent nothing */
 };
 
+static inline uint8_t sim_pending_frame_op(const struct sim_pending *request)
+{
+    return request->frame_op != 0 ? request->frame_op : request->op;
+}
+
 struct sim_link;
 
 struct sim_link_user {
@@ -116,5 +121,13 @@ void sim_link_limit_reading(struct sim_link *link, uint64_t bytes);
  * host. Both free the link. */
 void sim_link_close(struct sim_link *link);
 void sim_link_vanish(struct sim_link *link);
+
+/* ---- sim_client_responses.c */
+
+/* The `on_bytes` callback of a link's connection. `argument` is the link. */
+void sim_link_on_bytes(void *argument, const uint8_t *bytes, size_t len);
+
+/* Returns the longest time since the request in which the client sent nothing. */
+uint64_t sim_link_silence_us(const struct sim_link *link, const struct sim_pending *request);
 
 #endif
