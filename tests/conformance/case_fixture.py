@@ -96,6 +96,20 @@ async def together(coroutines):
                 raise result
 
 
+async def each_to_its_end(coroutines):
+    """Like together(), but one that is late does not cancel the others, which may be about to verify a lock."""
+    async def finish(coroutine):
+        try:
+            await coroutine
+        except Late as failure:
+            late.append(failure)
+
+    late = []
+    await together(map(finish, coroutines))
+    if late:
+        raise late[0]
+
+
 def between(what, seconds, least, most):
     """Checks that a duration is within bounds.
 

@@ -152,8 +152,9 @@ class Call:
     async def gives(self, *words):
         await self
         self.is_examined = True
-        # "unavailable" asserts that nothing happened, so time cannot excuse it where "unknown" is the truth.
-        gave_up = self.word in ("unknown", "lost") or self.word == "unavailable" and "unknown" not in words
+        # A definite result is no mere timeout where it could be false: "unavailable" instead of "unknown", or "held" instead
+        # of another failure.
+        gave_up = {"unknown": True, "lost": True, "unavailable": "unknown" not in words, "held": "ok" in words}.get(self.word)
         kind = Late if gave_up and self.ended >= self.due else Failure
         need(self.word in words, f"{self.verb} gave {self.word}, not {' or '.join(words)}: {self.text!r}", kind)
         need(self.text or self.word in ("ok", "none", "cancelled", "unsupported"), f"{self.word} without a message")

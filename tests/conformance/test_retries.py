@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import suite_paths  # noqa: F401
 import frames
 from driver_process import Call, Inconclusive, Late, Program, drivers, need, summary
-from case_fixture import Case, Skipped, between, together, until
+from case_fixture import Case, Skipped, between, each_to_its_end, together, until
 from run import Run
 
 VERDICTS = {}  # play -> the expected verdict
@@ -60,6 +60,20 @@ async def call_that_timed_out(s):
 async def late_after_a_verified_lock(s):
     await s.hold(await s.start())
     late()
+
+
+@expect("retried")
+async def wait_that_timed_out(s):
+    await result("acquire", "held", is_due=True).gives("ok")
+
+
+@expect("retried")
+async def late_beside_a_task_that_verifies_its_lock(s):
+    async def be_late():
+        await until("the acquire", lambda: s.seen("A"))
+        late()
+
+    await each_to_its_end([be_late(), s.hold(await s.start())])
 
 
 @expect("failed")

@@ -6,7 +6,7 @@ from time import monotonic as now
 import lqadmin
 from driver_process import need
 from proxy import Proxy
-from case_fixture import SLACK, between, case, together, until
+from case_fixture import SLACK, between, case, each_to_its_end, until
 
 from .early_notice import KEPT, WATCH_AFTER
 from .leases import lost, still_held
@@ -60,7 +60,7 @@ async def opposite_orders(s):
 
     held, address = set(), await serve(s)
     sets = (["a", "b", "c"], ["c", "b", "a"], ["c", "a"], ["b", "a", "b"])
-    await together([work(await s.client([address]), keys) for keys in sets])
+    await each_to_its_end([work(await s.client([address]), keys) for keys in sets])
 
 
 @case("A set that cannot be acquired leaves its other keys free")

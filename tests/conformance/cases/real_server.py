@@ -9,7 +9,7 @@ import lqserver
 import lqwire
 from driver_process import Late, need
 from proxy import Proxy
-from case_fixture import POLL, SLACK, REQUEST_TIMEOUT, case, sleep_until, together
+from case_fixture import POLL, SLACK, REQUEST_TIMEOUT, case, each_to_its_end, sleep_until
 
 from .tls import PATTERNS, denied, wrong_client
 
@@ -83,12 +83,12 @@ async def at_each_byte(s, fault, direction, wait):
     async def with_fault(at):
         await asyncio.sleep(0.06 * at / step)
         proxy = await lock_cycle(s, observer, f"{at:03}", wait, {direction: (at, act)})
-        need(not proxy.traps, "the fault was not injected")
+        need(not proxy.traps, "the fault was not injected", Late)  # A slow baseline includes pings.
 
     observer = await Observer().connect(s, await serve(s))
     act, step = FAULTS[fault]
     baseline = await lock_cycle(s, observer, "all", wait, {})
-    await together(with_fault(at) for at in range(0, baseline.passed[direction], step))
+    await each_to_its_end(with_fault(at) for at in range(0, baseline.passed[direction], step))
 
 
 @case("Readers share, a writer waits for them, and another client adopts its token")
