@@ -87,6 +87,7 @@ async def at_each_byte(s, fault, direction, wait):
 
     observer = await Observer().connect(s, await serve(s))
     act, step = FAULTS[fault]
+    wait *= 5 if fault == "cut" else 1  # A stall must outlast the wait, but after a cut the call must have time to succeed.
     baseline = await lock_cycle(s, observer, "all", wait, {})
     await each_to_its_end(with_fault(at) for at in range(0, baseline.passed[direction], step))
 
