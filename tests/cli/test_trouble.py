@@ -62,15 +62,31 @@ class Frozen(CliCase):
         self.server.thaw()
 
     def test_frozen_server_is_noticed_while_waiting(self):
-        """7 s without a byte: P after 2 s of silence, unanswered."""
-        self.take("k", lease=60)
+        """Below feature level 4: 7 s without a byte, as P after 2 s of silence goes unanswered."""
+
+        def freezes(peer):
+            peer.request()
+            while peer.sock.recv(4096):
+                pass
+
+        with FakeServer(freezes, level=3) as server:
+            run = self.start("acquire", "k", "--wait", 60, "--endpoints", server.endpoint)
+            self.until(lambda: server.heard, "it has asked")
+            began = time.monotonic()
+            self.assertSays(run.end(timeout=30), 70, "no answer")
+            self.assertTrue(6 < time.monotonic() - began < 9)
+
+    def test_a_wait_with_a_claim_outlasts_a_frozen_server(self):
+        connection, token = self.take("k", lease=60)
         run = self.start("acquire", "k", "--wait", 60)
-        self.until_waiting(run)
+        self.until(lambda: connection.look(b"k").waiters == 1, "it waits")
         self.server.freeze()
-        began = time.monotonic()
-        self.assertSays(run.end(timeout=30), 70, "no answer")
-        self.assertTrue(6 < time.monotonic() - began < 9)
+        time.sleep(8)  # longer than the client keeps a silent connection
         self.server.thaw()
+        connection.release(b"k", token)
+        status, out, err = run.end()
+        self.assertEqual((status, err), (0, ""))
+        self.assertEqual(connection.release(b"k", int(out)).op, "R")
 
     def test_others_do_its_work(self):
         """One of three is frozen. Chance says which of them a run tries first; the frozen one gets no acquire."""
