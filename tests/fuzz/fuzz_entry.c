@@ -31,7 +31,7 @@ static void check_command(const struct lq_command *command)
              again.name_len == command->name_len &&
              (again.name_len == 0 || memcmp(again.name, command->name, again.name_len) == 0));
     LQ_CHECK(again.value_len == command->value_len && again.value_len <= LQ_VALUE_MAX);
-    LQ_CHECK(again.value_len == 0 || (again.type == LQ_COMMAND_ACQUIRE && commands.level == 3 &&
+    LQ_CHECK(again.value_len == 0 || (again.type == LQ_COMMAND_ACQUIRE && commands.level >= 3 &&
                                       memcmp(again.value, command->value, again.value_len) == 0));
     LQ_CHECK(lq_commands_next(&commands, &again) == LQ_COMMANDS_END);
     lq_buffer_done(&out);

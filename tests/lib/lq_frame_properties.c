@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOU", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZ", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDO", lq_response_decode,
+const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZ", lq_response_decode,
                                           lq_response_encode};
 
 /* ---- Generating random frames. */
@@ -68,6 +68,15 @@ static void draw_value(struct lq_rand *rand, struct lq_frame *frame)
     frame->value = values + lq_rand_below(rand, LQ_VALUE_MAX);
 }
 
+static void draw_claim(struct lq_rand *rand, struct lq_frame *frame)
+{
+    for (size_t i = 0; i < LQ_CLAIM_ID_LEN; i++) {
+        frame->claim.id[i] = draw_u8(rand, 0);
+    }
+    frame->claim.attempt = (uint32_t)draw_u64(rand);
+    frame->reserved = frame->op == 'Q' ? draw_u64(rand) : 0;
+}
+
 /* Sets the fields of a response that describes a holder: WHO or WATCH. */
 static void draw_holder(struct lq_rand *rand, struct lq_frame *frame)
 {
@@ -109,11 +118,11 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
         frame.level = draw_u8(rand, 0);
         frame.ready = draw_u8(rand, 0);
     }
-    if (op == 'S' || op == 'V') {
+    if (op == 'S' || op == 'V' || op == 'Q') {
         frame.limit = (uint16_t)draw_u64(rand);
         frame.wait_ms = (uint32_t)draw_u64(rand);
     }
-    if (op == 'S' || op == 'V' || op == 'L' || (op == 'X' && is_request)) {
+    if (op == 'S' || op == 'V' || op == 'Q' || op == 'L' || (op == 'X' && is_request)) {
         frame.lease_ms = (uint32_t)draw_u64(rand);
     }
     if (op == 'W') {
@@ -125,10 +134,13 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     if (op == 'O' && is_request) {
         frame.mode = draw_u8(rand, 0);
     }
-    if (op == 'V') {
+    if (op == 'V' || op == 'Q') {
         draw_value(rand, &frame);
     }
-    if (strchr("ACPTBFSDVOU", op) != NULL) {
+    if (op == 'Q' || (op == 'Z' && is_request)) {
+        draw_claim(rand, &frame);
+    }
+    if (strchr("ACPTBFSDVOUQZ", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
     if (strchr("RKNLX", op) != NULL || (op == 'A' && !is_request)) {
@@ -148,7 +160,8 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b)
            a->limit == b->limit && a->index == b->index && a->holders == b->holders &&
            a->waiters == b->waiters && a->wait_ms == b->wait_ms && a->lease_ms == b->lease_ms &&
            a->held_ms == b->held_ms && a->name_len == b->name_len && a->mode == b->mode &&
-           a->instance == b->instance && a->revision == b->revision &&
+           a->instance == b->instance && a->revision == b->revision && a->reserved == b->reserved &&
+           lq_claim_matches(&a->claim, &b->claim) && a->claim.attempt == b->claim.attempt &&
            a->value_len == b->value_len &&
            (a->value_len == 0 || memcmp(a->value, b->value, a->value_len) == 0) &&
            (a->name_len == 0 || memcmp(a->name, b->name, a->name_len) == 0) &&

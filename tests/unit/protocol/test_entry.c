@@ -397,6 +397,54 @@ START_TEST(a_value_is_limited_and_needs_level_3)
 }
 END_TEST
 
+/* ---- Claims. */
+
+START_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4)
+{
+#define CLAIM       "0123456789abcdef\0\0\0\2"
+#define BYTES(text) text, sizeof text - 1
+    static const struct {
+        uint8_t type;
+        const char *bytes;
+        size_t len;
+    } rows[] = {
+        {LQ_COMMAND_ACQUIRE,
+         BYTES("\xa1\0\0\0\0\0\0\x03\xe8\0\1\0\0\0\0\0\0\0\x09" CLAIM "\0\0\1k")},
+        {LQ_COMMAND_ABANDON, BYTES("\x0d" CLAIM "\0\0\1k")},
+        {LQ_COMMAND_SUSPEND, BYTES("\x0e\0\0\0\0\0\0\0\7")},
+        {LQ_COMMAND_CONFIRM, BYTES("\x0f\0\0\x03\xe8\0\0\0\0\0\0\0\5\0\0\1k")},
+    };
+    struct lq_command command = {.type = rows[_i].type,
+                                 .limit = 1,
+                                 .lease_ms = 1000,
+                                 .owner = 9,
+                                 .token = 5,
+                                 .target = 7,
+                                 .claim.attempt = 2,
+                                 .key = (const uint8_t *)"k",
+                                 .key_len = 1};
+    struct lq_buffer out = {0};
+    struct lq_segment_writer at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, 1);
+    uint8_t *claim;
+    memcpy(command.claim.id, CLAIM, LQ_CLAIM_ID_LEN);
+    lq_segment_add(&out, &at, &command);
+    ck_assert_uint_eq(out.len, LQ_SEGMENT_HEADER + rows[_i].len);
+    ck_assert_mem_eq(out.bytes + LQ_SEGMENT_HEADER, rows[_i].bytes, rows[_i].len);
+    ck_assert_uint_eq(level_of(&out), 4);
+    claim = memmem(out.bytes, out.len, CLAIM, LQ_CLAIM_LEN);
+    if (claim != NULL) { /* neither the attempt nor the id may be 0 */
+        claim[LQ_CLAIM_LEN - 1] = 0;
+        ck_assert_uint_eq(level_of(&out), 0);
+        memset(claim, 0, LQ_CLAIM_ID_LEN);
+        claim[LQ_CLAIM_LEN - 1] = 1;
+        ck_assert_uint_eq(level_of(&out), 0);
+    }
+    lq_buffer_done(&out);
+#undef BYTES
+#undef CLAIM
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("entry");
@@ -411,6 +459,8 @@ int main(void)
     tcase_add_test(tests, sequence_number_overflow_is_rejected);
     tcase_add_test(tests, a_value_is_encoded_as_documented);
     tcase_add_loop_test(tests, a_value_is_limited_and_needs_level_3, 0, 4);
+    tcase_add_loop_test(tests, the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 0,
+                        4);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -23,8 +23,9 @@ struct example {
     struct lq_frame frame;
 };
 
-#define NUMBER UINT64_C(0x0102030405060708)
-#define FEEDS  UINT64_C(0x0A0A0A0A0A0A0A0A)
+#define NUMBER   UINT64_C(0x0102030405060708)
+#define CLAIM_ID 10, 1, 2, 3, [15] = 15
+#define FEEDS    UINT64_C(0x0A0A0A0A0A0A0A0A)
 
 static const struct example examples[] = {
     {&lq_requests,
@@ -43,6 +44,21 @@ static const struct example examples[] = {
      {.op = 'X', .lease_ms = 1000, .token = NUMBER, KEY("key")}},
     {&lq_responses, BYTES("X\1\2\3\4\5\6\7\10key\n"), {.op = 'X', .token = NUMBER, KEY("key")}},
     {&lq_responses, BYTES("D\1\2\3\4\5\6\7\10\n"), {.op = 'D', .owner = NUMBER, KEY("")}},
+    {&lq_requests,
+     BYTES("Q\0\0\0\5\0\0\3\xE8\0\2\1\2\3\4\5\6\7\10\n\1\2\3\0\0\0\0\0\0\0\0\0\0\0\17\0\0\0\n\0\0\0"
+           "\0\0\0\0\0\0\1vkey\n"),
+     {.op = 'Q',
+      .wait_ms = 5,
+      .lease_ms = 1000,
+      .limit = 2,
+      .owner = NUMBER,
+      .claim = {{CLAIM_ID}, 10},
+      VALUE("v"),
+      KEY("key")}},
+    {&lq_requests,
+     BYTES("Z\1\2\3\4\5\6\7\10\n\1\2\3\0\0\0\0\0\0\0\0\0\0\0\17\0\0\1\0key\n"),
+     {.op = 'Z', .owner = NUMBER, .claim = {{CLAIM_ID}, 256}, KEY("key")}},
+    {&lq_responses, BYTES("Z\1\2\3\4\5\6\7\10key\n"), {.op = 'Z', .owner = NUMBER, KEY("key")}},
     {&lq_requests, BYTES("I\n"), {.op = 'I', KEY("")}},
     {&lq_responses,
      BYTES("A\1\2\3\4\5\6\7\10\x11\x12\x13\x14\x15\x16\x17\x18key\n"),

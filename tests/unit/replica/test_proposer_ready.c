@@ -69,7 +69,7 @@ END_TEST
 START_TEST(only_a_level_3_probe_gets_the_instance_id)
 {
     char expected[80];
-    (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 3 1 ; P probe3",
+    (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 4 1 ; P probe3",
                    lq_nodes_status(&nodes, 1).instance);
     lq_rig_send_text(other, "P probe3");
     lq_nodes_advance(&nodes, 5);

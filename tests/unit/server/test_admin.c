@@ -176,7 +176,7 @@ START_TEST(status_reports_every_field)
         "null, 'match_index': 0, 'full': false, 'queued_bytes': 0, 'sent_bytes': 0, "
         "'received_bytes': 0}], 'forming': [{'node': 1, 'met': true, 'reason': ''}, "
         "{'node': 2, 'met': false, 'reason': 'Connection refused'}], 'level': {'active': 45, "
-        "'highest': 3, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
+        "'highest': 4, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
         "{'node': 3, 'reason': 'it has not connected since this node started'}]}}");
     json_decref(json);
     rig_close(&rig);

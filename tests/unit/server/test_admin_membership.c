@@ -215,7 +215,7 @@ static const struct {
     {"POST /v1/leader/transfer", "{\"node\": 3}", "node 3 is not a voter"},
     {"POST /v1/leader/transfer", "{}", "no other voter"},
     {"POST /v1/cluster/raise", "{}",
-     "not all members are ready for level 3: node 2 (it runs an earlier release), node 3 (it is "
+     "not all members are ready for level 4: node 2 (it runs an earlier release), node 3 (it is "
      "down)"},
 };
 

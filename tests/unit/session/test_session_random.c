@@ -25,7 +25,7 @@
 /* Number of actions before the server is replaced by a new one. */
 #define EPISODE 400
 
-static const char ops[] = "ATBRKNPEIFWXDO";
+static const char ops[] = "ATBRKNPEIFWXDOZ";
 static const char *const keys[] = {
     "k", "j",
     ("a rather longer key, for the second size of request, which begins beyond "
@@ -145,7 +145,7 @@ static uint64_t draw_token(struct run *run, const char *key)
 static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
-    struct lq_frame frame = {.op = (uint8_t) "AAASSVRRRKLXCPPIWOOU"[below(run, 20)],
+    struct lq_frame frame = {.op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZ"[below(run, 24)],
                              .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
                              .value = (const uint8_t *)"value",
                              .value_len = (uint16_t)below(run, 6),
@@ -160,6 +160,8 @@ static struct lq_frame draw_request(struct run *run)
                              .token = draw_token(run, key),
                              .key = (const uint8_t *)key,
                              .key_len = (uint16_t)strlen(key)};
+    frame.claim.id[0] = (uint8_t)(run->last_owner / 8 - below(run, 3)); /* a recent claim */
+    frame.claim.attempt = (uint32_t)PICK(run, 0, 1, 1, 1, 2, 2, 3);
     if (frame.op == LQ_OP_CANCEL && chance(run, 90)) {
         frame.owner -= frame.owner > 4 ? below(run, 4) : 0;
     }

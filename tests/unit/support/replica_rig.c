@@ -115,18 +115,31 @@ static void put_input(struct lq_nodes_node *to, struct input input, const uint8_
     lq_list_append(&to->inbox, &queued->in_inbox);
 }
 
+/* Tells `node` that its link to `id` is broken, and that a new connection was refused. */
+static void report_refusal(struct lq_nodes *nodes, struct lq_nodes_node *node, uint32_t id)
+{
+    if (node->is_linked[id]) {
+        node->is_linked[id] = false;
+        put_input(node, (struct input){.kind = INPUT_DOWN, .from = id, .due_ms = nodes->now_ms + 1},
+                  NULL);
+    }
+}
+
 void lq_nodes_kill(struct lq_nodes *nodes, uint32_t id)
 {
     stop_process(nodes, &nodes->nodes[id]);
     for (uint32_t other = 1; other <= LQ_NODES_MAX; other++) {
-        struct lq_nodes_node *peer = &nodes->nodes[other];
         nodes->nodes[id].is_linked[other] = false;
-        if (peer->is_linked[id]) {
-            peer->is_linked[id] = false;
-            put_input(peer,
-                      (struct input){.kind = INPUT_DOWN, .from = id, .due_ms = nodes->now_ms + 1},
-                      NULL);
-        }
+        report_refusal(nodes, &nodes->nodes[other], id);
+    }
+}
+
+void lq_nodes_refuse(struct lq_nodes *nodes, uint32_t one, uint32_t two, bool is_refusing)
+{
+    nodes->is_refusing[one][two] = nodes->is_refusing[two][one] = is_refusing;
+    if (is_refusing) {
+        report_refusal(nodes, &nodes->nodes[one], two);
+        report_refusal(nodes, &nodes->nodes[two], one);
     }
 }
 
@@ -140,7 +153,7 @@ static void make_links(struct lq_nodes *nodes)
     for (uint32_t a = 1; a <= LQ_NODES_MAX; a++) {
         for (uint32_t b = a + 1; b <= LQ_NODES_MAX; b++) {
             struct lq_nodes_node *one = &nodes->nodes[a], *two = &nodes->nodes[b];
-            if (one->is_linked[b] || !can_link(one) || !can_link(two)) {
+            if (one->is_linked[b] || nodes->is_refusing[a][b] || !can_link(one) || !can_link(two)) {
                 continue;
             }
             one->is_linked[b] = two->is_linked[a] = true;

@@ -70,7 +70,8 @@ struct lq_nodes {
      * scripts give tokens relative to it. At feature level 1, tokens do not start from the clock,
      * so tests of that level set this field to 0. */
     uint64_t wall_us;
-    bool is_cut[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* [from][to]: messages are dropped */
+    bool is_cut[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1];      /* [from][to]: messages are dropped */
+    bool is_refusing[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* see lq_nodes_refuse */
     lq_nodes_filter *filter;
     struct lq_rig_client *clients[LQ_NODES_CLIENTS];
     uint32_t client_of[LQ_NODES_CLIENTS];
@@ -86,6 +87,9 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id);
 
 /* Kills a node's process. Its peers see their links break and new connections refused. */
 void lq_nodes_kill(struct lq_nodes *nodes, uint32_t id);
+
+/* Breaks the link between two live nodes and makes each see its connections refused, or ends that. */
+void lq_nodes_refuse(struct lq_nodes *nodes, uint32_t one, uint32_t two, bool is_refusing);
 
 /* Advances time by `ms`, and runs each node whenever it has work. */
 void lq_nodes_advance(struct lq_nodes *nodes, uint64_t ms);

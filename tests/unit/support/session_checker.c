@@ -79,8 +79,9 @@ static void record_grant(struct lq_session_checker *watch, const struct watched 
 {
     bool is_departing = watched->client->is_eof_delivered || watched->client->session == NULL;
     /* The requests of a client that is disconnecting may run out of order, so they are exempt from
-     * the FIFO check. */
-    if (watched->was_paused || request->has_duplicate || is_departing) {
+     * the FIFO check. So is a later attempt of a claim, which may return to an earlier position. */
+    if (watched->was_paused || request->has_duplicate || is_departing ||
+        request->frame.claim.attempt > 1) {
         return;
     }
     if (watch->n_granted == watch->cap_granted) {
@@ -91,6 +92,21 @@ static void record_grant(struct lq_session_checker *watch, const struct watched 
     watch->granted[watch->n_granted].key_at = request->key_at;
     watch->granted[watch->n_granted].key_len = request->frame.key_len;
     watch->granted[watch->n_granted++].order = request->order;
+}
+
+static const char *check_grant(struct lq_session_checker *watch, const struct watched *watched,
+                               const struct lq_pending_request *request,
+                               const struct lq_frame *answer)
+{
+    struct lq_grant_terms terms = {watch->rig->now_ms, request->lease_ms, request->limit,
+                                   request->frame.claim};
+    const char *fault =
+        lq_grants_granted(&watch->grants, answer->token, answer->key, answer->key_len, &terms);
+    record_grant(watch, watched, request);
+    if (request->has_duplicate && watched->pending.has_claimed) {
+        lq_grants_lost(&watch->grants, answer->token); /* its claim is not known */
+    }
+    return fault;
 }
 
 /* Checks that the client has opted in to this kind of response. */
@@ -118,10 +134,7 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     uint64_t now_ms = watch->rig->now_ms;
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
-        record_grant(watch, watched, request);
-        return lq_grants_granted(
-            &watch->grants, answer->token, answer->key, answer->key_len,
-            &(struct lq_grant_terms){now_ms, request->lease_ms, request->limit});
+        return check_grant(watch, watched, request, answer);
     case LQ_OP_RELEASE:
         lq_grants_released(&watch->grants, answer->token);
         return request->kind == LQ_OP_RELEASE ? NULL
@@ -144,6 +157,8 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     case LQ_OP_FAILED:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
+    case LQ_OP_ABANDON:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
     case LQ_OP_WATCH:
@@ -327,7 +342,8 @@ static const char *check_iteration(struct lq_session_checker *watch)
 {
     const char *fault = NULL;
     for (size_t i = 0; i < watch->n_clients; i++) {
-        lq_pending_read(&watch->clients[i].pending, watch->rig->now_ms, &watch->last_order);
+        lq_pending_read(&watch->clients[i].pending, watch->rig->now_ms, &watch->last_order,
+                        &watch->grants);
     }
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
         fault = check_answers(watch, &watch->clients[i]);

@@ -30,13 +30,16 @@ static void key(const char **at, struct lq_frame *frame)
     frame->key_len = (uint16_t)(*at - (const char *)frame->key);
 }
 
-/* Parses the arguments of SHARE or VALUE. */
+/* Parses the arguments of SHARE, VALUE or CLAIM. */
 static void share(const char **at, struct lq_frame *frame)
 {
     frame->wait_ms = (uint32_t)lq_words_number(at);
     frame->lease_ms = (uint32_t)lq_words_number(at);
     frame->limit = (uint16_t)lq_words_number(at);
     frame->owner = lq_words_number(at);
+    if (frame->op == LQ_OP_CLAIM) {
+        frame->claim = lq_words_claim(at);
+    }
     if (frame->op == LQ_OP_VALUE) {
         frame->value = (const uint8_t *)lq_words_next(at);
         frame->value_len = (uint16_t)(*at - (const char *)frame->value);
@@ -85,7 +88,13 @@ static struct lq_frame request_of(const char **at)
         break;
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
         share(at, &frame);
+        break;
+    case LQ_OP_ABANDON:
+        frame.owner = lq_words_number(at);
+        frame.claim = lq_words_claim(at);
+        key(at, &frame);
         break;
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
@@ -140,7 +149,8 @@ void lq_rig_send_text(struct lq_rig_client *client, const char *format, ...)
 static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {
     bool is_about_token = answer->op == LQ_OP_FAILED && !lq_op_is_acquire(answer->failed_op) &&
-                          answer->failed_op != LQ_OP_WHO && answer->failed_op != LQ_OP_WATCH;
+                          answer->failed_op != LQ_OP_WHO && answer->failed_op != LQ_OP_WATCH &&
+                          answer->failed_op != LQ_OP_ABANDON;
     if (answer->token > token_base) {
         answer->token -= token_base;
     }
@@ -190,6 +200,7 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
         break;
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
+    case LQ_OP_ABANDON:
         append_text(text, "%c %" PRIu64 " %.*s", answer->op, answer->owner, len, start);
         break;
     case LQ_OP_RELEASE:
@@ -233,6 +244,7 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_CANCEL:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
     case LQ_OP_EXTEND:
     case LQ_OP_UNWATCH:
         LQ_CHECK(false && "not a response opcode");

@@ -21,6 +21,7 @@ void lq_grants_done(struct lq_grants *grants)
     free(grants->by_token);
     free(grants->fresh);
     free(grants->changes);
+    free(grants->given_up);
 }
 
 /* Returns the grant with this token, or NULL if no grant response carried it. */
@@ -56,6 +57,7 @@ const char *lq_grants_granted(struct lq_grants *grants, uint64_t token, const ui
                                                 .deadline_ms = terms->now_ms + terms->lease_ms + 1,
                                                 .lease_ms = terms->lease_ms,
                                                 .limit = terms->limit,
+                                                .claim = terms->claim,
                                                 .key_len = key_len};
     grants->by_token[token].key = malloc(key_len);
     LQ_CHECK(grants->by_token[token].key != NULL);
@@ -93,6 +95,24 @@ void lq_grants_lost(struct lq_grants *grants, uint64_t token)
     if (grant != NULL) {
         grant->is_lost = true;
     }
+}
+
+void lq_grants_give_up(struct lq_grants *grants, const struct lq_claim *claim)
+{
+    grants->given_up = reallocarray(grants->given_up, grants->n_given_up + 1, sizeof *claim);
+    LQ_CHECK(grants->given_up != NULL);
+    grants->given_up[grants->n_given_up++] = *claim;
+}
+
+static bool is_given_up(const struct lq_grants *grants, const struct lq_claim *claim)
+{
+    for (size_t i = 0; lq_claim_is_set(claim) && i < grants->n_given_up; i++) {
+        if (lq_claim_matches(&grants->given_up[i], claim) &&
+            grants->given_up[i].attempt >= claim->attempt) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Applies a release or renewal.
@@ -157,7 +177,8 @@ static bool is_within_limit(const struct lq_grants *grants, uint64_t token, uint
     uint64_t n = 1, limit = grant->limit;
     for (uint64_t before = token - 1; before > 0; before--) {
         const struct lq_grant *other = &grants->by_token[before];
-        if (is_held(other, now_ms) && is_same_key(grant, other)) {
+        if (is_held(other, now_ms) && is_same_key(grant, other) &&
+            !is_given_up(grants, &other->claim)) {
             n++;
             limit = other->limit < limit ? other->limit : limit;
         }

@@ -1,10 +1,13 @@
 /* Checks the lock invariants across the responses of all clients: no token is issued twice, a key's
  * tokens increase, and a key never has more holders than the smallest limit that they requested. A
- * grant stops counting once it is released, has expired, or could not be delivered. The responses
+ * grant stops counting once it is released, has expired, could not be delivered, or was given up
+ * through its claim. The responses
  * of one event loop iteration may be recorded in any order and are checked at its end. Tokens are
  * assumed to start at 1. */
 #ifndef LQ_SESSION_LOCK_INVARIANTS_H
 #define LQ_SESSION_LOCK_INVARIANTS_H
+
+#include "lq_claim.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,6 +21,7 @@ struct lq_grant {
     bool is_released; /* a release response was seen */
     bool is_lost;     /* the grant never reached its client, so the server may have released it */
     bool is_renewed;  /* renewed in the current event loop iteration */
+    struct lq_claim claim;
     uint16_t key_len;
     uint8_t *key; /* owned by this struct */
 };
@@ -28,6 +32,7 @@ struct lq_grant_terms {
     uint64_t now_ms;
     uint32_t lease_ms;
     uint16_t limit;
+    struct lq_claim claim;
 };
 
 /* A release or renewal seen in the current event loop iteration. */
@@ -44,6 +49,8 @@ struct lq_grants {
     size_t n_fresh;
     struct lq_grant_change *changes;
     size_t n_changes, cap_changes;
+    struct lq_claim *given_up; /* these attempts and all earlier ones may have been ended */
+    size_t n_given_up;
     uint64_t last_token; /* highest token seen in earlier event loop iterations */
 };
 
@@ -63,6 +70,9 @@ void lq_grants_released(struct lq_grants *grants, uint64_t token);
 
 /* Records that a grant never reached its client. */
 void lq_grants_lost(struct lq_grants *grants, uint64_t token);
+
+/* Records that an attempt of a claim was superseded or abandoned, with all earlier ones. */
+void lq_grants_give_up(struct lq_grants *grants, const struct lq_claim *claim);
 
 /* Checks the responses recorded for the event loop iteration at `now_ms`. Returns a description of
  * the violated invariant, or NULL. */

@@ -83,12 +83,13 @@ static bool is_extend(uint8_t op)
 
 static bool is_share(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_VALUE;
+    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM;
 }
 
 static bool needs_level_2(uint8_t op)
 {
-    return is_share(op) || is_extend(op) || op == LQ_OP_WHO || op == LQ_OP_WATCH;
+    return is_share(op) || is_extend(op) || op == LQ_OP_WHO || op == LQ_OP_WATCH ||
+           op == LQ_OP_ABANDON;
 }
 
 /* Returns the number that identifies the request in a FAILED frame. */
@@ -97,13 +98,19 @@ static uint64_t request_id(const struct lq_frame *frame)
     if (frame->op == LQ_OP_WHO) {
         return frame->index;
     }
-    return frame->op == LQ_OP_ACQUIRE || is_share(frame->op) ? frame->owner : frame->token;
+    return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_ABANDON || is_share(frame->op)
+               ? frame->owner
+               : frame->token;
 }
 
 /* Checks the field ranges that docs/protocol.md specifies. */
 static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;
+    if ((frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON) &&
+        (!lq_claim_is_valid(&frame->claim) || frame->reserved != 0)) {
+        return true;
+    }
     if (is_share(frame->op)) {
         return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0;
     }
@@ -130,6 +137,7 @@ static void record_request(struct lq_pending *pending, const struct lq_frame *fr
     pending->has_probed |=
         pending->supports_instance || (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE);
     pending->supports_failed |= pending->has_probed || needs_level_2(frame->op);
+    pending->has_claimed |= frame->op == LQ_OP_CLAIM;
     if (frame->op == LQ_OP_CANCEL) {
         record_cancel(pending, frame);
         return;
@@ -150,7 +158,8 @@ static void record_request(struct lq_pending *pending, const struct lq_frame *fr
     pending->items[pending->n++] = request;
 }
 
-void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last_order)
+void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last_order,
+                     struct lq_grants *grants)
 {
     const struct lq_rig_client *client = pending->client;
     struct lq_frame frame;
@@ -165,6 +174,10 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
             return;
         case LQ_DECODED_FRAME:
             record_request(pending, &frame, now_ms, ++*last_order);
+            if (lq_claim_is_valid(&frame.claim)) {
+                frame.claim.attempt -= frame.op == LQ_OP_CLAIM;
+                lq_grants_give_up(grants, &frame.claim);
+            }
             pending->n_read += used;
         }
     }
@@ -180,6 +193,9 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
 static bool is_failed(const struct lq_pending_request *request, const struct lq_frame *answer)
 {
     bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || is_share(answer->failed_op);
+    if (request->kind == LQ_OP_ABANDON && !request->is_invalid) {
+        return false; /* several abandons may have one owner */
+    }
     return (request->frame.op == answer->failed_op || (request->has_duplicate && is_acquire)) &&
            request_id(&request->frame) == answer->owner;
 }
@@ -200,6 +216,9 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_NOT_HELD: /* matches the oldest request for the token; see lq_pending_take */
         return (kind == LQ_OP_RELEASE || kind == LQ_OP_RENEW) &&
                request->frame.token == answer->token && has_key(pending, request, answer);
+    case LQ_OP_ABANDON:
+        return kind == LQ_OP_ABANDON && request->frame.owner == answer->owner &&
+               has_key(pending, request, answer) && !request->is_invalid;
     case LQ_OP_PING:
         return kind == LQ_OP_PING && request->frame.owner == answer->owner;
     case LQ_OP_FAILED:
@@ -212,6 +231,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_INFO:
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
+    case LQ_OP_CLAIM:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
     case LQ_OP_WATCH:

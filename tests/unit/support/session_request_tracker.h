@@ -4,6 +4,7 @@
 #define LQ_SESSION_REQUEST_TRACKER_H
 
 #include "lq_frame.h"
+#include "session_lock_invariants.h"
 #include "session_rig.h"
 #include "session_watch_checker.h"
 
@@ -12,7 +13,7 @@ struct lq_pending_request {
     size_t key_at;         /* offset of the key in the client's `requests` */
     uint64_t order;        /* arrival sequence number across all clients */
     uint64_t at_ms;        /* arrival time */
-    /* the opcode, with SHARE mapped to ACQUIRE, and EXTEND and EXTEND_ONLY to RENEW */
+    /* the opcode, with SHARE, VALUE and CLAIM mapped to ACQUIRE, and EXTEND and EXTEND_ONLY to RENEW */
     uint8_t kind;
     bool is_invalid; /* a field is out of range; expect FAILED with LQ_REASON_RANGE */
     uint32_t wait_ms;
@@ -33,15 +34,17 @@ struct lq_pending {
     bool has_probed;                   /* the client has opted in to INFO frames */
     bool supports_failed;
     bool supports_instance;
-    uint8_t fault; /* error code of a malformed frame, or 0; later input is ignored */
+    bool has_claimed; /* the client has sent a CLAIM */
+    uint8_t fault;    /* error code of a malformed frame, or 0; later input is ignored */
 };
 
 void lq_pending_init(struct lq_pending *pending, const struct lq_rig_client *client);
 void lq_pending_done(struct lq_pending *pending);
 
 /* Decodes the input that the session received since the last call, with arrival time `now_ms`.
- * Increments `*last_order` for each request. */
-void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last_order);
+ * Increments `*last_order` for each request, and tells `grants` which attempts were given up. */
+void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last_order,
+                     struct lq_grants *grants);
 
 /* Finds the request that matches the response `answer`, received at `now_ms`. Removes the request
  * and stores it in `ret_request`. Returns false if no request matches.

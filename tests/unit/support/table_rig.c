@@ -58,11 +58,11 @@ static void origin(struct lq_table_rig *rig, const char **at, struct lq_command 
 static enum lq_command_type type_of(char letter)
 {
     /* each command's script letter, in the order of enum lq_command_type */
-    static const char letters[] = "ARKCXOQFWD";
-    const char *found = strchr(letters, letter == 'S'   ? 'A'
-                                        : letter == 'L' ? 'K'
-                                        : letter == 'G' ? 'F'
-                                                        : letter);
+    static const char letters[] = "ARKCXOQFWD--ZUM";
+    const char *found = strchr(letters, letter == 'S' || letter == 'T' ? 'A'
+                                        : letter == 'L'                ? 'K'
+                                        : letter == 'G'                ? 'F'
+                                                                       : letter);
     LQ_CHECK(letter != '\0' && found != NULL);
     return (enum lq_command_type)(found - letters + 1);
 }
@@ -70,19 +70,28 @@ static enum lq_command_type type_of(char letter)
 /* Parses the numeric arguments of a script command, such as its wait, lease and token. */
 static void numbers(const char **at, char letter, struct lq_command *command)
 {
-    bool is_long = letter == 'S' || letter == 'L';
+    bool is_long = letter == 'S' || letter == 'L' || letter == 'M';
     uint32_t unit_ms = is_long ? 1 : 1000;
+    if (letter == 'T' || letter == 'Z') {
+        command->claim = lq_words_claim(at);
+    }
+    if (letter == 'T') {
+        command->wait_ms = 1000 * (uint32_t)lq_words_number(at);
+        command->limit = (uint16_t)lq_words_number(at);
+        command->lease_ms = 30000;
+        return;
+    }
     if (command->type == LQ_COMMAND_ACQUIRE) {
         command->wait_ms = unit_ms * (uint32_t)lq_words_number(at);
     }
-    if (command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RENEW) {
+    if (command->type == LQ_COMMAND_ACQUIRE || lq_command_is_renewal(command->type)) {
         command->lease_ms = unit_ms * (uint32_t)lq_words_number(at);
     }
     if (command->type == LQ_COMMAND_ACQUIRE) {
         command->limit = is_long ? (uint16_t)lq_words_number(at) : 1;
         command->owner = lq_words_number(at);
     }
-    if (strchr("RKLXG", letter) != NULL) {
+    if (strchr("RKLXGM", letter) != NULL) {
         command->token = lq_words_number(at);
     }
     if (command->type == LQ_COMMAND_WHO) {
@@ -99,12 +108,13 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
         origin(rig, at, &command);
     }
     numbers(at, letter, &command);
-    if (type == LQ_COMMAND_CANCEL) {
+    if (lq_command_is_cancel(command.type)) {
         command.target = lq_words_number(at);
     } else if (type != LQ_COMMAND_ORIGIN_OPEN && type != LQ_COMMAND_ORIGIN_CLOSE) {
         key(at, &command);
     }
-    if (type <= LQ_COMMAND_RENEW || type == LQ_COMMAND_FORCE_RELEASE) {
+    if (type <= LQ_COMMAND_RENEW || type == LQ_COMMAND_FORCE_RELEASE ||
+        type == LQ_COMMAND_ABANDON) {
         command.name = (const uint8_t *)rig->name;
         command.name_len = (uint8_t)strlen(rig->name);
     }
@@ -134,9 +144,10 @@ static bool take_name(struct lq_table_rig *rig, const char **at)
 static const char *name_of(uint8_t kind)
 {
     static const char *const names[] = {
-        "?",       "granted",   "queued",     "timeout",  "busy",    "released", "not held",
-        "renewed", "cancelled", "not queued", "skipped",  "opened",  "refused",  "closed",
-        "expired", "stale",     "looked",     "too long", "admitted"};
+        "?",        "granted",   "queued",      "timeout",    "busy",     "released",
+        "not held", "renewed",   "cancelled",   "not queued", "skipped",  "opened",
+        "refused",  "closed",    "expired",     "stale",      "looked",   "too long",
+        "admitted", "unchanged", "quarantined", "superseded", "abandoned"};
     LQ_CHECK(kind >= 1 && kind < sizeof names / sizeof *names);
     return names[kind];
 }

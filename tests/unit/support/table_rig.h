@@ -25,6 +25,13 @@
  *
  * At feature level 3, acquires carry the value in `rig->value`.
  *
+ * These commands need feature level 4. A claim is written as a letter and the attempt, such as "c2".
+ *
+ *     T origin claim wait limit key               acquire for 30 s, as an attempt of a claim
+ *     Z origin claim key                          abandon
+ *     U origin target                             suspend the acquire with the seq `target`
+ *     M origin lease_ms token key                 confirm
+ *
  * An origin is the node incarnation that submits a command. It can submit only while it is open. It
  * is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence number to
  * the next unused one of that node. Each outcome is printed after the origin/seq of the command

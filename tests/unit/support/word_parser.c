@@ -20,3 +20,10 @@ uint64_t lq_words_number(const char **at)
     LQ_CHECK(end == *at);
     return value;
 }
+
+struct lq_claim lq_words_claim(const char **at)
+{
+    const char *word = lq_words_next(at);
+    return (struct lq_claim){.id = {*word == '_' ? 0 : (uint8_t)*word},
+                             .attempt = (uint32_t)strtoul(word + 1, NULL, 10)};
+}

@@ -3,6 +3,8 @@
 #ifndef WORD_PARSER_H
 #define WORD_PARSER_H
 
+#include "lq_claim.h"
+
 #include <stdint.h>
 
 /* Returns the next word, which must exist, and advances `*at` past it. */
@@ -10,5 +12,9 @@ const char *lq_words_next(const char **at);
 
 /* Parses the next word as a decimal number, and advances `*at` past it. */
 uint64_t lq_words_number(const char **at);
+
+/* Parses a claim, which is written as a letter and the attempt, such as "c2". The letter "_" stands
+ * for an id of 0. */
+struct lq_claim lq_words_claim(const char **at);
 
 #endif

@@ -45,8 +45,10 @@ static void after(uint64_t ms, const char *script)
 /* Formats the history of the key "k" as "kind token name/by; ...", newest first. */
 static const char *history_text(struct lq_history_search search)
 {
-    static const char *const kinds[] = {"granted", "handed",  "released", "renewed", "cancelled",
-                                        "dropped", "expired", "forced",   "late"};
+    static const char *const kinds[] = {
+        "granted", "handed",    "released",          "renewed",          "cancelled",
+        "dropped", "suspended", "waiter superseded", "waiter abandoned", "expired",
+        "forced",  "late",      "superseded",        "abandoned"};
     static char text[1024];
     struct lq_event event;
     size_t len = 0;
@@ -94,6 +96,19 @@ START_TEST(a_probe_with_token_0_is_not_a_late_renewal)
     after(0, "I a; K 1 5 0 k; A 1 0 5 1 k; I b; K 1 5 0 k");
     ck_assert_str_eq(history_text(all), "granted 1 a/; end");
     ck_assert_uint_eq(monitor.counts.late_renewals, 0);
+}
+END_TEST
+
+START_TEST(every_event_of_a_claim)
+{
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    lq_table_rig_do(&rig,
+                    "I a; T 1 a1 0 1 k; I b; T 1 a2 0 1 k; I c; T 1 c1 9 1 k; U 1 3; T 1 c2 9 1 k; "
+                    "I d; T 1 c3 9 1 k; I e; Z 1 c3 k; Z 1 a2 k");
+    ck_assert_str_eq(history_text(all),
+                     "abandoned 2 b/e; waiter abandoned 0 d/e; waiter superseded 0 c/d; "
+                     "suspended 0 c/; granted 2 b/; superseded 1 a/b; granted 1 a/; end");
+    ck_assert_uint_eq(n_losses, 0);
 }
 END_TEST
 
@@ -222,6 +237,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, every_kind_of_event);
+    tcase_add_test(tcase, every_event_of_a_claim);
     tcase_add_test(tcase, a_probe_with_token_0_is_not_a_late_renewal);
     tcase_add_test(tcase, the_first_and_last_late_renewal_are_kept);
     tcase_add_test(tcase, shared_holders_are_admitted_by_a_cancel_and_expire_together);

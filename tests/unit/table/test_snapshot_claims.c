@@ -1,0 +1,98 @@
+/* Tests of claims, arrival numbers and records in snapshots. */
+#include "lq_snapshot.h"
+#include "lq_test.h"
+#include "support/table_rig.h"
+
+#define RUNS(script, wanted) ck_assert_str_eq(lq_table_rig_do(&rig, script), wanted)
+
+static struct lq_table_rig rig;
+static struct lq_buffer bytes;
+
+/* Key k has an immune holder, and the waiters b, d and e. Claim c keeps a position between b and d. */
+static void setup(void)
+{
+    lq_table_rig_init(&rig);
+    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    lq_buffer_init(&bytes);
+    lq_table_rig_do(&rig,
+                    "I web; T 1 a1 0 1 k; K 1 30 1 k; T 1 b1 9 1 k; T 1 c1 9 1 k; T 1 d1 9 1 k; "
+                    "T 1 e1 9 1 k; U 1 4; T 1 s1 0 2 shared; Z 1 z1 free");
+}
+
+static void teardown(void)
+{
+    lq_buffer_done(&bytes);
+    lq_table_rig_done(&rig);
+}
+
+static struct lq_buffer take_snapshot(void)
+{
+    struct lq_buffer whole = {0};
+    struct lq_snapshot *snapshot = lq_snapshot_begin(rig.table, &whole);
+    ck_assert(lq_snapshot_step(snapshot, UINT64_MAX, &whole));
+    lq_snapshot_end(snapshot);
+    return whole;
+}
+
+static struct lq_table *restore(void)
+{
+    return lq_snapshot_restore(bytes.bytes, bytes.len, (const uint8_t[16]){9});
+}
+
+START_TEST(a_restored_table_continues_every_claim)
+{
+    bytes = take_snapshot();
+    lq_table_free(rig.table);
+    rig.table = restore();
+    ck_assert_ptr_nonnull(rig.table);
+    RUNS("T 2 z1 0 1 free; Z 2 a1 k; T 2 s2 0 2 shared",
+         "2/1 superseded; 2/2 abandoned; 2/3 granted 3");
+    RUNS("T 2 f1 9 1 k; T 2 c2 9 1 k; Z 2 b1 k",
+         "2/4 queued; 2/5 queued; 2/6 abandoned; 1/3 superseded");
+    RUNS("F 2 k; F 2 k", "2/7 released; 2/5 granted 4; 2/8 released; 1/5 granted 5");
+}
+END_TEST
+
+/* The changes start after _i records have been written. */
+START_TEST(a_snapshot_in_progress_ignores_returning_waiters)
+{
+    struct lq_buffer wanted = take_snapshot();
+    struct lq_snapshot *snapshot = lq_snapshot_begin(rig.table, &bytes);
+    (void)lq_snapshot_step(snapshot, (uint64_t)_i, &bytes);
+    lq_table_rig_do(&rig, "T 2 c2 9 1 k; T 2 d2 9 1 k; T 2 d3 9 1 k; T 2 a2 9 1 k; K 2 5 2 shared");
+    (void)lq_snapshot_step(snapshot, 1, &bytes);
+    lq_table_rig_do(&rig, "T 2 e2 9 1 k; T 2 b2 9 1 k; Z 2 c2 k; T 2 s2 0 2 shared");
+    ck_assert(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
+    lq_snapshot_end(snapshot);
+    ck_assert_uint_eq(bytes.len, wanted.len);
+    ck_assert_mem_eq(bytes.bytes, wanted.bytes, wanted.len);
+    lq_buffer_done(&wanted);
+}
+END_TEST
+
+START_TEST(every_damaged_or_missing_byte_is_detected)
+{
+    bytes = take_snapshot();
+    for (size_t at = 0; at < bytes.len; at++) {
+        ck_assert_ptr_null(lq_snapshot_restore(bytes.bytes, at, (const uint8_t[16]){9}));
+        for (unsigned bit = 1; bit < 256; bit <<= 1) {
+            bytes.bytes[at] ^= (uint8_t)bit;
+            ck_assert_msg(restore() == NULL, "bit %u of byte %zu", bit, at);
+            bytes.bytes[at] ^= (uint8_t)bit;
+        }
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("snapshot claims");
+    TCase *tcase = tcase_create("claims");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, a_restored_table_continues_every_claim);
+    tcase_add_loop_test(tcase, a_snapshot_in_progress_ignores_returning_waiters, 0, 7);
+    tcase_add_test(tcase, every_damaged_or_missing_byte_is_detected);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
