@@ -207,9 +207,16 @@ class Options(HttpCase):
         self.assertIn("--http", error)
 
     def test_the_commands_in_the_manual(self):
-        start, locks, _, reads = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text()))
+        start, locks, claims, _, reads = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text()))
         self.assertEqual(start, "loquetd --http 127.0.0.1:7314 &\n")
         plain = locks.replace("--json", "-d")
         script = (locks + plain + reads).replace("7314", str(http_address(self.server)[1]))
         done = subprocess.run(["bash", "-ec", script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60)
         self.assertEqual((done.returncode, done.stdout.count('{"token":"'), done.stdout.count('"holder":null')), (0, 4, 2), done)
+        # The key is held, so that the example must end its loop without a token.
+        token = self.http().hold("job")
+        script = claims.replace("7314", str(http_address(self.server)[1])).replace("10000", "10") + 'echo "token=$token"'
+        for wanted in (r"^token=\n$", r"^token=\d+\n$"):
+            done = subprocess.run(["bash", "-c", script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60)
+            self.assertRegex(done.stdout, wanted, done)
+            self.http().post("release", key="job", token=token)

@@ -12,6 +12,7 @@ SCHEMATHESIS = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolv
 # valid only for schemathesis.
 SEED = os.environ.get("LQ_HTTP_SEED") or "1"
 EXAMPLES = os.environ.get("LQ_HTTP_EXAMPLES") or "20"
+HOOKS = {"SCHEMATHESIS_HOOKS": "fresh_claims", "PYTHONPATH": str(ROOT / "tests/http"), "PYTHONDONTWRITEBYTECODE": "1"}
 CONFIG = """
 # A watch never ends, and has only one event while its key does not change.
 max-stream-events = 1
@@ -45,7 +46,7 @@ class Description(Clients, SecureCase):
             [SCHEMATHESIS, "run", "openapi.json", "--url=%s://%s:%d" % (scheme, *http_address(self.server)), "--checks=all", "--mode=all",
              f"--seed={SEED}", f"--max-examples={EXAMPLES}", "--generation-database=none", "--output-sanitize=false", "--no-shrink",
              "--suppress-health-check=too_slow", "--no-color", *arguments],
-            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8"}, capture_output=True, text=True, check=False)
+            cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8", **HOOKS}, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn("Tested: %d" % len(description["paths"]), done.stdout)
         self.assertIn("API Links:    2 covered", done.stdout)
