@@ -19,6 +19,7 @@ WAIT_S = 60
 LEASE_S = 30
 HOLD_S = 0.001
 KILLS = 50
+ETCD_KILLS = 26  # each takes several seconds
 KILLS_PER_FREEZE = 12
 SIGNALS = {"kill": signal.SIGKILL, "freeze": signal.SIGSTOP}
 
@@ -133,10 +134,10 @@ def run(harness: Harness, name: str, counts: dict[str, int]) -> dict:
 
 def measure(harness: Harness) -> dict:
     """Each run of the series NAME/FAULT is one fault."""
-    kills, data = harness.options.rounds or KILLS, {}
-    counts = {"kill": kills, "freeze": max(kills // KILLS_PER_FREEZE, min(kills, 2))}
+    data = {}
     for name in harness.selected(*(harness.options.client or libraries.FIVE), "etcd"):
-        began = time.monotonic()
+        began, kills = time.monotonic(), harness.options.rounds or (ETCD_KILLS if name == "etcd" else KILLS)
+        counts = {"kill": kills, "freeze": max(kills // KILLS_PER_FREEZE, min(kills, 2))}
         found = attempt(name, lambda: run(harness, name, counts))
         for fault in counts:
             runs, failures = ([], [found]) if isinstance(found, str) else (found[fault], [])
