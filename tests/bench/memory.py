@@ -27,7 +27,7 @@ GROWN = 1_100_000  # beyond a million, so that no lucky size of the hash table d
 SMALL = 10_000
 LEAST_LEASE_LEFT_S = 5
 
-GOAL_BYTES = 176
+GOAL_BYTES = 208  # of which a claim takes 32
 GOAL_TURN_US = 10_000
 GOAL_SLOWDOWN = 1.3
 

@@ -104,4 +104,5 @@ def judge(data: dict, goals: Goals) -> None:
             goals.at_least("%s: pairs/s over the previous release" % name, ratio(*both(data, name), value), GOAL_RATIO, "%.2f")
     if all(both(data, "memory")):
         ours, theirs = (median(runs, lock_bytes) for runs in both(data, "memory"))
-        goals.at_most("growth of an exclusive lock since the previous release, bytes", ours - theirs, GOAL_GROWTH_BYTES, "%.1f")
+        growth = round(ours - theirs)  # a lock has a whole number of bytes, and the rest of the process varies by a fraction
+        goals.at_most("growth of an exclusive lock since the previous release, bytes", growth, GOAL_GROWTH_BYTES, "%d")
