@@ -14,6 +14,7 @@ WRONG_CLUSTER, WRONG_NODE, LOST_DISK, OLD_LIFE, ANOTHER = 1, 2, 4, 6, 7
 BAD_FRAME = "closed a connection to the port for peers"
 REFUSED = "refused a node"
 BLANK = 1
+LEVEL = 4  # of a new cluster, which refuses peers that support less
 
 
 HELLO_BYTES = 68
@@ -22,7 +23,7 @@ HELLO_BYTES = 68
 def hello(cluster, from_node, to_node, boot, flags=0):
     """Of the first life on a disk."""
     lives = (boot, 0, boot, 0)
-    body = struct.pack(">4sBBBBQIIQQQQQ", b"LQND", 2, flags, 3, 0, cluster, from_node, to_node, *lives, 0)
+    body = struct.pack(">4sBBBBQIIQQQQQ", b"LQND", 2, flags, LEVEL, 0, cluster, from_node, to_node, *lives, 0)
     return struct.pack(">I", len(body)) + body
 
 
