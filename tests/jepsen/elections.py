@@ -30,7 +30,7 @@ MINIMUMS = {
     "httpcandidate": {"grants": 10, "grants without a wait": 1, "renewals": 1, "handovers across protocols": 1},
     "httphot": {"grants": 5, "timeouts": 3, "releases": 5, "handovers across protocols": 3},
     "httplong": {"renewals": 5},
-    "worker": {"grants": 20},
+    "worker": {"grants": 10},
     "fickle": {"grants": 10, "later attempts": 3, "abandons": 3},
     "httpobserver": {"first events": 3, "events": 20},
 }

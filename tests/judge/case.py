@@ -220,8 +220,15 @@ class Case:
         return at > 0 and self._windows[at - 1][1] >= begin
 
     def may_have_retried(self, acquire):
-        """Whether the acquire is a campaign whose earlier attempts may have been granted without anybody's knowledge."""
-        return acquire.is_campaign and self.in_fault(acquire.sent, acquire.answered or acquire.conn.closed or FOREVER)
+        """Whether the acquire is a call whose earlier attempts may have been granted without anybody's knowledge."""
+        if acquire.is_campaign:
+            return self.in_fault(acquire.sent, acquire.answered or acquire.conn.closed or FOREVER)
+        return self.may_have_abandoned(acquire)
+
+    def may_have_abandoned(self, acquire):
+        """Whether the acquire is a library's canceled call. That reports no unknown attempt, and abandons it afterwards."""
+        is_canceled_call = acquire.conn.node == ANY_NODE and acquire.cancelled is not None and acquire.outcome in ("T", "B")
+        return is_canceled_call and self.in_fault(acquire.sent, acquire.answered)
 
     def may_have_superseded(self, acquire):
         """Whether the acquire is a library's call whose grant may have replaced one that was lost."""
@@ -292,8 +299,9 @@ class Case:
 
     def done_by(self, request):
         """When a request has had its effect at the latest, or never will have one."""
-        if request.answered is not None:
+        is_acquire = isinstance(request, Acquire)
+        if request.answered is not None and not (is_acquire and self.may_have_abandoned(request)):
             return request.answered
-        closed = request.conn.closed
+        closed = request.answered or request.conn.closed
         done = FOREVER if closed is None else self.stretch(request.sent, closed)
-        return min(done, settled(request)) if isinstance(request, Acquire) else done
+        return min(done, settled(request)) if is_acquire else done

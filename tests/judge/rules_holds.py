@@ -223,7 +223,7 @@ def first_turn(case, key, acquire):
 
 
 def _unknown_end(case, key, acquire):
-    closed = acquire.answered or acquire.conn.closed  # only a campaign can have an answer
+    closed = acquire.answered or acquire.conn.closed  # only a library's call can have an answer
     if any(touch.op == "K" and touch.outcome != "N" for touch in key.strange):
         return FOREVER
     if closed is None:

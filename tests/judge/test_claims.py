@@ -120,6 +120,20 @@ class GrantTest(StoryCase):
         self.good(story + "0.05 - fault 1 0,1\n0.3 - healed 1")
         self.bad("grant order", story)
 
+    def test_a_canceled_library_call_may_leave_a_grant_to_abandon(self):
+        story = """
+            0.0 a opens 0
+            0.0 a > A k 1 9 30
+            %s
+            0.3 a < T k 1
+            0.4 b > A k 2 0 30
+            0.41 b < T k 2
+        """
+        cancel, fault = "0.0 a > C k 1\n", "0.1 - fault 1 0,2\n0.2 - healed 1\n"
+        self.good(story % (cancel + fault))
+        self.bad("T", story % cancel)
+        self.bad("T", story % fault)
+
 
 class ResponseTest(StoryCase):
     def test_f_14_needs_a_successor(self):

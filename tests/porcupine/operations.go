@@ -79,8 +79,9 @@ func (t *translation) attemptOf(r *request) attempt {
 
 func (t *translation) addAcquire(r *request) {
 	isHalfClosed := r.conn.shut <= r.answered
-	// A campaign repeats its acquire after an unknown outcome, so it may leave a lost grant whatever it returns.
-	if r.isCampaign || (r.outcome == "" && r.claim == "") {
+	// A campaign and a library's canceled call do not report their unknown attempts, so they may leave a lost grant.
+	isCanceledCall := r.conn.isLibrary && r.isCanceled && r.outcome != "A"
+	if r.isCampaign || isCanceledCall || (r.outcome == "" && r.claim == "") {
 		t.add(submit{}, r.sent, r.sent)
 	}
 	switch {

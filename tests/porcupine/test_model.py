@@ -159,6 +159,11 @@ class Claims(Case):
         self.good(script % 0)
         self.bad(script % 1)
 
+    def test_a_canceled_library_call_may_leave_a_grant_to_abandon(self):
+        script = "0.0 a opens %d\n0.0 a > A k 1 9 10\n0.1 a > C k 1\n0.2 a < T k 1\n" + tries(1, "T")
+        self.good(script % 0)
+        self.bad(script % 1)
+
 
 class Generated(Case):
     def test_a_correct_server_passes(self):
