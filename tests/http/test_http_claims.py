@@ -74,7 +74,7 @@ class Attempts(HttpCase):
         lost = self.c.hold("k", claim=self.claim, name="first")
         token = self.c.hold("k", claim=self.claim, attempt=2, name="second")
         self.c.post("abandon", key="k", claim=self.claim, attempt=2)
-        history = self.server.see("history?key=k")
+        history = self.server.see("history", key="k")
         self.assertEqual([(event["event"], event["token"]) for event in history["events"]],
                          [("abandoned", token), ("granted", token), ("superseded", lost), ("granted", lost)])
         self.assertNotIn(self.claim, str(history))
