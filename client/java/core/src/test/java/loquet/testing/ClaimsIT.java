@@ -35,20 +35,22 @@ class ClaimsIT {
             socket.setSoTimeout((int) Support.TIMEOUT.toMillis());
         }
 
-        /** Returns the responses that one random request causes. */
-        Set<String> step(Random random, String key, long owner) throws IOException {
+        void sendRandomRequest(Random random, String key, long owner) throws IOException {
             long claim = random.nextInt(1, 5);
             long attempt = 1 + random.nextInt(2 + (int) (owner % STEPS) / 3);
             long earlier = owner - random.nextInt(1, 6);
-            Frame request = switch (random.nextInt(10)) {
+            send(switch (random.nextInt(10)) {
                 case 0 -> Frame.of('Z', key, owner, 0, claim, attempt);
                 case 1 -> Frame.of('C', key, earlier);
                 case 2 -> Frame.of('R', key, tokens.getOrDefault(earlier, 0L));
                 case 3 -> Frame.of('X', key, 900_000, tokens.getOrDefault(earlier, 0L));
                 default -> Frame.of('Q', key, random.nextInt(4) * 600_000L, 600_000, random.nextInt(1, 3), owner, 0, claim, attempt, 0);
-            };
-            ByteBuffer output = Codec.REQUESTS.encode(Frame.of('W', key, 0), Codec.REQUESTS.encode(request, ByteBuffer.allocate(0)));
-            socket.getOutputStream().write(output.array(), 0, output.position());
+            });
+        }
+
+        /** Returns the responses that arrive before that of a query. */
+        Set<String> collect(String key) throws IOException {
+            send(Frame.of('W', key, 0));
             Set<String> responses = new TreeSet<>();
             for (Frame frame = read(); frame.op() != 'W'; frame = read()) {
                 if (frame.op() == 'A') {
@@ -58,6 +60,11 @@ class ClaimsIT {
                 responses.add(frame.op() == 'X' ? "K" : frame.op() + (hasOwner ? " " + frame.lastField() : ""));
             }
             return responses;
+        }
+
+        private void send(Frame request) throws IOException {
+            ByteBuffer output = Codec.REQUESTS.encode(request, ByteBuffer.allocate(0));
+            socket.getOutputStream().write(output.array(), 0, output.position());
         }
 
         private Frame read() throws IOException {
@@ -87,8 +94,16 @@ class ClaimsIT {
                 Side real = new Side(realServer.endpoint()); Side fake = new Side(fakeServer.endpoint())) {
             for (int step = 0; step < KEYS * STEPS; step++) {
                 String key = "job" + step / STEPS;
-                Set<String> expected = real.step(forReal, key, step);
-                assertEquals(expected, fake.step(forFake, key, step), "step " + step);
+                real.sendRandomRequest(forReal, key, step);
+                fake.sendRandomRequest(forFake, key, step);
+                Set<String> actual = fake.collect(key);
+                Set<String> expected = new TreeSet<>();
+                // A real server may grant the next waiters in a separate step, after the query.
+                Support.eventually("step " + step + " has caused " + actual, () -> {
+                    expected.addAll(real.collect(key));
+                    return expected.size() >= actual.size();
+                });
+                assertEquals(expected, actual, "step " + step);
                 expected.forEach(response -> seen.add(response.charAt(0)));
             }
         }
