@@ -64,11 +64,11 @@ class Values(OperatorCase):
         saved = self.save(leader)
         for node in self.cluster.running():
             node.kill()
-        recovered = Node(1, os.path.join(self.cluster.folder, "recovered"))
+        recovered = Node(leader.id, os.path.join(self.cluster.folder, "recovered"))
         self.addCleanup(recovered.kill)
         self.assertEqual(self.run_offline("--inspect", leader.data_dir)[0], 0)
         status, said = self.run_offline(
-            "--recover", leader.data_dir, "--to", recovered.data_dir, "--node-id=1", "--peer=" + recovered.peer_text
+            "--recover", leader.data_dir, "--to", recovered.data_dir, "--node-id=%d" % leader.id, "--peer=" + recovered.peer_text
         )
         self.assertEqual(status, 0, said)
         for node in (recovered.configure(), self.restore(saved, 4)[0]):
