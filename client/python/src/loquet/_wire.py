@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from struct import Struct
+from struct import Struct, unpack
 from typing import NamedTuple
 
 KEY_MAX = 1024
@@ -59,7 +59,7 @@ def encode(op: str, key: bytes, *fields: int | bytes) -> bytes:
 
 # The most frequent requests have encoders of their own, which are faster than `encode`.
 _pack_acquire, _pack_release = REQUESTS["A"].pack, REQUESTS["R"].pack
-pack_claim = REQUESTS["Q"].pack
+pack_attempt = REQUESTS["Q"].pack
 
 
 def encode_acquire(key: bytes, wait: int, lease: int, owner: int) -> bytes:
@@ -71,7 +71,7 @@ def encode_release(key: bytes, token: int) -> bytes:
 
 
 def split_claims(data: bytes) -> list[bytes]:
-    return [data[at:at + CLAIM_BYTES] for at in range(0, len(data), CLAIM_BYTES)]
+    return list(unpack(f"{CLAIM_BYTES}s" * (len(data) // CLAIM_BYTES), data))
 
 
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:
@@ -82,11 +82,11 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     layout = _LAYOUTS.get(data[at])
     if layout is None:
         raise ProtocolError("an unknown opcode")
-    op, unpack, header_size, key_max = layout
+    op, unpack_header, header_size, key_max = layout
     name_at = key_at = at + header_size
     if size < name_at:
         return None
-    numbers = unpack(data, at + 1)
+    numbers = unpack_header(data, at + 1)
     if has_holder := op in "WO":
         name_size, value_size = numbers[-2:] if op == "O" else (numbers[-1], 0)
         if name_size > NAME_MAX or value_size > VALUE_MAX:

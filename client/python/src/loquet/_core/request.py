@@ -15,7 +15,7 @@ from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from .._errors import LoquetError, Unknown
-from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_claim
+from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_attempt
 from .claim import Claim
 from .scheduler import Operation
 
@@ -72,23 +72,22 @@ class Request:
         self.abandoned = False  # The connection may close without waiting for this response.
 
     def frame(self) -> bytes:
-        op = self.op
+        op, claim = self.op, self.claim
         if op == "R":
             return encode_release(self.key, self.number)
+        # Send only the part of the wait that is left now (the "recompute the wait" rule).
+        left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
+        if claim and op == "Q":
+            header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, 0, len(self.value))
+            return b"Q" + header + self.value + self.key + b"\n"
+        if claim and op == "Z":
+            return encode(op, self.key, self.number, claim.bits, claim.attempt)
+        if op == "A":
+            return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
         if op == "W":
             return encode(op, self.key, self.number)
         if op in "KLX":
             return encode(op, self.key, self.lease_ms // 1000 if op == "K" else self.lease_ms, self.number)
-        claim = self.claim
-        if claim and op == "Z":
-            return encode(op, self.key, self.number, claim.bits, claim.attempt)
-        # Send only the part of the wait that is left now (the "recompute the wait" rule).
-        left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
-        if claim and op == "Q":
-            header = pack_claim(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, 0, len(self.value))
-            return b"".join((b"Q", header, self.value, self.key, b"\n"))
-        if op == "A":
-            return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
         if op == "O":
             return encode(op, self.key, WATCH_ONCE, self.number)
         if op == "V":
