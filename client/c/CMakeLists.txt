@@ -40,7 +40,7 @@ if(UV_FOUND)
 endif()
 
 add_library(lq_client_testing OBJECT testing/loquet_testing.c testing/lq_fake_table.c testing/lq_fake_watches.c
-    testing/lq_fake_requests.c testing/lq_fake_records.c)
+    testing/lq_fake_requests.c testing/lq_fake_records.c testing/lq_fake_faults.c)
 target_link_libraries(lq_client_testing PUBLIC lq_client_driver)
 
 set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<TARGET_OBJECTS:lq_protocol_client>)

@@ -76,6 +76,36 @@ START_TEST(failures_have_their_classes)
     (void)expect_lock(LOQUET_WAIT_MAX_MS + 1, LOQUET_ERROR_INVALID);
     loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
     (void)expect_lock(0, LOQUET_ERROR_UNKNOWN);
+    ck_assert_uint_eq(loquet_fake_holders(fake, "job", NULL, 0), 1);
+}
+END_TEST
+
+/* The longest wait would outlast the test, so the call must end at once. */
+START_TEST(unknown_ends_the_call_and_leaves_its_grant)
+{
+    const bool waits = _i & 1, is_held = _i & 2;
+    struct loquet_fake_holder holder;
+
+    if (is_held) {
+        ck_assert_uint_ne(loquet_fake_hold(fake, "job", LEASE_MS), 0);
+    }
+    loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
+    (void)expect_lock(waits ? LOQUET_WAIT_MAX_MS : 0, LOQUET_ERROR_UNKNOWN);
+    (void)expect_lock(0, LOQUET_ERROR_HELD);
+    loquet_close(client); /* finishes the abandon */
+    client = NULL;
+    ck_assert_uint_eq(loquet_fake_holders(fake, "job", &holder, 1), 1);
+    ck_assert_str_eq(holder.name, is_held ? "other" : "me");
+    ck_assert_uint_eq(loquet_fake_waiters(fake, "job"), 0);
+}
+END_TEST
+
+START_TEST(a_pending_failure_can_be_withdrawn)
+{
+    loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
+    loquet_fake_lose_next_response(fake);
+    loquet_fake_fail_next(fake, LOQUET_ACQUIRED);
+    loquet_ticket_free(expect_lock(0, LOQUET_ERROR_NONE));
 }
 END_TEST
 
@@ -405,6 +435,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, failures_have_their_classes);
+    tcase_add_loop_test(tcase, unknown_ends_the_call_and_leaves_its_grant, 0, 4);
+    tcase_add_test(tcase, a_pending_failure_can_be_withdrawn);
     tcase_add_test(tcase, own_lock_is_named);
     tcase_add_test(tcase, lease_expires);
     tcase_add_test(tcase, waiters_are_served_in_order);

@@ -231,7 +231,7 @@ START_TEST(a_lost_response_does_not_block_the_key)
     struct loquet_ticket *ticket = NULL;
     struct loquet_fake_holder holder = {.token = 0};
 
-    loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
+    loquet_fake_lose_next_response(fake);
     ck_assert_int_eq(loquet_lock(client, &lock, &ticket, NULL),
                      _i == 0 ? LOQUET_INDETERMINATE : LOQUET_ACQUIRED);
     loquet_close(client); /* finishes the abandon */

@@ -65,9 +65,15 @@ void loquet_fake_set_available(struct loquet_fake *fake, bool is_available);
 
 /* Makes the next acquire fail with `result`. With LOQUET_BUSY, the acquire is rejected. With
  * LOQUET_INDETERMINATE, a free lock is granted, but the connection breaks before the response. The
- * client recovers as in production: an acquire with a wait supersedes that attempt, and one without
- * reports LOQUET_INDETERMINATE and abandons it in the background. Any other value withdraws a failure that has not occurred yet. */
+ * call then fails even if it waits, and that lock stays held until its lease expires. Any other value
+ * withdraws a failure that has not occurred yet. */
 void loquet_fake_fail_next(struct loquet_fake *fake, enum loquet_result result);
+
+/* Executes the next acquire, but breaks its connection before the response. The client recovers as in
+ * production: a call that waits continues with another attempt, and any other reports
+ * LOQUET_INDETERMINATE and frees the key in the background. This function and loquet_fake_fail_next
+ * replace each other's pending failure. */
+void loquet_fake_lose_next_response(struct loquet_fake *fake);
 
 /* One holder of a lock. */
 struct loquet_fake_holder {

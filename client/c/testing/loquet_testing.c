@@ -2,6 +2,7 @@
 #include "loquet_testing.h"
 
 #include "lq_client_thread.h"
+#include "lq_fake_faults.h"
 #include "lq_fake_table.h"
 #include "lq_heap.h" /* for lq_earlier */
 #include "lq_key.h"
@@ -45,7 +46,7 @@ struct loquet_fake {
     struct lq_fake_table table;
     struct lq_list connections;
     size_t n_connections;
-    enum loquet_result failure; /* for the next acquire; LOQUET_ACQUIRED for none */
+    struct lq_fake_faults faults;
     bool is_down, is_closing;
 };
 
@@ -95,29 +96,6 @@ static void disconnect(struct loquet_fake *fake, struct connection *connection)
     lq_free(connection);
 }
 
-/* Executes a request, or injects the failure. Returns false if the connection must break. */
-static bool execute(struct loquet_fake *fake, struct lq_fake_session *session,
-                    struct lq_frame *request)
-{
-    enum loquet_result failure = LOQUET_ACQUIRED;
-    size_t out_len = session->out_len;
-
-    if (lq_fake_is_acquire(request)) {
-        failure = fake->failure;
-        fake->failure = LOQUET_ACQUIRED;
-    }
-    if (failure == LOQUET_BUSY) {
-        request->op = LQ_OP_BUSY;
-        lq_fake_session_send(session, request);
-        return true;
-    }
-    lq_fake_table_execute(&fake->table, session, request);
-    if (failure == LOQUET_INDETERMINATE) {
-        session->out_len = out_len;
-    }
-    return failure != LOQUET_INDETERMINATE;
-}
-
 /* Executes the requests that have arrived. Returns false if the connection has ended. */
 static bool receive(struct loquet_fake *fake, struct connection *connection)
 {
@@ -133,7 +111,7 @@ static bool receive(struct loquet_fake *fake, struct connection *connection)
     while (lq_request_decode(connection->in + at, connection->in_len - at, &request, &used) ==
            LQ_DECODED_FRAME) {
         at += used;
-        if (!execute(fake, &connection->session, &request)) {
+        if (!lq_fake_faults_execute(&fake->faults, &fake->table, &connection->session, &request)) {
             return false;
         }
     }
@@ -261,6 +239,7 @@ static void destroy(struct loquet_fake *fake)
     while (fake->n_connections > 0) {
         disconnect(fake, connection_at(fake->connections.next));
     }
+    lq_fake_faults_done(&fake->faults);
     lq_fake_table_done(&fake->table);
     if (fake->wake_fd >= 0) {
         (void)close(fake->wake_fd);
@@ -280,6 +259,7 @@ struct loquet_fake *loquet_fake_new(void)
     LQ_CHECK(pthread_mutex_init(&fake->clients_mutex, NULL) == 0);
     lq_list_init(&fake->clients);
     lq_list_init(&fake->connections);
+    lq_fake_faults_init(&fake->faults);
     lq_fake_table_init(&fake->table, (uintptr_t)fake ^ loquet_now_ms() << 48);
     fake->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (fake->wake_fd < 0 || lq_client_thread_start(&fake->thread, serve, fake) != 0) {
@@ -396,11 +376,25 @@ void loquet_fake_set_available(struct loquet_fake *fake, bool is_available)
     leave(fake);
 }
 
-void loquet_fake_fail_next(struct loquet_fake *fake, enum loquet_result result)
+static void inject(struct loquet_fake *fake, enum lq_fake_fault fault)
 {
     enter(fake);
-    fake->failure = result;
+    fake->faults.next = fault;
     leave(fake);
+}
+
+void loquet_fake_fail_next(struct loquet_fake *fake, enum loquet_result result)
+{
+    if (result == LOQUET_INDETERMINATE) {
+        inject(fake, LQ_FAKE_FAULT_UNKNOWN);
+    } else {
+        inject(fake, result == LOQUET_BUSY ? LQ_FAKE_FAULT_BUSY : LQ_FAKE_FAULT_NONE);
+    }
+}
+
+void loquet_fake_lose_next_response(struct loquet_fake *fake)
+{
+    inject(fake, LQ_FAKE_FAULT_LOST_RESPONSE);
 }
 
 size_t loquet_fake_holders(struct loquet_fake *fake, const char *key,
