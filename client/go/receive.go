@@ -113,15 +113,23 @@ func (c *conn) handleResponse(a *response) {
 		}
 		c.pool.ended()
 	case r.givenUp:
+	case a.op == opFailed && a.code == reasonSilent && r.op == opClaim && !time.Now().Before(r.deadline):
+		// No time is left for another attempt, and the key was held for as long as this one waited.
+		c.complete(r, &response{op: opTimeout, number: a.number, key: a.key})
 	case a.op == opFailed && !(r.acquires() && limitReasons[a.code] != ""):
 		c.callers--
 		c.handleFailed(r, a)
 	default:
-		c.callers--
-		c.answered, c.server.backoff = true, 0
-		r.response = *a
-		r.finish(nil)
+		c.complete(r, a)
 	}
+}
+
+// complete passes a response that is not a failure to the caller of r.
+func (c *conn) complete(r *request, a *response) {
+	c.callers--
+	c.answered, c.server.backoff = true, 0
+	r.response = *a
+	r.finish(nil)
 }
 
 // handleFailed completes a request that got a FAILED response, which means that the request was not executed. If the

@@ -83,6 +83,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("forgets_unknown", "claims.stays_unknown,how=reset,then=T", "gave held"),
     ("superseded_is_definite", "claims.stays_unknown,how=F14,then=B", "gave busy"),
     ("silent_is_unknown", "claims.stays_definite,how=F15,then=B", "gave unknown"),
+    ("late_silent_is_outage", "claims_pings.stopped_past_the_deadline,earlier=none", "gave unavailable"),
     ("supersedes_without_wait", "claims.no_wait,how=reset", "a next attempt without a wait"),
     ("any_instance", "claims.other_cluster,other=instance", "gave ok"),
     # 26. Abandon what stays unknown

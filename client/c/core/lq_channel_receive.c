@@ -182,6 +182,14 @@ static bool is_busy(const struct lq_operation *request, const struct lq_frame *f
     return request->step == LQ_OP_ACQUIRE && lq_reason_is_limit(failed->code);
 }
 
+/* Returns whether a FAILED frame has the meaning of TIMEOUT. No time is left for another attempt, and
+ * the key was held for as long as this one waited. */
+static bool is_timeout(const struct lq_operation *request, const struct lq_frame *failed,
+                       uint64_t now_ms)
+{
+    return why_failed(request, failed->code) == LQ_WHY_SILENT && now_ms >= request->deadline_ms;
+}
+
 /* ---- Watches. */
 
 static void pass_hint(struct lq_core *core, struct lq_client_watch *watch, uint64_t now_ms)
@@ -238,13 +246,16 @@ static bool handle_watch_frame(struct lq_core *core, struct lq_channel *channel,
 static bool handle_response(struct lq_core *core, struct lq_channel *channel,
                             const struct lq_frame *frame, uint64_t now_ms)
 {
+    static const struct lq_frame timeout = {.op = LQ_OP_TIMEOUT};
     struct lq_operation *request = lq_channel_match(channel, frame);
 
     if (request == NULL) {
         return handle_watch_frame(core, channel, frame, now_ms);
     }
     lq_channel_remove(request);
-    if (frame->op == LQ_OP_FAILED && !is_busy(request, frame)) {
+    if (frame->op == LQ_OP_FAILED && is_timeout(request, frame, now_ms)) {
+        frame = &timeout;
+    } else if (frame->op == LQ_OP_FAILED && !is_busy(request, frame)) {
         handle_failed(core, channel, request, frame->code, now_ms);
         return true;
     }

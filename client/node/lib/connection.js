@@ -487,6 +487,10 @@ class Connection {
     const [{ frame, request }] = same.splice(index, 1);
     if (same.length === 0) this.#unanswered.delete(response.id);
     this.awaited.delete(request);
+    if (response.op === 'F' && frame.op === 'Q' && response.reason === failures.SILENT_WAITER && now() >= request.deadline) {
+      // No time is left for another attempt, and the key was held for as long as this one waited.
+      response = { op: 'T', id: response.id, text: response.text };
+    }
     if (response.op !== 'F' || (wire.ACQUIRES.includes(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
       this.#pool.onResponse(this);

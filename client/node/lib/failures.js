@@ -18,6 +18,9 @@ const { BusyError, ClosedError, DeniedError, InvalidError, TlsError, Unavailable
  * @property {unknown} [cause]
  */
 
+/** The reason of an F for a waiter that left the queue because its client sent nothing. */
+const SILENT_WAITER = 15;
+
 /** @type {Failure} */
 const CLOSED = { type: ClosedError, retry: 'never', text: 'the client was closed' };
 
@@ -96,7 +99,7 @@ function ofReason(reason, { op, text }, server, identity) {
   if (op === 'Q' && reason === 14) {
     return { ...unreachable(`${server} reports that the attempt was superseded`), superseded: true };
   }
-  if (op === 'Q' && reason === 15) {
+  if (op === 'Q' && reason === SILENT_WAITER) {
     return unreachable(`${server} ended the wait, because this client was silent for too long`);
   }
   switch (reason) {
@@ -153,6 +156,6 @@ function ofSocket(error, server) {
 const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, LIMITS, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel3, ofReason, ofError,
-  ofSocket, blocked,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel3,
+  ofReason, ofError, ofSocket, blocked,
 };

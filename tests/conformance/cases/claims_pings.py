@@ -7,7 +7,7 @@ import frames
 from driver_process import Late, need
 from case_fixture import LEVEL_4, between, case, sleep_until, until
 
-from .claims import granted, next_attempt, other_server
+from .claims import abandoned, granted, next_attempt, other_server, unknown
 from .stalls import stall
 
 PING_AFTER = DOUBT_AFTER = 1  # seconds
@@ -155,3 +155,23 @@ async def stopped_and_silent(s):
     s.answer(await next_attempt(s, first), "B")
     await call.gives("busy")
     await s.only(0, "Z")
+
+
+@case("A client that was stopped past its deadline treats F 15 as a timeout", earlier=("none", "unknown"))
+async def stopped_past_the_deadline(s, earlier):
+    del s.on["Z"]
+    await s.listen(2, **LEVEL_4)
+    client = await s.isolated_client()
+    call = client.acquire(wait=3)
+    request = await s.next("A")
+    if earlier == "unknown":
+        request.conn.cut()
+        request = await next_attempt(s, request)
+    await stall(client, 3.5, lambda: s.fail(request, frames.SILENT))
+    if earlier == "unknown":
+        await unknown(s, call)
+        s.succeed(await abandoned(s, request))
+    else:
+        await call.gives("held")
+        await s.only(0, "Z")
+    await s.only(request.attempt, "A", 0)

@@ -128,6 +128,8 @@ class Acquisition:
             if now() > self.deadline and self.has("doubts_late_refusal"):
                 raise CallFailed("unknown")
             raise CallFailed("held" if response.op == "T" or self.has("busy_is_held") else "busy")
+        elif reason == SILENT and now() >= self.deadline and not self.has("late_silent_is_outage"):
+            raise CallFailed("held")
         elif reason in FINAL and not self.has("nothing_is_final"):
             raise CallFailed(FINAL[reason])
         elif now() >= self.deadline and self.has("unavailable_is_held"):

@@ -383,6 +383,9 @@ class Connection:
             return
         if request.is_open and not request.abandoned:
             self.load -= 1
+        if op == "F" and request.op == "Q" and numbers[1] == wire.F_SILENT and self._scheduler.now >= request.deadline:
+            # No time is left for another attempt, and the key was held for as long as this one waited.
+            op, response = "T", wire.Response("T", numbers[-1:], key, "")
         if op == "F" and not (request.op in wire.ACQUIRES and numbers[1] in wire.LIMITS):
             self._handle_failed(request, numbers[1])
         else:

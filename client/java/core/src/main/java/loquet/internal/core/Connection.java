@@ -403,6 +403,12 @@ public final class Connection {
             }
             throw new ProtocolException("a response that matches no request");
         }
+        if (failed && request.op == 'Q' && frame.field(1) == Protocol.F_SILENT && scheduler.now >= request.deadline) {
+            // No time is left for another attempt, and the key was held for as long as this one waited.
+            forget(request);
+            request.complete(Frame.of('T', request.key, request.number));
+            return;
+        }
         if (failed && !(request.isAcquire() && Refusals.limit((int) frame.field(1)) != null)) {
             forget(request);
             handleFailed(request, (int) frame.field(1));
