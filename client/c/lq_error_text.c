@@ -88,6 +88,9 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
     case LQ_WHY_CLIENT_CLOSING:
         return "the client is being closed";
     case LQ_WHY_HELD:
+        if (outcome->result == LOQUET_INDETERMINATE) {
+            return "the next attempt timed out"; /* an earlier attempt may be the holder */
+        }
         return outcome->may_lack_leader
                    ? "the lock is held by another client, or the cluster has no leader"
                    : "the lock is held by another client";
@@ -263,6 +266,23 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
         (void)snprintf(ret_text + len, cap - len,
                        "; the client is abandoning the unanswered attempt");
     }
+}
+
+void lq_error_text_add_interruption(const struct lq_operation_outcome *outcome, const char *where,
+                                    char *text, size_t cap)
+{
+    const struct lq_interruption *earlier = &outcome->interruption;
+    const struct lq_operation_outcome failure = {
+        .why = earlier->why, .error_code = earlier->error_code, .code = earlier->code};
+    char first[sizeof((struct loquet_why *)NULL)->text], last[sizeof first];
+
+    if (earlier->why == LQ_WHY_NOTHING ||
+        (earlier->why == outcome->why && earlier->address == outcome->address)) {
+        return;
+    }
+    lq_error_text(&failure, where, first, sizeof first);
+    (void)snprintf(last, sizeof last, "%s", text);
+    (void)snprintf(text, cap, "the wait was interrupted (%s), and then %s", first, last);
 }
 
 bool lq_error_text_stall(uint64_t stall_ms, uint32_t lease_ms, char *ret_text, size_t cap)

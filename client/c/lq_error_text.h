@@ -10,6 +10,11 @@
 void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
                    size_t cap);
 
+/* Puts the failure of an earlier attempt, if any, in front of `text`, which is the message for an
+ * unknown outcome. `where` is the endpoint of that attempt. */
+void lq_error_text_add_interruption(const struct lq_operation_outcome *outcome, const char *where,
+                                    char *text, size_t cap);
+
 /* Writes the message for a denied permission. `name` is the client's identity, or "" if it has
  * none. */
 void lq_error_text_denied(const struct lq_denied *denied, const char *name, char *ret_text,

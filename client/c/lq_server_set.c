@@ -119,18 +119,33 @@ static void explain(const struct lq_client_tls *tls, const struct lq_operation_o
     }
 }
 
+/* Writes the endpoint of an address. Leaves `ret_name` untouched if there is no such address. */
+static void name_address(const struct lq_endpoints *endpoints, size_t address, char *ret_name,
+                         size_t cap)
+{
+    if (address < endpoints->n_addresses) {
+        lq_endpoints_text(endpoints, endpoints->addresses[address].endpoint, ret_name, cap);
+    }
+}
+
 static void explain_conflict(const struct lq_endpoints *endpoints,
                              const struct lq_conflict *conflict, struct loquet_why *why)
 {
     char names[2][sizeof why->endpoint] = {"one server", "another server"};
 
     for (size_t i = 0; i < 2; i++) {
-        if (conflict->addresses[i] < endpoints->n_addresses) {
-            lq_endpoints_text(endpoints, endpoints->addresses[conflict->addresses[i]].endpoint,
-                              names[i], sizeof names[i]);
-        }
+        name_address(endpoints, conflict->addresses[i], names[i], sizeof names[i]);
     }
     lq_error_text_conflict(conflict, names[0], names[1], why->text, sizeof why->text);
+}
+
+static void explain_interruption(const struct lq_endpoints *endpoints,
+                                 const struct lq_operation_outcome *outcome, struct loquet_why *why)
+{
+    char name[sizeof why->endpoint] = "a server";
+
+    name_address(endpoints, outcome->interruption.address, name, sizeof name);
+    lq_error_text_add_interruption(outcome, name, why->text, sizeof why->text);
 }
 
 void lq_server_set_explain(const struct lq_server_set *cluster,
@@ -140,10 +155,7 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
 
     ret_why->text[0] = ret_why->endpoint[0] = '\0';
     lq_error_class_set(ret_why, lq_error_class_of(outcome));
-    if (outcome->address < endpoints->n_addresses) {
-        lq_endpoints_text(endpoints, endpoints->addresses[outcome->address].endpoint,
-                          ret_why->endpoint, sizeof ret_why->endpoint);
-    }
+    name_address(endpoints, outcome->address, ret_why->endpoint, sizeof ret_why->endpoint);
     if (lacks_address(endpoints, outcome)) {
         (void)snprintf(ret_why->text, sizeof ret_why->text, "no address is known for %.200s",
                        ret_why->endpoint);
@@ -151,5 +163,8 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
         explain_conflict(endpoints, &outcome->conflict, ret_why);
     } else if (!lq_error_text_is_success(outcome->result)) {
         explain(cluster->tls, outcome, ret_why);
+    }
+    if (outcome->result == LOQUET_INDETERMINATE) {
+        explain_interruption(endpoints, outcome, ret_why);
     }
 }

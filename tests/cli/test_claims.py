@@ -97,6 +97,16 @@ class LostResponse(ClaimsCase):
         second = self.start(*line, *self.job("second"))
         self.assertEqual((first.end(), second.end(), self.ran()), ((0, "", ""), (75, "", ""), ["first"]))
 
+    def test_a_timeout_after_a_failover_names_the_failed_server(self):
+        self.take("k", lease=200)
+        relay = self.relay(self.server.address)
+        run = self.start("run", "--quiet", "--wait=3", "--endpoints", relay.endpoint, "k", *self.job("ran"))
+        self.until_queued(1)
+        relay.cut()
+        outcome = run.end()
+        self.assertSays(outcome, 70, "the wait was interrupted", relay.endpoint, "the next attempt timed out")
+        self.assertNotIn("another client", outcome[2])
+
     def test_a_signal_leaves_no_grant_behind(self):
         for command, wait, job in (("run", "60", self.job("ran")), ("run", "forever", self.job("ran")), ("acquire", "0", ())):
             with self.subTest(command, wait=wait):

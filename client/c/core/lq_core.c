@@ -112,6 +112,8 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_
     for (at = core->all.next; at != &core->all; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         request->outcome.address = moved_to(moved, request->outcome.address);
+        request->outcome.interruption.address =
+            moved_to(moved, request->outcome.interruption.address);
         request->failures_seen = core->dial.failures; /* none of the new addresses has been tried */
     }
 }

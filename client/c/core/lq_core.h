@@ -198,6 +198,14 @@ struct lq_conflict {
     uint64_t instances[2];
 };
 
+/* Why an attempt of a waiting acquire became unknown. The fields are those of the outcome. */
+struct lq_interruption {
+    enum lq_why why; /* LQ_WHY_NOTHING if there was no such attempt */
+    uint8_t error_code;
+    int code;
+    size_t address;
+};
+
 struct lq_operation_outcome {
     enum loquet_result result;
     void *user;
@@ -225,6 +233,8 @@ struct lq_operation_outcome {
     size_t address;              /* the address involved or last tried; SIZE_MAX if none */
     struct lq_denied denied;     /* set for LQ_WHY_NO_PERMISSION */
     struct lq_conflict conflict; /* set for LQ_WHY_TWO_INSTANCES */
+    /* ACQUIRE: the latest unknown attempt after which the wait continued */
+    struct lq_interruption interruption;
 };
 
 /* Supplies claims. `draw` must store fresh bits from the operating system's generator, which no

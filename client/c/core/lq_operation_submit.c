@@ -88,7 +88,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .outcome = {.user = params->user,
                     .token = acquire ? 0 : params->token,
                     .owner = acquire ? ++core->owner : 0,
-                    .address = SIZE_MAX},
+                    .address = SIZE_MAX,
+                    .interruption = {.address = SIZE_MAX}},
     };
     request->outcome.deadline_ms = request->deadline_ms;
     request->outcome.limit = request->limit;

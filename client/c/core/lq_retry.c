@@ -147,6 +147,12 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
         lq_operation_fail(core, request, now_ms);
         return;
     }
+    if (request->op == LQ_OP_CLAIM) {
+        request->outcome.interruption = (struct lq_interruption){.why = fault->why,
+                                                                 .error_code = fault->error_code,
+                                                                 .code = fault->code,
+                                                                 .address = fault->address};
+    }
     queue_again(core, request, now_ms, fault);
 }
 
