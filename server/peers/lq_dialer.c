@@ -107,6 +107,11 @@ static void give_up(struct lq_links_peer *peer, const char *why)
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
     peer->is_refused_pending = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
+    if (peer->is_refused_pending) {
+        /* The peer's process is gone, so the link was not flapping. If the next process dies too, the
+         * leader must learn that at once, or it would go on granting to that node's waiters. */
+        peer->dial.immediate_reconnect_ms = 0;
+    }
     lq_hello_version_probe_reset(peer);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
     if (!is_probe && strcmp(peer->logged, why) != 0 &&

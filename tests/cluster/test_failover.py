@@ -141,3 +141,21 @@ class WaiterOfDeadNode(ClusterCase):
 
     def test_dead_leader(self):
         self.check(leader=self.cluster[1])
+
+    def test_a_follower_that_dies_again_at_once(self):
+        """The leader's backoff from the first death must not delay its next dial."""
+        victim, leader = self.cluster[1], self.cluster[3]
+        self.cluster.transfer(leader).wait_ready()
+        holder, live = self.to(leader), self.to(leader)
+        for number in range(3):
+            key, doomed = self.key(), self.to(victim)
+            token = self.grant(holder, key)
+            self.queue(doomed, key)
+            owner = self.queue(live, key)
+            victim.kill()
+            for _ in range(20):  # The leader needs a few iterations of its loop to see the link break, and to dial.
+                holder.ping()
+            self.assertReleased(holder, key, token)
+            answer = live.receive()
+            self.assertEqual(answer, lqwire.granted(key, owner, answer.token), number)
+            victim.start().wait_ready()
