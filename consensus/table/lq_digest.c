@@ -68,7 +68,16 @@ static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, 
            lq_map_hash_u64(~((uint64_t)length << 16 | limit));
 }
 
-/* The fields that feature level 2 added are hashed only if they are set, so existing grants keep
+/* Like mix_new_fields, for a grant's claim. Returns 0 if it has none. */
+static uint64_t mix_claim(const struct lq_grant *grant)
+{
+    struct lq_reader id = lq_reader_of(grant->claim.id, LQ_CLAIM_ID_LEN);
+    uint64_t mixed = lq_map_hash_u64((uint64_t)grant->claim.attempt << 1 | grant->is_immune);
+    mixed = lq_map_hash_u64(mixed ^ lq_read_u64(&id));
+    return lq_map_hash_u64(mixed ^ lq_read_u64(&id));
+}
+
+/* The fields that later feature levels added are hashed only if they are set, so existing grants keep
  * their hashes when the feature level is raised. */
 __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
                                                   const struct lq_grant *grant)
@@ -84,13 +93,11 @@ __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
     lq_write_u32(&writer, grant->node);
     lq_write_u64(&writer, grant->incarnation);
     lq_write_u64(&writer, grant->seq);
-    if (grant->granted_ms != LQ_NEVER || grant->length > LQ_SECONDS_MAX) {
+    if (grant->granted_ms != LQ_NEVER || grant->length > LQ_SECONDS_MAX ||
+        lq_claim_is_set(&grant->claim)) {
         lq_write_u64(&writer, mix_new_fields(table, grant->granted_ms, lq_grant_name(grant),
-                                             grant->length, grant->limit));
-    }
-    if (lq_claim_is_set(&grant->claim)) {
-        lq_claim_write(&writer, &grant->claim);
-        lq_write_u8(&writer, grant->is_immune ? 1 : 0);
+                                             grant->length, grant->limit) ^
+                                  mix_claim(grant));
     }
     return end(bytes, &writer);
 }

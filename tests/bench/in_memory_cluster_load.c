@@ -40,9 +40,11 @@ static struct lq_frame next_request(const struct cluster_load *load,
     struct lq_frame frame = {.key_len = CLUSTER_KEY_LEN, .key = key};
     lq_bench_key_write(key, CLUSTER_KEY_LEN, LQ_BENCH_KEY_LOAD, worker->key);
     if (load->keys[worker->key].token == 0) {
-        frame.op = LQ_OP_ACQUIRE;
-        frame.wait_s = WAIT_S;
-        frame.lease_s = LEASE_S;
+        frame.op = LQ_OP_CLAIM;
+        frame.wait_ms = 1000 * WAIT_S;
+        frame.lease_ms = 1000 * LEASE_S;
+        frame.limit = 1;
+        frame.claim = (struct lq_claim){.id = {1}, .attempt = 1}; /* no two workers share a key */
         frame.owner = worker->number + 1;
     } else {
         frame.op = LQ_OP_RELEASE;
@@ -88,10 +90,11 @@ static void submit(struct cluster_load *load, struct cluster_worker *worker,
 {
     struct lq_request *request = worker->request;
     struct lq_frame frame = next_request(load, worker, request->key);
-    request->op = frame.op;
+    request->op = frame.op == LQ_OP_CLAIM ? LQ_OP_ACQUIRE : frame.op;
+    request->claim = frame.claim;
     request->limit = 1;
-    request->wait_ms = 1000 * (uint32_t)frame.wait_s;
-    request->lease_ms = 1000 * (uint32_t)frame.lease_s;
+    request->wait_ms = frame.wait_ms;
+    request->lease_ms = frame.lease_ms;
     request->token = frame.token;
     backend->ops->submit(backend, request);
 }
