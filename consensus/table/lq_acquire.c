@@ -86,6 +86,9 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
                       : lq_limit_on_holder(apply, lock, &grantee);
     if (limit != LQ_REASON_NONE) {
         emit_busy(apply, limit);
+        if (arrival != 0) {
+            lq_claims_record_attempt(apply, arrival); /* a later attempt may find room */
+        }
     } else if (must_wait) {
         enqueue(apply, lock, origin, &grantee, arrival);
     } else if (lock == NULL) {

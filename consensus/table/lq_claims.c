@@ -162,7 +162,7 @@ static uint64_t digest_identity(const uint8_t *name, size_t len)
     return len == 0 ? 0 : lq_digest_bytes(name, lq_name_known_len(name, len));
 }
 
-static void record_attempt(const struct lq_apply *apply)
+void lq_claims_record_attempt(const struct lq_apply *apply, uint64_t arrival)
 {
     const struct lq_command *command = apply->command;
     lq_claim_records_put(&apply->table->records,
@@ -170,6 +170,7 @@ static void record_attempt(const struct lq_apply *apply)
                              .claim = command->claim,
                              .key_digest = lq_digest_bytes(command->key, command->key_len),
                              .identity_digest = digest_identity(command->name, command->name_len),
+                             .arrival = arrival,
                              .made_ms = apply->table->time_ms});
 }
 
@@ -230,7 +231,7 @@ static void remove_waiter(struct lq_apply *apply, struct lq_waiter *waiter)
 struct lq_grant *lq_claims_supersede(struct lq_apply *apply, struct lq_lock *lock,
                                      const struct lq_claim_state *state)
 {
-    record_attempt(apply);
+    lq_claims_record_attempt(apply, 0);
     if (state->waiter != NULL) {
         remove_waiter(apply, state->waiter);
     } else if (state->grant != NULL && !may_end(state->grant)) {
@@ -249,7 +250,7 @@ void lq_claims_abandon(struct lq_apply *apply)
         return;
     }
     if (!LQ_PLANTED(LQ_PLANT_ABANDON_FORGOTTEN)) {
-        record_attempt(apply);
+        lq_claims_record_attempt(apply, 0);
     }
     if (state.waiter != NULL) {
         remove_waiter(apply, state.waiter);

@@ -14,7 +14,8 @@
  * a position, and removes the waiter as CANCEL does (with SUPERSEDED), or ends a grant that is neither
  * immune nor ended as a release does.
  *
- * A waiter that is suspended, or dropped with its origin, leaves a record with its position. */
+ * A waiter that is suspended, or dropped with its origin, leaves a record with its position. So does
+ * an ACQUIRE that inherits a position and gets BUSY. */
 #ifndef LQ_CLAIMS_H
 #define LQ_CLAIMS_H
 
@@ -45,6 +46,9 @@ struct lq_grant *lq_claims_supersede(struct lq_apply *apply, struct lq_lock *loc
 
 /* Applies an ABANDON command. */
 void lq_claims_abandon(struct lq_apply *apply);
+
+/* Records the attempt of the current command, with the position `arrival` or 0 for none. */
+void lq_claims_record_attempt(const struct lq_apply *apply, uint64_t arrival);
 
 /* Records the position of a waiter that is about to leave its queue, if it has a claim. */
 void lq_claims_keep_position(struct lq_table *table, const struct lq_waiter *waiter);

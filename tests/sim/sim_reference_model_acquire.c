@@ -101,24 +101,26 @@ static void report(struct sim_model *model, const struct sim_model_lock *lock,
                                             .arrival = waiter->arrival});
 }
 
-/* Grants, queues or refuses an acquire that has its position. */
-static void decide(struct sim_model *model, struct sim_model_lock *lock,
+/* Grants, queues or refuses an acquire that has its position. Returns false if it is busy. */
+static bool decide(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_waiter *waiter, const struct lq_command *command,
                    const struct lq_table_limits *limits)
 {
     bool is_first = lock->n_waiters == 0 || waiter->arrival < lock->waiters[0].arrival;
     if (is_first && sim_model_has_room(lock, waiter->limit)) {
-        if (!get_at_once(model, lock, waiter, command->key_len, limits)) {
-            report(model, lock, waiter, LQ_OUTCOME_BUSY, SIM_FACT_BUSY);
+        if (get_at_once(model, lock, waiter, command->key_len, limits)) {
+            return true;
         }
     } else if (command->wait_ms == 0) {
         report(model, lock, waiter, LQ_OUTCOME_TIMEOUT, SIM_FACT_TIMEOUT);
+        return true;
     } else if (may_wait(model, lock, waiter, limits)) {
         sim_model_queue(model, lock, waiter);
         report(model, lock, waiter, LQ_OUTCOME_QUEUED, SIM_FACT_QUEUED);
-    } else {
-        report(model, lock, waiter, LQ_OUTCOME_BUSY, SIM_FACT_BUSY);
+        return true;
     }
+    report(model, lock, waiter, LQ_OUTCOME_BUSY, SIM_FACT_BUSY);
+    return false;
 }
 
 /* Returns whether `waiter` may take the place of `holder`. A change of name or value must not get
@@ -170,5 +172,7 @@ void sim_model_acquire(struct sim_model *model, struct sim_model_lock *lock,
         sim_model_grant_next(model, lock);
     }
     waiter.arrival = earlier.arrival != 0 ? earlier.arrival : ++model->last_arrival;
-    decide(model, lock, &waiter, command, limits);
+    if (!decide(model, lock, &waiter, command, limits) && earlier.arrival != 0) {
+        sim_model_record(model, lock, &command->claim, earlier.arrival);
+    }
 }

@@ -143,6 +143,23 @@ START_TEST(a_waiter_returns_to_its_position)
 }
 END_TEST
 
+START_TEST(a_busy_attempt_keeps_the_position)
+{
+    rig.stamp.limits.waiters_per_key = 2;
+    lq_table_rig_do(&rig, "A 1 0 5 1 k; T 2 a1 9 1 k; A 1 9 5 2 k; U 2 1; A 1 9 5 3 k");
+    RUNS("T 2 a2 9 1 k; C 1 3; T 2 a3 9 1 k", "2/3 busy; 1/3 cancelled; 2/4 queued");
+    RUNS("R 1 1 k", "1/5 released; 2/4 granted 2");
+}
+END_TEST
+
+START_TEST(a_position_is_used_only_once)
+{
+    lq_table_rig_do(
+        &rig, "A 1 0 5 1 k; T 2 a1 9 1 k; A 1 9 5 2 k; A 1 9 5 3 k; T 2 a2 9 1 k; F 1 k; F 1 k");
+    RUNS("T 2 a3 9 1 k; F 1 k", "2/3 queued; 1/6 released; 1/3 granted 4");
+}
+END_TEST
+
 START_TEST(a_returning_reader_passes_a_later_writer)
 {
     lq_table_rig_do(&rig, "A 1 0 5 1 k; T 2 a1 9 9 k; T 1 b1 9 9 k; A 1 9 5 2 k; U 2 1");
@@ -245,6 +262,8 @@ int main(void)
     tcase_add_test(tcase, a_replacement_cannot_exceed_a_limit);
     tcase_add_test(tcase, claims_count_toward_the_state_size);
     tcase_add_loop_test(tcase, a_waiter_returns_to_its_position, 0, 3);
+    tcase_add_test(tcase, a_busy_attempt_keeps_the_position);
+    tcase_add_test(tcase, a_position_is_used_only_once);
     tcase_add_test(tcase, a_returning_reader_passes_a_later_writer);
     tcase_add_test(tcase, waiters_from_before_level_4_stay_first);
     tcase_add_test(tcase, a_first_attempt_that_ends_normally_leaves_no_record);
