@@ -229,6 +229,7 @@ static const struct field release_fields[] = {
 static const struct field abandon_fields[] = {{"key", read_key, true},
                                               {"claim", read_claim, true},
                                               {"attempt", read_attempt, false},
+                                              {"name", read_name, false},
                                               {NULL, NULL, false}};
 
 /* `error` has the position after the second occurrence of the name. */

@@ -73,10 +73,11 @@ class Attempts(HttpCase):
     def test_the_history_explains_the_claim_without_showing_it(self):
         lost = self.c.hold("k", claim=self.claim, name="first")
         token = self.c.hold("k", claim=self.claim, attempt=2, name="second")
-        self.c.post("abandon", key="k", claim=self.claim, attempt=2)
+        self.c.post("abandon", key="k", claim=self.claim, attempt=2, name="third")
         history = self.server.see("history", key="k")
         self.assertEqual([(event["event"], event["token"]) for event in history["events"]],
                          [("abandoned", token), ("granted", token), ("superseded", lost), ("granted", lost)])
+        self.assertEqual(history["events"][0]["by"], "127.0.0.1 third")
         self.assertNotIn(self.claim, str(history))
 
 

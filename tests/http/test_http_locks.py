@@ -213,9 +213,11 @@ class Options(HttpCase):
         script = (locks + plain + reads).replace("7314", str(http_address(self.server)[1]))
         done = subprocess.run(["bash", "-ec", script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60)
         self.assertEqual((done.returncode, done.stdout.count('{"token":"'), done.stdout.count('"holder":null')), (0, 4, 2), done)
-        # The key is held, so that the example must end its loop without a token.
-        token = self.http().hold("job")
-        script = claims.replace("7314", str(http_address(self.server)[1])).replace("10000", "10") + 'echo "token=$token"'
+        # The first attempt goes to a node that is down. The key is held in the first run, and free in the second.
+        token, down = self.http().hold("job"), self.enterContext(socket.socket())
+        down.bind(("127.0.0.1", 0))
+        nodes = "%s:%d %s:%d" % (*http_address(self.server), *down.getsockname())
+        script = claims.replace("127.0.0.1:7314", nodes).replace("10000", "10") + 'echo "token=$token"'
         for wanted in (r"^token=\n$", r"^token=\d+\n$"):
             done = subprocess.run(["bash", "-c", script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60)
             self.assertRegex(done.stdout, wanted, done)
