@@ -39,12 +39,12 @@ public final class FakeServer implements AutoCloseable {
     public enum Fault {
         /** The acquire throws ServerBusyException. */
         BUSY,
-        /**
-         * The connection breaks before the acquire is executed. A waiting call continues with another attempt, and any other throws
-         * UnknownOutcomeException.
-         */
+        /** The connection breaks, and the call throws UnknownOutcomeException, even if it waits. The lock is not granted. */
         UNKNOWN,
-        /** Like {@link #UNKNOWN}, but the acquire is executed and its response is lost. The client takes over or abandons the grant. */
+        /**
+         * The acquire is executed, and its connection breaks in place of the response. As with a real server, a waiting call continues with
+         * another attempt. Any other throws UnknownOutcomeException, and the client abandons its attempt.
+         */
         LOST_RESPONSE
     }
 

@@ -2,8 +2,10 @@ package loquet.testing;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import loquet.internal.wire.Protocol;
 
@@ -14,6 +16,8 @@ final class Service {
     final List<Session> sessions = new ArrayList<>();
     /** The outcomes of the next acquires. */
     final Queue<FakeServer.Fault> faults = new ArrayDeque<>();
+    /** The claims whose calls must end unknown. Their later attempts are refused as busy, which ends a call at once. */
+    final Set<Claims.Id> failing = new HashSet<>();
     final long instance = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
     final long maxLeaseMs;
     long revision = 1;

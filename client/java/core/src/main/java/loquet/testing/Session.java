@@ -108,7 +108,8 @@ final class Session {
             case 'A' -> acquire(request, id, request.field(0) * 1000, request.field(1) * 1000, 1);
             case 'S', 'V', 'Q' -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
             case 'Z' -> {
-                service.claims.abandon(new Claims.Id(id.key, request.field(1), request.field(2)), request.field(3));
+                service.failing.remove(claimOf(request));
+                service.claims.abandon(claimOf(request), request.field(3));
                 respond('Z', request);
             }
             case 'R' -> release(request);
@@ -127,10 +128,14 @@ final class Session {
             refuse(request, Protocol.F_RANGE);
             return;
         }
-        FakeServer.Fault fault = service.faults.poll();
+        Claims.Id claim = claimOf(request);
+        FakeServer.Fault fault = service.failing.contains(claim) ? FakeServer.Fault.BUSY : service.faults.poll();
         if (fault == FakeServer.Fault.BUSY) {
             respond('B', request);
         } else if (fault == FakeServer.Fault.UNKNOWN) {
+            if (claim != null) {
+                service.failing.add(claim);
+            }
             close();
         } else {
             if (fault == FakeServer.Fault.LOST_RESPONSE) {
@@ -146,7 +151,7 @@ final class Session {
     private void enter(Frame request, Attempt attempt, long waitMs) {
         Id id = idOf(request);
         if (request.op() == 'Q') {
-            attempt.claim = new Claims.Id(id.key, request.field(4), request.field(5));
+            attempt.claim = claimOf(request);
             attempt.number = request.field(6);
             attempt.onSuperseded = () -> {
                 waits.remove(id);
@@ -238,6 +243,15 @@ final class Session {
             case 'Z' -> request.field(0);
             default -> request.lastField();
         }, request.key());
+    }
+
+    /** Returns null if the request has no claim. */
+    private static Claims.Id claimOf(Frame request) {
+        return switch (request.op()) {
+            case 'Q' -> new Claims.Id(request.key(), request.field(4), request.field(5));
+            case 'Z' -> new Claims.Id(request.key(), request.field(1), request.field(2));
+            default -> null;
+        };
     }
 
     private void respond(char op, Frame request) {

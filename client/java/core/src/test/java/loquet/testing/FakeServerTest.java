@@ -88,6 +88,20 @@ class FakeServerTest {
     }
 
     @Test
+    void eachUnknownFaultEndsOneWaitingCall() throws Exception {
+        server.hold("held");
+        server.failNextAcquire(FakeServer.Fault.UNKNOWN);
+        server.failNextAcquire(FakeServer.Fault.UNKNOWN);
+        server.failNextAcquire(FakeServer.Fault.BUSY);
+        assertThrows(UnknownOutcomeException.class, () -> client.lock("job", PATIENT));
+        assertThrows(UnknownOutcomeException.class, () -> client.lock("held", PATIENT));
+        assertThrows(ServerBusyException.class, () -> client.lock("job", PATIENT));
+        assertEquals(List.of(), server.holders("job"));
+        assertEquals(0, server.waiters("held"));
+        client.lock("job", PATIENT);
+    }
+
+    @Test
     void aGrantWhoseResponseIsLostIsAbandoned() throws Exception {
         long before = client.lock("other").token();
         server.failNextAcquire(FakeServer.Fault.LOST_RESPONSE);
