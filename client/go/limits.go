@@ -80,7 +80,7 @@ const (
 	minBackoff      = 20 * time.Millisecond  // initial backoff; short enough to reconnect within a one-second lease
 	maxBackoff      = time.Second
 	tlsBackoff      = time.Second            // backoff after a certificate was rejected
-	reconnectJitter = 250 * time.Millisecond // waiters spread their TLS handshakes over this time after a server fails
+	reconnectJitter = 250 * time.Millisecond // waiters without a claim spread their TLS handshakes over this time after a failure
 	lookupGap       = time.Second            // minimum interval between DNS lookups of a host name
 )
 

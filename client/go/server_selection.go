@@ -103,7 +103,8 @@ func (p *pool) reached(s *server) {
 
 // skipServer marks s as not working. If s is the pool's preferred server, the pool moves on to the next server.
 func (p *pool) skipServer(s *server) {
-	if s.works && p.tls != nil {
+	// A claim does not wait, because its unknown attempt may be blocking the key.
+	if s.works && p.tls != nil && p.level < 4 {
 		p.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
 	}
 	if state := p.lookups[s.endpoint]; state != nil && s.works {

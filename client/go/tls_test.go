@@ -139,3 +139,21 @@ func TestTLSSwitch(t *testing.T) {
 	_, err := New(Config{})
 	failsWith(t, err, "LOQUET_TLS must be 1 or 0, not 'ture'", ErrInvalid)
 }
+
+func TestOnlyWaitsWithoutAClaimDelayTheirHandshakes(t *testing.T) {
+	a, endpoint := setUpTLS(t)
+	c := open(t, a.config(endpoint, "web"))
+	ok(t, acquire(t, c, "web/1", WaitForever()).Release())
+	p := c.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.servers[p.at]
+	if p.skipServer(s); !p.waitDialAfter.IsZero() {
+		t.Fatal("the next attempt of a claim is delayed")
+	}
+	p.reached(s)
+	p.setLevel(3)
+	if p.skipServer(s); p.waitDialAfter.IsZero() {
+		t.Fatal("waits below level 4 are not delayed")
+	}
+}
