@@ -254,6 +254,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
     }
     lq_channel_remove(request);
     if (frame->op == LQ_OP_FAILED && is_timeout(request, frame, now_ms)) {
+        request->outcome.maybe_sent = request->sent_before; /* as after any FAILED frame */
         frame = &timeout;
     } else if (frame->op == LQ_OP_FAILED && !is_busy(request, frame)) {
         handle_failed(core, channel, request, frame->code, now_ms);
