@@ -2,10 +2,10 @@
  * its batch, checksums, batch headers, and each segment's header and seal (trailer). A segment
  * header or seal occupies exactly one sector, so it is written atomically. */
 #include "lq_check.h"
+#include "lq_journal_hash.h"
 #include "lq_journal_impl.h"
 
 #include <string.h>
-#include <xxhash.h>
 
 #define BATCH_MAGIC  UINT32_C(0x4C514A62)         /* "LQJb" */
 #define HEADER_MAGIC UINT64_C(0x4C6F717565744A0A) /* "LoquetJ\n" */
