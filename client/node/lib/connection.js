@@ -487,7 +487,8 @@ class Connection {
     const [{ frame, request }] = same.splice(index, 1);
     if (same.length === 0) this.#unanswered.delete(response.id);
     this.awaited.delete(request);
-    if (response.op === 'F' && frame.op === 'Q' && response.reason === failures.SILENT_WAITER && now() >= request.deadline) {
+    const wasSilent = response.op === 'F' && frame.op === 'Q' && response.reason === failures.SILENT_WAITER;
+    if (wasSilent && now() >= request.deadline) {
       // No time is left for another attempt, and the key was held for as long as this one waited.
       response = { op: 'T', id: response.id, text: response.text };
     }
