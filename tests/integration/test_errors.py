@@ -22,7 +22,7 @@ HEADERS = {
 }
 
 FAULTY = {
-    lqwire.ERROR_UNKNOWN_OP: b"Z",
+    lqwire.ERROR_UNKNOWN_OP: b"?",
     lqwire.ERROR_EMPTY_KEY: b"A\x00\x1e" + NUMBER + b"\n",
     lqwire.ERROR_KEY_TOO_LONG: b"A\x00\x1e" + NUMBER + b"x" * 1025,
     lqwire.ERROR_KEY_NOT_UTF8: b"A\x00\x1e" + NUMBER + b"\xff\n",

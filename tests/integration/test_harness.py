@@ -71,7 +71,7 @@ class Parser(unittest.TestCase):
 
     def test_refuses_what_is_no_answer(self):
         for data in (
-            b"Z",
+            b"?",
             b"C\x00",
             b"\n",
             b"T" + bytes(8) + b"\n",
