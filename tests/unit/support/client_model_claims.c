@@ -2,6 +2,7 @@
  * client uses them (client rules 24 to 27). The servers never lose a record, so each call has at most
  * one waiter or grant. */
 #include "client_invariants.h"
+#include "lq_check.h"
 
 static struct call *call_of_claim(const struct lq_claim *claim)
 {
@@ -15,6 +16,14 @@ static struct call *call_of_claim(const struct lq_claim *claim)
 }
 
 /* ---- The servers. */
+
+static struct call *call_of_frame(const struct lq_frame *frame)
+{
+    struct call *call = call_of_claim(&frame->claim);
+
+    LQ_CHECK(call != NULL); /* checked when the client sent the frame */
+    return call;
+}
 
 static void fail_waiter(struct call *call, uint8_t reason)
 {
@@ -37,7 +46,7 @@ static void end_earlier(struct call *call, const struct lq_claim *claim)
 
 void execute_claim(int index, const struct lq_frame *frame)
 {
-    struct call *call = call_of_claim(&frame->claim);
+    struct call *call = call_of_frame(frame);
 
     if (frame->claim.attempt > call->recorded) {
         end_earlier(call, &frame->claim);
@@ -54,7 +63,7 @@ void serve_claim(int index, const struct lq_frame *frame)
         return;
     }
     if (chance(25)) { /* a proxy has sent a copy on another connection, and dropped the response */
-        call_of_claim(&frame->claim)->was_copied = true;
+        call_of_frame(frame)->was_copied = true;
         execute_claim(NO_CONN, frame);
     }
     execute_claim(index, frame);
@@ -62,7 +71,7 @@ void serve_claim(int index, const struct lq_frame *frame)
 
 void serve_abandon(struct conn *conn, const struct lq_frame *frame)
 {
-    struct call *call = call_of_claim(&frame->claim);
+    struct call *call = call_of_frame(frame);
 
     end_earlier(call, &frame->claim);
     call->abandon_seen = true;
