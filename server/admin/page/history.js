@@ -17,7 +17,7 @@ const KINDS = {
   forced: ["Force-released", "bad"],
   late_renewal: ["Late renewal", "warn", "Rejected: the token did not hold the lock."],
   cancelled: ["Stopped waiting", ""],
-  dropped: ["Dropped", "", "The waiter's node went away."],
+  dropped: ["Dropped", "", "The waiter's node went away. With a claim, it keeps its place if it returns."],
   superseded: ["Superseded", "", "The client never received this grant. Its retry replaced it.", "A retry took this place in the queue."],
   abandoned: ["Abandoned", "", "The client never received this grant, and gave it up.", "The client gave up the wait."],
   suspended: ["Suspended", "", "The waiter was disconnected or silent. It keeps its place if it returns."],
