@@ -261,7 +261,7 @@ stop_nodes() {
         need_node "$node"
         if pid=$(pid_of "$node"); then
             kill -"$signal" "$pid"
-            [ "$signal" != TERM ] || kill -CONT "$pid"
+            [ "$signal" != TERM ] || kill -CONT "$pid" 2>/dev/null || true # it may already have exited
         fi
     done
     for node; do
