@@ -402,7 +402,7 @@ END_TEST
 START_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4)
 {
 #define CLAIM       "0123456789abcdef\0\0\0\2"
-#define BYTES(text) text, sizeof text - 1
+#define BYTES(text) (text), sizeof(text) - 1
     static const struct {
         uint8_t type;
         const char *bytes;
