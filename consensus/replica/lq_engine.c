@@ -32,7 +32,7 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
     engine->log = log;
     (void)snprintf(address, sizeof address, "%u", options->node);
     LQ_CHECK(raft_init(&engine->raft, NULL, NULL, options->node, address) == 0);
-    engine->raft.tracer = NULL;
+    lq_libraft_disable_tracing(&engine->raft);
     raft_seed(&engine->raft, options->seed);
     raft_set_pre_vote(&engine->raft, true);
     raft_set_election_timeout(&engine->raft, options->election_ms);
@@ -81,15 +81,16 @@ void lq_engine_configuration(const struct lq_members *members,
 
 static void refresh_members(struct lq_engine *engine)
 {
-    const struct raft_configuration *from = &engine->raft.configuration;
-    if (engine->members_from == from->servers &&
-        engine->members_uncommitted == engine->raft.configuration_uncommitted_index &&
-        engine->members_committed == engine->raft.configuration_committed_index) {
+    const struct raft_configuration *from = lq_libraft_configuration(&engine->raft);
+    uint64_t uncommitted = lq_libraft_uncommitted_configuration_index(&engine->raft);
+    uint64_t committed = lq_libraft_committed_configuration_index(&engine->raft);
+    if (engine->members_from == from->servers && engine->members_uncommitted == uncommitted &&
+        engine->members_committed == committed) {
         return;
     }
     engine->members_from = from->servers;
-    engine->members_uncommitted = engine->raft.configuration_uncommitted_index;
-    engine->members_committed = engine->raft.configuration_committed_index;
+    engine->members_uncommitted = uncommitted;
+    engine->members_committed = committed;
     engine->members.n = 0;
     for (unsigned i = 0; i < from->n; i++) {
         LQ_CHECK(lq_members_add(&engine->members, (uint32_t)from->servers[i].id,
@@ -105,9 +106,8 @@ bool lq_engine_is_sole_voter(const struct lq_engine *engine)
 
 void lq_engine_raise_term(struct lq_engine *engine)
 {
-    engine->raft.current_term++;
-    engine->raft.voted_for = engine->options.node;
-    engine->callbacks.on_term(engine->callbacks.context, engine->raft.current_term,
+    lq_libraft_raise_term(&engine->raft);
+    engine->callbacks.on_term(engine->callbacks.context, raft_current_term(&engine->raft),
                               engine->options.node);
 }
 
@@ -246,7 +246,7 @@ void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms)
 
 static bool is_overdue_follower(const struct lq_engine *engine)
 {
-    return engine->raft.state != RAFT_LEADER &&
+    return !lq_libraft_is_leader(&engine->raft) &&
            raft_timeout(&engine->raft) <= engine->now_ms + engine->skipped_ms;
 }
 
@@ -256,14 +256,14 @@ static bool is_overdue_follower(const struct lq_engine *engine)
  * randomized election timeout expired. */
 static uint64_t silence_ms(const struct lq_engine *engine)
 {
-    return engine->raft.election_timer_start + engine->options.election_ms;
+    return lq_libraft_election_timer_start_ms(&engine->raft) + engine->options.election_ms;
 }
 
 static void forget_silent_leader(struct lq_engine *engine)
 {
-    if (engine->raft.state == RAFT_FOLLOWER && engine->raft.follower_state.current_leader.id != 0 &&
+    if (lq_libraft_followed(&engine->raft) != 0 &&
         silence_ms(engine) <= engine->now_ms + engine->skipped_ms) {
-        lq_engine_forget_leader(engine, (uint32_t)engine->raft.follower_state.current_leader.id);
+        lq_libraft_forget_leader(&engine->raft);
     }
 }
 
@@ -273,9 +273,8 @@ static void forget_silent_leader(struct lq_engine *engine)
  * leader. */
 static void back_to_pre_vote(struct lq_engine *engine)
 {
-    if (engine->raft.state == RAFT_CANDIDATE) {
-        engine->raft.candidate_state.in_pre_vote = true;
-        engine->raft.candidate_state.disrupt_leader = false;
+    if (lq_libraft_is_candidate(&engine->raft)) {
+        lq_libraft_return_to_pre_vote(&engine->raft);
     }
 }
 
@@ -286,7 +285,7 @@ void lq_engine_tick(struct lq_engine *engine)
         return;
     }
     forget_silent_leader(engine);
-    if (engine->raft.state == RAFT_LEADER) {
+    if (lq_libraft_is_leader(&engine->raft)) {
         lq_engine_announce_commit(engine);
         if (engine->now_ms < engine->last_beat_ms + engine->options.heartbeat_ms) {
             return;
@@ -295,7 +294,7 @@ void lq_engine_tick(struct lq_engine *engine)
         engine->is_heartbeat = true;
     } else if (!is_overdue_follower(engine)) {
         return;
-    } else if (lq_engine_is_sole_voter(engine) && engine->raft.state == RAFT_FOLLOWER) {
+    } else if (lq_engine_is_sole_voter(engine) && lq_libraft_is_follower(&engine->raft)) {
         lq_engine_raise_term(engine);
     }
     back_to_pre_vote(engine);
@@ -309,14 +308,13 @@ uint64_t lq_engine_deadline(const struct lq_engine *engine)
     if (!engine->is_started || engine->fault != NULL) {
         return UINT64_MAX;
     }
-    if (engine->raft.state == RAFT_LEADER) {
+    if (lq_libraft_is_leader(&engine->raft)) {
         uint64_t beat_ms = engine->last_beat_ms + engine->options.heartbeat_ms;
         return engine->announce_ms != 0 && engine->announce_ms < beat_ms ? engine->announce_ms
                                                                          : beat_ms;
     }
     raft_ms = raft_timeout(&engine->raft);
-    if (engine->raft.state == RAFT_FOLLOWER && engine->raft.follower_state.current_leader.id != 0 &&
-        silence_ms(engine) < raft_ms) {
+    if (lq_libraft_followed(&engine->raft) != 0 && silence_ms(engine) < raft_ms) {
         raft_ms = silence_ms(engine);
     }
     return raft_ms > engine->skipped_ms ? raft_ms - engine->skipped_ms : 0;
@@ -325,11 +323,11 @@ uint64_t lq_engine_deadline(const struct lq_engine *engine)
 void lq_engine_stored(struct lq_engine *engine, uint64_t index)
 {
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES, .persisted_entries.index = index};
-    if (engine->fault != NULL || engine->raft.snapshot.installing ||
-        index <= engine->raft.last_stored) {
+    if (engine->fault != NULL || lq_libraft_is_installing(&engine->raft) ||
+        index <= lq_libraft_last_stored(&engine->raft)) {
         return;
     }
-    LQ_CHECK(engine->raft.state != RAFT_CANDIDATE);
+    LQ_CHECK(!lq_libraft_is_candidate(&engine->raft));
     LQ_CHECK(lq_raftlog_term_of(engine->log, index) != 0);
     (void)lq_engine_step(engine, &event, false);
 }
@@ -346,7 +344,7 @@ bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const u
     struct raft_event event = {.type = RAFT_SUBMIT, .submit = {.entries = &entry, .n = 1}};
     bool is_accepted;
     LQ_CHECK(len > 0);
-    if (engine->raft.state != RAFT_LEADER || raft_transferee(&engine->raft) != 0) {
+    if (!lq_libraft_is_leader(&engine->raft) || raft_transferee(&engine->raft) != 0) {
         return false;
     }
     engine->borrowed = base;

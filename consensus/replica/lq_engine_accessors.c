@@ -24,14 +24,10 @@ enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, 
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine)
 {
-    switch (engine->raft.state) {
-    case RAFT_LEADER:
+    if (lq_libraft_is_leader(&engine->raft)) {
         return LQ_ENGINE_LEADER;
-    case RAFT_CANDIDATE:
-        return LQ_ENGINE_CANDIDATE;
-    default:
-        return LQ_ENGINE_FOLLOWER;
     }
+    return lq_libraft_is_candidate(&engine->raft) ? LQ_ENGINE_CANDIDATE : LQ_ENGINE_FOLLOWER;
 }
 
 uint64_t lq_engine_term(const struct lq_engine *engine)
@@ -41,14 +37,8 @@ uint64_t lq_engine_term(const struct lq_engine *engine)
 
 uint32_t lq_engine_leader(const struct lq_engine *engine)
 {
-    switch (engine->raft.state) {
-    case RAFT_LEADER:
-        return engine->options.node;
-    case RAFT_FOLLOWER:
-        return (uint32_t)engine->raft.follower_state.current_leader.id;
-    default:
-        return 0;
-    }
+    return lq_libraft_is_leader(&engine->raft) ? engine->options.node
+                                               : lq_libraft_followed(&engine->raft);
 }
 
 uint64_t lq_engine_commit(const struct lq_engine *engine)
@@ -64,18 +54,19 @@ uint64_t lq_engine_match(const struct lq_engine *engine, uint32_t node)
 
 uint64_t lq_engine_last_stored(const struct lq_engine *engine)
 {
-    return engine->raft.last_stored;
+    return lq_libraft_last_stored(&engine->raft);
 }
 
 bool lq_engine_is_installing(const struct lq_engine *engine)
 {
-    return engine->raft.snapshot.installing;
+    return lq_libraft_is_installing(&engine->raft);
 }
 
 bool lq_engine_can_change(const struct lq_engine *engine)
 {
-    return engine->raft.state == RAFT_LEADER && engine->raft.configuration_uncommitted_index == 0 &&
-           engine->raft.leader_state.promotee_id == 0 && raft_transferee(&engine->raft) == 0;
+    return lq_libraft_is_leader(&engine->raft) &&
+           lq_libraft_uncommitted_configuration_index(&engine->raft) == 0 &&
+           !lq_libraft_is_promoting(&engine->raft) && raft_transferee(&engine->raft) == 0;
 }
 
 bool lq_engine_is_transferring(const struct lq_engine *engine)
@@ -108,7 +99,7 @@ const struct lq_members *lq_engine_members(const struct lq_engine *engine)
 
 bool lq_engine_are_members_committed(const struct lq_engine *engine)
 {
-    return engine->raft.configuration_uncommitted_index == 0;
+    return lq_libraft_uncommitted_configuration_index(&engine->raft) == 0;
 }
 
 const char *lq_engine_fault(const struct lq_engine *engine)
@@ -120,44 +111,40 @@ const char *lq_engine_fault(const struct lq_engine *engine)
 
 void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader)
 {
-    struct raft *raft = &engine->raft;
-    if (raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id == dead_leader) {
-        raft_free(raft->follower_state.current_leader.address);
-        raft->follower_state.current_leader.address = NULL;
-        raft->follower_state.current_leader.id = 0;
+    if (dead_leader != 0 && lq_libraft_followed(&engine->raft) == dead_leader) {
+        lq_libraft_forget_leader(&engine->raft);
     }
 }
 
 bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_leader)
 {
-    const struct raft *raft = &engine->raft;
+    uint32_t leader = lq_libraft_followed(&engine->raft);
+    uint64_t vote = raft_voted_for(&engine->raft);
     if (engine->fault != NULL || !lq_members_is_voter(&engine->members, engine->options.node)) {
         return false;
     }
-    if (raft->state == RAFT_CANDIDATE) {
-        return raft->candidate_state.in_pre_vote;
+    if (lq_libraft_is_candidate(&engine->raft)) {
+        return lq_libraft_is_pre_voting(&engine->raft);
     }
-    if (raft->state == RAFT_LEADER) {
+    if (lq_libraft_is_leader(&engine->raft)) {
         return false;
     }
     /* If this node has voted for anyone but itself or the dead leader, then an election is already
      * in progress. */
-    return (raft->follower_state.current_leader.id == 0 ||
-            raft->follower_state.current_leader.id == dead_leader) &&
-           (raft->voted_for == 0 || raft->voted_for == dead_leader ||
-            raft->voted_for == engine->options.node);
+    return (leader == 0 || leader == dead_leader) &&
+           (vote == 0 || vote == dead_leader || vote == engine->options.node);
 }
 
 bool lq_engine_skip_timeout(struct lq_engine *engine)
 {
     uint64_t raft_now = engine->now_ms + engine->skipped_ms;
     struct raft_event event = {.type = RAFT_TIMEOUT};
-    if (engine->fault != NULL || engine->raft.state == RAFT_LEADER ||
-        engine->raft.snapshot.installing ||
-        engine->raft.last_stored < lq_raftlog_last(engine->log).index) {
+    if (engine->fault != NULL || lq_libraft_is_leader(&engine->raft) ||
+        lq_libraft_is_installing(&engine->raft) ||
+        lq_libraft_last_stored(&engine->raft) < lq_raftlog_last(engine->log).index) {
         return false;
     }
-    if (lq_engine_is_sole_voter(engine) && engine->raft.state == RAFT_FOLLOWER) {
+    if (lq_engine_is_sole_voter(engine) && lq_libraft_is_follower(&engine->raft)) {
         lq_engine_raise_term(engine);
     }
     if (raft_timeout(&engine->raft) > raft_now) {

@@ -3,6 +3,7 @@
 #define LQ_ENGINE_IMPL_H
 
 #include "lq_engine.h"
+#include "lq_libraft_fields.h"
 
 #include <raft.h>
 

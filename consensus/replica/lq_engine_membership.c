@@ -23,8 +23,8 @@ void lq_engine_snapshot_taken(struct lq_engine *engine, struct lq_raftlog_point 
                               uint64_t members_index)
 {
     struct raft_event event = {.type = RAFT_SNAPSHOT};
-    if (engine->fault != NULL || engine->raft.snapshot.installing ||
-        point.index <= engine->raft.trail.snapshot.index) {
+    if (engine->fault != NULL || lq_libraft_is_installing(&engine->raft) ||
+        point.index <= lq_libraft_snapshot(&engine->raft).index) {
         return;
     }
     LQ_CHECK(keep_from <= point.index &&
@@ -54,9 +54,8 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
     struct raft_message message = {
         .type = RAFT_INSTALL_SNAPSHOT, .server_id = from, .server_address = any_address};
     struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = &message};
-    if (engine->fault != NULL || engine->raft.state != RAFT_FOLLOWER ||
-        engine->raft.follower_state.current_leader.id != from || engine->raft.snapshot.installing ||
-        point.index <= engine->commit) {
+    if (engine->fault != NULL || from == 0 || lq_libraft_followed(&engine->raft) != from ||
+        lq_libraft_is_installing(&engine->raft) || point.index <= engine->commit) {
         return false;
     }
     message.install_snapshot.term = raft_current_term(&engine->raft);
@@ -66,7 +65,7 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
     lq_engine_configuration(members, &message.install_snapshot.conf);
     message.install_snapshot.data.base = raft_malloc(1);
     (void)lq_engine_step(engine, &event, false);
-    if (!engine->raft.snapshot.installing) {
+    if (!lq_libraft_is_installing(&engine->raft)) {
         return false; /* libraft has freed the buffers in the message */
     }
     raft_free(message.install_snapshot.data.base);
@@ -76,7 +75,7 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
 void lq_engine_installed(struct lq_engine *engine)
 {
     struct raft_event event = {.type = RAFT_PERSISTED_SNAPSHOT};
-    LQ_CHECK(engine->raft.snapshot.installing);
+    LQ_CHECK(lq_libraft_is_installing(&engine->raft));
     event.persisted_snapshot.metadata = engine->installing;
     event.persisted_snapshot.last = true;
     engine->installing = (struct raft_snapshot_metadata){0};
@@ -87,8 +86,8 @@ void lq_engine_catch_up(struct lq_engine *engine, uint32_t node)
 {
     struct raft_event event = {.type = RAFT_CATCH_UP, .catch_up.server_id = node};
     const struct lq_member *member = lq_members_find(&engine->members, node);
-    if (engine->raft.state == RAFT_LEADER && member != NULL && member->role != LQ_ROLE_VOTER &&
-        engine->raft.leader_state.promotee_id == 0 &&
+    if (lq_libraft_is_leader(&engine->raft) && member != NULL && member->role != LQ_ROLE_VOTER &&
+        !lq_libraft_is_promoting(&engine->raft) &&
         lq_engine_catch_up_state(engine, node) != LQ_CATCH_UP_RUNNING) {
         (void)lq_engine_step(engine, &event, false);
     }
@@ -97,7 +96,7 @@ void lq_engine_catch_up(struct lq_engine *engine, uint32_t node)
 bool lq_engine_transfer(struct lq_engine *engine, uint32_t node)
 {
     struct raft_event event = {.type = RAFT_TRANSFER, .transfer.server_id = node};
-    if (engine->raft.state != RAFT_LEADER || !lq_members_is_voter(&engine->members, node) ||
+    if (!lq_libraft_is_leader(&engine->raft) || !lq_members_is_voter(&engine->members, node) ||
         node == engine->options.node || raft_transferee(&engine->raft) != 0 ||
         lq_engine_match(engine, node) != lq_raftlog_last(engine->log).index) {
         return false;

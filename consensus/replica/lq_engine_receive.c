@@ -95,11 +95,11 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
  * leader starts a change only after the previous change is committed. */
 static void commit_pending_members(struct lq_engine *engine, uint64_t index)
 {
-    uint64_t pending = engine->raft.configuration_uncommitted_index;
+    uint64_t pending = lq_libraft_uncommitted_configuration_index(&engine->raft);
     const struct lq_raftlog_entry *entry = lq_raftlog_at(engine->log, pending);
     struct lq_members members;
-    bool is_agreed =
-        engine->raft.state == RAFT_FOLLOWER && engine->raft.follower_state.match + 1 >= index;
+    bool is_agreed = lq_libraft_is_follower(&engine->raft) &&
+                     lq_libraft_follower_match(&engine->raft) + 1 >= index;
     if (pending != 0 && pending < index && is_agreed && entry != NULL &&
         lq_members_decode(&members, entry->bytes, entry->len)) {
         lq_engine_configured(engine, pending, &members);
@@ -118,7 +118,7 @@ static void feed_entries(struct lq_engine *engine, uint32_t node, const struct l
         }
         feed_range(engine, node, message, batch, from, i);
         from = i;
-        if (engine->raft.state != RAFT_FOLLOWER || engine->raft.snapshot.installing) {
+        if (!lq_libraft_is_follower(&engine->raft) || lq_libraft_is_installing(&engine->raft)) {
             return;
         }
         commit_pending_members(engine, message->prev_index + 1 + i);
@@ -133,7 +133,7 @@ static void feed_entries(struct lq_engine *engine, uint32_t node, const struct l
 static void feed_after_snapshot(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message, const struct batch *batch)
 {
-    uint64_t snapshot = engine->raft.trail.snapshot.index;
+    uint64_t snapshot = lq_libraft_snapshot(&engine->raft).index;
     uint64_t n_old = snapshot > message->prev_index ? snapshot - message->prev_index : 0;
     struct lq_message nothing_new = *message;
     if (n_old <= batch->count) {
@@ -141,7 +141,7 @@ static void feed_after_snapshot(struct lq_engine *engine, uint32_t node,
         return;
     }
     nothing_new.prev_index = snapshot;
-    nothing_new.prev_term = engine->raft.trail.snapshot.term;
+    nothing_new.prev_term = lq_libraft_snapshot(&engine->raft).term;
     feed_range(engine, node, &nothing_new, batch, 0, 0);
 }
 
@@ -152,7 +152,8 @@ static void receive_append(struct lq_engine *engine, uint32_t node,
     bool is_from_start = message->prev_index == 0;
     if (message->term == 0 || is_from_start != (message->prev_term == 0) ||
         message->prev_term > message->term || message->prev_index > NUMBER_MAX ||
-        (message->term == engine->raft.current_term && engine->raft.state == RAFT_LEADER)) {
+        (message->term == raft_current_term(&engine->raft) &&
+         lq_libraft_is_leader(&engine->raft))) {
         return; /* the message is malformed, or claims a term in which this node is the leader */
     }
     batch.entries = lq_calloc(message->count + 1, sizeof *batch.entries);
@@ -171,12 +172,12 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
 {
     struct raft_message result = {.type = RAFT_APPEND_ENTRIES_RESULT};
     uint64_t match = lq_engine_match(engine, node);
-    if (engine->raft.state != RAFT_LEADER) {
+    if (!lq_libraft_is_leader(&engine->raft)) {
         return;
     }
     /* Ignore a stale rejection, because libraft assumes that a peer never loses acknowledged
      * entries. */
-    if (message->term == engine->raft.current_term && message->rejected > 0 &&
+    if (message->term == raft_current_term(&engine->raft) && message->rejected > 0 &&
         (message->rejected <= match || message->last_index < match ||
          message->last_index >= message->rejected)) {
         return;
@@ -198,18 +199,6 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
 
 /* ---- RequestVote. */
 
-/* Returns this node's record in libraft's configuration, or NULL. */
-static struct raft_server *own_server(struct lq_engine *engine)
-{
-    struct raft_configuration *configuration = &engine->raft.configuration;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        if (configuration->servers[i].id == engine->options.node) {
-            return &configuration->servers[i];
-        }
-    }
-    return NULL;
-}
-
 /* Handles a RequestVote. A standby (non-voting member) must vote too. It may have been promoted to
  * voter by an entry that it has not received yet, and committing that entry may require its vote.
  * An unneeded vote is harmless, because the candidate knows whose votes count.
@@ -219,8 +208,7 @@ static struct raft_server *own_server(struct lq_engine *engine)
 static void receive_vote(struct lq_engine *engine, uint32_t node, const struct lq_message *message)
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
-    struct raft_server *own = own_server(engine);
-    int role = own == NULL ? RAFT_VOTER : own->role;
+    int role = lq_libraft_swap_own_role(&engine->raft, RAFT_VOTER);
     vote.request_vote.version = VOTE_VERSION;
     vote.request_vote.term = message->term;
     vote.request_vote.candidate_id = node;
@@ -228,29 +216,24 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     vote.request_vote.last_log_term = message->last_term;
     vote.request_vote.pre_vote = message->is_pre_vote;
     vote.request_vote.disrupt_leader = message->is_disrupting;
-    if (own != NULL) {
-        own->role = RAFT_VOTER;
-    }
     feed(engine, &vote, node);
-    if (own != NULL) {
-        own->role = role;
-        /* `engine->members` may have been copied with the temporary role, so force a new copy */
-        engine->members_from = NULL;
-    }
+    (void)lq_libraft_swap_own_role(&engine->raft, role);
+    /* `engine->members` may have been copied with the temporary role, so force a new copy */
+    engine->members_from = NULL;
 }
 
 /* Handles a RequestVote response. Two kinds of response are dropped:
  * - Any response that arrives while this node is not a candidate. libraft reads
- *   `raft.candidate_state` without first checking the node's role, and in other roles that memory
+ *   its candidate state without first checking the node's role, and in other roles that memory
  *   holds unrelated data.
  * - A granted pre-vote whose term is not the current term plus one. */
 static void receive_vote_result(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message)
 {
     struct raft_message result = {.type = RAFT_REQUEST_VOTE_RESULT};
-    if (engine->raft.state != RAFT_CANDIDATE ||
-        (engine->raft.candidate_state.in_pre_vote && message->is_granted &&
-         message->term != engine->raft.current_term + 1)) {
+    if (!lq_libraft_is_candidate(&engine->raft) ||
+        (lq_libraft_is_pre_voting(&engine->raft) && message->is_granted &&
+         message->term != raft_current_term(&engine->raft) + 1)) {
         return;
     }
     result.request_vote_result.version = VOTE_RESULT_VERSION;

@@ -185,7 +185,7 @@ static bool lacks_commit(const struct lq_engine *engine, const struct lq_engine_
 void lq_engine_stream(struct lq_engine *engine)
 {
     bool must_announce = false;
-    for (size_t i = 0; i < engine->n_peers && engine->raft.state == RAFT_LEADER; i++) {
+    for (size_t i = 0; i < engine->n_peers && lq_libraft_is_leader(&engine->raft); i++) {
         stream(engine, &engine->peers[i]);
         must_announce = must_announce || lacks_commit(engine, &engine->peers[i]);
     }
@@ -212,7 +212,7 @@ void lq_engine_accepted(struct lq_engine *engine, uint32_t node)
 {
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
     uint64_t match = lq_engine_match(engine, node);
-    if (peer->next == 0 && match > 0 && engine->raft.state == RAFT_LEADER) {
+    if (peer->next == 0 && match > 0 && lq_libraft_is_leader(&engine->raft)) {
         peer->next = (match > peer->probe_end ? match : peer->probe_end) + 1;
         stream(engine, peer);
     }
@@ -271,7 +271,7 @@ static struct lq_message append_result(const struct lq_engine *engine,
 {
     uint64_t last = result->rejected > 0
                         ? smaller(lq_raftlog_last(engine->log).index, result->rejected - 1)
-                        : smaller(result->last_log_index, engine->raft.last_stored);
+                        : smaller(result->last_log_index, lq_libraft_last_stored(&engine->raft));
     return (struct lq_message){.kind = LQ_MESSAGE_APPEND_RESULT,
                                .term = result->term,
                                .rejected = result->rejected,

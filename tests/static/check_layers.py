@@ -9,6 +9,7 @@ usage: check_layers.py BUILD_FOLDER     (of preset release, built)
    Only the replica, consensus/replica, knows raft.
 4. The build itself keeps the layers apart: with a layer's own compile command, no header of a layer that it must
    not see is found, and an include of one does not compile.
+5. Only one file touches the private fields of libraft's `struct raft`.
 """
 
 import collections
@@ -73,6 +74,10 @@ SYMBOL_EXCEPTIONS = {
     "lq_mem.c.o": {"__tls_get_addr"},  # its counters, when it was not optimised across files
 }
 
+LIBRAFT_FIELDS_FILE = "consensus/replica/lq_libraft_fields.c"
+# A field of a `struct raft`, or such a struct under another name than `raft`, which would hide its fields from this check.
+LIBRAFT_FIELD = re.compile(r"(?:\braft|(?<!\w)\([&*][\w>.-]*raft\))(?:\.(?!h\b)|->)\w+|\bstruct raft\b[\s*]+(?!raft\b)\w+")
+
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
 
@@ -122,6 +127,15 @@ def check_includes(tally, headers):
     for name, count in collections.Counter(path.name for layer in SEES if layer != "tests" for path in headers[layer]).items():
         if count > 1:
             tally.add(name, ["exists in several folders, with the same include guard"])
+
+
+def check_libraft_fields(tally):
+    for path in tree.with_suffix(".c", ".h"):
+        found = LIBRAFT_FIELD.findall(tree.read(path))
+        if str(path) == LIBRAFT_FIELDS_FILE:
+            tally.add("libraft's fields", [] if found else [f"{path} seems to use none, so this check is worth nothing"])
+        elif found and tree.layer_of(path) == "replica":
+            tally.add(path, [f"has `{text}`, but only {LIBRAFT_FIELDS_FILE} may touch libraft's fields" for text in found])
 
 
 def archive_symbols(archive, pure):
@@ -209,6 +223,7 @@ def main():
     tally = tree.Tally()
     headers = headers_by_layer()
     check_includes(tally, headers)
+    check_libraft_fields(tally)
     check_symbols(tally, build)
     check_build(tally, build, headers)
     return tally.close()
