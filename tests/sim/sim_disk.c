@@ -295,6 +295,18 @@ static uint64_t draw_latency(struct sim_disk *disk)
     return us;
 }
 
+/* Returns the number of syncs that loquetd needs for a request. */
+static unsigned count_syncs(enum lq_effect_kind kind)
+{
+    if (kind == LQ_EFFECT_SEGMENT) {
+        return 3;
+    }
+    if (kind == LQ_EFFECT_SNAPSHOT_FINISH) {
+        return 2;
+    }
+    return kind == LQ_EFFECT_WRITE || kind == LQ_EFFECT_ALLOCATE || kind == LQ_EFFECT_DELETE;
+}
+
 static void begin(struct sim_io_worker *worker)
 {
     struct sim_disk *disk = worker->disk;
@@ -305,6 +317,8 @@ static void begin(struct sim_io_worker *worker)
     if (disk->stalled_until_us > start_us) {
         start_us = disk->stalled_until_us;
     }
+    start_us +=
+        disk->sync_us * count_syncs(LQ_CONTAINER(worker->ops.next, struct sim_op, in_worker)->kind);
     worker->event = sim_at(world(disk), start_us + draw_latency(disk), on_done, worker);
 }
 
@@ -331,6 +345,12 @@ void sim_disk_stall(struct sim_disk *disk, uint64_t until_us)
         disk->workers[i].event = 0;
         begin(&disk->workers[i]);
     }
+}
+
+void sim_disk_slow(struct sim_disk *disk, uint64_t sync_us)
+{
+    sim_trace(world(disk), "%u   each sync takes %" PRIu64 " ms", disk->node->id, sync_us / SIM_MS);
+    disk->sync_us = sync_us;
 }
 
 static enum sim_io_worker_kind worker_of(enum lq_effect_kind kind)

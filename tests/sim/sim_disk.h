@@ -49,6 +49,7 @@ struct sim_disk {
     size_t n_saved;
     struct sim_io_worker workers[SIM_N_WORKERS];
     uint32_t latency_us; /* typical latency of a write */
+    uint64_t sync_us;    /* what each sync takes in addition, while the disk is slow */
     uint64_t stalled_until_us;
     bool is_full;
     /* Whether writing a snapshot ran out of space: [0] for this node's own snapshot, [1] for one
@@ -66,6 +67,9 @@ void sim_disk_submit(struct sim_disk *disk, const struct lq_effect *effect);
 /* Stalls all requests until `until_us`. A time that is not in the future ends a stall. */
 void sim_disk_stall(struct sim_disk *disk, uint64_t until_us);
 
+/* Makes each sync that begins from now on take `sync_us` longer. 0 makes the disk fast again. */
+void sim_disk_slow(struct sim_disk *disk, uint64_t sync_us);
+
 /* Simulates a crash: requests in progress complete partially, and no completion is reported. Call
  * before freeing the replica, which owns the data being written. */
 void sim_disk_crash(struct sim_disk *disk);
@@ -73,8 +77,8 @@ void sim_disk_crash(struct sim_disk *disk);
 /* Deletes all files. */
 void sim_disk_wipe(struct sim_disk *disk);
 
-/* These functions save a copy of a stopped node's files, replace the files with that copy, and
- * discard the copy. */
+/* These functions save a copy of a node's files, replace a stopped node's files with that copy,
+ * and discard the copy. */
 void sim_disk_save(struct sim_disk *disk);
 void sim_disk_restore(struct sim_disk *disk);
 void sim_disk_drop_saved(struct sim_disk *disk);

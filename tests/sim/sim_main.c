@@ -3,6 +3,7 @@
 #include "sim_main.h"
 
 #include "lq_planted_faults.h"
+#include "sim_progress_run.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -21,6 +22,7 @@
 #define SECONDS_DEFAULT 60
 #define SEEDS_DEFAULT   100
 #define SECONDS_MAX     3600
+#define SYNC_MS_MAX     10000
 #define ALARM_S         10
 
 /* Tuning for the C library's allocator, in bytes. */
@@ -41,8 +43,14 @@ static const char *const usage =
     "  --profile NAME    faults to inject (default: random): none, mix, or one of\n"
     "                   ";
 
+static const char *const usage_scenario =
+    "\n"
+    "  --scenario NAME   check progress in one disk scenario, instead of random faults:\n"
+    "                   ";
+
 static const char *const usage_end =
     "\n"
+    "  --sync-ms N       duration of a slow sync in a scenario (default: random, up to 2000)\n"
     "  --verbose         print the whole timeline during the run\n"
     "  --repeat-check    run each seed twice and verify that the runs are identical\n"
     "  --plant N         enable mutant N of lq_planted_faults.h (needs a LOQUET_PLANTED build)\n"
@@ -53,6 +61,10 @@ static void print_usage(FILE *out)
     (void)fputs(usage, out);
     for (int fault = 0; fault < SIM_N_FAULTS; fault++) {
         (void)fprintf(out, " %s", sim_faults_name((enum sim_fault)fault));
+    }
+    (void)fputs(usage_scenario, out);
+    for (unsigned i = 0; sim_progress_scenario_name(i) != NULL; i++) {
+        (void)fprintf(out, " %s", sim_progress_scenario_name(i));
     }
     (void)fputs(usage_end, out);
 }
@@ -71,6 +83,12 @@ void sim_main_print_replay(const struct sim_arguments *arguments, uint64_t seed)
     }
     if (options->profile != NULL) {
         (void)printf(" --profile %s", options->profile);
+    }
+    if (options->scenario != NULL) {
+        (void)printf(" --scenario %s", options->scenario);
+    }
+    if (options->sync_ms != 0) {
+        (void)printf(" --sync-ms %u", options->sync_ms);
     }
     if (arguments->plant != 0) {
         (void)printf(" --plant %d", arguments->plant);
@@ -203,6 +221,8 @@ enum sim_option {
     OPTION_NODES,
     OPTION_SECONDS,
     OPTION_PROFILE,
+    OPTION_SCENARIO,
+    OPTION_SYNC_MS,
     OPTION_VERBOSE,
     OPTION_REPEAT_CHECK,
     OPTION_PLANT,
@@ -220,6 +240,8 @@ static const struct option names[] = {
     {"nodes", required_argument, NULL, OPTION_NODES},
     {"seconds", required_argument, NULL, OPTION_SECONDS},
     {"profile", required_argument, NULL, OPTION_PROFILE},
+    {"scenario", required_argument, NULL, OPTION_SCENARIO},
+    {"sync-ms", required_argument, NULL, OPTION_SYNC_MS},
     {"verbose", no_argument, NULL, OPTION_VERBOSE},
     {"repeat-check", no_argument, NULL, OPTION_REPEAT_CHECK},
     {"plant", required_argument, NULL, OPTION_PLANT},
@@ -233,6 +255,7 @@ static bool parse_number_option(struct sim_arguments *arguments, int option, con
     uint64_t number = 0;
     uint64_t max = option == OPTION_NODES     ? 7
                    : option == OPTION_SECONDS ? SECONDS_MAX
+                   : option == OPTION_SYNC_MS ? SYNC_MS_MAX
                    : option == OPTION_JOBS    ? 64
                                               : UINT64_MAX;
     if (!read_number(text, max, &number)) {
@@ -249,6 +272,8 @@ static bool parse_number_option(struct sim_arguments *arguments, int option, con
         arguments->jobs = number == 0 ? 1 : (unsigned)number;
     } else if (option == OPTION_NODES) {
         arguments->options.n_nodes = (unsigned)number;
+    } else if (option == OPTION_SYNC_MS) {
+        arguments->options.sync_ms = (unsigned)number;
     } else {
         arguments->options.seconds = (unsigned)number;
     }
@@ -267,6 +292,8 @@ static bool parse_option(struct sim_arguments *arguments, int option, const char
         arguments->is_repeat_check = true;
     } else if (option == OPTION_PROFILE) {
         arguments->options.profile = text;
+    } else if (option == OPTION_SCENARIO) {
+        arguments->options.scenario = text;
     } else if (option == OPTION_PLANT) {
         return read_plant(text, &arguments->plant);
     } else if (option == OPTION_FAILOVER) {

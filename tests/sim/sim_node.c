@@ -260,8 +260,10 @@ void sim_node_resume(struct sim_node *node)
     if (node->is_paused) {
         sim_trace(node->sim, "%u   resumes", node->id);
         node->is_paused = false;
-        sim_checks_node_resumed(sim_checks_of(node->sim), node->id,
-                                sim_now(node->sim) - node->paused_at_us);
+        if (node->sim->checks != NULL) {
+            sim_checks_node_resumed(node->sim->checks, node->id,
+                                    sim_now(node->sim) - node->paused_at_us);
+        }
         sim_node_wake(node);
     }
 }

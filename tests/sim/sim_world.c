@@ -5,6 +5,7 @@
 #include "sim_clients.h"
 #include "sim_conn.h"
 #include "sim_observers.h"
+#include "sim_progress_run.h"
 
 #include <string.h>
 
@@ -176,7 +177,18 @@ static void run_calm(struct sim *sim)
     }
 }
 
-struct sim_result sim_run(const struct sim_options *options)
+struct sim_result sim_finish(struct sim *sim)
+{
+    sim_add_to_hash(sim, lq_rand_next(&sim->rand));
+    sim_add_to_hash(sim, sim->n_events);
+    if (sim->trace.has_failed && !sim->options.is_silent) {
+        sim_trace_print(&sim->trace);
+    }
+    return (struct sim_result){
+        .has_failed = sim->trace.has_failed, .hash = sim->trace.hash, .n_events = sim->n_events};
+}
+
+static struct sim_result run_with_random_faults(const struct sim_options *options)
 {
     struct sim *sim = sim_new(options);
     struct sim_result result;
@@ -196,17 +208,16 @@ struct sim_result sim_run(const struct sim_options *options)
     }
     sim_clients_stop(sim->clients);
     sim_observers_stop(sim->observers);
-    sim_add_to_hash(sim, lq_rand_next(&sim->rand));
-    sim_add_to_hash(sim, sim->n_events);
-    result = (struct sim_result){.has_failed = sim->trace.has_failed,
-                                 .hash = sim->trace.hash,
-                                 .n_events = sim->n_events,
-                                 .n_watched_installs = sim_checks_watched_installs(sim->checks)};
-    if (result.has_failed && !options->is_silent) {
-        sim_trace_print(&sim->trace);
-    }
+    result = sim_finish(sim);
+    result.n_watched_installs = sim_checks_watched_installs(sim->checks);
     sim_checks_free(sim->checks);
     sim->checks = NULL;
     sim_free(sim);
     return result;
+}
+
+struct sim_result sim_run(const struct sim_options *options)
+{
+    const char *scenario = sim_progress_scenario_of(options);
+    return scenario != NULL ? sim_progress_run(options, scenario) : run_with_random_faults(options);
 }

@@ -18,9 +18,11 @@
 struct sim_options {
     bool is_uniform; /* all nodes run the latest release, with identical moderate options */
     uint64_t seed;
-    unsigned n_nodes;    /* 0 picks a random size */
-    unsigned seconds;    /* length of the phase with faults */
-    const char *profile; /* fault profile; NULL picks a random one */
+    unsigned n_nodes;     /* 0 picks a random size */
+    unsigned seconds;     /* length of the phase with faults */
+    const char *profile;  /* fault profile; NULL picks a random one */
+    const char *scenario; /* of a progress run (sim_progress_run.h); NULL lets the seed decide */
+    unsigned sync_ms;     /* duration of a slow sync in a progress run; 0 picks a random one */
     bool is_traced;
     bool is_silent;  /* do not print a failure, because the seed will be rerun */
     bool is_verbose; /* print each trace line immediately */
@@ -66,6 +68,9 @@ struct sim_result sim_run(const struct sim_options *options);
 /* Creates a world and its nodes at time 0, without running it. Free it with sim_free. */
 struct sim *sim_new(const struct sim_options *options);
 void sim_free(struct sim *sim);
+
+/* Returns the result of a run that has ended, and prints the trace of a failure. */
+struct sim_result sim_finish(struct sim *sim);
 
 /* Processes events until time `us`, or until a check fails. */
 void sim_run_until(struct sim *sim, uint64_t us);
