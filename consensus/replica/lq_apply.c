@@ -195,6 +195,7 @@ static void apply_entry(struct lq_replica *replica)
     LQ_CHECK(entry != NULL);
     if (entry->type == LQ_ENTRY_MEMBERS) {
         remember_members(replica);
+        lq_replacement_record_removals(replica, entry->bytes, entry->len);
     }
     replica->applied = index;
     replica->applied_bytes += entry->len;

@@ -84,7 +84,7 @@ void lq_lead_end(struct lq_replica *replica)
     }
     replica->promoting = 0;
     replica->transfer_to = 0;
-    replica->replacing.new_node = replica->replacing.done_new = 0;
+    replica->replacement.new_node = 0;
 }
 
 /* ---- Receiving the batches of commands (segments) that nodes submit. */

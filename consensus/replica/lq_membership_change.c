@@ -64,10 +64,8 @@ static enum lq_change_result change_list(struct lq_replica *replica,
     return submit(replica, members) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
 }
 
-/* Adds `node` to `members` as a standby. Returns false if that is not allowed, for example because
- * an earlier node used this id. */
-static bool add_standby(struct lq_replica *replica, struct lq_members *members, uint32_t node,
-                        const char *address)
+bool lq_change_add_standby(const struct lq_replica *replica, struct lq_members *members,
+                           uint32_t node, const char *address)
 {
     struct lq_origin_state origin;
     return !lq_table_origin(replica->table, node, &origin) &&
@@ -82,7 +80,7 @@ static enum lq_change_result add(struct lq_replica *replica, uint32_t node, cons
         return address != NULL && strcmp(present->address, address) == 0 ? LQ_CHANGE_DONE
                                                                          : LQ_CHANGE_INVALID;
     }
-    if (address == NULL || !add_standby(replica, &members, node, address)) {
+    if (address == NULL || !lq_change_add_standby(replica, &members, node, address)) {
         return LQ_CHANGE_INVALID;
     }
     return change_list(replica, &members);
@@ -136,8 +134,8 @@ static enum lq_change_result demote(struct lq_replica *replica, uint32_t node)
 static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t node)
 {
     struct lq_members members = *lq_engine_members(replica->engine);
-    if (replica->replacing.new_node == node) {
-        replica->replacing.new_node = 0; /* removing the new node cancels the replacement */
+    if (replica->replacement.new_node == node) {
+        replica->replacement.new_node = 0; /* removing the new node cancels the replacement */
     }
     if (!lq_members_remove(&members, node)) {
         return LQ_CHANGE_DONE;
@@ -214,7 +212,9 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
                                         uint32_t node, const char *address)
 {
     if (!replica->lead.is_leading || replica->stop != NULL) {
-        return LQ_CHANGE_NOT_LEADER;
+        return kind == LQ_CHANGE_REMOVE && lq_replica_was_removed(replica, node)
+                   ? LQ_CHANGE_DONE_ELSEWHERE
+                   : LQ_CHANGE_NOT_LEADER;
     }
     if (!replica->lead.is_ready) {
         return LQ_CHANGE_BUSY; /* a new leader must first commit an entry of its own term */
@@ -236,102 +236,11 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
     return LQ_CHANGE_INVALID;
 }
 
-/* Returns whether `node` could be added once `old_node`, which may have the same address, is
- * removed. */
-static bool can_add(struct lq_replica *replica, uint32_t old_node, uint32_t node,
-                    const char *address)
-{
-    struct lq_members members = *lq_engine_members(replica->engine);
-    (void)lq_members_remove(&members, old_node);
-    return add_standby(replica, &members, node, address);
-}
-
-static bool is_replaced(const struct lq_replica *replica, uint32_t old_node, uint32_t new_node)
-{
-    const struct lq_members *members = lq_engine_members(replica->engine);
-    return lq_members_find(members, old_node) == NULL &&
-           (lq_members_is_voter(members, new_node) ||
-            (replica->replacing.done_old == old_node && replica->replacing.done_new == new_node));
-}
-
-enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t old_node,
-                                         uint32_t new_node, const char *address)
-{
-    const struct lq_members *members = lq_engine_members(replica->engine);
-    const struct lq_member *present = lq_members_find(members, new_node);
-    const struct lq_member *old = lq_members_find(members, old_node);
-    struct lq_origin_state origin;
-    if (!replica->lead.is_leading || replica->stop != NULL) {
-        return LQ_CHANGE_NOT_LEADER;
-    }
-    if (old_node == new_node || address == NULL || strlen(address) > LQ_ADDRESS_MAX ||
-        (present != NULL && strcmp(present->address, address) != 0)) {
-        return LQ_CHANGE_INVALID;
-    }
-    if (is_replaced(replica, old_node, new_node)) {
-        return when_committed(replica, LQ_CHANGE_DONE);
-    }
-    if ((old == NULL && !lq_table_origin(replica->table, old_node, &origin)) ||
-        (present == NULL && !can_add(replica, old_node, new_node, address))) {
-        return LQ_CHANGE_INVALID;
-    }
-    if (replica->replacing.new_node != 0) {
-        bool is_same =
-            replica->replacing.old_node == old_node && replica->replacing.new_node == new_node;
-        return is_same ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
-    }
-    replica->replacing.old_node = old_node;
-    replica->replacing.new_node = new_node;
-    replica->replacing.votes = old == NULL || old->role == LQ_ROLE_VOTER;
-    memcpy(replica->replacing.address, address, strlen(address) + 1);
-    return LQ_CHANGE_STARTED;
-}
-
 /* ---- Advancing the changes in progress, once per event loop iteration. */
 
 static void fail(struct lq_replica *replica, uint32_t node, enum lq_change_kind kind)
 {
     lq_effects_log_event(&replica->effects, LQ_NOTE_CHANGE_FAILED, node, (uint64_t)kind);
-}
-
-static void finish_replacing(struct lq_replica *replica)
-{
-    replica->replacing.done_old = replica->replacing.old_node;
-    replica->replacing.done_new = replica->replacing.new_node;
-    replica->replacing.new_node = 0;
-}
-
-/* Performs the next step of replacing a member. The old node is normally removed last, so that
- * fault tolerance never drops. If both nodes have the same address, the old node is removed first,
- * because members cannot share an address. In that case the old node must be down already. */
-static enum lq_change_result replacing_step(struct lq_replica *replica)
-{
-    const struct lq_members *members = lq_engine_members(replica->engine);
-    uint32_t old_node = replica->replacing.old_node, new_node = replica->replacing.new_node;
-    const struct lq_member *old = lq_members_find(members, old_node);
-    enum lq_change_result result;
-    if (lq_members_find(members, new_node) == NULL) {
-        bool in_the_way = old != NULL && strcmp(old->address, replica->replacing.address) == 0;
-        return in_the_way ? remove_member(replica, old_node)
-                          : add(replica, new_node, replica->replacing.address);
-    }
-    if (replica->replacing.votes && !lq_members_is_voter(members, new_node)) {
-        return promote(replica, new_node);
-    }
-    result = remove_member(replica, old_node);
-    if (result == LQ_CHANGE_STARTED || result == LQ_CHANGE_DONE) {
-        finish_replacing(replica);
-    }
-    return result;
-}
-
-static void continue_replacement(struct lq_replica *replica)
-{
-    uint32_t new_node = replica->replacing.new_node;
-    if (replacing_step(replica) == LQ_CHANGE_INVALID) {
-        replica->replacing.new_node = 0;
-        fail(replica, new_node, LQ_CHANGE_ADD);
-    }
 }
 
 static void continue_promotion(struct lq_replica *replica)
@@ -395,9 +304,7 @@ void lq_change_iterate(struct lq_replica *replica)
     if (!replica->lead.is_ready) {
         return;
     }
-    if (replica->replacing.new_node != 0) {
-        continue_replacement(replica);
-    }
+    lq_replacement_iterate(replica);
     if (replica->promoting != 0) {
         continue_promotion(replica);
     }

@@ -13,4 +13,9 @@ uint64_t lq_change_deadline(const struct lq_replica *replica);
  * disk is full, stalled or backlogged. */
 bool lq_change_stops_proposals(const struct lq_replica *replica);
 
+/* Adds `node` to `members` as a standby. Returns false if that is not allowed, for example because
+ * an earlier node used this id. */
+bool lq_change_add_standby(const struct lq_replica *replica, struct lq_members *members,
+                           uint32_t node, const char *address);
+
 #endif

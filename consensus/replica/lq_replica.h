@@ -325,6 +325,9 @@ enum lq_change_result {
     LQ_CHANGE_BUSY,       /* another change is in progress, or too many voters are down */
     LQ_CHANGE_NOT_LEADER, /* retry on lq_replica_status().leader */
     LQ_CHANGE_INVALID,    /* unknown member, address in use, last voter, ... */
+    /* Like NOT_LEADER, but this node has applied the change. Only for removals and replacements,
+     * after which the caller may not know how to reach the leader. */
+    LQ_CHANGE_DONE_ELSEWHERE,
 };
 
 enum lq_change_kind {
@@ -345,8 +348,7 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
  * 3. Remove the old node. This step comes first if both nodes have the same address.
  * Returns DONE once all steps are complete. To cancel the replacement, remove the new node.
  *
- * After a leader change, repeat the call on the new leader to resume the replacement. If the old
- * node is already gone at that point, the new node is made a voter. */
+ * After a leader change, repeat the call on the new leader to resume the replacement. */
 enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t old_node,
                                          uint32_t new_node, const char *address);
 

@@ -12,6 +12,7 @@
 #include "lq_list.h"
 #include "lq_log_store.h"
 #include "lq_map.h"
+#include "lq_member_replacement.h"
 #include "lq_membership_change.h"
 #include "lq_raftlog.h"
 #include "lq_replica.h"
@@ -417,13 +418,7 @@ struct lq_replica {
 
     uint32_t promoting;  /* the standby that is catching up to become a voter, or 0 */
     bool is_catching_up; /* libraft has been asked to track the progress of `promoting` */
-    struct {
-        uint32_t old_node, new_node; /* `new_node` is 0 if no member is being replaced */
-        char address[LQ_ADDRESS_MAX + 1];
-        bool votes; /* the new node must become a voter */
-        /* `old_node` and `new_node` of the last member replacement that this leader completed. */
-        uint32_t done_old, done_new;
-    } replacing;
+    struct lq_replacement replacement;
     uint32_t transfer_to; /* target of a pending leadership transfer, or 0 */
     uint64_t transfer_until_ms;
     bool is_leaving;

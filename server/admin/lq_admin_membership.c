@@ -129,6 +129,14 @@ static struct lq_admin_response not_leader(const struct lq_node_view *view)
     return response;
 }
 
+/* Clients of earlier releases ignore `done`, and go on to look for the leader. */
+static struct lq_admin_response done_elsewhere(const struct lq_node_view *view)
+{
+    struct lq_admin_response response = not_leader(view);
+    lq_admin_set_bool(response.json, "done", true);
+    return response;
+}
+
 static struct lq_admin_response busy(const struct lq_node_view *view)
 {
     struct lq_admin_response response =
@@ -158,6 +166,8 @@ struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
         return busy(request->user->view(request->user->context));
     case LQ_CHANGE_NOT_LEADER:
         return not_leader(request->user->view(request->user->context));
+    case LQ_CHANGE_DONE_ELSEWHERE:
+        return done_elsewhere(request->user->view(request->user->context));
     case LQ_CHANGE_INVALID:
         break;
     }
@@ -196,6 +206,11 @@ static struct lq_admin_response explain_add(const struct lq_members *members, ui
             return LQ_ADMIN_INVALID("%s is already the address of node %" PRIu32, body->address,
                                     members->items[i].node);
         }
+    }
+    if (lq_members_n_voters(members) == 1 && lq_members_is_voter(members, old_node) &&
+        strcmp(lq_members_find(members, old_node)->address, body->address) == 0) {
+        return LQ_ADMIN_INVALID(
+            "node %" PRIu32 " is the last voter: its replacement needs another address", old_node);
     }
     if (members->n == LQ_MEMBERS_MAX) {
         return LQ_ADMIN_INVALID("the cluster already has the maximum of %d members",

@@ -1,5 +1,6 @@
 """Nodes move to new addresses, and nodes that lost their disk rejoin, with one command each."""
 
+import concurrent.futures
 import http.client
 import json
 import os
@@ -183,6 +184,39 @@ class Replace(MemberCase):
         self.lose_disk(node)
         self.member("replace", 3, 7, node.peer_text)
         self.assertReplaced(node, 7)
+
+    def test_a_node_that_starts_after_the_command_gets_its_id(self):
+        node = self.cluster[3]
+        node.kill()
+        shutil.rmtree(node.data_dir)
+        leader = self.cluster.wait_for_leader()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            command = pool.submit(self.member, "replace", 3, 7, node.peer_text, "--wait=20")
+            wait_until("the new ID is a member", lambda: 7 in [member["node"] for member in leader.status()["members"]])
+            node.start()
+            command.result()
+        self.assertReplaced(node, 7)
+
+    def test_it_is_confirmed_without_the_new_leaders_admin_address(self):
+        old = self.cluster.wait_for_leader()
+        others = [node for node in self.nodes if node is not old]
+        new = self.cluster.add_node(4).configure("--cluster-id=" + old.status()["cluster_id"]).start()
+        words = ("member", "replace", str(old.id), "4", new.peer_text)
+        self.loquet(self.nodes, *words)
+        old.wait()
+        self.loquet(others + [new], "member", "transfer", "4")
+        self.assertEqual(self.loquet(others, *words)["configuration"]["cluster_id"], new.status()["cluster_id"])
+        self.loquet(others, "member", "remove", str(old.id))
+
+    def test_a_standby_stays_a_standby_when_the_command_is_repeated(self):
+        self.member("demote", 3)
+        self.member("transfer", 1)
+        self.lose_disk(self.cluster[3])
+        for leader in (2, 1):
+            self.member("replace", 3)
+            self.cluster[3].wait_ready()  # it restarts under its new ID
+            self.assertEqual([member["role"] for member in self.member("list")["members"]], ["voter", "voter", "standby"])
+            self.member("transfer", leader)
 
     def test_an_interrupted_replacement_resumes(self):
         node = self.lose_disk(self.cluster[1])

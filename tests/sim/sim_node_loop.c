@@ -85,7 +85,8 @@ static void handle_change(struct sim_node *node, const struct sim_input *input)
 {
     static const char *const kinds[] = {"add",    "promote",     "demote",
                                         "remove", "transfer to", "move"};
-    static const char *const results[] = {"done", "started", "busy", "not leader", "invalid"};
+    static const char *const results[] = {"done",       "started", "busy",
+                                          "not leader", "invalid", "done elsewhere"};
     enum lq_change_kind kind = (enum lq_change_kind)input->number;
     enum lq_change_result result;
     char address[32];

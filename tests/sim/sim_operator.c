@@ -99,7 +99,8 @@ static uint32_t address_number_of(struct sim *sim, uint32_t old_node, uint32_t n
  * replacement is complete. */
 static bool step_of_replacement(struct sim *sim)
 {
-    static const char *const results[] = {"done", "started", "busy", "not leader", "invalid"};
+    static const char *const results[] = {"done",       "started", "busy",
+                                          "not leader", "invalid", "done elsewhere"};
     uint32_t old_node = sim->faults.goals[0].node, new_node = sim->faults.goals[1].node;
     uint32_t leader = sim_leader(sim);
     enum lq_change_result result;

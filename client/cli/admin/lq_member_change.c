@@ -13,7 +13,10 @@
  * committed up to where its log ended at "done". The client therefore reads the leader's status
  * after each "done". If two consecutive statuses have the same term, the "done" between them was in
  * that term too, and the client stores the last log index of the second status as `target_index`.
- * The change is in effect when the commit index reaches `target_index`. */
+ * The change is in effect when the commit index reaches `target_index`.
+ *
+ * After a removal or replacement, the leader's admin address may be unknown to the client. Other
+ * nodes therefore report such a change as done once they have applied it, which is final. */
 #include "lq_member_change.h"
 
 #include "lq_fetch.h"
@@ -28,9 +31,10 @@
 #include <time.h>
 
 /* Backoff before the change request is sent again. A change takes a few milliseconds in an idle
- * cluster, but much longer if the lock table must be copied. */
+ * cluster, but much longer if the lock table must be copied. A removed node exits after 500 ms, and
+ * may be the only one that can be asked for the outcome. */
 #define PAUSE_MIN_MS 20
-#define PAUSE_MAX_MS 500
+#define PAUSE_MAX_MS 200
 
 /* How long to keep retrying while there is no leader or no clear response. This is longer than an
  * election, so a problem that outlasts it has another cause. */
@@ -57,6 +61,7 @@ struct round {
     char too_old[LQ_ENDPOINT_TEXT_MAX]; /* a node whose release lacks the change, or "" */
     /* The node named in `leader` responded that it is not the leader, so an election is likely. */
     bool is_leader_hint_stale;
+    bool is_applied; /* a node that is not the leader has applied the change */
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 
@@ -98,6 +103,8 @@ static void handle_reply(struct run *run, struct round *round, size_t at,
     round->kind = reply.kind;
     if (reply.kind == LQ_REPLY_NOT_LEADER) {
         round->leader = reply.leader != 0 ? reply.leader : round->leader;
+        round->is_applied = reply.is_done;
+        run->at = reply.is_done ? at : run->at;
         return;
     }
     run->at = at;
@@ -146,7 +153,8 @@ static struct round run_round(struct run *run)
         lq_fetch_perform(run->change->admins, at, run->change->path, &call, 1);
         handle_reply(run, &round, at, &call);
         lq_fetch_done(&call);
-        if (round.kind != LQ_REPLY_UNEXPECTED && round.kind != LQ_REPLY_NOT_LEADER) {
+        if (round.is_applied ||
+            (round.kind != LQ_REPLY_UNEXPECTED && round.kind != LQ_REPLY_NOT_LEADER)) {
             break;
         }
     }
@@ -224,6 +232,9 @@ static bool handle_accepted(struct run *run, const struct round *round)
     if (is_in_effect) {
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
+    if (run->change->on_pending != NULL) {
+        run->change->on_pending(run->change->context);
+    }
     return run->change->wait_ms == 0 && end(run, LQ_MEMBER_BEGUN);
 }
 
@@ -299,6 +310,12 @@ static bool handle_no_leader(struct run *run, const struct round *round)
  * false if the change must be sent again. */
 static bool conclude(struct run *run, const struct round *round)
 {
+    if (round->is_applied) {
+        run->outcome->leader = round->leader;
+        (void)poll_status(run); /* for the cluster ID */
+        notify_begun(run);
+        return end(run, LQ_MEMBER_IN_EFFECT);
+    }
     switch (round->kind) {
     case LQ_REPLY_DONE:
     case LQ_REPLY_STARTED:

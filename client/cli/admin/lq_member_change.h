@@ -19,6 +19,8 @@ struct lq_member_change {
     /* Called once, when the leader has started the change or reports it as already done. May be
      * NULL. */
     void (*on_begun)(void *context, const char *cluster_id);
+    /* Called after each response that shows the change in progress. May be NULL. */
+    void (*on_pending)(void *context);
     void *context;
 };
 

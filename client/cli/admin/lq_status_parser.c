@@ -204,6 +204,7 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
         change = of_kind(LQ_REPLY_NOT_LEADER);
         (void)parse_node(json, "node", &change.node);
         (void)parse_leader(json, &change.leader);
+        (void)parse_bool(json, "done", &change.is_done);
         return change;
     }
     if (status == 409 && strcmp(error, "busy") != 0) {

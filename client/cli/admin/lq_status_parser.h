@@ -68,6 +68,7 @@ struct lq_reply_change {
     enum lq_reply_kind kind;
     uint32_t node;       /* for NOT_LEADER: the responding node, or 0 if unknown */
     uint32_t leader;     /* for NOT_LEADER: the leader, or 0 if unknown */
+    bool is_done;        /* for NOT_LEADER: the responding node has applied the change */
     const char *message; /* for BUSY and REFUSED; otherwise NULL */
 };
 

@@ -11,11 +11,15 @@
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_status_parser.h"
+#include "lq_time.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* How often `replace` looks for an empty node that needs the new ID. */
+#define OFFER_MS 1000
 
 /* The parsed action and its arguments. */
 struct job {
@@ -27,7 +31,8 @@ struct job {
     uint32_t node;     /* the target node; for transfer, 0 means the most up-to-date voter */
     uint32_t new_node; /* the new node, for replace */
     const char *address;
-    bool has_new_id; /* the new node is running and was assigned its ID, for replace */
+    bool has_new_id;   /* the new node is running and was assigned its ID, for replace */
+    uint64_t offer_ms; /* when to look for that node again */
     char path[64];
 };
 
@@ -217,16 +222,32 @@ static enum lq_exit print_outcome(const struct job *job, const struct lq_member_
 
 /* ---- Actions. */
 
+/* Assigns the new ID to an empty node at the new address. Returns true if it just did so. */
+static bool offer_id(struct job *job)
+{
+    struct lq_member_rejoin rejoin = {
+        .admins = &job->admins, .old_node = job->node, .new_node = job->new_node};
+    if (job->new_node == 0 || job->has_new_id || lq_time_now_ms() < job->offer_ms) {
+        return false;
+    }
+    (void)snprintf(rejoin.address, sizeof rejoin.address, "%s", job->address);
+    job->has_new_id = lq_member_rejoin_offer(&rejoin);
+    job->offer_ms = lq_time_now_ms() + OFFER_MS;
+    return job->has_new_id;
+}
+
 static void on_begun(void *context, const char *cluster_id)
 {
-    struct job *job = context;
-    if (job->new_node != 0 && !job->has_new_id) {
-        struct lq_member_rejoin rejoin = {
-            .admins = &job->admins, .old_node = job->node, .new_node = job->new_node};
-        (void)snprintf(rejoin.address, sizeof rejoin.address, "%s", job->address);
-        job->has_new_id = lq_member_rejoin_offer(&rejoin);
+    (void)offer_id(context);
+    print_configuration(context, cluster_id);
+}
+
+/* The empty node may start only after the command. */
+static void on_pending(void *context)
+{
+    if (offer_id(context)) {
+        print_configuration(context, "");
     }
-    print_configuration(job, cluster_id);
 }
 
 static enum lq_exit run_change(struct job *job)
@@ -240,6 +261,7 @@ static enum lq_exit run_change(struct job *job)
                                       .wait_ms = lq_member_wait_ms(job->cli),
                                       .needs_0_3 = is_update,
                                       .on_begun = on_begun,
+                                      .on_pending = on_pending,
                                       .context = job};
     if (job->action->verb == NULL) {
         (void)snprintf(job->path, sizeof job->path, "%s", job->action->path);

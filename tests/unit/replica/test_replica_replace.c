@@ -258,6 +258,87 @@ START_TEST(a_standby_is_replaced_at_the_same_address)
 }
 END_TEST
 
+/* The new node gets the old one's role even if the leader changes in between. `_i` selects that
+ * role, the address, and whether the number of voters is odd or even. */
+START_TEST(the_role_survives_leader_changes)
+{
+    bool is_voter = (_i & 1) != 0;
+    const char *address = (_i & 2) != 0 ? "node3:1" : "node5:1";
+    if ((_i & 4) != 0) {
+        add_four();
+        change_and_wait(LQ_CHANGE_PROMOTE, 4, NULL);
+    }
+    if (!is_voter) {
+        change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
+    }
+    lq_nodes_kill(&nodes, 3);
+    ck_assert_int_eq(replace(3, 5, address), LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 500);
+    lq_nodes_lead(&nodes, 2);
+    lq_nodes_start(&nodes, 5);
+    for (uint32_t next = 1; next <= 2; next++) {
+        replace_and_wait(3, 5, address);
+        ck_assert_int_eq(lq_members_is_voter(lq_replica_members(leader()), 5), is_voter);
+        lq_nodes_lead(&nodes, next);
+    }
+}
+END_TEST
+
+/* Node 4 never ran, so the lock table does not know it. */
+START_TEST(a_standby_that_never_started_is_replaced)
+{
+    change_and_wait(LQ_CHANGE_ADD, 4, "node4:1");
+    replace_and_wait(4, 5, "node4:1");
+    lq_nodes_lead(&nodes, 2);
+    ck_assert_int_eq(replace(4, 5, "node4:1"), LQ_CHANGE_DONE);
+    ck_assert_int_eq(replace(9, 5, "node4:1"), LQ_CHANGE_INVALID);
+}
+END_TEST
+
+/* ---- A leader that cannot remove itself. */
+
+START_TEST(the_only_voter_is_replaced)
+{
+    change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
+    change_and_wait(LQ_CHANGE_DEMOTE, 2, NULL);
+    ck_assert_int_eq(replace(1, 4, "node1:1"), LQ_CHANGE_INVALID);
+    lq_nodes_start(&nodes, 4);
+    replace_and_wait(1, 4, "node4:1");
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 4);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 1);
+}
+END_TEST
+
+START_TEST(the_leader_of_two_voters_is_replaced_at_the_same_address)
+{
+    change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
+    lq_nodes_start(&nodes, 4);
+    replace_and_wait(1, 4, "node1:1");
+    ck_assert(lq_members_is_voter(lq_replica_members(leader()), 4));
+    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 1));
+}
+END_TEST
+
+/* ---- Followers. */
+
+START_TEST(a_follower_confirms_only_what_it_has_applied)
+{
+    struct lq_replica *follower = nodes.nodes[2].replica;
+    lq_nodes_kill(&nodes, 3);
+    ck_assert_int_eq(lq_replica_change(follower, LQ_CHANGE_REMOVE, 3, NULL), LQ_CHANGE_NOT_LEADER);
+    ck_assert_int_eq(replace(3, 4, "node3:1"), LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 500); /* node 3 is removed, but node 4 is still a standby */
+    ck_assert_int_eq(lq_replica_change(follower, LQ_CHANGE_REMOVE, 3, NULL),
+                     LQ_CHANGE_DONE_ELSEWHERE);
+    ck_assert_int_eq(lq_replica_replace(follower, 3, 4, "node3:1"), LQ_CHANGE_NOT_LEADER);
+    lq_nodes_start(&nodes, 4);
+    replace_and_wait(3, 4, "node3:1");
+    ck_assert_int_eq(lq_replica_replace(follower, 3, 4, "node3:1"), LQ_CHANGE_DONE_ELSEWHERE);
+    ck_assert_int_eq(lq_replica_replace(follower, 3, 4, "other:1"), LQ_CHANGE_NOT_LEADER);
+    ck_assert_int_eq(lq_replica_replace(follower, 9, 4, "node3:1"), LQ_CHANGE_NOT_LEADER);
+}
+END_TEST
+
 /* ---- Messages from a node's previous process. */
 
 /* Makes the leader register a newer process of node 4 in the log, as if node 4 had restarted. */
@@ -468,6 +549,11 @@ static Suite *replace_suite(void)
     tcase_add_test(tcase, a_leader_is_replaced_at_the_same_address);
     tcase_add_test(tcase, a_standby_is_replaced_at_the_same_address);
     tcase_add_test(tcase, a_new_leader_does_not_resume_unprompted);
+    tcase_add_loop_test(tcase, the_role_survives_leader_changes, 0, 8);
+    tcase_add_test(tcase, a_standby_that_never_started_is_replaced);
+    tcase_add_test(tcase, the_only_voter_is_replaced);
+    tcase_add_test(tcase, the_leader_of_two_voters_is_replaced_at_the_same_address);
+    tcase_add_test(tcase, a_follower_confirms_only_what_it_has_applied);
     tcase_add_test(tcase, late_messages_from_an_earlier_boot_are_ignored);
     tcase_add_test(tcase, invalid_requests_are_refused);
     tcase_add_test(tcase, a_concurrent_replacement_is_refused);
