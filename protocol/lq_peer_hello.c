@@ -8,9 +8,10 @@
 #define HELLO_VERSION   1
 #define HELLO_VERSION_2 2
 
-#define HELLO_BLANK 1
-#define HELLO_FRESH 2
-#define HELLO_PROBE 4
+#define HELLO_BLANK      1
+#define HELLO_FRESH      2
+#define HELLO_PROBE      4
+#define HELLO_LEADERLESS 8
 
 #define REFUSAL_VERSION   1
 #define REFUSAL_VERSION_2 2
@@ -56,7 +57,8 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello)
     lq_write_u32(&writer, LQ_HELLO_2_BYTES - LQ_MESSAGE_LEN_BYTES);
     lq_write_bytes(&writer, hello_magic, sizeof hello_magic);
     lq_write_u8(&writer, HELLO_VERSION_2);
-    lq_write_u8(&writer, flags_of(hello) | (hello->is_probe ? HELLO_PROBE : 0));
+    lq_write_u8(&writer, flags_of(hello) | (hello->is_probe ? HELLO_PROBE : 0) |
+                             (hello->is_leaderless ? HELLO_LEADERLESS : 0));
     lq_write_u8(&writer, hello->level);
     lq_write_u8(&writer, 0);
     put_ids(&writer, hello);
@@ -156,7 +158,8 @@ static bool decode_v2(struct lq_reader *reader, struct lq_hello *ret_hello)
     uint64_t reserved = lq_read_u8(reader);
     struct lq_hello hello = read_ids(reader);
     hello.is_probe = (flags & HELLO_PROBE) != 0;
-    flags &= (uint8_t)~HELLO_PROBE;
+    hello.is_leaderless = (flags & HELLO_LEADERLESS) != 0;
+    flags &= (uint8_t) ~(HELLO_PROBE | HELLO_LEADERLESS);
     hello.is_blank = flags == HELLO_BLANK;
     hello.is_fresh = flags == HELLO_FRESH;
     hello.level = level;

@@ -5,9 +5,9 @@
  *   frame     len u32 of what follows, at most LQ_MESSAGE_MAX | body
  *   hello 1   magic "LQND" | version u8 = 1 | flags u8 (0, 1: blank, 2: fresh) | reserved u16 = 0
  *             | cluster u64 | from u32 | to u32 | boot u64
- *   hello 2   magic "LQND" | version u8 = 2 | flags u8 (as above, and 4: probe) | level u8 >= 2
- *             | reserved u8 = 0 | cluster u64 | from u32 | to u32 | boot u64 | before u64
- *             | since u64 | near u64 | reserved u64 = 0
+ *   hello 2   magic "LQND" | version u8 = 2 | flags u8 (as above, 4: probe, 8: leaderless)
+ *             | level u8 >= 2 | reserved u8 = 0 | cluster u64 | from u32 | to u32 | boot u64
+ *             | before u64 | since u64 | near u64 | reserved u64 = 0
  *   refusal   magic "LQNR" | version u8 = 1, or 2 for reasons from OLD_LEVEL up
  *             | reason u8 (enum lq_refusal_reason) | reserved u16 = 0 | cluster u64
  *   members   magic "LQNM" | the sender's member list (lq_members.h); only on TLS links to peers that
@@ -77,6 +77,8 @@
 /* Maximum body size during the handshake. A longer frame is neither a HELLO nor a REFUSAL. */
 #define LQ_HELLO_BODY_MAX 64
 
+#define LQ_LEADERLESS_LEVEL 4
+
 /* The HELLO message, which identifies the sender, its boot and the intended receiver. A boot is one
  * run of the node's process. Its boot number is greater than that of every earlier boot on the same
  * disk. */
@@ -84,6 +86,9 @@ struct lq_hello {
     bool is_blank; /* the sender has no Raft state: no cluster and term 0 */
     bool is_fresh; /* the sender's disk has only what was written when the cluster was created */
     bool is_probe; /* a probe: the sender wants only the peer's HELLO, not a link */
+    /* The sender has had no leader since it started, and lacks the quorum to elect one. Sent only in
+     * reply to a probe of LQ_LEADERLESS_LEVEL or higher, because earlier releases reject the flag. */
+    bool is_leaderless;
     /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
      * which lacks the fields after `boot`. */
     uint8_t level;

@@ -174,6 +174,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
     LQ_CHECK(now_ms == replica->now_ms);
     backend->level = lq_table_level(replica->table);
     backend->instance = lq_levels_instance(replica);
+    backend->is_soliciting = lq_creation_is_soliciting(replica);
     if (can_number(replica)) {
         submit_held(replica);
     } else if (!backend->is_ready) {

@@ -10,11 +10,18 @@
  * existing cluster is assumed to have stopped. */
 #define EXISTING_MS 3000
 
+/* An empty node prompts its clients for SOLICIT_MS in each period. It begins after the members of an
+ * existing cluster would have dialed it, and before the default create_delay_ms has passed. */
+#define SOLICIT_AFTER_MS  1500
+#define SOLICIT_PERIOD_MS 1000
+#define SOLICIT_MS        250
+
 void lq_creation_start(struct lq_replica *replica)
 {
     const struct lq_replica_options *options = &replica->options;
     struct lq_creation *creation = &replica->creation;
     creation->listen_until_ms = replica->now_ms + options->create_delay_ms;
+    creation->solicit_from_ms = replica->now_ms + SOLICIT_AFTER_MS;
     if (options->cluster == 0) {
         creation->state = LQ_CREATION_AWAITS_INIT;
     } else if (options->creation_record == LQ_CREATION_WAS_FORBIDDEN) {
@@ -43,6 +50,7 @@ struct lq_creation_status lq_replica_creation(const struct lq_replica *replica)
         .is_initialized = creation->is_initialized,
         .listen_left_ms = is_listening ? creation->listen_until_ms - now_ms : 0,
         .existing_cluster = now_ms < creation->existing_until_ms ? creation->existing_cluster : 0,
+        .holders_left_ms = lq_later(creation->holders_until_ms, now_ms) - now_ms,
         .quarantine_ms = replica->options.quarantine_ms};
 }
 
@@ -96,12 +104,65 @@ bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello 
     return !lq_creation_blocks_writes(replica);
 }
 
+/* ---- Signs of an earlier cluster whose locks are still held. */
+
+/* A configured quarantine already accounts for such locks. With `bootstrap`, only the first sign
+ * counts, so that one stubborn client cannot postpone the cluster forever. */
+static bool looks_for_holders(const struct lq_replica *replica)
+{
+    const struct lq_creation *creation = &replica->creation;
+    return replica->options.quarantine_ms == 0 &&
+           (creation->state == LQ_CREATION_AWAITS_INIT ||
+            (creation->state == LQ_CREATION_LISTENING && creation->holders_until_ms == 0));
+}
+
+static void record_holders(struct lq_replica *replica)
+{
+    struct lq_creation *creation = &replica->creation;
+    uint64_t lease_ms = lq_quarantine_for_ms(replica->options.limits.lease_ms);
+    if (replica->backend.has_seen_holder && looks_for_holders(replica) &&
+        replica->now_ms >= creation->holders_until_ms) {
+        creation->holders_until_ms = replica->now_ms + lease_ms;
+    }
+    replica->backend.has_seen_holder = false;
+}
+
+/* Returns when this node may next prompt its clients, or LQ_NEVER. It does not while a running
+ * cluster is in contact, because that would draw clients away from nodes that can serve them. */
+static uint64_t may_solicit_from_ms(const struct lq_replica *replica)
+{
+    const struct lq_creation *creation = &replica->creation;
+    if (!looks_for_holders(replica)) {
+        return LQ_NEVER;
+    }
+    return lq_later(creation->solicit_from_ms,
+                    lq_later(creation->existing_until_ms, creation->holders_until_ms));
+}
+
+bool lq_creation_is_soliciting(const struct lq_replica *replica)
+{
+    uint64_t from_ms = may_solicit_from_ms(replica);
+    return replica->now_ms >= from_ms &&
+           (replica->now_ms - from_ms) % SOLICIT_PERIOD_MS < SOLICIT_MS;
+}
+
+/* Returns when the result of lq_creation_is_soliciting next changes. */
+static uint64_t solicit_deadline(const struct lq_replica *replica)
+{
+    uint64_t from_ms = may_solicit_from_ms(replica), phase_ms;
+    if (replica->now_ms < from_ms) {
+        return from_ms;
+    }
+    phase_ms = (replica->now_ms - from_ms) % SOLICIT_PERIOD_MS;
+    return replica->now_ms - phase_ms + (phase_ms < SOLICIT_MS ? SOLICIT_MS : SOLICIT_PERIOD_MS);
+}
+
 /* ---- Creating the cluster. */
 
 void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quarantine_ms)
 {
     struct lq_creation_status status = lq_replica_creation(replica);
-    LQ_CHECK(lq_creation_allows_init(&status) && cluster != 0);
+    LQ_CHECK(lq_creation_allows_init(&status, quarantine_ms) && cluster != 0);
     replica->options.cluster = replica->options.instance = cluster;
     replica->options.quarantine_ms = quarantine_ms;
     /* the id may still change, because no journal segment has been written yet */
@@ -163,13 +224,14 @@ static void create(struct lq_replica *replica)
 
 static uint64_t quiet_from_ms(const struct lq_creation *creation)
 {
-    return creation->listen_until_ms > creation->existing_until_ms ? creation->listen_until_ms
-                                                                   : creation->existing_until_ms;
+    return lq_later(creation->listen_until_ms,
+                    lq_later(creation->existing_until_ms, creation->holders_until_ms));
 }
 
 void lq_creation_try(struct lq_replica *replica)
 {
     struct lq_creation *creation = &replica->creation;
+    record_holders(replica);
     if (creation->state == LQ_CREATION_LISTENING && replica->now_ms >= quiet_from_ms(creation)) {
         creation->state = LQ_CREATION_FORMING;
     }
@@ -200,6 +262,10 @@ void lq_creation_linked(struct lq_replica *replica, struct lq_peer *peer,
 
 uint64_t lq_creation_deadline(const struct lq_replica *replica)
 {
-    return replica->creation.state == LQ_CREATION_LISTENING ? quiet_from_ms(&replica->creation)
-                                                            : LQ_NEVER;
+    bool is_listening = replica->creation.state == LQ_CREATION_LISTENING;
+    if (replica->backend.is_soliciting != lq_creation_is_soliciting(replica)) {
+        return 0; /* the sessions have yet to tell their clients */
+    }
+    return lq_earlier(solicit_deadline(replica),
+                      is_listening ? quiet_from_ms(&replica->creation) : LQ_NEVER);
 }

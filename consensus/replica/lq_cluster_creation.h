@@ -15,6 +15,11 @@
  * derived from the configuration, and only a surviving member can reveal that the cluster existed
  * before.
  *
+ * A client that renews or releases a lock at an empty node also reveals an earlier cluster. For one
+ * max_lease from then on, init needs a quarantine, and a node with `bootstrap` keeps LISTENING.
+ * Client libraries send renewals only to a ready server, so the node solicits them: it reports
+ * itself as ready for a moment in each second, and rejects whatever arrives.
+ *
  * The initial members do not create the cluster at the same instant, and a link may break before
  * all of them have done so. Each member therefore remembers which peer processes connected with an
  * empty disk. When such a process reconnects, either state of its disk is expected:
@@ -57,6 +62,8 @@ struct lq_creation_status {
     uint64_t listen_left_ms; /* time left to listen for an existing cluster (create_delay_ms) */
     /* id of an existing cluster from which a HELLO recently arrived; 0 if there is none */
     uint64_t existing_cluster;
+    /* how much longer clients may hold locks of an earlier cluster; 0 if none has shown one */
+    uint64_t holders_left_ms;
     /* length of the initial period without grants (quarantine) if this node creates the cluster */
     uint64_t quarantine_ms;
 };
@@ -67,11 +74,12 @@ struct lq_creation_status lq_replica_creation(const struct lq_replica *replica);
  * reply with a HELLO yet, in which case the caller rejects the peer. */
 bool lq_replica_observe_hello(struct lq_replica *replica, const struct lq_hello *hello);
 
-/* Returns whether lq_replica_init may be called now. */
-static inline bool lq_creation_allows_init(const struct lq_creation_status *status)
+/* Returns whether lq_replica_init may be called now with `quarantine_ms`. */
+static inline bool lq_creation_allows_init(const struct lq_creation_status *status,
+                                           uint64_t quarantine_ms)
 {
     return status->state == LQ_CREATION_AWAITS_INIT && status->listen_left_ms == 0 &&
-           status->existing_cluster == 0;
+           status->existing_cluster == 0 && (status->holders_left_ms == 0 || quarantine_ms > 0);
 }
 
 /* Makes this node an initial member of the new cluster with the id `cluster`, which must be random

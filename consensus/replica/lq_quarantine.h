@@ -6,7 +6,7 @@
  * it replaces, or a second restore of the same backup. The I/O layer therefore probes the addresses
  * of the former members and of the configured initial members. Whenever a conflicting cluster
  * responds, the leader restarts the quarantine, because that cluster may have granted locks until
- * then. */
+ * then. A node that reports that it has had no leader since it started does not count. */
 #ifndef LQ_QUARANTINE_H
 #define LQ_QUARANTINE_H
 

@@ -93,10 +93,18 @@ static bool is_fresh(const struct lq_replica *replica)
            replica->snapshots.newest.name.index == 0;
 }
 
+/* Returns whether this process has had no part in a grant, and is not about to have one. */
+static bool is_leaderless(const struct lq_replica *replica)
+{
+    return replica->options.level_max >= LQ_LEADERLESS_LEVEL && !replica->has_had_leader &&
+           !lq_peers_has_quorum(replica, lq_replica_members(replica));
+}
+
 struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to)
 {
     struct lq_hello hello = {.is_blank = !replica->is_formed && replica->term == 0,
                              .is_fresh = is_fresh(replica),
+                             .is_leaderless = is_leaderless(replica),
                              .level = replica->options.level_max,
                              .cluster = replica->options.cluster,
                              .from = replica->options.node,

@@ -192,6 +192,9 @@ void lq_creation_start(struct lq_replica *replica);
  * creating the cluster. */
 bool lq_creation_blocks_writes(const struct lq_replica *replica);
 
+/* Returns whether this empty node is prompting its clients to send their renewals right now. */
+bool lq_creation_is_soliciting(const struct lq_replica *replica);
+
 /* Forbids this node to create the cluster, because the peer `node` has revealed that the cluster
  * already exists. */
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node);

@@ -127,6 +127,9 @@ struct lq_creation {
     /* The id of an existing cluster that sent this node a HELLO, and the time until which that
      * cluster is assumed to be running. */
     uint64_t existing_cluster, existing_until_ms;
+    uint64_t solicit_from_ms; /* when this node first prompts its clients to send their renewals */
+    /* Until this time, clients may hold locks of an earlier cluster; 0: no client has shown one. */
+    uint64_t holders_until_ms;
 };
 
 /* ---- Quarantine (lq_quarantine.c). */
@@ -399,6 +402,7 @@ struct lq_replica {
     enum lq_engine_role role; /* this node's Raft role at the last call to lq_replica_watch_role */
     uint64_t term;
     uint32_t leader;
+    bool has_had_leader; /* `leader` has been nonzero since this process started */
     struct lq_fast_election fast_election;
     struct lq_levels levels;
     struct lq_creation creation;

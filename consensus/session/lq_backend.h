@@ -103,6 +103,10 @@ struct lq_backend {
     uint32_t batch_max; /* the most requests that the hub submits in one event loop iteration */
     bool is_ready;      /* whether requests can be committed; `begin` may change this */
     uint64_t instance;  /* cluster instance ID, or 0 if none or unknown; `begin` may set it */
+    /* An empty node wants its clients to reveal whether they hold locks of an earlier cluster
+     * (lq_cluster_creation.h). `begin` may change this. */
+    bool is_soliciting;
+    bool has_seen_holder; /* set by the hub for each release or renewal; the backend clears it */
 };
 
 #endif

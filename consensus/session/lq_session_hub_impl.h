@@ -93,6 +93,7 @@ struct lq_hub {
     uint64_t n_responsive; /* sessions that can still send responses */
     bool is_ready;         /* readiness last reported to clients */
     uint8_t level;         /* feature level last reported to clients */
+    bool is_soliciting;    /* the backend's `is_soliciting`, as last acted on */
     bool is_shutting_down; /* set by lq_hub_announce_shutdown */
     uint64_t instance;     /* ID of the cluster instance, as last reported to clients */
     uint64_t unread_total;

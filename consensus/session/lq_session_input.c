@@ -21,16 +21,23 @@ bool lq_session_wants_input(const struct lq_session *session)
     return session->out.unread == 0 || !hub->is_over_total;
 }
 
-/* Validates a request of a type that was introduced at feature level 2 or later. If the request is
- * invalid, responds with FAILED and returns true. */
-static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame *frame)
+/* Validates a request of a type that was introduced at feature level 2 or later. A node that is not
+ * ready may not have learned the cluster's level yet, and must not claim that it is too low. */
+static enum lq_wire_reason validate(const struct lq_hub *hub, const struct lq_frame *frame)
 {
-    enum lq_wire_reason fault = lq_request_validate(frame, session->hub->backend->level);
-    session->supports_failed = true;
-    if (fault != LQ_REASON_NONE) {
-        lq_session_refuse_frame(session, frame, fault);
+    enum lq_wire_reason fault = lq_request_validate(frame, hub->backend->level);
+    return fault == LQ_REASON_LEVEL && !hub->is_ready ? LQ_REASON_NO_LEADER : fault;
+}
+
+/* Responds with FAILED. Returns false if that must wait, to keep the renewals of a token in order. */
+static bool refuse(struct lq_session *session, const struct lq_frame *frame,
+                   enum lq_wire_reason reason)
+{
+    if (reason == LQ_REASON_NO_LEADER && lq_op_is_change(frame->op) && session->n_changes > 0) {
+        return false;
     }
-    return fault != LQ_REASON_NONE;
+    lq_session_refuse_frame(session, frame, reason);
+    return true;
 }
 
 /* Queues or rejects the request in `frame`. Returns false if the frame cannot be handled yet and
@@ -44,8 +51,13 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (hub->acl != NULL && !lq_session_is_authorized(session, frame)) {
         return lq_session_deny(session, frame);
     }
-    if (lq_op_level(frame->op) > 1 && refuse_if_invalid(session, frame)) {
-        return true;
+    hub->backend->has_seen_holder |= lq_op_is_change(frame->op) && frame->token != 0;
+    if (lq_op_level(frame->op) > 1) {
+        enum lq_wire_reason fault = validate(hub, frame);
+        session->supports_failed = true;
+        if (fault != LQ_REASON_NONE) {
+            return refuse(session, frame, fault);
+        }
     }
     if (session->n_pending < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
         if (frame->op == LQ_OP_WATCH) {

@@ -3,6 +3,7 @@
  * them. Older clients get the closest equivalent in the original protocol. */
 #include "lq_backend.h"
 #include "lq_check.h"
+#include "lq_feature_level.h"
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
@@ -16,17 +17,28 @@ static void send_instance(struct lq_session *session)
                    &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = session->hub->instance});
 }
 
+static void put_info(struct lq_session *session, uint8_t level, bool is_ready)
+{
+    const char *name = session->hub->options.name == NULL ? "" : session->hub->options.name;
+    uint8_t ready = session->is_draining && session->supports_level_3 ? LQ_READY_EXPIRED : 1;
+    lq_session_put(session,
+                   &(struct lq_frame){.op = LQ_OP_INFO,
+                                      .level = session->supports_level_3 || level < 2 ? level : 2,
+                                      .ready = is_ready ? ready : 0,
+                                      .key = (const uint8_t *)name,
+                                      .key_len = (uint16_t)strcspn(name, "\n")});
+}
+
 static void send_info(struct lq_session *session)
 {
-    const struct lq_hub *hub = session->hub;
-    const char *name = hub->options.name == NULL ? "" : hub->options.name;
-    uint8_t level = session->supports_level_3 || hub->level < 2 ? hub->level : 2;
-    uint8_t ready = session->is_draining && session->supports_level_3 ? LQ_READY_EXPIRED : 1;
-    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_INFO,
-                                               .level = level,
-                                               .ready = hub->is_ready ? ready : 0,
-                                               .key = (const uint8_t *)name,
-                                               .key_len = (uint16_t)strcspn(name, "\n")});
+    put_info(session, session->hub->level, session->hub->is_ready);
+}
+
+/* Makes the client send the requests that it holds back for a ready server. They all fail with "no
+ * leader". With a lower level than the highest, the client would give some up as unsupported. */
+static void solicit(struct lq_session *session)
+{
+    put_info(session, LQ_LEVEL_MAX, true);
 }
 
 bool lq_session_drain(struct lq_session *session)
@@ -70,12 +82,15 @@ void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_fram
 void lq_hub_notify_status(struct lq_hub *hub)
 {
     bool is_ready = hub->backend->is_ready && !hub->is_shutting_down;
-    bool status_changed = is_ready != hub->is_ready || hub->backend->level != hub->level;
+    bool is_soliciting = hub->backend->is_soliciting && !hub->is_shutting_down;
+    bool status_changed = is_ready != hub->is_ready || hub->backend->level != hub->level ||
+                          is_soliciting != hub->is_soliciting;
     bool is_new_instance = hub->backend->instance != hub->instance;
     if (!status_changed && !is_new_instance) {
         return;
     }
     hub->is_ready = is_ready;
+    hub->is_soliciting = is_soliciting;
     hub->level = hub->backend->level;
     hub->instance = hub->backend->instance;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
@@ -83,7 +98,9 @@ void lq_hub_notify_status(struct lq_hub *hub)
         if (is_new_instance && session->supports_level_3) {
             send_instance(session);
         }
-        if (status_changed && session->has_probed) {
+        if (is_soliciting && session->has_probed) {
+            solicit(session);
+        } else if (status_changed && session->has_probed) {
             send_info(session);
         }
     }

@@ -41,6 +41,7 @@ static json_t *creation_of(const struct lq_node_view *view)
     lq_admin_set_id(object, "members_hash", view->members_hash);
     lq_admin_set_number(object, "listen_left_ms", creation->listen_left_ms);
     lq_admin_set_id(object, "existing_cluster", creation->existing_cluster);
+    lq_admin_set_number(object, "holders_left_ms", creation->holders_left_ms);
     lq_admin_set_number(object, "quarantine_ms", creation->quarantine_ms);
     return object;
 }
@@ -167,6 +168,12 @@ static struct lq_admin_response refuse_init(const struct lq_node_view *view)
                               "a running node of cluster %016" PRIx64
                               " is contacting node %" PRIu32,
                               view->creation.existing_cluster, view->node);
+    }
+    if (view->creation.listen_left_ms == 0 && view->creation.holders_left_ms > 0) {
+        return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
+                              "clients have tried to renew or release locks of an earlier cluster "
+                              "at node %" PRIu32 ": restore a backup, or set a quarantine",
+                              view->node);
     }
     return lq_admin_error(MHD_HTTP_CONFLICT, "busy",
                           "node %" PRIu32

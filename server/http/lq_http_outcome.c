@@ -47,9 +47,6 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                       struct lq_http_error *ret_error)
 {
     const struct lq_http *http = conn->http;
-    if (reason == LQ_REASON_LEVEL && !http->backend->is_ready) {
-        reason = LQ_REASON_NO_LEADER; /* such a node may not know the feature level yet */
-    }
     if (reason == LQ_REASON_STOPPING && conn->is_revoked) {
         return lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "",
                             "the client's certificate or bearer token is no longer accepted");

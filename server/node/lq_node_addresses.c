@@ -157,11 +157,12 @@ static struct lq_hello hello(void *context, uint32_t to)
                              .since = 1};
 }
 
-static void on_probed(void *context, const char *address, uint64_t cluster, uint32_t responder)
+static void on_probed(void *context, const char *address, const struct lq_probe_response *response)
 {
     struct lq_node *node = context;
     struct lq_address_update *update = &node->addresses.update;
-    if (cluster != node->cluster) {
+    uint32_t responder = response->node;
+    if (response->cluster != node->cluster) {
         return;
     }
     if (responder == node->id && strcmp(address, node->addresses.own.listed) == 0) {

@@ -121,7 +121,7 @@ enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_
                                                                 ? quarantine_ms
                                                                 : status.quarantine_ms};
     char id[LQ_CONFIG_ID];
-    if (!lq_creation_allows_init(&status)) {
+    if (!lq_creation_allows_init(&status, creation.quarantine_ms)) {
         return LQ_INIT_REFUSED;
     }
     if (!lq_datadir_write_creation(&node->dir, &creation) ||
@@ -188,9 +188,24 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter)
     }
 }
 
+/* Beside a running cluster, holders are expected, and the node only needs to be replaced. */
+static void warn_of_holders(struct lq_node *node)
+{
+    struct lq_creation_status status = lq_replica_creation(node->replica);
+    if ((status.state == LQ_CREATION_AWAITS_INIT || status.state == LQ_CREATION_LISTENING) &&
+        status.holders_left_ms > 0 && status.existing_cluster == 0 &&
+        lq_limiter_allows(&node->other_cluster_limiter, "holders", node->now_ms, EXISTING_LOG_MS)) {
+        lq_log(LQ_LOG_WARN,
+               "clients may hold locks of an earlier cluster, so a new one needs a quarantine",
+               LQ_NUMBER("left_ms", status.holders_left_ms),
+               LQ_TEXT("advice", "restore a backup, or create the cluster with --quarantine"));
+    }
+}
+
 void lq_node_creation_iterate(struct lq_node *node)
 {
     struct lq_replica_status status;
+    warn_of_holders(node);
     if (node->creation.record != LQ_CREATION_WAS_INITIALIZED) {
         return;
     }

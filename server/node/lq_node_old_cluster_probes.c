@@ -42,11 +42,30 @@ static uint8_t level(void *context)
     return 1; /* accept nodes of any release */
 }
 
-static void on_probed(void *context, const char *address, uint64_t cluster, uint32_t responder)
+static void warn_of_leaderless(struct lq_node *node, const char *address, uint64_t cluster)
+{
+    char id[LQ_CONFIG_ID];
+    if (cluster != node->cluster &&
+        lq_limiter_allows(&node->other_cluster_limiter, "leaderless", node->now_ms, OTHER_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+        lq_log(LQ_LOG_WARN,
+               "a leaderless node of another cluster is at the address of a former member",
+               LQ_TEXT("address", address), LQ_TEXT("its_cluster", id),
+               LQ_TEXT("advice",
+                       "stop that node and empty its data directory: if it finds a quorum, "
+                       "this cluster goes into quarantine"));
+    }
+}
+
+static void on_probed(void *context, const char *address, const struct lq_probe_response *response)
 {
     struct lq_node *node = context;
     char id[LQ_CONFIG_ID];
-    (void)responder;
+    uint64_t cluster = response->cluster;
+    if (response->is_leaderless) {
+        warn_of_leaderless(node, address, cluster);
+        return;
+    }
     lq_replica_probe_answered(node->replica, address, cluster);
     if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
         lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {

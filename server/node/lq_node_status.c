@@ -88,6 +88,14 @@ static const char *describe_quarantine(struct lq_node *node, const struct lq_nod
 static const char *describe_empty_node(struct lq_node *node, const struct lq_node_view *view,
                                        const char *reason)
 {
+    if (view->creation.existing_cluster == 0 && view->creation.holders_left_ms > 0) {
+        (void)snprintf(node->not_ready, sizeof node->not_ready,
+                       "its data directory is empty, but clients may hold locks of an earlier "
+                       "cluster for another %" PRIu64 " s: restore a backup, or %s --quarantine",
+                       (view->creation.holders_left_ms + 999) / 1000,
+                       view->has_bootstrap ? "restart the nodes with" : "run loquet cluster init");
+        return node->not_ready;
+    }
     if (view->creation.existing_cluster == 0) {
         return reason;
     }

@@ -34,6 +34,8 @@ void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to)
     conn->fell_back = conn->is_dialled && has_v2_hello && !conn->sent_v2_hello;
     hello = conn->sent_v2_hello ? hello : lq_hello_to_v1(&hello);
     hello.is_probe = conn->probed_node != 0 || lq_links_are_probes(conn->links);
+    hello.is_leaderless =
+        hello.is_leaderless && conn->hello.is_probe && conn->hello.level >= LQ_LEADERLESS_LEVEL;
     lq_buffer_init(&bytes);
     lq_hello_put(&bytes, &hello);
     lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);

@@ -36,6 +36,13 @@
 
 struct lq_links;
 
+/* What a probed node revealed about itself. Each field is 0 or false if it did not. */
+struct lq_probe_response {
+    uint64_t cluster;
+    uint32_t node;
+    bool is_leaderless; /* see struct lq_hello */
+};
+
 /* Callbacks into the node. They are called only from the event loop, never from inside an
  * lq_links_* call. `wake` precedes the first callback of each event loop iteration. */
 struct lq_links_user {
@@ -74,9 +81,8 @@ struct lq_links_user {
      * id (lq_cluster_id_probe.c). Probe mode establishes no links, so `up`, `down`, `full`,
      * `message`, `refused` and `hello_received` are never called.
      *
-     * `probed` is called when the node at `address` turns out to have a non-empty data directory.
-     * `cluster` is that node's cluster id, and `node` its node id; each is 0 if it sent none. */
-    void (*probed)(void *context, const char *address, uint64_t cluster, uint32_t node);
+     * `probed` is called when the node at `address` turns out to have a non-empty data directory. */
+    void (*probed)(void *context, const char *address, const struct lq_probe_response *response);
 };
 
 struct lq_links_options {

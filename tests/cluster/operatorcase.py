@@ -13,13 +13,16 @@ import lqwire
 F_QUARANTINE = 6
 
 
+def cli_program():
+    return os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
+
+
 class OperatorCase(ClusterCase):
     def loquet(self, nodes, *words, code=0):
         return self.run_cli("--admin", ",".join("%s:%d" % node.admin for node in nodes), *words, code=code)
 
     def run_cli(self, *words, code=0):
-        program = os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
-        result = subprocess.run([program, "--json", "--config=/dev/null", *words], capture_output=True, timeout=120)
+        result = subprocess.run([cli_program(), "--json", "--config=/dev/null", *words], capture_output=True, timeout=120)
         self.assertEqual(result.returncode, code, result)
         return json.loads(result.stdout)
 

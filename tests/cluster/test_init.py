@@ -1,10 +1,11 @@
 """Tests `loquet cluster init`, and how nodes with empty data directories behave if a cluster existed before."""
 
 import shutil
+import subprocess
 import time
 
 from lqcluster import NO_CREATE_DELAY, Cluster, wait_until
-from operatorcase import OperatorCase
+from operatorcase import OperatorCase, cli_program
 
 import lqwire
 
@@ -43,6 +44,16 @@ class Case(OperatorCase):
         for node in nodes:
             node.start()
 
+    def start_cli(self, *words):
+        endpoints = ",".join("%s:%d" % node.address for node in self.first)
+        process = subprocess.Popen([cli_program(), "--config=/dev/null", "--endpoints", endpoints, *words], stdout=subprocess.DEVNULL)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_for_holders(self):
+        return wait_until("a node has seen a holder", lambda: [node for node in self.first if node.status()["creation"]["holders_left_ms"]])
+
     def assertStates(self, nodes, state):
         wait_until("all are " + state, lambda: all((node.status()["creation"] or {}).get("state") == state for node in nodes))
 
@@ -75,6 +86,23 @@ class Init(Case):
         self.loquet(self.first, "member", "promote", "3")
         self.loquet(self.first, "cluster", "end-quarantine")
         self.assertGreater(self.grant(self.to(self.first[2].wait_ready()), key), token)
+
+    def test_it_needs_a_quarantine_while_a_library_tries_to_renew(self):
+        self.start(self.first)
+        self.start_cli("renew", "--lease=60", "key", "12345")
+        seen = self.wait_for_holders()[0]
+        self.assertIn("locks of an earlier cluster", seen.status()["not_ready"])
+        self.assertRegex(self.init(self.first, code=78)["message"], r"earlier cluster.* --quarantine 36\d\ds")
+        self.assertEqual(seen.ask("POST", "/v1/cluster/init", {"cluster_id": "00000000000000ab"})[1]["error"], "exists")
+        self.init(self.first, "--quarantine=1h")
+        self.assertUnavailable(self.first[0], self.key())
+
+    def test_waiting_clients_do_not_prevent_it(self):
+        self.start(self.first)
+        waiter = self.start_cli("acquire", "--wait=60", "--value=v", "key")
+        wait_until("they have solicited renewals", lambda: all(node.status()["uptime_ms"] > 3000 for node in self.first))
+        self.assertEqual(self.init(self.first)["quarantine_ms"], 0)
+        self.assertEqual(waiter.wait(30), 0)
 
     def test_all_initial_members_must_respond_and_agree(self):
         one, two, three = self.first
@@ -153,6 +181,17 @@ class Bootstrap(Case):
             node.kill()
         self.start(self.first)
         self.assertStates(self.first, "forbidden")
+
+    def test_no_cluster_is_created_while_old_locks_may_be_held(self):
+        for node in self.first:
+            node.options.remove(NO_CREATE_DELAY)
+        holder = self.first[2].start()
+        self.assertEqual(self.to(holder).prolong(key := self.key(), 12345), lqwire.not_done("L", 4, 12345, key))
+        self.start(self.first[:2])
+        self.assertStates(self.first[:2], "forming")
+        self.assertStates([holder], "listening")
+        self.assertIn("restart the nodes with --quarantine", holder.status()["not_ready"])
+        holder.wait_for_log(lambda line: "locks of an earlier cluster" in line["msg"], 30)
 
     def test_a_sole_initial_member_that_lost_its_disk_does_not_recreate_it(self):
         self.cluster.kill()

@@ -210,6 +210,7 @@ static const char *check_hello(const struct golden_bytes *bytes, const json_t *j
     const struct lq_hello expected = {.is_blank = (small_of(json, "flags") & 3) == 1,
                                       .is_fresh = (small_of(json, "flags") & 3) == 2,
                                       .is_probe = (small_of(json, "flags") & 4) != 0,
+                                      .is_leaderless = (small_of(json, "flags") & 8) != 0,
                                       .level = is_first ? 1 : (uint8_t)small_of(json, "level"),
                                       .cluster = number_of(json, "cluster"),
                                       .from = small_of(json, "from"),
@@ -235,7 +236,8 @@ static const char *check_hello(const struct golden_bytes *bytes, const json_t *j
     return hello.is_blank == expected.is_blank && hello.is_fresh == expected.is_fresh &&
                    hello.cluster == expected.cluster && hello.from == expected.from &&
                    hello.to == expected.to && hello.boot == expected.boot &&
-                   hello.is_probe == expected.is_probe && hello.level == expected.level &&
+                   hello.is_probe == expected.is_probe &&
+                   hello.is_leaderless == expected.is_leaderless && hello.level == expected.level &&
                    hello.before == expected.before && hello.since == expected.since &&
                    hello.near == expected.near
                ? NULL

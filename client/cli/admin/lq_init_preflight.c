@@ -147,6 +147,19 @@ static bool check_resumable(const struct lq_health_node *node, struct lq_init_pl
     return true;
 }
 
+/* Any node counts, even if it is not an initial member. */
+static void check_holders(const struct lq_health_node *node, struct lq_init_plan *plan)
+{
+    uint64_t left_ms = number_of(creation_of(node), "holders_left_ms");
+    if (left_ms > 0 && plan->quarantine_ms == 0) {
+        (void)set_verdict(plan, LQ_INIT_REFUSE,
+                          "clients have tried to renew or release locks of an earlier cluster at "
+                          "node %" PRIu32 ". Restore a backup, or add --quarantine %" PRIu64
+                          "s (more if the earlier max_lease was longer)",
+                          node->status.node, (left_ms + 999) / 1000);
+    }
+}
+
 static void finish_plan(const struct lq_health_node *nodes, struct lq_init_plan *plan)
 {
     for (size_t i = 0; i < plan->n_members; i++) {
@@ -187,6 +200,9 @@ void lq_init_plan(const struct lq_health_node *nodes, size_t n, uint64_t quarant
                           nodes[0].admin, nodes[0].reason);
     } else if (find_members(nodes, n, first, ret_plan)) {
         finish_plan(nodes, ret_plan);
+        for (size_t i = 0; i < n; i++) {
+            check_holders(&nodes[i], ret_plan);
+        }
     }
 }
 

@@ -141,6 +141,7 @@ static struct lq_hello draw(struct lq_rand *rand, uint8_t level)
                              .boot = 1 + lq_rand_below(rand, UINT64_MAX)};
     if (level > 1) {
         hello.is_probe = lq_rand_below(rand, 2) == 1;
+        hello.is_leaderless = lq_rand_below(rand, 2) == 1;
         hello.since = 1 + lq_rand_below(rand, hello.boot);
         hello.before = lq_rand_below(rand, hello.since);
         hello.near = lq_rand_next(rand);
@@ -153,6 +154,7 @@ static void check_same(const struct lq_hello *hello, const struct lq_hello *want
     ck_assert_int_eq(hello->is_blank, wanted->is_blank);
     ck_assert_int_eq(hello->is_fresh, wanted->is_fresh);
     ck_assert_int_eq(hello->is_probe, wanted->is_probe);
+    ck_assert_int_eq(hello->is_leaderless, wanted->is_leaderless);
     ck_assert_uint_eq(hello->level, wanted->level);
     ck_assert_uint_eq(hello->cluster, wanted->cluster);
     ck_assert_uint_eq(hello->from, wanted->from);
@@ -219,7 +221,7 @@ static bool may_begin(const uint8_t *at, size_t len)
 {
     return len == HELLO_BODY
                ? at[4] == 1 && at[5] <= 2 && at[6] == 0 && at[7] == 0
-               : at[4] == 2 && at[5] < 8 && (at[5] & 3) != 3 && at[6] >= 2 && at[7] == 0;
+               : at[4] == 2 && at[5] < 16 && (at[5] & 3) != 3 && at[6] >= 2 && at[7] == 0;
 }
 
 /* A HELLO with any bit flipped in its first eight bytes is rejected, unless the flip produces

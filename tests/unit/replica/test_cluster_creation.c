@@ -39,7 +39,7 @@ static enum lq_creation_state state_of(uint32_t id)
 static bool allows_init(uint32_t id)
 {
     struct lq_creation_status status = lq_replica_creation(replica_of(id));
-    return lq_creation_allows_init(&status);
+    return lq_creation_allows_init(&status, 0);
 }
 
 /* Returns a HELLO from node 4, a member of the existing cluster with ID `cluster`, to node `to`. */
@@ -264,6 +264,81 @@ START_TEST(a_member_never_seen_empty_forbids_creation_if_it_has_data)
 }
 END_TEST
 
+/* ---- Clients that hold locks of an earlier cluster. */
+
+static const struct {
+    const char *request;
+    bool is_holder;
+} requests[] = {{"K 5 77 k", true}, {"L 5000 77 k", true}, {"X 5000 77 k", true}, {"R 77 k", true},
+                {"X 0 0 k", false}, {"A 9 5 77 k", false}, {"O 0 77 k", false}};
+
+START_TEST(init_needs_a_quarantine_after_a_renewal)
+{
+    struct lq_creation_status status;
+    nodes.options.cluster = 0;
+    nodes.options.limits.lease_ms = 10000;
+    lq_nodes_start(&nodes, 1);
+    lq_rig_send_text(lq_nodes_connect(&nodes, 1), "P probe; %s", requests[_i].request);
+    lq_nodes_advance(&nodes, 10000);
+    status = lq_replica_creation(replica_of(1));
+    ck_assert_int_eq(lq_creation_allows_init(&status, 0), !requests[_i].is_holder);
+    ck_assert(lq_creation_allows_init(&status, 1));
+    lq_nodes_advance(&nodes, 200);
+    ck_assert(allows_init(1));
+}
+END_TEST
+
+START_TEST(an_empty_node_solicits_renewals_until_it_has_seen_one)
+{
+    struct lq_rig_client *client;
+    nodes.options.cluster = 0;
+    nodes.options.limits.lease_ms = 10000;
+    lq_nodes_start(&nodes, 1);
+    client = lq_nodes_connect(&nodes, 1);
+    lq_rig_send_text(client, "P probe");
+    lq_nodes_advance(&nodes, 1400);
+    LQ_RECEIVES(client, "I 1 0 ; P probe");
+    lq_nodes_advance(&nodes, 1200);
+    LQ_RECEIVES(client, "I 2 1 ; I 1 0 ; I 2 1 ");
+    lq_rig_send_text(client, "P probe; L 5000 77 k");
+    lq_nodes_advance(&nodes, 5000);
+    LQ_RECEIVES(client, "I 1 0 ; P probe; F L 4 77 k; I 1 0 ");
+}
+END_TEST
+
+START_TEST(nothing_is_solicited_beside_a_running_cluster)
+{
+    struct lq_rig_client *client;
+    nodes.options.cluster = 0;
+    lq_nodes_start(&nodes, 1);
+    client = lq_nodes_connect(&nodes, 1);
+    lq_rig_send_text(client, "P probe");
+    for (int i = 0; i < 5; i++) {
+        lq_nodes_advance(&nodes, 1000);
+        (void)observe_hello(1, survivor(CREATED, 1));
+    }
+    LQ_RECEIVES(client, "I 1 0 ; P probe");
+}
+END_TEST
+
+/* One node suffices, and further renewals do not prolong the wait. */
+START_TEST(bootstrap_waits_for_the_locks_to_expire)
+{
+    struct lq_rig_client *client;
+    nodes.options.create_delay_ms = DELAY_MS;
+    nodes.options.limits.lease_ms = 10000;
+    start_all();
+    client = lq_nodes_connect(&nodes, 3);
+    for (int i = 0; i < 12; i++) {
+        ck_assert(i > 10 || lq_nodes_leader(&nodes) == 0);
+        lq_rig_send_text(client, "L 5000 77 k");
+        lq_nodes_advance(&nodes, 1000);
+    }
+    lq_nodes_advance(&nodes, 2000);
+    ck_assert_ptr_null(lq_replica_not_ready(replica_of(3)));
+}
+END_TEST
+
 static Suite *creation_suite(void)
 {
     Suite *suite = suite_create("creation");
@@ -281,6 +356,11 @@ static Suite *creation_suite(void)
     tcase_add_test(tcase, another_empty_disk_of_that_member_is_refused);
     tcase_add_test(tcase, a_peer_that_restarts_with_data_forbids_creation);
     tcase_add_loop_test(tcase, a_member_never_seen_empty_forbids_creation_if_it_has_data, 0, 2);
+    tcase_add_loop_test(tcase, init_needs_a_quarantine_after_a_renewal, 0,
+                        sizeof requests / sizeof *requests);
+    tcase_add_test(tcase, an_empty_node_solicits_renewals_until_it_has_seen_one);
+    tcase_add_test(tcase, nothing_is_solicited_beside_a_running_cluster);
+    tcase_add_test(tcase, bootstrap_waits_for_the_locks_to_expire);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -208,6 +208,35 @@ START_TEST(own_members_are_not_mistaken_for_another_cluster)
 }
 END_TEST
 
+/* ---- What a node of the old cluster reports to a probe. */
+
+static bool is_leaderless(uint32_t id)
+{
+    return lq_replica_hello(replica_of(id), LQ_PROBE_NODE).is_leaderless;
+}
+
+START_TEST(a_node_is_leaderless_only_until_its_first_leader)
+{
+    (void)lq_nodes_form(&nodes, 3);
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 5000);
+    ck_assert(is_leaderless(1));
+    lq_nodes_start(&nodes, 2);
+    for (int i = 0; i < 5000 && is_leaderless(1); i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 0); /* the quorum alone ends the exemption */
+    lq_nodes_advance(&nodes, 2000);
+    lq_nodes_kill(&nodes, 2);
+    lq_nodes_advance(&nodes, 5000);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).leader, 0);
+    ck_assert(!is_leaderless(1));
+}
+END_TEST
+
 static Suite *quarantine_suite(void)
 {
     Suite *suite = suite_create("quarantine");
@@ -220,6 +249,7 @@ static Suite *quarantine_suite(void)
     tcase_add_test(tcase, quarantine_counts_from_the_last_probe_response);
     tcase_add_test(tcase, a_forced_end_stops_the_probes);
     tcase_add_test(tcase, own_members_are_not_mistaken_for_another_cluster);
+    tcase_add_test(tcase, a_node_is_leaderless_only_until_its_first_leader);
     suite_add_tcase(suite, tcase);
     return suite;
 }

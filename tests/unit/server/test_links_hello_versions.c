@@ -136,6 +136,27 @@ START_TEST(probe_gets_a_reply_but_no_link)
 }
 END_TEST
 
+/* Earlier releases reject a HELLO with this flag, and would then overlook the node. */
+START_TEST(only_a_recent_prober_is_told_that_the_node_is_leaderless)
+{
+    struct lq_hello ask = old_hello, hello;
+    uint8_t bytes[LQ_HELLO_2_BYTES];
+    int link = link_with_old(), fd = raw_connect(a->port);
+    a->is_leaderless = true;
+    ask.level = (uint8_t)_i;
+    ask.since = ask.boot;
+    ask.is_probe = true;
+    raw_hello(fd, &ask);
+    RUN_UNTIL(&rig, raw_waiting(fd) == LQ_HELLO_2_BYTES);
+    ck_assert(recv(fd, bytes, sizeof bytes, 0) == sizeof bytes);
+    ck_assert(
+        lq_hello_decode(bytes + LQ_MESSAGE_LEN_BYTES, sizeof bytes - LQ_MESSAGE_LEN_BYTES, &hello));
+    ck_assert_int_eq(hello.is_leaderless, _i == 4);
+    close(fd);
+    close(link);
+}
+END_TEST
+
 /* A version 1 HELLO gets a version 1 reply. */
 START_TEST(old_dialer_gets_a_version_1_reply)
 {
@@ -260,6 +281,7 @@ int main(void)
     tcase_add_test(tests, old_peer_is_probed_again);
     tcase_add_test(tests, mistaken_fallback_is_corrected);
     tcase_add_test(tests, probe_gets_a_reply_but_no_link);
+    tcase_add_loop_test(tests, only_a_recent_prober_is_told_that_the_node_is_leaderless, 2, 5);
     tcase_add_test(tests, old_dialer_gets_a_version_1_reply);
     tcase_add_loop_test(tests, refused_version_1_hello_is_retried_with_version_2, 0, 2);
     tcase_add_test(tests, refusal_is_final_if_version_2_would_add_nothing);

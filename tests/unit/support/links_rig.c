@@ -33,7 +33,8 @@ static bool user_can_greet(void *context)
 
 struct lq_hello hello_of(const struct node *node, uint32_t to)
 {
-    return (struct lq_hello){.level = node->level,
+    return (struct lq_hello){.is_leaderless = node->is_leaderless,
+                             .level = node->level,
                              .cluster = node->cluster,
                              .from = node->id,
                              .to = to,

@@ -51,6 +51,7 @@ struct node {
     /* Timeout for a silent link. 0 selects the long WAIT_LIMIT_MS, because test nodes send no
      * heartbeats. */
     uint32_t silence_ms;
+    bool is_leaderless;
     bool withholds_hello;
     enum lq_link_verdict verdicts[NODES + 1]; /* what the `up` callback returns, by peer id */
     struct events events[NODES + 1];          /* by peer id; the last entry is for all other ids */
