@@ -19,5 +19,7 @@ mount -t overlay -o "lowerdir=$root,upperdir=changes/upper,workdir=changes/work"
 mount -t tmpfs tmpfs /sys/fs/cgroup
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mount -t tmpfs tmpfs /run
+# It would otherwise choose by the systemd version in ROOT, whose /usr may be a bind mount.
+export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 systemd-nspawn --quiet --boot --directory=root --register=no --keep-unit --link-journal=no --resolv-conf=off --timezone=off \
     --console=read-only "${@:5}"

@@ -88,6 +88,9 @@ class Network(contextlib.ExitStack):
 class Machine:
     """A machine at 10.0.0.NUMBER. It starts with a copy of `disk`, or with an empty disk."""
 
+    root = ROOT
+    binds = ["--bind-ro=%s:/srv/%s" % pair for pair in ((ARCHIVE, "archive"), (NEW, "new"), (RELEASED, "released"))]
+
     def __init__(self, network, number, disk=None):
         self.number, self.host = number, "10.0.0.%d" % number
         self.folder = pathlib.Path(network.enter_context(tempfile.TemporaryDirectory(prefix="lqmachine-")))
@@ -103,20 +106,22 @@ class Machine:
             call("mkfs.ext4", "-q", "-E", "lazy_journal_init", "-J", "size=16", self.disk, "2G", env=ENVIRONMENT)
         self.boot()
         if not disk:
-            self.sh("""echo 'deb [trusted=yes] file:/srv/archive ./' >/etc/apt/sources.list
-                       echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/tests
-                       systemctl mask --now apt-daily.timer apt-daily-upgrade.timer
-                       apt-get update""")
-            self.offer("new")
+            self.set_up()
+
+    def set_up(self):
+        self.sh("""echo 'deb [trusted=yes] file:/srv/archive ./' >/etc/apt/sources.list
+                   echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/tests
+                   systemctl mask --now apt-daily.timer apt-daily-upgrade.timer
+                   apt-get update""")
+        self.offer("new")
 
     def boot(self):
         self.cgroup = pathlib.Path(tempfile.mkdtemp(prefix="lqmachine-", dir=own_cgroup()))
         self.cgroup.chmod(0o755)
-        binds = ["--bind-ro=%s:/srv/%s" % pair for pair in ((ARCHIVE, "archive"), (NEW, "new"), (RELEASED, "released"))]
         with open(self.folder / "console", "w") as console:
             self.process = subprocess.Popen(
-                [*self.namespace.enter, "unshare", "--mount", HERE / "boot.sh", ROOT, self.folder, self.cgroup,
-                 "--machine=machine%d" % self.number, *binds],
+                [*self.namespace.enter, "unshare", "--mount", HERE / "boot.sh", self.root, self.folder, self.cgroup,
+                 "--machine=machine%d" % self.number, *self.binds],
                 stdin=subprocess.DEVNULL, stdout=console, stderr=console, env=ENVIRONMENT)
         eventually(self.find_init)
         self.until("systemctl is-active basic.target dbus")
