@@ -5,15 +5,15 @@ add_library(lq_cli_core STATIC
     admin/lq_locks_parser.c admin/lq_member_report.c admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c
     backup/lq_backup_verify.c output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_lock_tables.c
     output/lq_loss_reason.c output/lq_release_preview.c output/lq_safe_text.c output/lq_state_format.c
-    output/lq_top_view.c run/lq_min_hold.c)
+    output/lq_top_view.c output/lq_wait_status.c run/lq_min_hold.c run/lq_signal_queue.c)
 target_include_directories(lq_cli_core PUBLIC . admin backup output run)
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON
     PRIVATE lq_unistring OpenSSL::Crypto PkgConfig::LZ4 PkgConfig::XXHASH)
 
 add_executable(loquet
     lq_acquisition.c lq_args.c lq_blocking_request.c lq_cli_tls.c lq_client_name.c lq_conf_file.c lq_config_defaults.c
-    lq_exit.c lq_fence_file.c lq_flag_parsers.c lq_flags.c lq_help.c lq_prompt.c lq_server_addresses.c lq_signals.c
-    lq_single_request.c main.c
+    lq_enclosing_runs.c lq_exit.c lq_fence_file.c lq_flag_parsers.c lq_flags.c lq_help.c lq_prompt.c
+    lq_server_addresses.c lq_signals.c lq_single_request.c lq_wait_display.c lq_wait_notes.c main.c
     admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_fetch.c admin/lq_member_change.c
     admin/lq_member_rejoin.c admin/lq_status_poll.c backup/lq_atomic_file.c backup/lq_snapshot_download.c
     backup/lq_snapshot_retention.c backup/lq_snapshot_stream.c commands/cmd_acquire.c commands/cmd_bench.c
@@ -23,8 +23,8 @@ add_executable(loquet
     commands/cmd_show.c commands/cmd_snapshot.c commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c
     commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c commands/cmd_why.c output/lq_error_exit.c
     output/lq_lock_query_output.c output/lq_output.c output/lq_screen.c run/lq_descendants.c run/lq_process_group.c
-    run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
-    run/lq_supervisor_release.c run/lq_tty.c)
+    run/lq_process.c run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
+    run/lq_supervisor_release.c run/lq_supervisor_signals.c run/lq_tty.c run/lq_witness.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

@@ -8,16 +8,10 @@
 #include "lq_limits.h"
 #include "lq_output.h"
 #include "lq_time.h"
+#include "lq_wait_notes.h"
 
 #include <string.h>
 #include <unistd.h>
-
-/* --wait forever reports an outage that has lasted longer than any failover, and then repeats that. */
-#define OUTAGE_MS        3000
-#define OUTAGE_REPEAT_MS 60000
-
-/* It also reports this many failures in quick succession, by which the backoff has peaked. */
-#define OUTAGE_FAILURES 8
 
 /* The state of an acquire across all of its attempts, and the signals that can interrupt it. */
 struct acquisition {
@@ -25,89 +19,13 @@ struct acquisition {
     struct lq_driver *driver;
     const struct lq_signals *signals;
     int alarm_fd;
-    int signal;                  /* the first signal received, or 0 */
-    uint64_t end_ms;             /* exit deadline; LQ_NEVER until a signal arrives */
-    bool noted;                  /* note_retry has printed its note */
-    uint64_t warn_ms;            /* the earliest time for the next warning about an outage */
-    uint64_t failed_ms;          /* when the latest attempt failed */
-    unsigned n_failures;         /* attempts that have failed in quick succession */
+    int signal;      /* the first signal received, or 0 */
+    uint64_t end_ms; /* exit deadline; LQ_NEVER until a signal arrives */
+    struct lq_wait_notes notes;
     struct lq_holder holder;     /* the current holder, if the lock was not granted */
     struct lq_held_locks *locks; /* the keys; their grants are valid once all are acquired */
     size_t failed;               /* index in `locks` of the key that was not acquired */
 };
-
-/* ---- Telling the user about trouble. */
-
-/* Tells an interactive user, once, that the acquire has failed and is being retried. */
-static void note_retry(struct acquisition *acquisition, const struct lq_operation_outcome *trouble)
-{
-    const struct lq_cli *cli = acquisition->cli;
-    struct loquet_why why;
-
-    if (!acquisition->noted && cli->wait_ms > 0) {
-        lq_server_set_explain(&acquisition->driver->cluster, trouble, &why);
-        lq_out_note(cli, "loquet: %s; retrying%s", why.text,
-                    cli->is_wait_endless ? "" : " until the wait times out");
-        acquisition->noted = true;
-    }
-}
-
-/* A wait without end never fails, so this warning is the only sign of a wrong endpoint. */
-static void warn_of_outage(struct acquisition *acquisition,
-                           const struct lq_operation_outcome *trouble)
-{
-    struct loquet_why why = {.text = "no server is ready"};
-    uint64_t now_ms = lq_time_now_ms();
-
-    if (!acquisition->cli->is_wait_endless || now_ms < acquisition->warn_ms) {
-        return;
-    }
-    if (trouble->why != LQ_WHY_NOTHING) {
-        lq_server_set_explain(&acquisition->driver->cluster, trouble, &why);
-    }
-    lq_out_warn("cannot queue for '%s': %s; retrying", acquisition->cli->arguments[0], why.text);
-    acquisition->warn_ms = now_ms + OUTAGE_REPEAT_MS;
-}
-
-/* `unsent_ms` is how long the request has been waiting for a ready server. */
-static void note_connect_failure(struct acquisition *acquisition,
-                                 const struct lq_operation *request, uint64_t unsent_ms)
-{
-    struct lq_operation_outcome trouble = {.result = LOQUET_CLOSED};
-
-    lq_core_last_error(request, &trouble);
-    if (trouble.why == LQ_WHY_DIAL) {
-        note_retry(acquisition, &trouble);
-    }
-    if (unsent_ms >= OUTAGE_MS) {
-        warn_of_outage(acquisition, &trouble);
-    }
-}
-
-/* Reports an attempt of --wait forever that has failed and will be repeated. */
-static void note_failure(struct acquisition *acquisition,
-                         const struct lq_operation_outcome *outcome)
-{
-    uint64_t now_ms = lq_time_now_ms();
-
-    if (now_ms - acquisition->failed_ms >= LQ_REQUEST_TIMEOUT_MS) {
-        acquisition->n_failures = 0;
-    }
-    acquisition->failed_ms = now_ms;
-    if (outcome->why != LQ_WHY_HELD) {
-        note_retry(acquisition, outcome);
-        if (++acquisition->n_failures >= OUTAGE_FAILURES) {
-            warn_of_outage(acquisition, outcome);
-        }
-    }
-}
-
-static void on_notice(void *context, const struct lq_notice *notice)
-{
-    if (notice->kind == LOQUET_EVENT_ACQUIRE_FAILED) {
-        note_failure(context, notice->outcome);
-    }
-}
 
 /* ---- One request. */
 
@@ -180,7 +98,6 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     struct lq_operation_outcome outcome;
     struct lq_operation *request;
     struct loquet_why unused;
-    uint64_t queued_ms = LQ_NEVER;
 
     lq_key_set_prepare(set, &params);
     if (cli->is_wait_endless) {
@@ -192,12 +109,12 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     request = lq_driver_submit(driver, &params, &unused);
     LQ_CHECK(request != NULL); /* the arguments were validated */
     while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
-        now_ms = lq_time_now_ms();
-        queued_ms = lq_core_is_unsent(request) ? lq_earlier(queued_ms, now_ms) : LQ_NEVER;
+        const char *key = set->members[lq_earlier(set->n_held, set->n_members - 1)].key;
         handle_signals(acquisition, request);
-        note_connect_failure(acquisition, request, now_ms - lq_earlier(queued_ms, now_ms));
-        lq_blocking_await(driver, acquisition->signals->fd, acquisition->alarm_fd);
+        lq_wait_notes_follow(&acquisition->notes, request, acquisition->signal == 0 ? key : NULL);
+        lq_wait_notes_await(&acquisition->notes, acquisition->signals->fd, acquisition->alarm_fd);
     }
+    lq_wait_notes_end_request(&acquisition->notes);
     handle_signals(acquisition, NULL);
     if (set->n_members == 1) {
         set->members[0].grant = outcome;
@@ -306,7 +223,7 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
             break;
         }
         if (cli->is_wait_endless) {
-            note_failure(acquisition, &outcome);
+            lq_wait_notes_failure(&acquisition->notes, &outcome);
         }
         pause_ms = back_off(acquisition,
                             lq_time_now_ms() - now_ms >= LQ_REQUEST_TIMEOUT_MS ? 0 : pause_ms);
@@ -349,8 +266,9 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
                            : "");
 }
 
-enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
-                                const struct lq_signals *signals, struct lq_held_locks *ret_locks)
+bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
+                        const struct lq_signals *signals, struct lq_held_locks *ret_locks,
+                        enum lq_exit *ret_code)
 {
     struct acquisition acquisition = {.cli = cli,
                                       .driver = driver,
@@ -361,11 +279,12 @@ enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driv
     struct lq_operation_outcome outcome;
 
     if (acquisition.alarm_fd < 0) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+        *ret_code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+        return false;
     }
-    lq_core_on_notice(driver->cluster.core, on_notice, &acquisition);
+    lq_wait_notes_init(&acquisition.notes, cli, driver);
     outcome = acquire_with_retries(&acquisition);
-    lq_core_on_notice(driver->cluster.core, NULL, NULL);
+    lq_wait_notes_done(&acquisition.notes, &outcome);
     (void)close(acquisition.alarm_fd);
     if (outcome.result == LOQUET_ACQUIRED) {
         if (ret_locks->items[0].has_stray && !cli->command->runs_command) {
@@ -374,9 +293,10 @@ enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driv
             outcome.result = LOQUET_INDETERMINATE;
             outcome.why = LQ_WHY_STRAY_RENEWAL;
         } else if (acquisition.signal == 0) {
-            return LQ_EXIT_OK;
+            return true;
         }
         lq_blocking_release_all(driver, ret_locks);
     }
-    return report_failure(&acquisition, &outcome);
+    *ret_code = report_failure(&acquisition, &outcome);
+    return false;
 }

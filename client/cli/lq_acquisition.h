@@ -7,11 +7,12 @@
 #include "lq_poll_driver.h"
 #include "lq_signals.h"
 
-/* Acquires all keys of the command line, with the options in `cli`. Returns LQ_EXIT_OK and fills
- * `ret_locks`, or releases the keys that it got, prints the error and returns its exit code. If a
- * signal interrupts the wait, returns LQ_EXIT_SIGNAL plus the signal number, and leaves no lock or
- * queue entry behind, unless no server responds. Unknown attempts are abandoned before it returns. */
-enum lq_exit lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
-                                const struct lq_signals *signals, struct lq_held_locks *ret_locks);
+/* Acquires all keys of the command line, with the options in `cli`. Returns true and fills
+ * `ret_locks`, or releases the keys that it got, prints the error and stores its exit code, which may
+ * be 0. If a signal interrupts the wait, that is LQ_EXIT_SIGNAL plus the signal number, and no lock or
+ * queue entry is left behind, unless no server responds. Unknown attempts are abandoned before it returns. */
+bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
+                        const struct lq_signals *signals, struct lq_held_locks *ret_locks,
+                        enum lq_exit *ret_code);
 
 #endif

@@ -8,14 +8,44 @@
 #include "lq_time.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- Option and command lookup. */
 
-/* Returns the option named by "--NAME" or "--NAME=VALUE", or NULL if there is none. */
-static const struct lq_cli_option *option_of(const char *text)
+/* The spellings that users try without reading the help, most of them from flock. */
+static const struct {
+    const char *given, *name;
+    const char *value; /* the value that the spelling implies, or NULL */
+} aliases[] = {
+    {"-h", "help", NULL},
+    {"-y", "yes", NULL},
+    {"-c", "command", NULL},
+    {"-E", "conflict-exit-code", NULL},
+    {"-w", "wait", NULL},
+    {"-n", "wait", "0"},
+    {"-s", "shared", NULL},
+    {"-o", "leave-daemons", NULL},
+    {"--close", "leave-daemons", NULL},
+};
+
+/* Returns the option named by "--NAME", "--NAME=VALUE" or an alias, or NULL if there is none. A number
+ * may follow a short option directly, as in -E0. `ret_value` is NULL if `text` includes no value. */
+static const struct lq_cli_option *option_of(const char *text, const char **ret_value)
 {
     size_t len = strcspn(text, "=");
+
+    for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
+        size_t alias_len = strlen(aliases[i].given);
+        if (strncmp(text, aliases[i].given, alias_len) == 0 &&
+            (text[alias_len] == '\0' ||
+             (aliases[i].value == NULL && strchr("=.0123456789", text[alias_len]) != NULL))) {
+            const char *rest = text + alias_len;
+            *ret_value = *rest == '\0' ? aliases[i].value : rest + (*rest == '=');
+            return lq_flags_find(aliases[i].name, strlen(aliases[i].name));
+        }
+    }
+    *ret_value = text[len] == '=' ? text + len + 1 : NULL;
     return strncmp(text, "--", 2) == 0 ? lq_flags_find(text + 2, len - 2) : NULL;
 }
 
@@ -36,13 +66,14 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
     int n_words = 0;
     const struct lq_cli_command *command = NULL;
     for (int at = 1; at < argc && strcmp(argv[at], "--") != 0; at++) {
-        const struct lq_cli_option *option = option_of(argv[at]);
+        const char *value;
+        const struct lq_cli_option *option = option_of(argv[at], &value);
         if (argv[at][0] != '-') {
             command = n_words == 0 ? command_of(argv[at]) : command;
             if (++n_words == 3 && command != NULL && command->runs_command) {
                 return; /* the remaining arguments belong to the child command */
             }
-        } else if (option == NULL || strchr(argv[at], '=') != NULL) {
+        } else if (option == NULL || value != NULL) {
             continue;
         } else if (strcmp(option->name, "json") == 0 || strcmp(option->name, "no-json") == 0) {
             (void)option->parse(cli, NULL);
@@ -113,19 +144,16 @@ static bool reject_key(struct lq_cli *cli, const char *key)
 
 /* ---- Parsing. */
 
-/* Expands -h and -y, the two short options that users try without reading the help. */
-static const char *long_form(const char *given)
-{
-    return strcmp(given, "-h") == 0 ? "--help" : strcmp(given, "-y") == 0 ? "--yes" : given;
-}
-
-/* Returns true if the word after --also or --value is "--" or an option, as when a shell variable is
- * unset. Accepting it would run the command without the intended key or value. Other options accept
+/* Returns true if the word after --also, --value or --command is "--" or an option, as when a shell variable is
+ * unset. Accepting it would run without the intended key, value or command. Other options accept
  * any word, because scripts may rely on that. */
 static bool is_value_missing(const struct lq_cli_option *option, const char *word)
 {
-    return (strcmp(option->name, "also") == 0 || strcmp(option->name, "value") == 0) &&
-           (strcmp(word, "--") == 0 || option_of(word) != NULL);
+    const char *unused;
+
+    return (strcmp(option->name, "also") == 0 || strcmp(option->name, "value") == 0 ||
+            strcmp(option->name, "command") == 0) &&
+           strncmp(word, "--", 2) == 0 && (word[2] == '\0' || option_of(word, &unused) != NULL);
 }
 
 static bool reject_missing_value(struct lq_cli *cli, const char *given, const char *word)
@@ -136,18 +164,24 @@ static bool reject_missing_value(struct lq_cli *cli, const char *given, const ch
     return reject(cli, "option", given, fix);
 }
 
+/* Returns the set of options that a command must support to accept `given`. Only the commands that
+ * acquire take flock's -n and -w: for `loquet member`, -n could be meant as a dry run. */
+static unsigned set_of(const struct lq_cli_option *option, const char *given)
+{
+    return given[1] == 'n' || given[1] == 'w' ? LQ_CLI_VALUE : option->set;
+}
+
 /* Parses the option argv[*at], and advances `*at` if the option's value is the next argument. */
 static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 {
-    const char *given = argv[*at], *text = long_form(given);
-    const char *equals = strchr(text, '='), *value = equals == NULL ? NULL : equals + 1, *problem;
-    const struct lq_cli_option *option = option_of(text);
+    const char *given = argv[*at], *value, *problem;
+    const struct lq_cli_option *option = option_of(given, &value);
 
     if (option == NULL) {
         return reject(cli, "unknown option", given, "put -- before a key that starts with -");
     }
-    cli->used |= option->set;
-    if (cli->command != NULL && (cli->command->options & option->set) == 0) {
+    cli->used |= set_of(option, given);
+    if (cli->command != NULL && (cli->command->options & set_of(option, given)) == 0) {
         return reject(cli, "option", given, "not supported by this command");
     }
     if (option->value == NULL && value != NULL) {
@@ -211,6 +245,29 @@ static bool check_arguments(struct lq_cli *cli)
     return true;
 }
 
+/* Turns --command into the arguments of the shell that flock would choose. */
+static bool expand_shell_command(struct lq_cli *cli)
+{
+    static char default_shell[] = "/bin/sh", flag[] = "-c";
+    static char *arguments[5];
+    char *shell = getenv("SHELL");
+
+    if (cli->n_arguments == 0) {
+        return usage_error(cli, "the key is missing, as in: loquet run KEY -c 'COMMAND'");
+    }
+    if (cli->n_arguments > 1) {
+        return reject(cli, "unexpected argument", cli->arguments[1],
+                      "-c takes the whole command as one argument, so put it in quotes");
+    }
+    arguments[0] = cli->arguments[0];
+    arguments[1] = shell != NULL && shell[0] != '\0' ? shell : default_shell;
+    arguments[2] = flag;
+    arguments[3] = (char *)(uintptr_t)cli->shell_command; /* it points into argv */
+    cli->arguments = arguments;
+    cli->n_arguments = 4;
+    return true;
+}
+
 /* Returns the total size of the argument strings, which the kernel stores contiguously. */
 static size_t title_cap(int argc, char **argv)
 {
@@ -226,6 +283,8 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     *cli = (struct lq_cli){.began_ms = lq_time_now_ms(),
                            .wait_ms = LQ_CLI_WAIT_MS,
                            .lease_ms = LQ_CLI_LEASE_MS,
+                           .grace_ms = LQ_CLI_GRACE_MS,
+                           .conflict_exit = LQ_EXIT_NOT_ACQUIRED,
                            .value = "",
                            .seconds = LQ_CLI_BENCH_S,
                            .connections = 1,
@@ -267,5 +326,5 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     if (cli->is_wait_endless && (cli->command->options & LQ_CLI_VALUE) == 0) {
         return usage_error(cli, "only acquire and run support --wait forever");
     }
-    return check_arguments(cli);
+    return (cli->shell_command == NULL || expand_shell_command(cli)) && check_arguments(cli);
 }

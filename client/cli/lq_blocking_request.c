@@ -31,6 +31,26 @@ enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_drive
     return LQ_EXIT_OK;
 }
 
+void lq_blocking_open_beside(struct lq_driver *other, const struct lq_driver *driver,
+                             const struct lq_endpoints *endpoints)
+{
+    struct lq_endpoints resolved = *endpoints;
+
+    for (size_t i = 0; i < resolved.n; i++) {
+        resolved.items[i].is_name = false;
+    }
+    lq_driver_init(other);
+    lq_driver_resolved(other, &resolved);
+    lq_server_set_use_tls(&other->cluster, driver->cluster.tls);
+}
+
+void lq_blocking_close_beside(struct lq_driver *other)
+{
+    lq_driver_drop(other);
+    other->cluster.tls = NULL; /* the first client owns the TLS settings */
+    lq_driver_done(other);
+}
+
 void lq_blocking_await(struct lq_driver *driver, int signal_fd, int alarm_fd)
 {
     struct pollfd own[2] = {{.fd = signal_fd, .events = POLLIN},

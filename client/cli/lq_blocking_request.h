@@ -10,6 +10,14 @@
  * LQ_EXIT_OK, or prints the error and returns its exit code. */
 enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver);
 
+/* Initializes a second client with the TLS settings of `driver`, which must outlive it. It connects to
+ * the addresses in `endpoints`, and looks up no names. */
+void lq_blocking_open_beside(struct lq_driver *other, const struct lq_driver *driver,
+                             const struct lq_endpoints *endpoints);
+
+/* Closes and frees such a client, together with its requests. */
+void lq_blocking_close_beside(struct lq_driver *other);
+
 /* Waits until the driver has work, or `signal_fd` is readable. `signal_fd` may be -1. */
 void lq_blocking_await(struct lq_driver *driver, int signal_fd, int alarm_fd);
 

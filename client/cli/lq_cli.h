@@ -14,6 +14,9 @@
 #define LQ_CLI_WAIT_MS  0
 #define LQ_CLI_LEASE_MS 30000
 
+/* Default --grace. */
+#define LQ_CLI_GRACE_MS 5000
+
 /* Default --wait for `loquet member`. It gives a standby enough time to copy a lock table of
  * typical size. */
 #define LQ_CLI_CHANGE_WAIT_MS 60000
@@ -47,6 +50,12 @@ enum lq_cli_on_lost {
     LQ_CLI_WARN,   /* only print a warning */
 };
 
+/* Where `run` forwards the signals that it receives. */
+enum lq_cli_forward_to {
+    LQ_CLI_TO_GROUP,   /* the command's process group */
+    LQ_CLI_TO_COMMAND, /* only its main process */
+};
+
 /* The parsed options and arguments. */
 struct lq_cli {
     const struct lq_cli_command *command;
@@ -57,7 +66,12 @@ struct lq_cli {
     bool tls;                    /* use TLS even without any of these files */
     bool json, no_json, verbose, quiet, help, no_wait, no_renew;
     enum lq_cli_on_lost on_lost;
-    uint64_t began_ms; /* program start time */
+    enum lq_cli_forward_to forward_to;
+    uint32_t grace_ms;
+    bool leaves_daemons;
+    enum lq_exit conflict_exit; /* the exit code if the lock is held */
+    const char *shell_command;  /* --command, or NULL if not given */
+    uint64_t began_ms;          /* program start time */
     uint32_t wait_ms, lease_ms;
     bool is_wait_endless; /* --wait forever; `wait_ms` is then the wait of one attempt */
     const char *value;    /* --value, or "" */
@@ -114,7 +128,7 @@ enum lq_cli_option_set {
     LQ_CLI_LEASE = 8,
     LQ_CLI_ADMIN = 16, /* --admin */
     LQ_CLI_NO_WAIT = 32,
-    LQ_CLI_RUN = 64,          /* --also, --no-renew, --on-lost, --keep-at-least */
+    LQ_CLI_RUN = 64,          /* the options that only `run` has */
     LQ_CLI_CONFIG = 128,      /* --config, --no-json and the TLS options; for network commands */
     LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
     LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */

@@ -159,6 +159,14 @@ static void find_caller(struct process *ret_process)
     }
 }
 
+bool lq_client_name_is_parent_shell(void)
+{
+    static struct process parent;
+
+    read_process(getppid(), &parent);
+    return parent.args[0] != NULL && is_shell(base_name(parent.args[0]));
+}
+
 /* ---- Building the name. */
 
 /* Writes the default name, "HOST/PID PROGRAM". */

@@ -17,4 +17,7 @@ void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap);
  * bytes in static memory. Under sudo, USER is the invoking user. */
 const char *lq_client_name_user(void);
 
+/* Returns true if the parent process is a shell. */
+bool lq_client_name_is_parent_shell(void);
+
 #endif

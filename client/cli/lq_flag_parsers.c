@@ -294,7 +294,46 @@ const char *lq_flag_on_lost(struct lq_cli *cli, const char *value)
     return "expected kill, signal or warn";
 }
 
+const char *lq_flag_command(struct lq_cli *cli, const char *value)
+{
+    if (cli->shell_command != NULL) {
+        return "only one is allowed; join commands with && or ;";
+    }
+    cli->shell_command = value;
+    return value[strspn(value, " \t\r\n")] == '\0' ? "expected a shell command" : NULL;
+}
+
+const char *lq_flag_conflict_exit_code(struct lq_cli *cli, const char *value)
+{
+    uint32_t code;
+    if (!read_count(value, 0, UINT8_MAX, &code)) {
+        return "expected an integer from 0 to 255";
+    }
+    cli->conflict_exit = (enum lq_exit)code;
+    return NULL;
+}
+
+const char *lq_flag_forward_to(struct lq_cli *cli, const char *value)
+{
+    bool is_command = lq_number_is_word(value, "command");
+
+    cli->forward_to = is_command ? LQ_CLI_TO_COMMAND : LQ_CLI_TO_GROUP;
+    return is_command || lq_number_is_word(value, "group") ? NULL : "expected group or command";
+}
+
+const char *lq_flag_grace(struct lq_cli *cli, const char *value)
+{
+    return lq_number_is_forever(value) ? AT_MOST_A_DAY : parse_time(value, &cli->grace_ms);
+}
+
 /* ---- Options without a value. */
+
+const char *lq_flag_leave_daemons(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->leaves_daemons = true;
+    return NULL;
+}
 
 const char *lq_flag_shared(struct lq_cli *cli, const char *value)
 {

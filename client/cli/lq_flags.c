@@ -33,6 +33,22 @@ const struct lq_cli_option lq_cli_options[] = {
      "when the lock is lost: terminate the command (default), send it TERM once, or only print a "
      "warning",
      LQ_CLI_RUN, lq_flag_on_lost},
+    {"command", "TEXT", "run TEXT with $SHELL -c, in place of COMMAND", LQ_CLI_RUN,
+     lq_flag_command},
+    {"conflict-exit-code", "N",
+     "exit with N, from 0 to 255, if the lock is held (default 75); other failures keep their "
+     "codes",
+     LQ_CLI_RUN, lq_flag_conflict_exit_code},
+    {"forward-to", "group|command",
+     "forward signals to the command's process group (default), or only to its main process",
+     LQ_CLI_RUN, lq_flag_forward_to},
+    {"grace", "TIME",
+     "time from TERM to KILL for processes that outlive the command (default 5); a lost lock cuts "
+     "it short",
+     LQ_CLI_RUN, lq_flag_grace},
+    {"leave-daemons", NULL,
+     "when the command exits on its own, release the lock and leave its other processes running",
+     LQ_CLI_RUN, lq_flag_leave_daemons},
     {"name", "TEXT",
      "holder name shown to other clients (default: LOQUET_NAME, then the configuration, then host, "
      "PID and program)",

@@ -66,10 +66,10 @@ const char *lq_number_token(const char *text, uint64_t *ret_token)
     return NULL;
 }
 
-bool lq_number_is_forever(const char *text)
+bool lq_number_is_word(const char *text, const char *word)
 {
-    static const char word[] = "forever";
+    size_t len = strlen(word);
 
     text += strspn(text, BLANKS);
-    return strncasecmp(text, word, sizeof word - 1) == 0 && is_end(text + sizeof word - 1);
+    return strncasecmp(text, word, len) == 0 && is_end(text + len);
 }

@@ -13,7 +13,12 @@ bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value);
  * or an error message. */
 const char *lq_number_token(const char *text, uint64_t *ret_token);
 
-/* Returns true if `text` is the word "forever", in any case and with any whitespace around it. */
-bool lq_number_is_forever(const char *text);
+/* Returns true if `text` is `word`, in any case and with any whitespace around it. */
+bool lq_number_is_word(const char *text, const char *word);
+
+static inline bool lq_number_is_forever(const char *text)
+{
+    return lq_number_is_word(text, "forever");
+}
 
 #endif

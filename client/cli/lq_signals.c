@@ -9,6 +9,10 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+static struct {
+    bool at_all, by_terminal;
+} interrupted;
+
 static bool is_ignored(int number)
 {
     struct sigaction action;
@@ -85,19 +89,65 @@ void lq_signals_add_screen(struct lq_signals *signals)
     lq_signals_add_job_control(signals);
 }
 
-void lq_signals_suspend(void)
+/* Lets a blocked signal take its default action. */
+static void act_by_default(int number)
 {
     sigset_t set;
-    LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, SIGTSTP) == 0 && raise(SIGTSTP) == 0);
+    LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, number) == 0 && raise(number) == 0);
     LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
     LQ_CHECK(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
 }
 
-int lq_signals_read(const struct lq_signals *signals)
+void lq_signals_suspend(void)
+{
+    act_by_default(SIGTSTP);
+}
+
+void lq_signals_die(int number)
+{
+    (void)fflush(NULL);
+    act_by_default(number);
+}
+
+bool lq_signals_read_from(int fd, struct lq_signal *ret_signal)
 {
     struct signalfd_siginfo info;
-    ssize_t n = read(signals->fd, &info, sizeof info);
-    return n == (ssize_t)sizeof info ? (int)info.ssi_signo : 0;
+    bool is_kernel;
+
+    if (read(fd, &info, sizeof info) != (ssize_t)sizeof info) {
+        return false;
+    }
+    is_kernel = info.ssi_code == SI_KERNEL;
+    *ret_signal =
+        (struct lq_signal){.number = (int)info.ssi_signo,
+                           .origin = is_kernel ? LQ_SIGNAL_FROM_KERNEL : LQ_SIGNAL_FROM_PROCESS,
+                           .sender = (pid_t)info.ssi_pid};
+    interrupted.at_all |= info.ssi_signo == SIGINT;
+    interrupted.by_terminal |= info.ssi_signo == SIGINT && is_kernel;
+    return true;
+}
+
+int lq_signals_read(const struct lq_signals *signals)
+{
+    struct lq_signal signal;
+    return lq_signals_read_from(signals->fd, &signal) ? signal.number : 0;
+}
+
+void lq_signals_pass_up(int number)
+{
+    interrupted.at_all |= number == SIGINT;
+    interrupted.by_terminal |= number == SIGINT;
+    (void)kill(0, number);
+}
+
+bool lq_signals_is_interrupted(void)
+{
+    return interrupted.at_all;
+}
+
+bool lq_signals_is_interrupted_job(void)
+{
+    return interrupted.by_terminal && getsid(0) != getpid();
 }
 
 int lq_signals_await_output(const struct lq_signals *signals, int fd)

@@ -5,6 +5,19 @@
 
 #include <signal.h>
 #include <stdbool.h>
+#include <sys/types.h>
+
+enum lq_signal_origin {
+    LQ_SIGNAL_FROM_PROCESS,
+    LQ_SIGNAL_FROM_ANCESTOR, /* such as a service manager; only `loquet run` tells these apart */
+    LQ_SIGNAL_FROM_KERNEL,   /* the terminal, or a timer */
+};
+
+struct lq_signal {
+    int number;
+    enum lq_signal_origin origin;
+    pid_t sender; /* 0 for the kernel, and for a process outside of our PID namespace */
+};
 
 struct lq_signals {
     sigset_t before; /* signal mask at startup, restored for the child command */
@@ -34,6 +47,22 @@ void lq_signals_suspend(void);
 
 /* Returns the next pending signal, or 0 if there is none. Does not block. */
 int lq_signals_read(const struct lq_signals *signals);
+
+/* Like lq_signals_read, for any signalfd and with the sender. Returns false if there is no signal. */
+bool lq_signals_read_from(int fd, struct lq_signal *ret_signal);
+
+/* Sends a signal that the terminal sent to a child's process group to our own group too. This process
+ * reads its copy, with itself as the sender. */
+void lq_signals_pass_up(int number);
+
+/* Returns true if this process has read or passed up an INT. */
+bool lq_signals_is_interrupted(void);
+
+/* Returns true if that INT came from a terminal on which another process leads the session. */
+bool lq_signals_is_interrupted_job(void);
+
+/* Terminates this process by a signal that it has blocked. Returns if the signal is ignored. */
+void lq_signals_die(int number);
 
 /* Waits until a short write to `fd` would not block, as it would on a full pipe or a stopped
  * terminal. Returns 0, or the number of a signal that arrived first. */

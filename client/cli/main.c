@@ -1,5 +1,6 @@
 /* The entry point of `loquet`, and the table of its commands with their help texts. */
 #include "lq_args.h"
+#include "lq_client_name.h"
 #include "lq_config_defaults.h"
 #include "lq_help.h"
 #include "lq_output.h"
@@ -69,7 +70,11 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details =
          "The command receives the key in LOQUET_KEY and the fencing token in LOQUET_TOKEN.\n"
          "When it exits, loquet releases the lock and exits with the same status. If the\n"
-         "lock is already held, loquet names the holder and exits with 75.\n"
+         "lock is already held, loquet names the holder and exits with 75. A wait shows\n"
+         "the holder and the position in the queue, on a terminal or with --verbose.\n"
+         "\n"
+         "As in flock, -c is --command, -E is --conflict-exit-code, -w is --wait, -n is\n"
+         "--wait 0, -s is --shared, and -o and --close are --leave-daemons.\n"
          "\n"
          "The lease is renewed after a third of its length, and at least once a minute. If\n"
          "renewal fails, the command gets TERM and then KILL before the lease can expire,\n"
@@ -92,12 +97,13 @@ const struct lq_cli_command lq_cli_commands[] = {
          "makes exactly one attempt, and exits with 70 if its outcome is unknown.\n"
          "\n"
          "The command runs in its own process group, which gets the terminal if loquet has\n"
-         "it. TERM, INT, HUP, QUIT, USR1, USR2, TSTP and CONT are forwarded to the group.\n"
-         "The lock is released only after all descendants have exited, including those\n"
-         "that started their own session. Processes that the command leaves behind get\n"
-         "TERM after 1 s and KILL 5 s later. The lock stays held while the command is\n"
-         "stopped (Ctrl-Z). If loquet is killed, its supervisor process, lq-keeper,\n"
-         "terminates the group and releases the lock.\n",
+         "it. Ctrl-C also reaches the calling script. TERM, INT, HUP, QUIT, USR1, USR2,\n"
+         "TSTP and CONT are forwarded to the group, unless a service manager has sent them\n"
+         "to all processes. The lock is released only after all descendants have exited,\n"
+         "including those that started their own session. Processes that the command\n"
+         "leaves behind get TERM after 1 s and KILL 5 s later, and loquet names them. The\n"
+         "lock stays held while the command is stopped (Ctrl-Z). If loquet is killed, its\n"
+         "supervisor process, lq-keeper, terminates the group and releases the lock.\n",
      .options = ACQUIRER | LQ_CLI_RUN,
      .n_arguments = 2,
      .has_key = true,
@@ -367,6 +373,18 @@ static enum lq_exit run(struct lq_cli *cli)
     return cli->command->run(cli);
 }
 
+/* A shell takes an exit with 130 to mean that the program has handled Ctrl-C, and continues its script
+ * or loop. It stops only if the program dies of the signal, which it reports as 130 too. Other callers
+ * can tell the difference, so they get the exit code unless the terminal has interrupted them too. */
+static int finish(enum lq_exit code)
+{
+    if (code == LQ_EXIT_SIGNAL + SIGINT && lq_signals_is_interrupted() &&
+        (lq_signals_is_interrupted_job() || lq_client_name_is_parent_shell())) {
+        lq_signals_die(SIGINT);
+    }
+    return (int)code;
+}
+
 int main(int argc, char **argv)
 {
     struct lq_cli cli = {0};
@@ -391,5 +409,5 @@ int main(int argc, char **argv)
             open_output();
         }
     }
-    return (int)run(&cli);
+    return finish(run(&cli));
 }

@@ -154,7 +154,7 @@ class Holding(CliCase):
         pids = self.held_by(2)
         status, _, err = run.end(timeout=30)
         released = boottime()
-        self.assertEqual((status, err), (5, ""))
+        self.assertSays((status, "", err), 5, "sent TERM to", "killed", *("PID %d" % pid for pid in pids))
         beats = self.beats()
         for pid in pids:
             self.assertLess(beats[pid], released)

@@ -50,8 +50,7 @@ class Away(CliCase):
 
     def test_they_are_ended_before_the_release(self):
         run, pids = self.start_away("leave", lease=2)
-        status, _, err = run.end(timeout=30)
-        self.assertEqual((status, err), (5, ""))
+        self.assertSays(run.end(timeout=30), 5, "sent TERM to", "killed", *("PID %d" % pid for pid in pids))
         self.assertGone(pids, boottime())
         self.assertFalse(self.is_held("k"))
 
@@ -90,8 +89,7 @@ class Away(CliCase):
     def test_a_process_whose_main_thread_has_ended(self):
         """The process looks like a zombie, but is none."""
         run, pids = self.start_away("leave", "headless", lease=2)
-        status, _, err = run.end(timeout=30)
-        self.assertEqual((status, err), (5, ""))
+        self.assertSays(run.end(timeout=30), 5, "sent TERM to", "killed", *("PID %d" % pid for pid in pids))
         self.assertGone(pids, boottime())
 
     def test_children_that_loquet_had_before(self):
@@ -118,7 +116,7 @@ class Away(CliCase):
         bystander = self.start("run", "other", "--", *self.holder("stubborn"))
         (pid,) = self.held_by()
         run = self.start("run", "k", "--", "sh", "-c", "setsid sleep 60 & exit 3")
-        self.assertEqual(run.end(timeout=20), (3, "", ""))
+        self.assertSays(run.end(timeout=20), 3, "sent TERM to sleep")
         self.assertLess(boottime() - self.beats()[pid], 1)
         self.assertIsNone(bystander.poll())
 

@@ -86,8 +86,7 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
     if (!lq_signals_init(&signals)) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
-    code = lq_acquisition_run(cli, &driver, &signals, &locks);
-    if (code == LQ_EXIT_OK) {
+    if (lq_acquisition_run(cli, &driver, &signals, &locks, &code)) {
         code = deliver_token(cli, &driver, &signals, &locks.items[0]);
     }
     lq_driver_done(&driver);

@@ -2,6 +2,7 @@
 #include "lq_acquisition.h"
 #include "lq_blocking_request.h"
 #include "lq_descendants.h"
+#include "lq_enclosing_runs.h"
 #include "lq_output.h"
 #include "lq_run_frontend.h"
 #include "lq_run_output.h"
@@ -62,8 +63,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     run.had_children = lq_descendants_exist(); /* this check is slow, so do it before acquiring */
-    code = lq_acquisition_run(cli, &driver, &signals, &run.locks);
-    if (code != LQ_EXIT_OK) {
+    if (!lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {
         return code;
     }
     lq_min_hold_begin(&run.min_hold, cli->keep_ms, lq_time_now_ms(), run.locks.items[0].lease_ms);
@@ -71,7 +71,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         run.locks.items[i].lease_ms = cli->lease_ms;
     }
     run.argv = cli->arguments + 1;
-    if (!export_locks(&run) || !lq_run_frontend_run(&run, &report)) {
+    if (!lq_enclosing_runs_export() || !export_locks(&run) || !lq_run_frontend_run(&run, &report)) {
         int error = errno;
         lq_blocking_release_all(&driver, &run.locks);
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],

@@ -36,16 +36,9 @@ static bool can_commit(const struct lq_driver *driver, const char *key, size_t a
     memcpy(probe_lock.key, key, probe_lock.key_len);
     endpoints.addresses[0] = endpoints.addresses[address];
     endpoints.n_addresses = 1;
-    for (size_t i = 0; i < endpoints.n; i++) {
-        endpoints.items[i].is_name = false; /* a new lookup would add other addresses */
-    }
-    lq_driver_init(&other);
-    lq_driver_resolved(&other, &endpoints);
-    lq_server_set_use_tls(&other.cluster, driver->cluster.tls);
+    lq_blocking_open_beside(&other, driver, &endpoints);
     outcome = lq_blocking_release(&other, &probe_lock, DECISION_MS);
-    lq_driver_drop(&other);
-    other.cluster.tls = NULL; /* the TLS settings belong to `driver`, so do not free them here */
-    lq_driver_done(&other);
+    lq_blocking_close_beside(&other);
     return outcome.result == LOQUET_NOT_HELD;
 }
 
@@ -155,16 +148,16 @@ static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder
     char text[LOQUET_KEY_MAX + LQ_HOLDER_FORMAT_MAX + 80], detail[LQ_HOLDER_FORMAT_MAX];
 
     if (cli->quiet && !cli->json) {
-        return LQ_EXIT_NOT_ACQUIRED;
+        return cli->conflict_exit;
     }
     describe_held(cli, holder, text, sizeof text);
-    (void)lq_out_fail_more(cli, "timeout", LQ_EXIT_NOT_ACQUIRED,
+    (void)lq_out_fail_more(cli, "timeout", cli->conflict_exit,
                            cli->json ? holder_fields(holder) : NULL, "%s", text);
     if (cli->verbose && !cli->json && holder->is_known && holder->holders > 0) {
         lq_holder_format_detail(detail, sizeof detail, holder);
         lq_out_warn("%s", detail);
     }
-    return LQ_EXIT_NOT_ACQUIRED;
+    return cli->conflict_exit;
 }
 
 /* Reports that a server rejected the acquire. */

@@ -173,6 +173,12 @@ void lq_out_note(const struct lq_cli *cli, const char *format, ...)
     va_end(arguments);
 }
 
+bool lq_out_can_warn(void)
+{
+    struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+    return poll(&output, 1, 0) == 1 && output.revents == POLLOUT;
+}
+
 void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token)
 {
     char quoted[LQ_TEXT_QUOTED_MAX];

@@ -43,6 +43,9 @@ __attribute__((format(printf, 1, 2))) void lq_out_warn(const char *format, ...);
 __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli, const char *format,
                                                        ...);
 
+/* Returns true if a line on standard error would neither block nor fail. */
+bool lq_out_can_warn(void);
+
 /* Prints a note that suggests the `loquet why` command for this grant. */
 void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
 

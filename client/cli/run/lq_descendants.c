@@ -7,19 +7,14 @@
 #include "lq_mem.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/pidfd.h>
 #include <unistd.h>
 
 struct process {
-    pid_t pid, parent, group;
-    uint64_t started; /* clock ticks since boot */
+    struct lq_process stat;
     bool is_descendant;
 };
 
@@ -27,53 +22,6 @@ struct table {
     struct process *items;
     size_t n, cap;
 };
-
-/* Field positions in /proc/PID/stat, counted from the state field, which is field 3 in proc(5). */
-enum { PARENT = 1, GROUP = 2, STARTED = 19, FIELDS };
-
-/* Parses the fields after the process name: the state letter, then numbers. */
-static bool parse_fields(const char *at, struct process *process)
-{
-    unsigned long long fields[FIELDS] = {0};
-    char state = at[0] == ' ' ? at[1] : 'X';
-
-    at += 2;
-    for (int i = 1; i < FIELDS; i++) {
-        char *end;
-        fields[i] = strtoull(at, &end, 10); /* the fields that can be negative are not used */
-        if (end == at) {
-            return false;
-        }
-        at = end;
-    }
-    process->parent = (pid_t)fields[PARENT];
-    process->group = (pid_t)fields[GROUP];
-    process->started = fields[STARTED];
-    /* A process in state Z may still have live threads and children, so it is included. Signaling a
-     * true zombie is harmless. */
-    return state != 'X';
-}
-
-/* Reads /proc/PID/stat. Returns false if the process no longer exists or is dead. */
-static bool read_process(pid_t pid, struct process *ret_process)
-{
-    char path[32], text[512];
-    const char *name_end;
-    ssize_t n;
-    int fd;
-
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    n = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    text[n > 0 ? n : 0] = '\0';
-    name_end = strrchr(text, ')'); /* the process name may itself contain ')' */
-    *ret_process = (struct process){.pid = pid};
-    return name_end != NULL && parse_fields(name_end + 1, ret_process);
-}
 
 static void add(struct table *table, const struct process *process)
 {
@@ -93,8 +41,8 @@ static struct table scan_processes(void)
     while (folder != NULL && (entry = readdir(folder)) != NULL) {
         char *end;
         long pid = strtol(entry->d_name, &end, 10);
-        struct process process;
-        if (pid > 0 && *end == '\0' && read_process((pid_t)pid, &process)) {
+        struct process process = {0};
+        if (pid > 0 && *end == '\0' && lq_process_read((pid_t)pid, &process.stat)) {
             add(&table, &process);
         }
     }
@@ -107,17 +55,17 @@ static struct table scan_processes(void)
 static int by_pid(const void *a, const void *b)
 {
     const struct process *left = a, *right = b;
-    return (left->pid > right->pid) - (left->pid < right->pid);
+    return (left->stat.pid > right->stat.pid) - (left->stat.pid < right->stat.pid);
 }
 
 static bool has_descendant_parent(const struct table *table, const struct process *process,
                                   pid_t self)
 {
-    struct process key = {.pid = process->parent};
+    struct process key = {.stat.pid = process->stat.parent};
     const struct process *parent =
         bsearch(&key, table->items, table->n, sizeof *table->items, by_pid);
 
-    return process->parent == self || (parent != NULL && parent->is_descendant);
+    return process->stat.parent == self || (parent != NULL && parent->is_descendant);
 }
 
 /* Marks all descendants of this process. Each pass finds at least one more generation. */
@@ -141,18 +89,40 @@ static void mark_descendants(struct table *table)
     }
 }
 
-static void send_signal(const struct process *process, int number)
+/* Returns true if the process has received the signal. */
+static bool send_signal(const struct lq_process *process, int number)
 {
     int fd = pidfd_open(process->pid, 0);
-    struct process now;
+    struct lq_process now;
+    bool is_sent;
 
     if (fd < 0) {
-        return;
+        return false;
     }
-    if (read_process(process->pid, &now) && now.started == process->started) {
-        (void)pidfd_send_signal(fd, number, NULL, 0);
-    }
+    is_sent = lq_process_read(process->pid, &now) && now.started == process->started &&
+              pidfd_send_signal(fd, number, NULL, 0) == 0;
     (void)close(fd);
+    return is_sent;
+}
+
+static bool is_selected(const struct lq_process *process,
+                        const struct lq_descendants_filter *filter)
+{
+    bool is_skipped = filter->skipped_until != 0 && process->started <= filter->skipped_until &&
+                      (filter->skipped_group == 0 || process->group == filter->skipped_group);
+
+    return !is_skipped && process->pid != filter->skipped_pid &&
+           (filter->group == 0 || process->group == filter->group) &&
+           (filter->ended_by == 0 || lq_process_is_ended_by(process, filter->ended_by));
+}
+
+static void add_to_list(struct lq_descendants_list *list, const struct lq_process *process)
+{
+    if (list->n < LQ_DESCENDANTS_LISTED) {
+        list->items[list->n].pid = process->pid;
+        memcpy(list->items[list->n].name, process->name, sizeof process->name);
+    }
+    list->n++;
 }
 
 bool lq_descendants_exist(void)
@@ -168,15 +138,17 @@ bool lq_descendants_exist(void)
     return exist;
 }
 
-void lq_descendants_signal(int number, pid_t skipped_group)
+void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
+                           struct lq_descendants_list *list)
 {
     struct table table = scan_processes();
 
     mark_descendants(&table);
     for (size_t i = 0; i < table.n; i++) {
-        if (table.items[i].is_descendant &&
-            (skipped_group == 0 || table.items[i].group != skipped_group)) {
-            send_signal(&table.items[i], number);
+        const struct lq_process *process = &table.items[i].stat;
+        if (table.items[i].is_descendant && is_selected(process, filter) &&
+            send_signal(process, number) && list != NULL && !process->has_exited) {
+            add_to_list(list, process);
         }
     }
     lq_free(table.items);

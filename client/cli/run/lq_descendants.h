@@ -4,15 +4,39 @@
 #ifndef LQ_DESCENDANTS_H
 #define LQ_DESCENDANTS_H
 
-#include <stdbool.h>
-#include <sys/types.h>
+#include "lq_process.h"
+
+#include <stddef.h>
+
+/* Selects descendants. A field that is 0 excludes none. */
+struct lq_descendants_filter {
+    pid_t group;       /* only members of this process group */
+    int ended_by;      /* only those that this signal would terminate */
+    pid_t skipped_pid; /* not this process */
+    /* Not those that started at or before this time (lq_process_now_ticks), and are members of
+     * `skipped_group` unless that is 0. */
+    uint64_t skipped_until;
+    pid_t skipped_group;
+};
+
+/* As many names as fit into a message. */
+#define LQ_DESCENDANTS_LISTED 5
+
+struct lq_descendants_list {
+    size_t n; /* all of them; only the first LQ_DESCENDANTS_LISTED are in `items` */
+    struct {
+        pid_t pid;
+        char name[LQ_PROCESS_NAME_MAX];
+    } items[LQ_DESCENDANTS_LISTED];
+};
 
 /* Returns true if the calling process has any descendants. */
 bool lq_descendants_exist(void);
 
-/* Sends a signal to all descendants outside process group `skipped_group`, or to all if it is 0.
- * Processes forked during the call may be missed, so repeat the call until none is left. An
- * unrelated process that reuses a descendant's PID is never signaled. */
-void lq_descendants_signal(int number, pid_t skipped_group);
+/* Sends a signal, or none if `number` is 0, to the selected descendants. Adds those that had not yet
+ * exited to `list`, unless that is NULL. Processes forked during the call may be missed, so repeat the
+ * call until none is left. An unrelated process that reuses a descendant's PID is never signaled. */
+void lq_descendants_signal(int number, const struct lq_descendants_filter *filter,
+                           struct lq_descendants_list *list);
 
 #endif

@@ -16,11 +16,13 @@
  * - The child must not be stopped when it makes its group the terminal's foreground group.
  * - Signals sent to the group in the meantime must reach the command. */
 __attribute__((noreturn)) static void become_command(const struct lq_run *run, pid_t parent,
-                                                     int exec_fd)
+                                                     int exec_fd, const int gate[2])
 {
     int code;
 
     (void)setpgid(0, 0);
+    (void)close(gate[1]);
+    (void)!read(gate[0], &code, 1); /* returns once the witness is in place */
     if (run->foreground) {
         (void)tcsetpgrp(run->tty_fd, getpid());
     }
@@ -35,18 +37,39 @@ __attribute__((noreturn)) static void become_command(const struct lq_run *run, p
     _exit(LQ_EXIT_NOT_EXECUTABLE);
 }
 
-bool lq_process_group_start(struct lq_process_group *group, const struct lq_run *run)
+/* Forks the command and the witness. Returns the command's PID, or -1 and sets errno. */
+static pid_t fork_command(struct lq_process_group *group, const struct lq_run *run, int exec_fd)
 {
     pid_t parent = getpid(), child;
+    int gate[2], code;
+
+    if (pipe2(gate, O_CLOEXEC) != 0) {
+        return -1;
+    }
+    child = fork();
+    code = errno;
+    if (child == 0) {
+        become_command(run, parent, exec_fd, gate);
+    }
+    if (child > 0) {
+        (void)setpgid(child, child); /* parent and child both call this to avoid a race */
+        lq_witness_start(&group->witness, run, child);
+    }
+    (void)close(gate[0]);
+    (void)close(gate[1]);
+    errno = code;
+    return child;
+}
+
+bool lq_process_group_start(struct lq_process_group *group, const struct lq_run *run)
+{
+    pid_t child;
     int fds[2];
 
     if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) != 0) {
         return false;
     }
-    child = fork();
-    if (child == 0) {
-        become_command(run, parent, fds[1]);
-    }
+    child = fork_command(group, run, fds[1]);
     (void)close(fds[1]);
     if (child < 0) {
         int code = errno;
@@ -54,8 +77,8 @@ bool lq_process_group_start(struct lq_process_group *group, const struct lq_run 
         errno = code;
         return false;
     }
-    (void)setpgid(child, child); /* parent and child both call this to avoid a race */
-    *group = (struct lq_process_group){.id = child, .exec_fd = fds[0]};
+    group->id = child;
+    group->exec_fd = fds[0];
     return true;
 }
 
@@ -108,11 +131,12 @@ void lq_process_group_signal(const struct lq_process_group *group, int number)
         return;
     }
     if (group->leader_ended) {
-        lq_descendants_signal(number, 0); /* not by group ID, which may have been reused */
+        /* not by group ID, which may have been reused */
+        lq_descendants_signal(number, &(struct lq_descendants_filter){0}, NULL);
         return;
     }
-    if (kill(-group->id, number) != 0 && errno == ESRCH) {
-        /* the group is empty because its leader moved to another group */
+    (void)kill(-group->id, number);
+    if (getpgid(group->id) != group->id) { /* the leader has moved to another group */
         (void)kill(group->id, number);
     }
 }
@@ -121,7 +145,9 @@ static void signal_all(const struct lq_process_group *group, int number)
 {
     lq_process_group_signal(group, number);
     if (!group->leader_ended) {
-        lq_descendants_signal(number, group->id);
+        const struct lq_descendants_filter others = {.skipped_until = UINT64_MAX,
+                                                     .skipped_group = group->id};
+        lq_descendants_signal(number, &others, NULL);
     }
 }
 
@@ -133,5 +159,28 @@ void lq_process_group_end(const struct lq_process_group *group, int number)
     signal_all(group, number);
     if (number != SIGKILL) { /* KILL needs no CONT: it also terminates a stopped process */
         signal_all(group, SIGCONT);
+    }
+}
+
+void lq_process_group_record(struct lq_process_group *group, int number, pid_t reached)
+{
+    if (number == SIGTERM) {
+        group->without_term.skipped_until = lq_process_now_ticks();
+        group->without_term.skipped_group = reached;
+    }
+}
+
+void lq_process_group_end_leftovers(const struct lq_process_group *group, int number,
+                                    struct lq_descendants_list *list)
+{
+    struct lq_descendants_filter filter = {0};
+
+    if (number == SIGTERM) {
+        filter = group->without_term;
+    }
+    filter.skipped_pid = group->witness.pid;
+    lq_descendants_signal(number, &filter, list);
+    if (number == SIGTERM) {
+        lq_process_group_signal(group, SIGCONT);
     }
 }

@@ -10,6 +10,7 @@
 #define LQ_PROCESS_GROUP_H
 
 #include "lq_run.h"
+#include "lq_witness.h"
 
 struct lq_process_group {
     pid_t id; /* process group ID and leader PID, or 0 if not started */
@@ -18,9 +19,11 @@ struct lq_process_group {
     int wait_status; /* the leader's waitpid status; valid if `leader_ended` is set */
     int stopped_by;  /* signal that stopped the leader since the last check, or 0 */
     int exec_fd;     /* becomes readable when exec succeeds or fails; -1 once read */
+    struct lq_witness witness;
+    struct lq_descendants_filter without_term; /* selects the descendants that have had no TERM */
 };
 
-/* Starts run->argv as the leader of a new process group. The kernel kills the leader if the calling
+/* Starts run->argv as the leader of a new process group, and its witness. The kernel kills the leader if the calling
  * process exits. Returns false and sets errno if the process cannot be created. */
 bool lq_process_group_start(struct lq_process_group *group, const struct lq_run *run);
 
@@ -38,5 +41,14 @@ void lq_process_group_signal(const struct lq_process_group *group, int number);
 /* Sends TERM or KILL to the group and to all descendants that left it. TERM is followed by CONT,
  * because a stopped process would not handle it. */
 void lq_process_group_end(const struct lq_process_group *group, int number);
+
+/* Records that all current members of process group `reached`, or all descendants if that is 0, get a
+ * signal. */
+void lq_process_group_record(struct lq_process_group *group, int number, pid_t reached);
+
+/* Like lq_process_group_end, after the leader has exited, and adds the processes to `list` unless that
+ * is NULL. Sends no second TERM to any, because many programs take that as a request to abort. */
+void lq_process_group_end_leftovers(const struct lq_process_group *group, int number,
+                                    struct lq_descendants_list *list);
 
 #endif

@@ -30,14 +30,14 @@ void lq_run_detach_stdio(void)
     }
 }
 
-void lq_run_set_title(const struct lq_run *run)
+void lq_run_set_title(const struct lq_run *run, const char *name, const char *key)
 {
     char *title = run->cli->title;
     size_t cap = run->cli->title_cap;
 
-    (void)prctl(PR_SET_NAME, "lq-keeper");
+    (void)prctl(PR_SET_NAME, name);
     memset(title, 0, cap);
-    (void)snprintf(title, cap, "lq-keeper %s", run->locks.items[run->locks.index_of[0]].key);
+    (void)snprintf(title, cap, "%s%s%s", name, key == NULL ? "" : " ", key == NULL ? "" : key);
 }
 
 void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report)

@@ -1,13 +1,14 @@
-/* `loquet run` consists of two processes in addition to the command:
+/* `loquet run` consists of three processes in addition to the command:
  *
  *   frontend    started by the user: signals, terminal, messages, exit code (lq_run_frontend.c)
  *     |                     ^
- *     | forwarded signals   | started, stopped, report
+ *     | forwarded signals   | started, stopped, interrupted, report
  *     v                     |
  *   supervisor  "lq-keeper", in its own process group: renews the lock, terminates the command
  *     |         on deadline, and releases the lock once the command is gone (lq_supervisor.c)
  *     v
  *   command     child of the supervisor, and leader of a third process group
+ *   witness     "lq-witness", its sibling: reports the signals that reach both (lq_witness.h)
  *
  * The frontend and the supervisor monitor each other through a socket, which closes when either
  * exits for any reason. If the frontend dies (kill -9), the supervisor terminates the command and
@@ -17,11 +18,12 @@
  *
  * With --also there are several locks. Each has its own lease, and the loss of one ends the run.
  *
- * This header defines the state and the messages that the two processes share. */
+ * This header defines the state and the messages that the frontend and the supervisor share. */
 #ifndef LQ_RUN_H
 #define LQ_RUN_H
 
 #include "lq_cli.h"
+#include "lq_descendants.h"
 #include "lq_held_lock.h"
 #include "lq_min_hold.h"
 #include "lq_poll_driver.h"
@@ -56,6 +58,19 @@ enum lq_run_end {
     LQ_RUN_NOT_STARTED, /* the lock was lost before the command started */
 };
 
+/* The reasons for which processes of the command are ended although the lock is safe. */
+enum lq_run_cause {
+    LQ_RUN_BYSTANDERS,    /* the latest forwarded signal that only the command itself handled */
+    LQ_RUN_LEFTOVER_TERM, /* they outlived the command */
+    LQ_RUN_LEFTOVER_KILL, /* they also outlived --grace */
+    LQ_RUN_CAUSES,
+};
+
+struct lq_run_signaled {
+    int number;
+    struct lq_descendants_list processes;
+};
+
 /* How a run ended. */
 struct lq_run_report {
     enum lq_run_end end;
@@ -70,20 +85,24 @@ struct lq_run_report {
     /* index of the lock that was lost, or else of the first that was not released, or else of KEY */
     size_t subject;
     char why[256]; /* why that lock was lost or not released */
+    struct lq_run_signaled signaled[LQ_RUN_CAUSES];
 };
 
 enum lq_run_kind {
-    LQ_RUN_SIGNAL,  /* to the supervisor: forward signal `number` */
-    LQ_RUN_STARTED, /* to the frontend: the command's process group is `number` */
-    LQ_RUN_STOPPED, /* to the frontend: the command was stopped by signal `number` */
-    LQ_RUN_LOST,    /* to the frontend: the lock was lost, but the command keeps running */
-    LQ_RUN_REPORT,  /* to the frontend: the run has finished */
+    LQ_RUN_SIGNAL,           /* to the supervisor: forward `signal` */
+    LQ_RUN_STARTED,          /* to the frontend: the command's process group is `number` */
+    LQ_RUN_STOPPED,          /* to the frontend: the command was stopped by signal `number` */
+    LQ_RUN_LOST,             /* to the frontend: the lock was lost, but the command keeps running */
+    LQ_RUN_INTERRUPT,        /* to the frontend: the terminal sent signal `number` to the command */
+    LQ_RUN_ENDED_BYSTANDERS, /* to the frontend: the report has new LQ_RUN_BYSTANDERS */
+    LQ_RUN_REPORT,           /* to the frontend: the run has finished */
 };
 
 struct lq_run_message {
     enum lq_run_kind kind;
     int number;
-    struct lq_run_report report; /* set only for LQ_RUN_LOST and LQ_RUN_REPORT */
+    struct lq_signal signal;
+    struct lq_run_report report; /* set in all messages to the frontend */
 };
 
 /* Returns a report in which nothing has happened to the locks yet. */
@@ -94,9 +113,9 @@ struct lq_run_report lq_run_new_report(const struct lq_run *run);
  */
 void lq_run_detach_stdio(void);
 
-/* Sets the process title to "lq-keeper KEY", so that killing loquet by name does not also kill the
- * supervisor. This overwrites the argument strings. */
-void lq_run_set_title(const struct lq_run *run);
+/* Sets the process title to "NAME KEY", or to NAME if `key` is NULL, so that killing loquet by name
+ * does not also kill this process. This overwrites the argument strings. */
+void lq_run_set_title(const struct lq_run *run, const char *name, const char *key);
 
 /* Warns on standard error that the lock was lost while the command keeps running. */
 void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report);

@@ -10,6 +10,9 @@
  * TTOU. If we are in the foreground, we then lend it the terminal and continue it. If we are in the
  * background, we stop as well.
  *
+ * While the command has the terminal, Ctrl-C reaches only its group. We then send the signal to our
+ * own group too, which contains the calling script or make.
+ *
  * If the supervisor dies without a report, we kill the command's group and release the lock
  * ourselves. */
 #include "lq_run_frontend.h"
@@ -17,6 +20,8 @@
 #include "lq_blocking_request.h"
 #include "lq_check.h"
 #include "lq_descendants.h"
+#include "lq_output.h"
+#include "lq_run_output.h"
 #include "lq_supervisor.h"
 #include "lq_time.h"
 #include "lq_tty.h"
@@ -44,15 +49,39 @@ struct lq_run_frontend {
     struct lq_run_report report;
 };
 
-static void forward_signal(struct lq_run_frontend *frontend, int number)
+static void forward(struct lq_run_frontend *frontend, struct lq_signal signal)
 {
-    struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
-    if (number == SIGCONT) {
+    struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .signal = signal};
+    if (signal.number == SIGCONT) {
         /* Send SIGCONT to the supervisor too. It starts out in our process group, and may have been
          * stopped while it was still there. */
         (void)kill(frontend->supervisor, SIGCONT);
     }
     (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+/* Sends the command's group a signal, as the terminal would. */
+static void forward_signal(struct lq_run_frontend *frontend, int number)
+{
+    forward(frontend, (struct lq_signal){.number = number, .origin = LQ_SIGNAL_FROM_KERNEL});
+}
+
+/* Forwards a signal that this process has received, unless it came from lq_signals_pass_up.
+ *
+ * Only the signals of an ancestor can count as a broadcast (lq_signal_queue.h). A tool such as killall
+ * may select all processes of our executable, and thus the witness but not the command. */
+static void forward_received(struct lq_run_frontend *frontend, struct lq_signal signal)
+{
+    bool is_job_control = signal.number == SIGTSTP || signal.number == SIGCONT;
+
+    if (signal.sender == getpid()) {
+        return;
+    }
+    if (signal.origin == LQ_SIGNAL_FROM_PROCESS && !is_job_control &&
+        lq_process_is_ancestor(signal.sender)) {
+        signal.origin = LQ_SIGNAL_FROM_ANCESTOR;
+    }
+    forward(frontend, signal);
 }
 
 /* ---- Job control. */
@@ -63,17 +92,17 @@ static bool stop_ourselves(struct lq_run_frontend *frontend, int number)
 {
     bool continued = false;
     sigset_t set, before;
-    int seen;
+    struct lq_signal seen;
 
     LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, number) == 0);
     (void)kill(0, number);
     LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, &before) == 0); /* the process stops here */
     LQ_CHECK(sigprocmask(SIG_SETMASK, &before, NULL) == 0);
-    while ((seen = lq_signals_read(frontend->run->signals)) != 0) {
-        if (seen == SIGCONT) {
+    while (lq_signals_read_from(frontend->run->signals->fd, &seen)) {
+        if (seen.number == SIGCONT) {
             continued = true;
         } else {
-            forward_signal(frontend, seen);
+            forward_received(frontend, seen);
         }
     }
     return continued;
@@ -88,7 +117,7 @@ static bool is_tty_access_signal(int number)
  * process too, so that the shell notices. */
 static void follow_stop(struct lq_run_frontend *frontend, int number)
 {
-    bool had_terminal = frontend->tty.lent;
+    bool had_terminal = frontend->tty.borrower != 0;
 
     if (is_tty_access_signal(number) && !had_terminal && lq_tty_is_ours(&frontend->tty)) {
         lq_tty_lend(&frontend->tty, frontend->group);
@@ -126,7 +155,7 @@ static bool kill_rest(const struct lq_run_frontend *frontend)
     pid_t reaped;
 
     if (!frontend->run->had_children) {
-        lq_descendants_signal(SIGKILL, frontend->group);
+        lq_descendants_signal(SIGKILL, &(struct lq_descendants_filter){0}, NULL);
     }
     do { /* as a subreaper, we have inherited the dead supervisor's descendants */
         reaped = waitpid(-1, NULL, WNOHANG);
@@ -188,13 +217,23 @@ static void read_supervisor_messages(struct lq_run_frontend *frontend)
         switch (message.kind) {
         case LQ_RUN_STARTED:
             frontend->group = message.number;
-            frontend->tty.lent = frontend->run->foreground;
+            frontend->tty.borrower = frontend->run->foreground ? frontend->group : 0;
             break;
         case LQ_RUN_STOPPED:
             follow_stop(frontend, message.number);
             break;
         case LQ_RUN_LOST:
             lq_run_warn(frontend->run, &message.report);
+            break;
+        case LQ_RUN_INTERRUPT:
+            if (frontend->tty.borrower != 0) {
+                lq_signals_pass_up(message.number);
+            }
+            break;
+        case LQ_RUN_ENDED_BYSTANDERS:
+            if (lq_out_can_warn()) { /* a full pipe must not hold up the next signal */
+                lq_run_output_signaled(frontend->run, &message.report, LQ_RUN_BYSTANDERS);
+            }
             break;
         case LQ_RUN_REPORT:
             frontend->report = message.report;
@@ -213,10 +252,10 @@ static void handle_events(struct lq_run_frontend *frontend)
     while (!frontend->over) {
         struct pollfd pollfds[2] = {{.fd = frontend->link_fd, .events = POLLIN},
                                     {.fd = signals->fd, .events = POLLIN}};
-        int number;
+        struct lq_signal signal;
         (void)poll(pollfds, 2, -1);
-        while ((number = lq_signals_read(signals)) != 0) {
-            forward_signal(frontend, number);
+        while (lq_signals_read_from(signals->fd, &signal)) {
+            forward_received(frontend, signal);
         }
         read_supervisor_messages(frontend);
     }

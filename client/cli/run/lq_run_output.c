@@ -154,12 +154,61 @@ static void note_min_hold(const struct lq_run *run, const struct lq_run_report *
     }
 }
 
+/* Writes "sleep (PID 7), cat (PID 8) and 3 more". */
+static void describe_processes(const struct lq_descendants_list *list, char ret_text[MESSAGE_MAX])
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < list->n && i < LQ_DESCENDANTS_LISTED; i++) {
+        len += (size_t)snprintf(ret_text + len, MESSAGE_MAX - len, "%s%s (PID %d)",
+                                i > 0 ? ", " : "", list->items[i].name, list->items[i].pid);
+    }
+    if (list->n > LQ_DESCENDANTS_LISTED) {
+        (void)snprintf(ret_text + len, MESSAGE_MAX - len, " and %zu more",
+                       list->n - LQ_DESCENDANTS_LISTED);
+    }
+}
+
+void lq_run_output_signaled(const struct lq_run *run, const struct lq_run_report *report,
+                            enum lq_run_cause cause)
+{
+    const struct lq_run_signaled *signaled = &report->signaled[cause];
+    char processes[MESSAGE_MAX], grace[LQ_DURATION_TEXT_MAX];
+
+    if (signaled->processes.n == 0 || run->cli->json) {
+        return;
+    }
+    describe_processes(&signaled->processes, processes);
+    lq_duration_text(grace, sizeof grace, run->cli->grace_ms);
+    switch (cause) {
+    case LQ_RUN_BYSTANDERS:
+        lq_out_warn("signal %s went to the command's whole process group, and killed %s. To signal "
+                    "only the command, use --forward-to command",
+                    lq_signals_name(signaled->number), processes);
+        break;
+    case LQ_RUN_LEFTOVER_TERM:
+        lq_out_warn("sent TERM to %s, which the command left running%s", processes,
+                    run->cli->leaves_daemons ? " when it was stopped"
+                                             : ". To keep daemons, use --leave-daemons");
+        break;
+    case LQ_RUN_LEFTOVER_KILL:
+        lq_out_warn("killed %s, which outlived the command and the grace period of %s. To allow "
+                    "more time, use --grace TIME",
+                    processes, grace);
+        break;
+    case LQ_RUN_CAUSES:
+        break;
+    }
+}
+
 static void print_text(const struct lq_run *run, const struct lq_run_report *report,
                        const char *end)
 {
     const struct lq_held_lock *subject = &run->locks.items[report->subject];
     char release[MESSAGE_MAX];
 
+    lq_run_output_signaled(run, report, LQ_RUN_LEFTOVER_TERM);
+    lq_run_output_signaled(run, report, LQ_RUN_LEFTOVER_KILL);
     if (end[0] != '\0' && !report->continued_unlocked) {
         lq_out_warn("%s", end);
     }
@@ -205,6 +254,37 @@ static json_t *list_locks(const struct lq_run *run, const struct lq_run_report *
     return list;
 }
 
+static json_t *describe_signaled(const struct lq_run_signaled *signaled)
+{
+    json_t *object = json_object(), *list = json_array();
+
+    for (size_t i = 0; i < signaled->processes.n && i < LQ_DESCENDANTS_LISTED; i++) {
+        json_t *process = json_object();
+        lq_out_set_number(process, "pid", (uint64_t)signaled->processes.items[i].pid);
+        lq_out_set_text(process, "name", signaled->processes.items[i].name);
+        (void)json_array_append_new(list, process);
+    }
+    lq_out_set_text(object, "signal", lq_signals_name(signaled->number));
+    lq_out_set_number(object, "count", signaled->processes.n);
+    (void)json_object_set_new(object, "processes", list);
+    return object;
+}
+
+static void set_signaled(json_t *object, const struct lq_run_report *report)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < LQ_RUN_CAUSES; i++) {
+        if (report->signaled[i].processes.n > 0) {
+            (void)json_array_append_new(list, describe_signaled(&report->signaled[i]));
+        }
+    }
+    if (json_array_size(list) > 0) {
+        (void)json_object_set(object, "signaled", list);
+    }
+    json_decref(list);
+}
+
 static void print_json(const struct lq_run *run, const struct lq_run_report *report,
                        const char *message)
 {
@@ -223,6 +303,7 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
     if (report->held_until_ms > 0) {
         lq_out_set_end(object, report->held_until_ms);
     }
+    set_signaled(object, report);
     if (message[0] != '\0') {
         lq_out_set_text(object, "message", message);
     }
@@ -233,10 +314,12 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
 enum lq_exit lq_run_output_report(const struct lq_run *run, const struct lq_run_report *report)
 {
     char end[MESSAGE_MAX], release[MESSAGE_MAX];
+    bool has_leftovers = report->signaled[LQ_RUN_LEFTOVER_TERM].number != 0 ||
+                         report->signaled[LQ_RUN_LEFTOVER_KILL].number != 0;
 
     describe_end(run, report, end, sizeof end);
     describe_release(run, report, report->subject, release);
-    if ((end[0] != '\0' || release[0] != '\0' || run->cli->json) &&
+    if ((end[0] != '\0' || release[0] != '\0' || has_leftovers || run->cli->json) &&
         lq_signals_await_output(run->signals, STDERR_FILENO) != 0) {
         return lq_run_exit_code(report);
     }

@@ -14,7 +14,7 @@
  * lock is lost, --on-lost can let the command keep running instead.
  *
  * The lock is never released until all of the command's processes have exited, including those that
- * started their own session. */
+ * started their own session. --leave-daemons is the only exception. */
 #include "lq_supervisor.h"
 
 #include "lq_blocking_request.h"
@@ -33,10 +33,8 @@
 #include <unistd.h>
 
 /* Some of the command's processes may outlive its main process. They may still be finishing, like
- * the last process of a pipeline. They get TERM after LEFTOVER_WAIT_MS, and KILL after a further
- * LEFTOVER_GRACE_MS. */
-#define LEFTOVER_WAIT_MS  1000
-#define LEFTOVER_GRACE_MS 5000
+ * the last process of a pipeline. They get TERM after LEFTOVER_WAIT_MS, and KILL after --grace. */
+#define LEFTOVER_WAIT_MS 1000
 
 /* KILL is repeated at this interval, because a process may fork just as it is killed. */
 #define GONE_POLL_MS 20
@@ -45,11 +43,8 @@
 
 void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number)
 {
-    struct lq_run_message message = {.kind = kind, .number = number};
+    struct lq_run_message message = {.kind = kind, .number = number, .report = supervisor->report};
     int flags = MSG_NOSIGNAL;
-    if (kind == LQ_RUN_REPORT || kind == LQ_RUN_LOST) {
-        message.report = supervisor->report;
-    }
     if (kind != LQ_RUN_REPORT) {
         flags |= MSG_DONTWAIT; /* a stopped frontend must not delay renewals */
     }
@@ -68,25 +63,6 @@ static void on_frontend_gone(struct lq_supervisor *supervisor)
                         supervisor->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
 }
 
-/* Handles a signal forwarded by the frontend. The signal normally goes to the command. A
- * terminating signal has two exceptions:
- * - If the command has not started yet, the start is canceled.
- * - If the lock is being released, the supervisor stops waiting for the server's response. */
-static void handle_signal(struct lq_supervisor *supervisor, int number)
-{
-    bool is_ending = number != SIGTSTP && number != SIGCONT;
-
-    if (supervisor->group.id == 0 && is_ending) {
-        supervisor->report.end = LQ_RUN_INTERRUPTED;
-        supervisor->report.number = number;
-    } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
-        lq_core_shutdown(supervisor->run->driver->cluster.core, lq_time_now_ms());
-    } else {
-        supervisor->term_passed_on |= number == SIGTERM;
-        lq_process_group_signal(&supervisor->group, number);
-    }
-}
-
 /* Reads the signals forwarded by the frontend, and detects when the frontend has died. */
 static void read_frontend_messages(struct lq_supervisor *supervisor)
 {
@@ -100,7 +76,7 @@ static void read_frontend_messages(struct lq_supervisor *supervisor)
         if (n != (ssize_t)sizeof message) {
             on_frontend_gone(supervisor);
         } else if (message.kind == LQ_RUN_SIGNAL) {
-            handle_signal(supervisor, message.number);
+            lq_supervisor_take_signal(supervisor, message.signal);
         }
     }
 }
@@ -132,7 +108,8 @@ static void handle_leader_exit(struct lq_supervisor *supervisor)
         supervisor->report.end == LQ_RUN_NOT_FOUND || supervisor->report.end == LQ_RUN_EXEC_FAILED;
 
     supervisor->ending_leftover = true;
-    lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), LEFTOVER_WAIT_MS, LEFTOVER_GRACE_MS);
+    lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), LEFTOVER_WAIT_MS,
+                        supervisor->run->cli->grace_ms);
     if (exec_failed) {
         return;
     }
@@ -167,11 +144,36 @@ static void check_children(struct lq_supervisor *supervisor)
     }
 }
 
+/* Ends the processes that have outlived the command, and records them for the user. */
+static void end_leftovers(struct lq_supervisor *supervisor, int number)
+{
+    struct lq_run_signaled *signaled =
+        &supervisor->report
+             .signaled[number == SIGTERM ? LQ_RUN_LEFTOVER_TERM : LQ_RUN_LEFTOVER_KILL];
+    bool is_repeated = signaled->number != 0;
+
+    signaled->number = number;
+    lq_process_group_end_leftovers(&supervisor->group, number,
+                                   is_repeated ? NULL : &signaled->processes);
+}
+
+/* Returns true if the command's remaining processes may run on without the lock. After a request to
+ * stop, they may be the locked work itself, such as a service behind its start script. */
+static bool leaves_daemons(struct lq_supervisor *supervisor)
+{
+    const struct lq_run_report *report = &supervisor->report;
+
+    return supervisor->run->cli->leaves_daemons && supervisor->group.leader_ended &&
+           report->end == LQ_RUN_EXITED && !report->killed &&
+           !lq_supervisor_is_canceled(supervisor);
+}
+
 /* Sends TERM or KILL to all of the command's processes when due (lq_renewal_plan.h). */
 static void enforce_deadlines(struct lq_supervisor *supervisor)
 {
     uint64_t now_ms = lq_time_now_ms();
     enum lq_renewal_plan_act act;
+    int number;
 
     if (lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms)) {
         lq_supervisor_mark_lost(supervisor, supervisor->weakest,
@@ -185,7 +187,13 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
         return;
     }
     supervisor->report.killed = true;
-    lq_process_group_end(&supervisor->group, act == LQ_RENEWAL_PLAN_KILL ? SIGKILL : SIGTERM);
+    number = act == LQ_RENEWAL_PLAN_KILL ? SIGKILL : SIGTERM;
+    if (supervisor->group.leader_ended &&
+        (!supervisor->report.lost || supervisor->report.continued_unlocked)) {
+        end_leftovers(supervisor, number);
+    } else {
+        lq_process_group_end(&supervisor->group, number);
+    }
 }
 
 /* ---- The event loop. */
@@ -197,6 +205,7 @@ static uint64_t due_ms(const struct lq_supervisor *supervisor)
     if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return due;
     }
+    due = lq_earlier(due, lq_signal_queue_due_ms(&supervisor->signals));
     if (lq_renewal_plan_due_ms(&supervisor->plan) <= now_ms || supervisor->group.leader_ended) {
         return lq_earlier(due, now_ms + GONE_POLL_MS);
     }
@@ -205,17 +214,18 @@ static uint64_t due_ms(const struct lq_supervisor *supervisor)
 
 static void await_events(struct lq_supervisor *supervisor)
 {
-    struct pollfd own[4] = {
+    struct pollfd own[5] = {
         {.fd = supervisor->frontend_gone ? -1 : supervisor->link_fd, .events = POLLIN},
         {.fd = supervisor->signal_fd, .events = POLLIN},
         {.fd = supervisor->group.id == 0 ? -1 : supervisor->group.exec_fd, .events = POLLIN},
         {.fd = supervisor->alarm_fd, .events = POLLIN},
+        {.fd = supervisor->group.witness.fd, .events = POLLIN},
     };
     uint64_t wake_ms = due_ms(supervisor), now_ms = lq_time_now_ms();
 
     wake_ms = wake_ms > now_ms ? wake_ms : now_ms;
     lq_alarm_set(supervisor->alarm_fd, wake_ms);
-    lq_driver_poll(supervisor->run->driver, own, 4);
+    lq_driver_poll(supervisor->run->driver, own, 5);
     now_ms = lq_time_now_ms();
     if (now_ms > wake_ms && now_ms - wake_ms >= LQ_STALL_MIN_MS) {
         supervisor->stall_ms = now_ms - wake_ms;
@@ -227,15 +237,17 @@ static void run_iteration(struct lq_supervisor *supervisor)
 {
     read_frontend_messages(supervisor);
     check_children(supervisor);
+    lq_supervisor_pass_signals(supervisor);
     lq_supervisor_step(supervisor);
     if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return;
     }
-    if (supervisor->group.all_reaped) {
-        lq_supervisor_release(supervisor);
-        return;
+    if (!supervisor->group.all_reaped) {
+        enforce_deadlines(supervisor);
     }
-    enforce_deadlines(supervisor);
+    if (supervisor->group.all_reaped || leaves_daemons(supervisor)) {
+        lq_supervisor_release(supervisor);
+    }
 }
 
 void lq_supervisor_main(struct lq_run *run, int link_fd)
@@ -243,8 +255,10 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
     static struct lq_supervisor supervisor;
     sigset_t all, child;
 
-    supervisor = (struct lq_supervisor){
-        .run = run, .link_fd = link_fd, .group.exec_fd = -1, .report = lq_run_new_report(run)};
+    supervisor = (struct lq_supervisor){.run = run,
+                                        .link_fd = link_fd,
+                                        .group = {.exec_fd = -1, .witness.fd = -1},
+                                        .report = lq_run_new_report(run)};
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* orphaned descendants become our children */
     LQ_CHECK(sigfillset(&all) == 0 && sigprocmask(SIG_SETMASK, &all, NULL) == 0);
     LQ_CHECK(sigemptyset(&child) == 0 && sigaddset(&child, SIGCHLD) == 0);
@@ -256,7 +270,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
     }
     start(&supervisor);
     lq_run_detach_stdio();
-    lq_run_set_title(run);
+    lq_run_set_title(run, "lq-keeper", run->locks.items[run->locks.index_of[0]].key);
     if (supervisor.group.id == 0) {
         lq_supervisor_release(&supervisor);
     }
@@ -265,6 +279,8 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
         await_events(&supervisor);
         run_iteration(&supervisor);
     }
+    lq_witness_stop(&supervisor.group.witness);
+    lq_supervisor_pass_signals(&supervisor); /* such as the Ctrl-C that ended the command */
     lq_supervisor_notify(&supervisor, LQ_RUN_REPORT, 0);
     _exit(LQ_EXIT_OK);
 }

@@ -2,13 +2,15 @@
  *
  *   lq_supervisor.c           the event loop: the frontend, the command, and when to terminate it
  *   lq_supervisor_lock.c      renewing and losing the locks
- *   lq_supervisor_release.c   releasing them */
+ *   lq_supervisor_release.c   releasing them
+ *   lq_supervisor_signals.c   forwarding signals */
 #ifndef LQ_SUPERVISOR_IMPL_H
 #define LQ_SUPERVISOR_IMPL_H
 
 #include "lq_lease.h"
 #include "lq_process_group.h"
 #include "lq_renewal_plan.h"
+#include "lq_signal_queue.h"
 #include "lq_supervisor.h"
 
 /* Delay between TERM and KILL in the two urgent cases: another client may already hold the lock, or
@@ -39,13 +41,30 @@ struct lq_supervisor {
     struct lq_run_report report;
     int link_fd, signal_fd, alarm_fd;
     bool frontend_gone;
-    bool term_passed_on;             /* TERM from the frontend was forwarded to the command */
+    struct lq_signal_queue signals;
+    bool term_passed_on;             /* the frontend has received TERM for the command */
+    bool is_canceled;                /* someone has asked the command to stop */
     uint64_t stall_ms, stall_end_ms; /* the latest stall since the last confirmed renewal */
     bool ending_leftover;
 };
 
 /* Sends a message to the frontend. */
 void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number);
+
+/* ---- lq_supervisor_signals.c */
+
+/* Handles a signal of the frontend, which normally goes to the command. A terminating signal has two
+ * exceptions:
+ * - If the command has not started yet, the start is canceled.
+ * - If the lock is being released, the supervisor stops waiting for the server's response. */
+void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signal signal);
+
+/* Handles the reports of the witness, and forwards the signals that are due. */
+void lq_supervisor_pass_signals(struct lq_supervisor *supervisor);
+
+/* Returns true if someone has asked the command to stop. Call this only after its main process has
+ * exited, because it may stop the witness to get its last reports. */
+bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor);
 
 /* ---- lq_supervisor_lock.c */
 

@@ -232,6 +232,7 @@ void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor)
     lq_supervisor_stop_renewing(supervisor);
     supervisor->report.continued_unlocked = true;
     if (supervisor->run->cli->on_lost == LQ_CLI_SIGNAL) {
+        lq_process_group_record(&supervisor->group, SIGTERM, 0);
         lq_process_group_end(&supervisor->group, SIGTERM);
     }
     lq_supervisor_notify(supervisor, LQ_RUN_LOST, 0);

@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
@@ -10,7 +11,7 @@
 void lq_tty_init(struct lq_tty *tty)
 {
     tty->fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
-    tty->lent = false;
+    tty->borrower = 0;
 }
 
 bool lq_tty_is_ours(const struct lq_tty *tty)
@@ -38,14 +39,18 @@ void lq_tty_lend(struct lq_tty *tty, pid_t group)
 {
     if (lq_tty_is_ours(tty)) {
         set_foreground(tty, group);
-        tty->lent = true;
+        tty->borrower = group;
     }
 }
 
 void lq_tty_take_back(struct lq_tty *tty)
 {
-    if (tty->lent) {
+    pid_t foreground = tty->borrower == 0 ? -1 : tcgetpgrp(tty->fd);
+
+    /* The command may have passed the terminal on to a group that no longer exists. */
+    if (foreground > 0 &&
+        (foreground == tty->borrower || (kill(-foreground, 0) != 0 && errno == ESRCH))) {
         set_foreground(tty, getpgrp());
-        tty->lent = false;
     }
+    tty->borrower = 0;
 }

@@ -7,8 +7,8 @@
 #include <sys/types.h>
 
 struct lq_tty {
-    int fd;    /* -1 if there is no controlling terminal */
-    bool lent; /* the command's group is in the foreground */
+    int fd;         /* -1 if there is no controlling terminal */
+    pid_t borrower; /* the command's group while the terminal is lent to it, or else 0 */
 };
 
 /* Opens the controlling terminal, if there is one. */
@@ -26,7 +26,8 @@ bool lq_tty_is_wanted(const struct lq_tty *tty);
 /* Makes `group` the foreground process group, if our group currently is. */
 void lq_tty_lend(struct lq_tty *tty, pid_t group);
 
-/* Moves our process group back to the foreground, if the terminal was lent. */
+/* Moves our process group back to the foreground, if the terminal was lent. Leaves it to a
+ * shell that has taken it since, as one does when Ctrl-C has ended the calling script. */
 void lq_tty_take_back(struct lq_tty *tty);
 
 #endif

@@ -1,0 +1,39 @@
+/* What /proc tells about one process. */
+#ifndef LQ_PROCESS_H
+#define LQ_PROCESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#define LQ_PROCESS_NAME_MAX 16 /* the kernel's limit, with the NUL */
+
+struct lq_process {
+    pid_t pid, parent, group;
+    uint64_t started; /* clock ticks since boot */
+    /* Bit n - 1 stands for signal n. Real-time signals are missing. */
+    uint64_t ignored, handled;
+    bool has_exited;
+    char name[LQ_PROCESS_NAME_MAX]; /* any bytes */
+};
+
+/* Returns false if the process no longer exists or is dead. */
+bool lq_process_read(pid_t pid, struct lq_process *ret_process);
+
+/* Returns the current time in the unit of `started`. */
+uint64_t lq_process_now_ticks(void);
+
+/* Returns true if the process is known to have the default action for a terminating signal. */
+bool lq_process_is_ended_by(const struct lq_process *process, int number);
+
+/* Returns true if the process exists, and ignores, catches or blocks the signal. */
+bool lq_process_survives(pid_t pid, int number);
+
+/* Returns true if the process is an interactive shell, to judge by the signals that it ignores. */
+bool lq_process_controls_jobs(pid_t pid);
+
+/* Returns true for an ancestor of the calling process. PID 0 is outside of its PID namespace, and
+ * counts as one. */
+bool lq_process_is_ancestor(pid_t pid);
+
+#endif

@@ -1,0 +1,125 @@
+/* Decides in the supervisor process where each signal goes, so that the command and the calling
+ * script each get it once. */
+#include "lq_supervisor_impl.h"
+#include "lq_time.h"
+
+#include <unistd.h>
+
+static bool is_job_control(int number)
+{
+    return number == SIGTSTP || number == SIGCONT;
+}
+
+/* Tells the user if a signal that the command handles is about to end its children, as a request to
+ * reload does. */
+static void note_bystanders(struct lq_supervisor *supervisor, int number)
+{
+    struct lq_run_signaled bystanders = {.number = number};
+
+    if (lq_process_survives(supervisor->group.id, number)) {
+        const struct lq_descendants_filter filter = {.group = supervisor->group.id,
+                                                     .ended_by = number};
+        lq_descendants_signal(0, &filter, &bystanders.processes);
+    }
+    if (bystanders.processes.n > 0) {
+        supervisor->report.signaled[LQ_RUN_BYSTANDERS] = bystanders;
+        lq_supervisor_notify(supervisor, LQ_RUN_ENDED_BYSTANDERS, 0);
+    }
+}
+
+static void deliver(struct lq_supervisor *supervisor, const struct lq_queued_signal *item)
+{
+    struct lq_process_group *group = &supervisor->group;
+    int number = item->signal.number;
+    /* The terminal would have signaled the whole group, and so would a shell's job control. */
+    bool is_for_job = item->signal.origin == LQ_SIGNAL_FROM_KERNEL || is_job_control(number);
+    bool is_for_leader = !is_for_job && supervisor->run->cli->forward_to == LQ_CLI_TO_COMMAND;
+
+    if (item->is_broadcast || group->leader_ended) {
+        if (!item->is_broadcast) {
+            lq_process_group_signal(group, number);
+        }
+        lq_process_group_record(group, number, 0);
+    } else if (is_for_leader) {
+        (void)kill(group->id, number);
+    } else {
+        if (!is_for_job && number != SIGINT) { /* shells catch INT, and then die of it */
+            note_bystanders(supervisor, number);
+        }
+        lq_process_group_record(group, number, group->id);
+        lq_process_group_signal(group, number);
+    }
+}
+
+static void deliver_due(struct lq_supervisor *supervisor)
+{
+    struct lq_queued_signal item;
+
+    while (lq_signal_queue_take(&supervisor->signals, lq_time_now_ms(), &item)) {
+        if (supervisor->state == LQ_SUPERVISOR_RUNNING) {
+            deliver(supervisor, &item);
+        }
+    }
+}
+
+void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signal signal)
+{
+    bool is_ending = !is_job_control(signal.number);
+
+    if (supervisor->group.id == 0 && is_ending) {
+        supervisor->report.end = LQ_RUN_INTERRUPTED;
+        supervisor->report.number = signal.number;
+    } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
+        lq_core_shutdown(supervisor->run->driver->cluster.core, lq_time_now_ms());
+    } else {
+        supervisor->term_passed_on |= signal.number == SIGTERM;
+        supervisor->is_canceled |= signal.number == SIGTERM || signal.number == SIGINT;
+        lq_signal_queue_add(&supervisor->signals, signal, lq_time_now_ms());
+        deliver_due(supervisor);
+    }
+}
+
+/* Returns true if the calling script would have received the signal too, had the command stayed in
+ * its process group. INT and QUIT may also come from a nested `loquet run` that passes them up. */
+static bool is_for_caller(const struct lq_supervisor *supervisor, struct lq_signal signal)
+{
+    if (signal.number == SIGHUP) {
+        return signal.origin == LQ_SIGNAL_FROM_KERNEL;
+    }
+    if (signal.number != SIGINT && signal.number != SIGQUIT) {
+        return false;
+    }
+    /* An interactive shell would have left that group, and Ctrl-C only clears its prompt. */
+    return supervisor->group.leader_ended || !lq_process_controls_jobs(supervisor->group.id);
+}
+
+void lq_supervisor_pass_signals(struct lq_supervisor *supervisor)
+{
+    struct lq_signal signal;
+
+    while (lq_witness_read(&supervisor->group.witness, &signal)) {
+        lq_signal_queue_witness(&supervisor->signals, signal, lq_time_now_ms());
+        if (is_for_caller(supervisor, signal)) {
+            supervisor->is_canceled = true;
+            lq_supervisor_notify(supervisor, LQ_RUN_INTERRUPT, signal.number);
+        }
+    }
+    deliver_due(supervisor);
+}
+
+bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor)
+{
+    sigset_t pending;
+
+    /* The command may exit before the frontend or the witness has reported its signal. A service
+     * manager has signaled this process by then, where all signals stay blocked. */
+    if (sigpending(&pending) == 0) {
+        supervisor->is_canceled |=
+            sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+    }
+    if (!supervisor->is_canceled) {
+        lq_witness_stop(&supervisor->group.witness);
+        lq_supervisor_pass_signals(supervisor);
+    }
+    return supervisor->is_canceled;
+}

@@ -1,0 +1,99 @@
+#include "lq_witness.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* The witness exits at once, unless a debugger has stopped it. */
+#define STOP_LIMIT_MS 1000
+
+/* Reports signals on `link_fd` until the supervisor closes that socket or dies. */
+__attribute__((noreturn)) static void become_witness(const struct lq_run *run, int link_fd,
+                                                     pid_t supervisor)
+{
+    struct pollfd pollfds[2] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}};
+    struct lq_signal signal;
+    sigset_t all;
+
+    lq_run_set_title(run, "lq-witness", NULL);
+    (void)!chdir("/");
+    (void)dup2(link_fd, STDIN_FILENO);
+    closefrom(STDIN_FILENO + 1);
+    (void)sigfillset(&all);
+    pollfds[1].fd = signalfd(-1, &all, SFD_NONBLOCK);
+    while (pollfds[0].revents == 0) {
+        (void)poll(pollfds, 2, -1);
+        while (lq_signals_read_from(pollfds[1].fd, &signal)) {
+            if (signal.sender != supervisor) {
+                (void)send(STDIN_FILENO, &signal, sizeof signal, MSG_NOSIGNAL | MSG_DONTWAIT);
+            }
+        }
+    }
+    _exit(LQ_EXIT_OK);
+}
+
+void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_t group)
+{
+    pid_t supervisor = getpid(), pid;
+    int fds[2];
+
+    *witness = (struct lq_witness){.fd = -1};
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
+        return;
+    }
+    /* This is fork without an exit signal. Only waitpid with __WCLONE sees such a child. */
+    pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+    if (pid == 0) {
+        become_witness(run, fds[1], supervisor);
+    }
+    (void)close(fds[1]);
+    if (pid < 0) {
+        (void)close(fds[0]);
+        return;
+    }
+    if (run->tty_fd >= 0) {
+        (void)setpgid(pid, group);
+    }
+    *witness = (struct lq_witness){.pid = pid, .fd = fds[0]};
+}
+
+bool lq_witness_read(struct lq_witness *witness, struct lq_signal *ret_signal)
+{
+    struct lq_signal signal;
+    ssize_t n;
+
+    if (witness->fd < 0) {
+        return false;
+    }
+    n = recv(witness->fd, &signal, sizeof signal, MSG_DONTWAIT);
+    if (n == (ssize_t)sizeof signal) {
+        *ret_signal = signal;
+        return true;
+    }
+    if (n >= 0 || (errno != EAGAIN && errno != EINTR)) {
+        (void)close(witness->fd);
+        witness->fd = -1;
+    }
+    return false;
+}
+
+void lq_witness_stop(struct lq_witness *witness)
+{
+    struct pollfd hangup = {.fd = witness->fd};
+
+    if (witness->pid == 0) {
+        return;
+    }
+    if (witness->fd >= 0) {
+        (void)shutdown(witness->fd, SHUT_WR);
+        (void)kill(witness->pid, SIGCONT); /* a STOP for the command's group stops it too */
+        (void)poll(&hangup, 1, STOP_LIMIT_MS);
+    }
+    (void)kill(witness->pid, SIGKILL);
+    (void)waitpid(witness->pid, NULL, (int)__WCLONE);
+    witness->pid = 0;
+}
