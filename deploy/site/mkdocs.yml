@@ -37,6 +37,7 @@ nav:
       - disaster-recovery.md
       - inspecting-locks.md
       - source/deploy/prometheus/index.md
+      - jobs.md
       - elections.md
       - fencing.md
       - writing-a-client.md

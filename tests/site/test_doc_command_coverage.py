@@ -21,6 +21,7 @@ ELSEWHERE = {
     "docs/http-api.md": "tests/http/test_http_locks.py",
     "docs/install.md": "tests/packages/manual.py",
     "docs/java.md": "client/java/check.sh",
+    "docs/jobs.md": "tests/cli/test_job_recipes.py",
     "docs/node.md": "client/node/test/package.test.js",
     "docs/python.md": "client/python/tests/test_doc_examples.py",
     "docs/security.md": "tests/security/test_manual_examples.py",
