@@ -22,7 +22,7 @@
 #define OUTCOME_2_KIND_LAST 22
 
 #define NUMBERS_MAX 6
-#define FLAGS_MAX   2
+#define FLAGS_MAX   3
 
 enum tail {
     TAIL_NONE,
@@ -40,7 +40,7 @@ _Static_assert(AT(kind) == 0, "offset 0 must not be a number or a flag");
 
 struct layout {
     uint16_t numbers[NUMBERS_MAX + 1];
-    uint16_t flags[FLAGS_MAX + 1]; /* the first flag has mask 1, the second mask 2 */
+    uint16_t flags[FLAGS_MAX + 1]; /* the first flag has mask 1, the second mask 2, and so on */
     enum tail tail;
 };
 
@@ -69,6 +69,8 @@ static const struct layout layouts[] = {
                                  {AT(is_refused)}, TAIL_FLAGS},
     [LQ_MESSAGE_OUTCOMES_2] = {{AT(term), AT(incarnation), AT(through)}, {0}, TAIL_OUTCOMES_2},
     [LQ_MESSAGE_LAST_BOOT] = {{AT(boot)}, {0}, TAIL_NONE},
+    [LQ_MESSAGE_REPORT] = {{AT(wall_us), AT(expected_sync_ms), AT(usual_sync_ms)},
+                           {AT(is_full), AT(is_hung), AT(is_behind)}, TAIL_FLAGS},
 };
 /* clang-format on */
 

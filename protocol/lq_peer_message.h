@@ -34,6 +34,8 @@
  *     CHUNK          term u64, index u64, index_term u64, total u64, check u64, offset u64, bytes
  *     CHUNK_RESULT   term u64, index u64, check u64, next u64, flags u8 (1: refused)
  *     LAST_BOOT      boot u64; a link's first message, if the peer supports feature level 3
+ *     REPORT         wall_us u64, expected_sync_ms u64, usual_sync_ms u64, flags u8 (1: disk full,
+ *                    2: disk hung, 4: far behind); only to peers that support feature level 4
  *
  * `time_ms` is the sender's cluster time. `ping_ms` is the sender's local clock, which the receiver
  * echoes. `echo_ms` is the latest `ping_ms` that the sender got from the receiver, or 0. Together
@@ -149,7 +151,11 @@ enum lq_message_kind {
     LQ_MESSAGE_OUTCOMES_2 = 16,
     /* the highest boot number that the sender's log or lock table records for the receiver */
     LQ_MESSAGE_LAST_BOOT = 17,
+    LQ_MESSAGE_REPORT = 18, /* the sender's wall clock and the state of its disk */
 };
+
+/* Nodes that support this feature level exchange REPORT messages. */
+#define LQ_REPORT_LEVEL 4
 
 static inline bool lq_message_has_outcomes(uint8_t kind)
 {
@@ -182,6 +188,7 @@ struct lq_message {
     bool is_disrupting;
     bool is_granted;
     bool is_refused;
+    bool is_full, is_hung, is_behind; /* REPORT */
     uint64_t time_ms, ping_ms, echo_ms;
     uint64_t term;
     uint64_t last_index, last_term; /* VOTE, TIMEOUT_NOW; APPEND_RESULT has only last_index */
@@ -195,10 +202,12 @@ struct lq_message {
     uint64_t index_term;            /* CHUNK */
     uint64_t digest;                /* DIGEST */
     uint64_t boot;                  /* LAST_BOOT */
-    uint64_t total, check;          /* snapshot size (CHUNK) and checksum (also CHUNK_RESULT) */
-    uint64_t offset;                /* CHUNK: chunk offset; CHUNK_RESULT: next offset to send */
-    uint32_t count;                 /* number of entries (APPEND) or outcomes (OUTCOMES) */
-    const uint8_t *bytes;           /* SUBMIT: a segment of commands; CHUNK: snapshot data */
+    uint64_t wall_us;               /* REPORT */
+    uint64_t expected_sync_ms, usual_sync_ms; /* REPORT; see lq_sync_times.h */
+    uint64_t total, check; /* snapshot size (CHUNK) and checksum (also CHUNK_RESULT) */
+    uint64_t offset;       /* CHUNK: chunk offset; CHUNK_RESULT: next offset to send */
+    uint32_t count;        /* number of entries (APPEND) or outcomes (OUTCOMES) */
+    const uint8_t *bytes;  /* SUBMIT: a segment of commands; CHUNK: snapshot data */
     size_t len;
     struct lq_reader items; /* decoded entries or outcomes; read with lq_message_next_* */
 };

@@ -167,6 +167,19 @@ static void time_out(struct lq_replica *replica, struct lq_request *request)
     }
 }
 
+/* Returns when the first request of a timer's list times out. A request that may have been submitted
+ * gets as much extra time as slow disks add to a commit. */
+static uint64_t first_timeout_ms(const struct lq_replica *replica, int timer)
+{
+    const struct lq_list *list = &replica->proposer.timers[timer];
+    uint64_t extra_ms = replica->timeouts.commit_ms - replica->timeouts.contact_ms;
+    if (lq_list_is_empty(list)) {
+        return LQ_NEVER;
+    }
+    return LQ_CONTAINER(list->next, const struct lq_request, in_timer)->timeout_at_ms +
+           (timer == LQ_PROPOSER_TIMER_BUSY ? 0 : extra_ms);
+}
+
 static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
 {
     struct lq_replica *replica = replica_of(backend);
@@ -181,13 +194,8 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
         reject_held(replica);
     }
     for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
-        for (int n = 0; n < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->timers[i]); n++) {
-            struct lq_request *first =
-                LQ_CONTAINER(proposer->timers[i].next, struct lq_request, in_timer);
-            if (first->timeout_at_ms > now_ms) {
-                break;
-            }
-            time_out(replica, first);
+        for (int n = 0; n < ITERATION_REQUESTS && first_timeout_ms(replica, i) <= now_ms; n++) {
+            time_out(replica, LQ_CONTAINER(proposer->timers[i].next, struct lq_request, in_timer));
         }
     }
 }
@@ -241,11 +249,7 @@ uint64_t lq_proposer_request_deadline(const struct lq_replica *replica)
     const struct lq_proposer *proposer = &replica->proposer;
     uint64_t deadline = LQ_NEVER;
     for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
-        if (!lq_list_is_empty(&proposer->timers[i])) {
-            deadline = lq_earlier(
-                deadline, LQ_CONTAINER(proposer->timers[i].next, const struct lq_request, in_timer)
-                              ->timeout_at_ms);
-        }
+        deadline = lq_earlier(deadline, first_timeout_ms(replica, i));
     }
     if (can_number(replica) ? proposer->n_held > 0
                             : !replica->backend.is_ready && !lq_list_is_empty(&proposer->held)) {

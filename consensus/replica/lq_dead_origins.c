@@ -66,12 +66,13 @@ void lq_dead_origins_forget_closes(struct lq_replica *replica)
 
 static void close_silent(struct lq_replica *replica)
 {
+    uint64_t timeout_ms =
+        lq_later(replica->options.origin_timeout_ms, 2 * replica->timeouts.contact_ms);
     struct lq_origin_state origin = {0};
     while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
         bool is_other = origin.is_open && origin.id.node != replica->options.node;
         const struct lq_peer *peer = is_other ? lq_peer_get(replica, origin.id.node) : NULL;
-        if (peer != NULL &&
-            replica->loop_ms >= peer->received_loop + replica->options.origin_timeout_ms) {
+        if (peer != NULL && replica->loop_ms >= peer->received_loop + timeout_ms) {
             (void)lq_lead_close_origin(replica, origin.id);
         }
     }

@@ -244,6 +244,14 @@ void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms)
     engine->now_ms = now_ms;
 }
 
+void lq_engine_set_election_timeout(struct lq_engine *engine, uint32_t election_ms)
+{
+    if (election_ms != engine->options.election_ms) {
+        engine->options.election_ms = election_ms;
+        raft_set_election_timeout(&engine->raft, election_ms);
+    }
+}
+
 static bool is_overdue_follower(const struct lq_engine *engine)
 {
     return !lq_libraft_is_leader(&engine->raft) &&

@@ -89,6 +89,9 @@ void lq_engine_start(struct lq_engine *engine, const struct lq_engine_start *sta
 /* Sets the time for subsequent calls. */
 void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms);
 
+/* Changes the election timeout, also for the timer that is running. */
+void lq_engine_set_election_timeout(struct lq_engine *engine, uint32_t election_ms);
+
 /* Runs the election or heartbeat timer if it is due. */
 void lq_engine_tick(struct lq_engine *engine);
 uint64_t lq_engine_deadline(const struct lq_engine *engine);
@@ -169,6 +172,7 @@ enum lq_engine_role {
 };
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine);
+bool lq_engine_is_pre_voting(const struct lq_engine *engine);
 uint64_t lq_engine_term(const struct lq_engine *engine);
 uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0 if no leader is known */
 uint64_t lq_engine_commit(const struct lq_engine *engine);

@@ -30,6 +30,11 @@ enum lq_engine_role lq_engine_role(const struct lq_engine *engine)
     return lq_libraft_is_candidate(&engine->raft) ? LQ_ENGINE_CANDIDATE : LQ_ENGINE_FOLLOWER;
 }
 
+bool lq_engine_is_pre_voting(const struct lq_engine *engine)
+{
+    return lq_libraft_is_pre_voting(&engine->raft);
+}
+
 uint64_t lq_engine_term(const struct lq_engine *engine)
 {
     return raft_current_term(&engine->raft);

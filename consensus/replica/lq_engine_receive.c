@@ -293,6 +293,7 @@ void lq_engine_receive(struct lq_engine *engine, uint32_t node, const struct lq_
     case LQ_MESSAGE_CHUNK:
     case LQ_MESSAGE_CHUNK_RESULT:
     case LQ_MESSAGE_LAST_BOOT:
+    case LQ_MESSAGE_REPORT:
         LQ_BUG("not a Raft message");
     }
 }

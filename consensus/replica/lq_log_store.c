@@ -142,7 +142,6 @@ void lq_store_run(struct lq_store *store, uint64_t now_ms)
     }
     if (store->state == LQ_STORE_IDLE) {
         fill_batch(store);
-        store->since_ms = now_ms;
         if (!lq_journal_is_empty(&store->journal)) {
             start_write(store);
         }
@@ -216,10 +215,9 @@ void lq_store_deleted(struct lq_store *store)
     lq_journal_deleted(&store->journal);
 }
 
-uint64_t lq_store_waiting_since(const struct lq_store *store)
+bool lq_store_is_busy(const struct lq_store *store)
 {
-    bool is_waiting = store->state != LQ_STORE_IDLE && store->state != LQ_STORE_FULL;
-    return is_waiting ? store->since_ms : LQ_NEVER;
+    return store->state != LQ_STORE_IDLE && store->state != LQ_STORE_FULL;
 }
 
 uint64_t lq_store_deadline(const struct lq_store *store)

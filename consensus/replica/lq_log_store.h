@@ -33,7 +33,6 @@ struct lq_store {
     struct lq_journal journal;
     struct lq_effects *effects;
     enum lq_store_state state;
-    uint64_t since_ms; /* when the current disk operation started */
     uint64_t retry_ms;
     uint64_t n_put;           /* number of records queued so far; the nth record has position n */
     uint64_t n_journal;       /* number of records added to batches */
@@ -86,8 +85,8 @@ uint64_t lq_store_written(struct lq_store *store);
 void lq_store_trim(struct lq_store *store, uint64_t first_index);
 void lq_store_deleted(struct lq_store *store);
 
-/* Returns when the pending disk operation started, or LQ_NEVER if none is pending. */
-uint64_t lq_store_waiting_since(const struct lq_store *store);
+/* Returns whether a disk operation is pending. */
+bool lq_store_is_busy(const struct lq_store *store);
 
 /* Returns when lq_store_run is next due if no event occurs. */
 uint64_t lq_store_deadline(const struct lq_store *store);

@@ -6,9 +6,6 @@
 /* A leadership transfer is abandoned after this many election timeouts. */
 #define TRANSFER_ELECTION_TIMEOUTS 4
 
-/* A leader transfers leadership when its disk has stalled for this many election timeouts. */
-#define DISK_ELECTION_TIMEOUTS 2
-
 /* A removed node stays up this long, so that a removed leader can still tell the others that the
  * change is committed. */
 #define REMOVED_MS 500
@@ -43,7 +40,7 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
 /* Proposes `members` as the new configuration, if libraft can accept a change now. There are two
  * more conditions.
  *
- * First, a quorum of the new voters must be up. Otherwise the change cannot commit, and the cluster
+ * First, a quorum of the new voters must be healthy. Otherwise the change cannot commit, and the cluster
  * may even be left without a leader until the nodes that are down return. The current leader could
  * not be reelected without that quorum. The removed or demoted node could not win an election
  * either, because its log lacks the new configuration.
@@ -58,7 +55,7 @@ static enum lq_change_result change_list(struct lq_replica *replica,
         return LQ_CHANGE_INVALID;
     }
     if (!lq_engine_can_change(replica->engine) || replica->promoting != 0 ||
-        replica->transfer_to != 0 || !lq_peers_has_quorum(replica, members)) {
+        replica->transfer_to != 0 || !lq_health_has_quorum(replica, members)) {
         return LQ_CHANGE_BUSY;
     }
     return submit(replica, members) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
@@ -161,7 +158,7 @@ static enum lq_change_result update(struct lq_replica *replica, uint32_t node, c
                                                            : LQ_CHANGE_INVALID;
 }
 
-/* Among the voters that this node is connected to, returns the one with the highest match index.
+/* Among the healthy voters, returns the one with the highest match index.
  * Returns 0 if there is none. */
 static uint32_t most_up_to_date(const struct lq_replica *replica)
 {
@@ -170,7 +167,7 @@ static uint32_t most_up_to_date(const struct lq_replica *replica)
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
         uint64_t theirs = lq_engine_match(replica->engine, peer->node);
-        if (peer->is_linked && theirs > match &&
+        if (lq_health_is_good(lq_health_peer(replica, peer)) && theirs > match &&
             lq_members_is_voter(lq_engine_members(replica->engine), peer->node)) {
             node = peer->node;
             match = theirs;
@@ -193,7 +190,7 @@ static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
     }
     replica->transfer_to = node;
     replica->transfer_until_ms =
-        replica->now_ms + TRANSFER_ELECTION_TIMEOUTS * (uint64_t)replica->options.election_ms;
+        replica->now_ms + TRANSFER_ELECTION_TIMEOUTS * replica->timeouts.commit_ms;
     return LQ_CHANGE_STARTED;
 }
 
@@ -285,15 +282,6 @@ static void continue_transfer(struct lq_replica *replica)
     }
 }
 
-/* Returns whether this node's disk is full or stalled, in which case another node should lead. */
-static bool is_disk_bad(const struct lq_replica *replica)
-{
-    uint64_t since_ms = lq_store_waiting_since(&replica->store);
-    uint64_t long_ms = DISK_ELECTION_TIMEOUTS * (uint64_t)replica->options.election_ms;
-    return lq_store_is_full(&replica->store) ||
-           (since_ms != LQ_NEVER && replica->now_ms >= since_ms + long_ms);
-}
-
 void lq_change_iterate(struct lq_replica *replica)
 {
     if (replica->removed_ms != 0 && replica->now_ms >= replica->removed_ms + REMOVED_MS) {
@@ -308,9 +296,11 @@ void lq_change_iterate(struct lq_replica *replica)
     if (replica->promoting != 0) {
         continue_promotion(replica);
     }
-    if ((is_disk_bad(replica) || (replica->is_leaving && !replica->proposer.is_open)) &&
-        replica->transfer_to == 0) {
-        (void)transfer(replica, 0);
+    if (replica->transfer_to == 0) {
+        uint32_t better = lq_health_better_leader(replica);
+        if (better != 0 || (replica->is_leaving && !replica->proposer.is_open)) {
+            (void)transfer(replica, better);
+        }
     }
     if (replica->transfer_to != 0) {
         continue_transfer(replica);
@@ -321,7 +311,8 @@ void lq_change_iterate(struct lq_replica *replica)
 bool lq_change_stops_proposals(const struct lq_replica *replica)
 {
     return replica->transfer_to != 0 || lq_engine_is_transferring(replica->engine) ||
-           is_disk_bad(replica) || lq_store_backlog(&replica->store) > LQ_PROPOSE_BYTES_MAX;
+           !lq_health_is_good(lq_health_own(replica)) ||
+           lq_store_backlog(&replica->store) > LQ_PROPOSE_BYTES_MAX;
 }
 
 uint64_t lq_change_deadline(const struct lq_replica *replica)

@@ -213,6 +213,9 @@ static bool dispatch(struct lq_replica *replica, uint32_t node, struct lq_messag
     case LQ_MESSAGE_LAST_BOOT:
         lq_rollback_receive_last_boot(replica, node, message->boot);
         return true;
+    case LQ_MESSAGE_REPORT:
+        lq_reports_receive(replica, lq_peer_find(replica, node), message);
+        return true;
     }
     return false;
 }
@@ -233,6 +236,7 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
         return false;
     }
     if ((message.kind == LQ_MESSAGE_OUTCOMES_2 && replica->options.level_max < 2) ||
+        (message.kind == LQ_MESSAGE_REPORT && replica->options.level_max < LQ_REPORT_LEVEL) ||
         (message.kind == LQ_MESSAGE_LAST_BOOT &&
          replica->options.level_max < LQ_BOOT_ACTIVE_LEVEL)) {
         return false;

@@ -130,6 +130,7 @@ static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
     if (match != lag->match || match == last) {
         lag->match = match;
         lag->moved_ms = replica->now_ms;
+        lag->moved_loop = replica->loop_ms;
     }
     /* The peer now has all the entries that the leader had at time `lag->mark_ms`. */
     if (match >= lag->mark) {
@@ -145,7 +146,7 @@ static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
 void lq_peer_rtt_begin(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
-        replica->peers[i].lag = (struct lq_follower_lag){0};
+        replica->peers[i].lag = (struct lq_follower_lag){.moved_loop = replica->loop_ms};
     }
     replica->lead.pause_ms = 0;
 }
@@ -159,10 +160,14 @@ void lq_peer_rtt_iterate(struct lq_replica *replica)
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
         uint64_t late_ms, allowed_ms = LAG_MAX_MS + peer->rtt.ms;
-        if (!lq_members_is_voter(members, peer->node)) {
+        if (lq_members_find(members, peer->node) == NULL) {
+            peer->lag.moved_loop = replica->loop_ms;
             continue;
         }
         update_lag(replica, peer);
+        if (!lq_members_is_voter(members, peer->node)) {
+            continue;
+        }
         late_ms = lag_ms(replica, peer);
         if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {
             n_keeping_up++;

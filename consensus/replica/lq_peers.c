@@ -79,7 +79,8 @@ struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
     if (peer == NULL && (peer = find_slot(replica, may_be_member(replica, node))) != NULL) {
-        *peer = (struct lq_peer){.node = node, .received_loop = replica->loop_ms};
+        *peer = (struct lq_peer){
+            .node = node, .received_loop = replica->loop_ms, .lag.moved_loop = replica->loop_ms};
     }
     return peer;
 }
@@ -206,6 +207,7 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
         replica->proposer.sent_to = 0;
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
+    lq_reports_linked(replica, peer);
     lq_creation_linked(replica, peer, hello);
     return LQ_LINK_OK;
 }

@@ -42,8 +42,7 @@ void lq_proposer_check_ready(struct lq_replica *replica)
         replica->backend.is_ready = true;
     } else if (replica->backend.is_ready &&
                replica->loop_ms >=
-                   proposer->healthy_loop +
-                       NOT_READY_ELECTIONS * (uint64_t)replica->options.election_ms) {
+                   proposer->healthy_loop + NOT_READY_ELECTIONS * replica->timeouts.commit_ms) {
         replica->backend.is_ready = false;
         index_changes(proposer);
     }

@@ -18,9 +18,12 @@
 
 static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 
-/* Maximum age of a grant that is passed straight to the client. For a short lease, the maximum is a
- * quarter of the lease. An older grant is renewed first. */
+/* Maximum age of a grant that is passed straight to the client: FRESH_MS, or on slow disks
+ * COMMIT_SYNCS sync times, but at most a quarter of the lease. An older grant is renewed first. */
 #define FRESH_MS 500
+
+/* A commit takes two syncs if it has to wait for a write in flight. The third is a margin. */
+#define COMMIT_SYNCS 3
 
 /* Upper bound on a normal round-trip time. Anything longer is attributed to a fault rather than to
  * network distance. */
@@ -181,15 +184,20 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Handling the outcomes of applied commands. */
 
+static uint64_t commit_time_ms(uint64_t sync_ms)
+{
+    return LQ_PLANTED(LQ_PLANT_FIXED_RESULT_AGE) ? 0 : COMMIT_SYNCS * sync_ms;
+}
+
 /* Returns whether the outcome is recent enough to report to the client. The result is always true
  * if the outcome is younger than `limit_ms`.
  *
  * On a slow network, every outcome is older than `limit_ms`, so renewing the lock would not produce
  * a younger outcome. An older outcome is therefore accepted if both of these hold:
  * - At least a quarter of its lease remains.
- * - Its age is normal for this cluster: below three times the usual round-trip time, or below 1.5
- *   times the usual commit time. The commit time matters if disks are slow, or if the leader is
- *   near this node but far from the other voters. */
+ * - Its age is normal for this cluster: below three times the usual round-trip time, 1.5 times
+ *   the usual commit time, or COMMIT_SYNCS usual sync times. The commit time matters if the leader
+ *   is near this node but far from the other voters. */
 static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome *outcome,
                              uint64_t limit_ms)
 {
@@ -200,13 +208,15 @@ static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome
     }
     slow_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica),
                        lq_rtt_usual_ms(&replica->proposer.apply_rtt) / 2);
-    return age_ms < 3 * lq_earlier(slow_ms, SLOW_MS) &&
+    return age_ms < lq_later(3 * lq_earlier(slow_ms, SLOW_MS),
+                             commit_time_ms(replica->timeouts.usual_sync_ms)) &&
            age_ms < (uint64_t)outcome->lease_ms * 3 / 4;
 }
 
 static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
+    uint64_t fresh_ms = lq_later(FRESH_MS, commit_time_ms(replica->timeouts.expected_sync_ms));
+    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, fresh_ms));
 }
 
 /* Returns whether a renewal's outcome is recent enough to report. The renewed lease must still be

@@ -110,9 +110,12 @@ void lq_replica_iterate(struct lq_replica *replica)
         return;
     }
     lq_creation_try(replica);
+    lq_timeouts_iterate(replica);
+    lq_health_iterate(replica);
     lq_engine_tick(replica->engine);
     lq_replica_watch_role(replica);
     lq_fast_election_iterate(replica);
+    lq_reports_iterate(replica);
     lq_peers_iterate(replica);
     lq_apply(replica);
     lq_dead_origins_iterate(replica);
@@ -128,6 +131,9 @@ void lq_replica_write(struct lq_replica *replica)
 {
     if (!lq_creation_blocks_writes(replica)) {
         lq_store_run(&replica->store, replica->now_ms);
+    }
+    if (lq_store_is_busy(&replica->store) && !replica->sync_times.is_pending) {
+        lq_sync_times_start(&replica->sync_times, replica->loop_ms);
     }
 }
 
@@ -201,6 +207,7 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
     deadline = lq_earlier(deadline, lq_quarantine_deadline(replica));
     deadline = lq_earlier(deadline, lq_fast_election_deadline(replica));
     deadline = lq_earlier(deadline, lq_peers_deadline(replica));
+    deadline = lq_earlier(deadline, lq_health_deadline(replica));
     deadline = lq_earlier(deadline, lq_dead_origins_deadline(replica));
     deadline = lq_earlier(deadline, lq_lead_deadline(replica));
     deadline = lq_earlier(deadline, lq_proposer_deadline(replica));

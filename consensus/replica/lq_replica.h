@@ -63,7 +63,7 @@ struct lq_replica_options {
     uint8_t secret[16];            /* random key for the hash maps */
     uint32_t seed; /* random seed for delays and for the first boot number of a new disk */
     uint32_t heartbeat_ms;
-    uint32_t election_ms; /* election timeout; randomized between 1 and 2 times this */
+    uint32_t election_ms; /* lowest election timeout (lq_timeouts.c); randomized up to twice that */
     /* If a node is silent for this long, the leader removes that node's clients from the wait
      * queues. */
     uint32_t origin_timeout_ms;
@@ -286,6 +286,9 @@ enum lq_note {
     /* The new cluster's quarantine, in which no locks are granted, lasts only `a` ms. That is
      * shorter than this node's `quarantine_ms` option. */
     LQ_NOTE_QUARANTINE_SHORT = 19,
+    /* The disk has become slow, hung or fast again. `a` is the enum lq_member_health, and `b` the time
+     * that a sync takes, or has taken so far, in ms. */
+    LQ_NOTE_DISK_SPEED = 20,
 };
 
 struct lq_effect {
@@ -386,6 +389,24 @@ enum lq_replica_role {
     LQ_REPLICA_LEADER,
 };
 
+/* A member's ability to take part in a quorum (lq_health.c). */
+enum lq_member_health {
+    LQ_HEALTH_OK,
+    LQ_HEALTH_SLOW_DISK, /* still counts as healthy */
+    LQ_HEALTH_BEHIND,    /* its durable log does not keep up */
+    LQ_HEALTH_HUNG_DISK,
+    LQ_HEALTH_FULL_DISK,
+    LQ_HEALTH_UNREACHABLE,
+};
+
+static inline bool lq_health_is_good(enum lq_member_health health)
+{
+    return health <= LQ_HEALTH_SLOW_DISK;
+}
+
+/* Returns the name of `health` in the admin API, such as "slow_disk". */
+const char *lq_health_name(enum lq_member_health health);
+
 struct lq_replica_status {
     enum lq_replica_role role;
     bool is_serving; /* this node may submit its clients' requests to the log */
@@ -405,6 +426,9 @@ struct lq_replica_status {
      * `held_requests` is the number of client requests that still wait to be submitted. */
     uint64_t outbox_bytes, held_requests;
     uint64_t log_bytes;
+    enum lq_member_health health;
+    uint64_t usual_sync_ms, pending_sync_ms; /* see lq_sync_times.h */
+    uint64_t election_ms;  /* the time that an election is currently given, before randomization */
     uint64_t queued_bytes; /* size of the pending I/O requests and journal writes */
 };
 
@@ -429,6 +453,7 @@ struct lq_replica_peer {
     /* Time since this node sent the latest ping that the peer answered; LQ_NEVER if none. */
     uint64_t echo_age_ms;
     uint64_t match_index; /* Raft's matchIndex on the leader, otherwise 0 */
+    enum lq_member_health health;
 };
 
 /* Fills `ret_peer`. Returns false if this node knows nothing about `node`. */

@@ -20,18 +20,24 @@ void lq_replica_allocated(struct lq_replica *replica, uint64_t salt)
     replica->store.retry_ms = 0;
     log_space_change(replica, was_full);
     lq_store_allocated(&replica->store, salt);
+    lq_sync_times_start(&replica->sync_times, replica->loop_ms);
 }
 
 void lq_replica_no_space(struct lq_replica *replica)
 {
     bool was_full = lq_store_is_full(&replica->store);
     lq_store_no_space(&replica->store, replica->now_ms);
+    lq_sync_times_cancel(&replica->sync_times);
     log_space_change(replica, was_full);
 }
 
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting)
 {
     bool was_full = lq_store_is_full(&replica->store);
+    if (replica->store.is_waiting_for_space && !is_waiting && replica->sync_times.is_pending) {
+        /* the time without space says nothing about the disk's speed */
+        lq_sync_times_start(&replica->sync_times, replica->loop_ms);
+    }
     replica->store.is_waiting_for_space = is_waiting;
     log_space_change(replica, was_full);
 }
@@ -39,6 +45,7 @@ void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting)
 void lq_replica_segment_ready(struct lq_replica *replica)
 {
     lq_store_segment_ready(&replica->store);
+    lq_sync_times_start(&replica->sync_times, replica->loop_ms);
 }
 
 void lq_replica_deleted(struct lq_replica *replica)
@@ -62,6 +69,7 @@ void lq_replica_written(struct lq_replica *replica)
 {
     uint64_t index = lq_store_written(&replica->store);
     uint64_t last = lq_raftlog_last(&replica->log).index;
+    lq_sync_times_finish(&replica->sync_times, replica->loop_ms);
     if (replica->stop != NULL) {
         return;
     }

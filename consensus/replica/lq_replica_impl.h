@@ -67,6 +67,57 @@ void lq_peers_free(struct lq_replica *replica);
 /* Returns whether a quorum of the voters in `members` is linked, counting this node. */
 bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_members *members);
 
+/* ---- lq_peer_reports.c */
+
+struct lq_report lq_reports_own(const struct lq_replica *replica);
+
+/* Discards the peer's report from its earlier link, and sends it this node's. */
+void lq_reports_linked(struct lq_replica *replica, struct lq_peer *peer);
+void lq_reports_receive(struct lq_replica *replica, struct lq_peer *peer,
+                        const struct lq_message *message);
+
+/* Sends the reports that are due. It needs no deadline, because pings wake the node often enough. */
+void lq_reports_iterate(struct lq_replica *replica);
+
+/* ---- lq_health.c */
+
+/* Returns whether the peer, which may be NULL, echoed a ping as recently as a healthy one would. */
+bool lq_health_is_responsive(const struct lq_replica *replica, const struct lq_peer *peer);
+
+/* Returns the health of this node, and of a peer (which may be NULL) as this node sees it. */
+enum lq_member_health lq_health_own(const struct lq_replica *replica);
+enum lq_member_health lq_health_peer(const struct lq_replica *replica, const struct lq_peer *peer);
+
+/* Returns whether a quorum of the voters in `members` is healthy. */
+bool lq_health_has_quorum(struct lq_replica *replica, const struct lq_members *members);
+
+/* Returns the voter that should lead instead of this leader because of its disk, or 0. */
+uint32_t lq_health_better_leader(struct lq_replica *replica);
+
+/* Logs changes in the speed of this node's disk. */
+void lq_health_iterate(struct lq_replica *replica);
+uint64_t lq_health_deadline(const struct lq_replica *replica);
+
+/* ---- lq_timeouts.c */
+
+/* Resets the timeouts for a node that starts in `term`. */
+void lq_timeouts_start(struct lq_replica *replica, uint64_t term);
+
+/* Updates `replica->timeouts` and Raft's election timeout. */
+void lq_timeouts_iterate(struct lq_replica *replica);
+
+/* Returns the time that an election is given. */
+uint64_t lq_timeouts_election_ms(const struct lq_replica *replica);
+
+/* A command, or a follower's log, counts as stalled after this many commit timeouts. */
+#define LQ_STALLED_TIMEOUTS UINT64_C(4)
+
+/* ---- lq_replica_status.c */
+
+/* Returns whether this node has yet to apply entries that were committed a while ago. It may have
+ * just restarted, or its link or disk may be too slow. */
+bool lq_replica_is_behind(const struct lq_replica *replica);
+
 /* ---- lq_dead_origins.c */
 
 /* Runs in every event loop iteration. On the leader, closes the origins of dead and silent nodes. */

@@ -165,6 +165,7 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
                                     .members = &newest->members,
                                     .members_index = newest->members_index};
     replica->is_formed = term > 0;
+    lq_timeouts_start(replica, term);
     lq_engine_start(replica->engine, &start, replica->now_ms);
     lq_fast_election_start(replica, vote);
     lq_replica_watch_role(replica);
@@ -188,6 +189,7 @@ static void create_engine(struct lq_replica *replica)
                                             .on_snapshot_wanted = on_snapshot_wanted,
                                             .on_install = on_install};
     replica->engine = lq_engine_new(&engine, &callbacks, &replica->log);
+    lq_timeouts_start(replica, 0);
 }
 
 static void adopt_snapshot(struct lq_replica *replica, struct lq_recovery *recovery)

@@ -18,6 +18,7 @@
 #include "lq_replica.h"
 #include "lq_replica_limits.h"
 #include "lq_snapshot.h"
+#include "lq_sync_times.h"
 #include "lq_token_pace.h"
 
 /* ---- Peers (lq_peers.c). */
@@ -51,12 +52,32 @@ struct lq_rtt {
 struct lq_follower_lag {
     /* The follower normally keeps up, so the leader slows down for it if it starts to lag. */
     bool is_keeping_up;
-    uint64_t match;    /* Raft's matchIndex */
-    uint64_t moved_ms; /* when `match` last grew or was at the end of the leader's log */
+    uint64_t match;      /* Raft's matchIndex */
+    uint64_t moved_ms;   /* when `match` last grew or was at the end of the leader's log */
+    uint64_t moved_loop; /* the same moment on the lq_replica.loop_ms clock */
     /* The leader's last log index at time `mark_ms`. The leader measures the follower's lag by how
      * long the follower takes to reach this index. */
     uint64_t mark;
     uint64_t mark_ms;
+};
+
+/* What a node has last reported about itself (lq_peer_reports.c). */
+struct lq_report {
+    uint64_t received_ms; /* 0: no report on the latest link */
+    uint64_t wall_us;
+    uint64_t expected_sync_ms, usual_sync_ms; /* see lq_sync_times.h */
+    bool is_full, is_hung, is_behind;
+};
+
+/* Timeouts that follow the network and the disks (lq_timeouts.c). */
+struct lq_timeouts {
+    uint64_t contact_ms; /* for a response that needs no disk */
+    uint64_t commit_ms;  /* for a step that needs the disks of a quorum */
+    /* The sync times of the fastest quorum; 0 without a working quorum. The expected time is at
+     * least this node's own. */
+    uint64_t expected_sync_ms, usual_sync_ms;
+    uint64_t led_term;     /* the latest term in which this node has known a leader */
+    uint64_t settled_term; /* the latest term that is known to have committed an entry */
 };
 
 struct lq_peer {
@@ -97,6 +118,9 @@ struct lq_peer {
     size_t n_outcomes, outcomes_cap;
     uint64_t outcomes_incarnation; /* the incarnation of the peer that `outcomes` is meant for */
     bool has_progress;
+    struct lq_report report;
+    uint64_t reported_ms;    /* when this node last sent the peer a report */
+    bool was_report_notable; /* that report was not one of a healthy node with a fast disk */
     struct lq_rtt rtt;
     struct lq_follower_lag lag;
     struct lq_snapshot_sending sending;
@@ -374,6 +398,9 @@ struct lq_replica {
     struct lq_engine *engine;
     struct lq_raftlog log;
     struct lq_store store;
+    struct lq_sync_times sync_times;   /* on the `loop_ms` clock */
+    enum lq_member_health logged_disk; /* the state of the disk when it was last logged */
+    struct lq_timeouts timeouts;
     struct lq_cluster_clock clock;
     struct lq_table *table;
     /* applies log entries to the lock table, and tracks the applied membership */

@@ -29,6 +29,10 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
         .outbox_bytes = replica->proposer.outbox_bytes,
         .held_requests = replica->proposer.n_held,
         .log_bytes = replica->log.bytes,
+        .health = lq_health_own(replica),
+        .usual_sync_ms = lq_sync_times_usual_ms(&replica->sync_times, replica->loop_ms),
+        .pending_sync_ms = lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms),
+        .election_ms = lq_timeouts_election_ms(replica),
         .queued_bytes = replica->effects.bytes + lq_store_backlog(&replica->store),
     };
     if (is_in_cluster(replica)) {
@@ -41,25 +45,15 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
 
 /* ---- Readiness. */
 
-/* A command that is pending for more than this many election timeouts counts as stalled. */
-#define STALLED_ELECTIONS UINT64_C(4)
-
-/* Returns whether the peer echoed a ping as recently as a healthy peer would have. */
-static bool is_responsive(const struct lq_replica *replica, const struct lq_peer *peer)
-{
-    return peer != NULL && peer->is_linked && peer->echoed_ms != 0 &&
-           replica->now_ms < peer->echoed_ms + replica->options.election_ms + LQ_PING_MS;
-}
-
 static bool has_quorum(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
     size_t n_responsive = 0;
     for (size_t i = 0; i < members->n; i++) {
         uint32_t node = members->items[i].node;
-        n_responsive +=
-            members->items[i].role == LQ_ROLE_VOTER &&
-            (node == replica->options.node || is_responsive(replica, lq_peer_find(replica, node)));
+        n_responsive += members->items[i].role == LQ_ROLE_VOTER &&
+                        (node == replica->options.node ||
+                         lq_health_is_responsive(replica, lq_peer_find(replica, node)));
     }
     return n_responsive > lq_members_n_voters(members) / 2;
 }
@@ -69,16 +63,14 @@ bool lq_proposer_is_stalled(const struct lq_replica *replica)
     const struct lq_proposer *proposer = &replica->proposer;
     return !lq_list_is_empty(&proposer->outbox) &&
            replica->now_ms >=
-               proposer->progress_ms + STALLED_ELECTIONS * replica->options.election_ms;
+               proposer->progress_ms + LQ_STALLED_TIMEOUTS * replica->timeouts.commit_ms;
 }
 
-/* Returns whether this node has yet to apply entries that were committed a while ago. It may have
- * just restarted, or its link or disk may be too slow. */
-static bool lags(const struct lq_replica *replica)
+bool lq_replica_is_behind(const struct lq_replica *replica)
 {
-    return replica->applied < replica->leader_commit &&
+    return !replica->lead.is_leading && replica->applied < replica->leader_commit &&
            replica->now_ms >=
-               replica->leader_commit_ms + STALLED_ELECTIONS * replica->options.election_ms;
+               replica->leader_commit_ms + LQ_STALLED_TIMEOUTS * replica->timeouts.commit_ms;
 }
 
 static const char *not_formed(const struct lq_replica *replica)
@@ -110,6 +102,9 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (lq_store_is_full(&replica->store)) {
         return "its disk is full";
     }
+    if (lq_sync_times_is_hung(&replica->sync_times, replica->loop_ms)) {
+        return "its disk is hung";
+    }
     if (replica->leader == 0) {
         return "no leader is known";
     }
@@ -122,11 +117,11 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (lq_proposer_is_stalled(replica)) {
         return "its clients' requests are not being committed";
     }
-    if (lags(replica)) {
+    if (lq_replica_is_behind(replica)) {
         return "it is far behind the leader";
     }
     if (replica->leader != replica->options.node) {
-        return is_responsive(replica, lq_peer_find(replica, replica->leader))
+        return lq_health_is_responsive(replica, lq_peer_find(replica, replica->leader))
                    ? NULL
                    : "it has no contact with the leader";
     }
@@ -147,6 +142,7 @@ bool lq_replica_peer(struct lq_replica *replica, uint32_t node, struct lq_replic
         .is_new = peer->is_new,
         .level = peer->level,
         .boot = peer->boot,
+        .health = lq_health_peer(replica, peer),
         .echo_age_ms = peer->echoed_ms == 0 ? LQ_NEVER : replica->now_ms - peer->echoed_ms,
         .match_index =
             replica->lead.is_leading && lq_members_find(lq_replica_members(replica), node)

@@ -62,8 +62,11 @@ enum lq_planted_fault {
     LQ_PLANT_SILENT_STAYS = 47,      /* a silent waiter stays in the queue */
     LQ_PLANT_PINGS_IGNORED = 48,     /* a waiter counts as silent although its client pings */
     LQ_PLANT_DEAD_NODE_GRANTED =
-        49, /* grants to a dead node's waiters until its origin is closed */
-    LQ_PLANT_LAST = LQ_PLANT_DEAD_NODE_GRANTED,
+        49,                         /* grants to a dead node's waiters until its origin is closed */
+    LQ_PLANT_FIXED_TIMEOUTS = 50,   /* timeouts do not follow the sync times */
+    LQ_PLANT_FIXED_RESULT_AGE = 51, /* nor does the age up to which a grant is delivered */
+    LQ_PLANT_LINKED_IS_HEALTHY = 52, /* a membership change counts on any connected voter */
+    LQ_PLANT_LAST = LQ_PLANT_LINKED_IS_HEALTHY,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

@@ -62,6 +62,7 @@ struct lq_node_peer {
     struct lq_link_status link;
     uint64_t heard_ms;    /* time since the peer's last message; UINT64_MAX if none */
     uint64_t match_index; /* Raft match index on the leader; 0 on other nodes */
+    enum lq_member_health health;
 };
 
 /* An initial member of a cluster that has not formed yet. */

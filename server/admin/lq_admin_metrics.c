@@ -4,6 +4,7 @@
 #include "lq_admin_reload_status.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
+#include "lq_sync_times.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -185,6 +186,9 @@ static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_
     lq_expose_gauge(out, "loquet_other_instance", view->quarantine.other_address != NULL,
                     "1 if another cluster responds at the address of a former member.");
     lq_expose_gauge(out, "loquet_term", view->replica.term, "Current Raft term.");
+    lq_expose(out, "gauge", "loquet_election_timeout_seconds",
+              "Time that an election is currently given.");
+    lq_expose_fraction(out, 1000 * view->replica.election_ms);
     lq_expose_gauge(out, "loquet_has_leader", view->replica.leader != 0, "1 if a leader is known.");
     lq_expose_counter(out, "loquet_leader_changes_total", view->record.leader_changes,
                       "Leader changes seen by this node, excluding the first leader.");
@@ -218,6 +222,12 @@ static void expose_peers(struct lq_prometheus_text *out, const struct lq_node_vi
         lq_expose_sample(out, view->peers[i].link.is_up, "peer=\"%" PRIu32 "\"",
                          view->peers[i].node);
     }
+    lq_expose(out, "gauge", "loquet_peer_healthy",
+              "1 if the peer responds and its durable log keeps up.");
+    for (size_t i = 0; i < view->n_peers; i++) {
+        lq_expose_sample(out, lq_health_is_good(view->peers[i].health), "peer=\"%" PRIu32 "\"",
+                         view->peers[i].node);
+    }
     if (view->replica.role != LQ_REPLICA_LEADER) {
         return;
     }
@@ -242,6 +252,10 @@ static void expose_disk(struct lq_prometheus_text *out, const struct lq_node_vie
                     "Free space in the file system of the data directory.");
     lq_expose_gauge(out, "loquet_disk_full", view->replica.is_full,
                     "1 if the log cannot be written because the disk is full.");
+    lq_expose_gauge(out, "loquet_disk_slow", view->replica.usual_sync_ms >= LQ_SYNC_SLOW_MS,
+                    "1 if each of the last three journal writes took 200 ms or more.");
+    lq_expose_gauge(out, "loquet_disk_hung", view->replica.health == LQ_HEALTH_HUNG_DISK,
+                    "1 if a journal write has been pending for too long.");
 }
 
 struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request)

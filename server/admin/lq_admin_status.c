@@ -113,6 +113,7 @@ static json_t *peer_of(const struct lq_node_view *view, const struct lq_node_pee
     lq_admin_set_text(object, "reason", peer->link.text);
     lq_admin_set_number(object, "heard_ago_ms", peer->heard_ms);
     lq_admin_set_number(object, "match_index", peer->match_index);
+    lq_admin_set_text(object, "health", lq_health_name(peer->health));
     lq_admin_set_bool(object, "full", peer->link.is_full);
     lq_admin_set_number(object, "queued_bytes", peer->link.queued_bytes);
     lq_admin_set_number(object, "sent_bytes", peer->link.sent_bytes);
@@ -208,6 +209,8 @@ static json_t *disk_of(const struct lq_node_view *view)
     lq_admin_set_number(object, "written_bytes", view->disk.bytes);
     lq_admin_set_number(object, "last_write_us", view->disk.last_us);
     lq_admin_set_number(object, "longest_write_us", view->disk.longest_us);
+    lq_admin_set_number(object, "sync_ms", view->replica.usual_sync_ms);
+    lq_admin_set_number(object, "pending_ms", view->replica.pending_sync_ms);
     return object;
 }
 
@@ -229,6 +232,8 @@ static void set_node(json_t *object, const struct lq_node_view *view)
     lq_admin_set_node(object, "leader", view->replica.leader);
     lq_admin_set_instance(object, view);
     lq_admin_set_bool(object, "serving", view->replica.is_serving);
+    lq_admin_set_text(object, "health", lq_health_name(view->replica.health));
+    lq_admin_set_number(object, "election_ms", view->replica.election_ms);
     lq_admin_set_number(object, "boot", view->replica.boot);
     lq_admin_set_u64_string(object, "incarnation", view->replica.incarnation);
     lq_admin_set(object, "members", members_of(view));

@@ -2,6 +2,7 @@
 
 #include "lq_acl.h"
 #include "lq_admin_impl.h"
+#include "lq_sync_times.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -109,17 +110,41 @@ static void check_reload(json_t *warnings, const struct lq_node_view *view, cons
     }
 }
 
+static void check_disk(json_t *warnings, const struct lq_node_view *view, const char *who)
+{
+    if (view->replica.health == LQ_HEALTH_HUNG_DISK) {
+        warn(warnings, "hung_disk", "the disk of %s is hung. Repair it, or replace the node", who);
+    } else if (view->replica.usual_sync_ms >= LQ_SYNC_SLOW_MS) {
+        warn(warnings, "slow_disk",
+             "the disk of %s is slow: a sync takes %" PRIu64
+             " ms. Check whether its volume is throttled or shared",
+             who, view->replica.usual_sync_ms);
+    }
+}
+
 /* ---- Warnings about the cluster. */
+
+static enum lq_member_health health_of(const struct lq_node_view *view, uint32_t node)
+{
+    for (size_t i = 0; i < view->n_peers; i++) {
+        if (view->peers[i].node == node) {
+            return view->peers[i].link.is_up ? view->peers[i].health : LQ_HEALTH_UNREACHABLE;
+        }
+    }
+    return node == view->node ? view->replica.health : LQ_HEALTH_UNREACHABLE;
+}
 
 static void check_voters(json_t *warnings, const struct lq_node_view *view)
 {
     struct list missing = {0};
+    const char *state = "unreachable";
     size_t n_voters = 0;
     for (size_t i = 0; i < view->members->n; i++) {
         const struct lq_member *member = &view->members->items[i];
+        enum lq_member_health health = health_of(view, member->node);
         n_voters += member->role == LQ_ROLE_VOTER;
-        if (member->role == LQ_ROLE_VOTER && member->node != view->node &&
-            !link_to(view, member->node)->is_up) {
+        if (member->role == LQ_ROLE_VOTER && !lq_health_is_good(health)) {
+            state = health == LQ_HEALTH_UNREACHABLE ? state : "not keeping up";
             add_node(&missing, member->node);
         }
     }
@@ -128,8 +153,8 @@ static void check_voters(json_t *warnings, const struct lq_node_view *view)
     }
     if (missing.n > 0) {
         warn(warnings, "no_spare_voter",
-             "no spare voter: node%s %s %s unreachable, and one more failure stops the cluster",
-             plural(missing.n), missing.text, missing.n == 1 ? "is" : "are");
+             "no spare voter: node%s %s %s %s, and one more failure stops the cluster",
+             plural(missing.n), missing.text, missing.n == 1 ? "is" : "are", state);
     } else {
         warn(warnings, "no_spare_voter",
              "no spare voter: with %zu voter%s, any failure stops the cluster. Run three or more",
@@ -187,6 +212,7 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
     }
     check_ports(warnings, view, who);
     check_reload(warnings, view, who);
+    check_disk(warnings, view, who);
     if (view->has_address_mismatch) {
         warn(warnings, "address_mismatch",
              "%s is not reachable at its member address: restart it there, or run loquet member "

@@ -174,6 +174,20 @@ static void change_members(struct lq_node *node, uint64_t index)
 
 /* Logs an election that starts without waiting for the election timeout. This is rate-limited,
  * because a node without a quorum keeps retrying. */
+static void log_disk_speed(const struct lq_node *node, enum lq_member_health disk, uint64_t ms)
+{
+    if (disk == LQ_HEALTH_HUNG_DISK) {
+        lq_log(LQ_LOG_ERROR, "the disk is hung: this node is not ready until the write completes",
+               LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("pending_ms", ms));
+    } else if (disk == LQ_HEALTH_SLOW_DISK) {
+        lq_log(LQ_LOG_WARN, "the disk is slow: requests and elections may take longer",
+               LQ_TEXT("data_dir", node->dir.path), LQ_NUMBER("sync_ms", ms));
+    } else {
+        lq_log(LQ_LOG_INFO, "the disk is no longer slow or hung",
+               LQ_TEXT("data_dir", node->dir.path));
+    }
+}
+
 static void log_fast_election(struct lq_node *node, uint64_t leader)
 {
     const char *msg = leader != 0
@@ -219,6 +233,9 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         break;
     case LQ_NOTE_DISK_HAS_SPACE:
         lq_log(LQ_LOG_INFO, "the disk has room again", LQ_TEXT("data_dir", node->dir.path));
+        break;
+    case LQ_NOTE_DISK_SPEED:
+        log_disk_speed(node, (enum lq_member_health)effect->a, effect->b);
         break;
     case LQ_NOTE_FAST_ELECTION:
         log_fast_election(node, effect->a);

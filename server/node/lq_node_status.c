@@ -10,7 +10,7 @@
 static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
     struct lq_node_peer *peer = &view->peers[view->n_peers];
-    struct lq_replica_peer seen = {.echo_age_ms = LQ_NEVER};
+    struct lq_replica_peer seen = {.echo_age_ms = LQ_NEVER, .health = LQ_HEALTH_UNREACHABLE};
     if (id == node->id || view->n_peers == sizeof view->peers / sizeof *view->peers) {
         return;
     }
@@ -19,7 +19,8 @@ static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t i
     *peer = (struct lq_node_peer){.node = id,
                                   .link = lq_links_status(node->links, id),
                                   .heard_ms = seen.echo_age_ms,
-                                  .match_index = seen.match_index};
+                                  .match_index = seen.match_index,
+                                  .health = seen.health};
 }
 
 /* Adds an initial member to the view, with the reason why it blocks cluster creation, if any. Every

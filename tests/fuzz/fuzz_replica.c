@@ -267,7 +267,7 @@ static void send_outcomes(struct input *input, uint32_t peer, struct lq_message 
 
 static void send_message(struct input *input, uint32_t peer)
 {
-    uint8_t kind = (uint8_t)(1 + take(input) % LQ_MESSAGE_LAST_BOOT);
+    uint8_t kind = (uint8_t)(1 + take(input) % LQ_MESSAGE_REPORT);
     struct lq_message message = take_head(input, take(input));
     struct lq_buffer bytes;
     message.kind = kind;

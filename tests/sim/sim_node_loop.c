@@ -184,6 +184,7 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_INSTALLED] = {"snapshot installed at entry", true},
         [LQ_NOTE_ORIGIN_DEAD] = {"closes the origin of node", true},
         [LQ_NOTE_DISK_FULL] = {"disk full", false},
+        [LQ_NOTE_DISK_SPEED] = {"disk speed changed", false},
         [LQ_NOTE_DISK_HAS_SPACE] = {"disk has space again", false},
         [LQ_NOTE_FAST_ELECTION] = {"no leader: skips the election timeout", false},
     };

@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <string.h>
 
-#define KINDS     LQ_MESSAGE_LAST_BOOT
+#define KINDS     LQ_MESSAGE_REPORT
 #define ITEMS_MAX 6
 #define BYTES_MAX 200
 
@@ -91,6 +91,7 @@ static const struct {
     [LQ_MESSAGE_CHUNK_RESULT] = {{AT(term), AT(index), AT(check), AT(offset)}},
     [LQ_MESSAGE_OUTCOMES_2] = {{AT(term), AT(incarnation), AT(through)}},
     [LQ_MESSAGE_LAST_BOOT] = {{AT(boot)}},
+    [LQ_MESSAGE_REPORT] = {{AT(wall_us), AT(expected_sync_ms), AT(usual_sync_ms)}},
 #undef AT
 };
 
@@ -111,6 +112,9 @@ static void draw(struct lq_rand *rand, uint8_t kind, struct sample *sample)
     message->is_disrupting = kind == LQ_MESSAGE_VOTE && draw_bool(rand);
     message->is_granted = kind == LQ_MESSAGE_VOTE_RESULT && draw_bool(rand);
     message->is_refused = kind == LQ_MESSAGE_CHUNK_RESULT && draw_bool(rand);
+    message->is_full = kind == LQ_MESSAGE_REPORT && draw_bool(rand);
+    message->is_hung = kind == LQ_MESSAGE_REPORT && draw_bool(rand);
+    message->is_behind = kind == LQ_MESSAGE_REPORT && draw_bool(rand);
     if (kind == LQ_MESSAGE_APPEND) {
         draw_entries(rand, sample);
     }
@@ -145,8 +149,10 @@ static bool is_equal(const struct lq_message *got, const struct lq_message *want
     size_t numbers = offsetof(struct lq_message, count) - offsetof(struct lq_message, time_ms);
     return got->kind == wanted->kind && got->is_pre_vote == wanted->is_pre_vote &&
            got->is_disrupting == wanted->is_disrupting && got->is_granted == wanted->is_granted &&
-           got->is_refused == wanted->is_refused && got->count == wanted->count &&
-           memcmp(&got->time_ms, &wanted->time_ms, numbers) == 0 && got->len == wanted->len &&
+           got->is_full == wanted->is_full && got->is_hung == wanted->is_hung &&
+           got->is_behind == wanted->is_behind && got->is_refused == wanted->is_refused &&
+           got->count == wanted->count && memcmp(&got->time_ms, &wanted->time_ms, numbers) == 0 &&
+           got->len == wanted->len &&
            (got->len == 0 || memcmp(got->bytes, wanted->bytes, got->len) == 0);
 }
 

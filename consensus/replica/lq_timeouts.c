@@ -1,0 +1,134 @@
+/* Timeouts that follow the measured round-trip and sync times
+ * (docs/decisions/0015-raft-timeouts.md). Each lies between the configured election timeout and
+ * CAP_MS, and equals the former on fast disks and links.
+ *
+ *   contact    covers a response that needs no disk: a heartbeat, a ping or a pre-vote
+ *   commit     covers a step that needs the disks of a quorum
+ *   election   is the commit timeout, doubled for each further election that fails
+ *
+ * A follower therefore detects a silent leader just as quickly on slow disks, but gives the election
+ * that follows enough time. */
+#include "lq_planted_faults.h"
+#include "lq_replica_impl.h"
+
+#define CAP_MS 10000
+
+/* An election takes a sync on the candidate and then one on each voter. Either may have to wait for
+ * a write that is already in flight. */
+#define SYNCS_PER_TIMEOUT 4
+
+#define RTTS_PER_TIMEOUT 3
+
+/* The timeout backs off only after this many terms without a commit, because a split vote is normal.
+ */
+#define NORMAL_ELECTIONS 2
+#define DOUBLINGS_MAX    12
+
+struct sorted {
+    uint64_t ms[LQ_MEMBERS_MAX];
+    size_t n;
+};
+
+static void insert(struct sorted *sorted, uint64_t ms)
+{
+    size_t at = sorted->n++;
+    for (; at > 0 && sorted->ms[at - 1] > ms; at--) {
+        sorted->ms[at] = sorted->ms[at - 1];
+    }
+    sorted->ms[at] = ms;
+}
+
+static bool can_write(const struct lq_report *report)
+{
+    return report != NULL && !report->is_full && !report->is_hung;
+}
+
+/* Returns the report of `node`, or NULL if that node is unreachable. An earlier release sends no
+ * reports, and is assumed to have the same kind of disk as this node. */
+static const struct lq_report *report_of(struct lq_replica *replica, uint32_t node,
+                                         const struct lq_report *own)
+{
+    const struct lq_peer *peer = lq_peer_find(replica, node);
+    if (node == replica->options.node) {
+        return own;
+    }
+    if (!lq_health_is_responsive(replica, peer)) {
+        return NULL;
+    }
+    return peer->report.received_ms != 0 ? &peer->report : own;
+}
+
+/* Hung and full disks do not count. Waiting longer for them would only delay the report of an
+ * outage. */
+static void measure_quorum(struct lq_replica *replica)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    const struct lq_report own = lq_reports_own(replica);
+    struct lq_timeouts *timeouts = &replica->timeouts;
+    struct sorted expected = {.n = 0}, usual = {.n = 0};
+    size_t last = lq_members_n_voters(members) / 2;
+    for (size_t i = 0; i < members->n; i++) {
+        const struct lq_report *report = report_of(replica, members->items[i].node, &own);
+        if (members->items[i].role == LQ_ROLE_VOTER && can_write(report)) {
+            insert(&expected, report->expected_sync_ms);
+            insert(&usual, report->usual_sync_ms);
+        }
+    }
+    timeouts->expected_sync_ms = expected.n > last ? expected.ms[last] : 0;
+    timeouts->usual_sync_ms = usual.n > last ? usual.ms[last] : 0;
+    if (expected.n > last && can_write(&own)) {
+        timeouts->expected_sync_ms = lq_later(timeouts->expected_sync_ms, own.expected_sync_ms);
+    }
+}
+
+/* Limits `ms` to the allowed range. Rounds it up to a multiple of the configured timeout, because
+ * libraft draws a new random timeout at every change. */
+static uint64_t bounded(const struct lq_replica *replica, uint64_t ms)
+{
+    uint64_t step_ms = replica->options.election_ms;
+    if (LQ_PLANTED(LQ_PLANT_FIXED_TIMEOUTS)) {
+        return step_ms;
+    }
+    return lq_later(step_ms, lq_earlier((ms + step_ms - 1) / step_ms * step_ms, CAP_MS));
+}
+
+uint64_t lq_timeouts_election_ms(const struct lq_replica *replica)
+{
+    uint64_t normal_term = replica->timeouts.settled_term + NORMAL_ELECTIONS;
+    uint64_t doublings = replica->term > normal_term ? replica->term - normal_term : 0;
+    return bounded(replica, replica->timeouts.commit_ms << lq_earlier(doublings, DOUBLINGS_MAX));
+}
+
+void lq_timeouts_start(struct lq_replica *replica, uint64_t term)
+{
+    replica->timeouts.contact_ms = replica->timeouts.commit_ms = replica->options.election_ms;
+    replica->timeouts.settled_term = replica->timeouts.led_term = term;
+}
+
+/* Returns whether Raft's timer is waiting for a disk: a leader waits for acknowledgements, and in a
+ * new term everyone waits for the votes. */
+static bool waits_for_disks(const struct lq_replica *replica)
+{
+    return replica->role == LQ_ENGINE_LEADER || (replica->term != replica->timeouts.led_term &&
+                                                 !lq_engine_is_pre_voting(replica->engine));
+}
+
+void lq_timeouts_iterate(struct lq_replica *replica)
+{
+    struct lq_timeouts *timeouts = &replica->timeouts;
+    /* A sample of the round-trip time includes up to one ping interval of waiting. */
+    uint64_t rtt_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica), LQ_PING_MS) - LQ_PING_MS;
+    if (replica->leader != 0) {
+        timeouts->led_term = replica->term;
+    }
+    if (lq_raftlog_term_of(&replica->log, lq_engine_commit(replica->engine)) == replica->term) {
+        timeouts->settled_term = replica->term;
+    }
+    timeouts->contact_ms = bounded(replica, RTTS_PER_TIMEOUT * rtt_ms);
+    measure_quorum(replica);
+    timeouts->commit_ms = bounded(replica, RTTS_PER_TIMEOUT * rtt_ms +
+                                               SYNCS_PER_TIMEOUT * timeouts->expected_sync_ms);
+    lq_engine_set_election_timeout(
+        replica->engine, (uint32_t)(waits_for_disks(replica) ? lq_timeouts_election_ms(replica)
+                                                             : timeouts->contact_ms));
+}
