@@ -35,7 +35,7 @@ option(LOQUET_BENCH "Build the load generator (needs hiredis and nghttp2)" OFF)
 option(LOQUET_PLANTED "Compile in mutants (deliberate bugs) to verify that the tests detect them (tests/sim)" OFF)
 option(LOQUET_WERROR "Treat warnings as errors, as tests/run.sh --all does" OFF)
 set(LOQUET_RAFT_PREFIX "" CACHE PATH
-    "Prefix of a static libraft built by tests/sim/build_raft_with_assertions.sh; if empty, use the system library")
+    "Prefix of a static libraft, with include/raft.h and lib/libraft.a; if empty, use the system library")
 
 # ---- Warnings and code generation: every Loquet target links lq_strict.
 add_library(lq_strict INTERFACE)

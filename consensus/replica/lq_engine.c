@@ -26,6 +26,7 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
                                 const struct lq_engine_callbacks *callbacks, struct lq_raftlog *log)
 {
     struct lq_engine *engine = lq_calloc(1, sizeof *engine);
+    const char *fault = lq_libraft_probe(&engine->ownership);
     char address[16];
     engine->options = *options;
     engine->callbacks = *callbacks;
@@ -45,6 +46,9 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
     raft_set_install_snapshot_timeout(&engine->raft, INSTALL_TIMEOUT_MS);
     raft_set_max_inflight_entries(&engine->raft, INFLIGHT_ENTRIES);
     raft_set_capacity_threshold(&engine->raft, 0);
+    if (fault != NULL) {
+        lq_engine_fail(engine, "libraft", fault);
+    }
     return engine;
 }
 
@@ -74,6 +78,15 @@ void lq_engine_configuration(const struct lq_members *members,
         const struct lq_member *member = &members->items[i];
         LQ_CHECK(raft_configuration_add(ret_configuration, member->node, member->address,
                                         member->role) == 0);
+    }
+}
+
+void lq_engine_release_configuration(const struct lq_engine *engine, enum lq_libraft_memory memory,
+                                     struct raft_configuration *configuration)
+{
+    /* After a failed step, the owner is unknown. */
+    if (engine->ownership.caller_frees[memory] && engine->fault == NULL) {
+        raft_configuration_close(configuration);
     }
 }
 
@@ -113,20 +126,33 @@ void lq_engine_raise_term(struct lq_engine *engine)
 
 /* ---- Calls to raft_step and their output. */
 
-/* Appends one of libraft's new entries to the log. An entry that the engine passed to libraft gets
- * its original type and checksum back. Such an entry is recognized by its address, which lies in
- * `engine->step_entries`. Any other entry was created by libraft itself. */
+/* Appends one of libraft's new entries to the log. An entry that the engine passed to libraft is
+ * found by its index, and gets its original type and checksum back. A step that was given no entries
+ * can only return a new leader's barrier. */
 static void store_entry(struct lq_engine *engine, const struct raft_entry *entry, uint64_t index)
 {
-    uintptr_t at = (uintptr_t)entry, first = (uintptr_t)engine->step_entries;
-    bool is_given = at >= first && at < first + engine->n_step_entries * sizeof *entry;
-    size_t i = is_given ? (at - first) / sizeof *entry : 0;
-    uint8_t type = is_given ? engine->step_types[i] : (uint8_t)entry->type;
-    uint64_t check =
-        is_given && engine->step_checks != NULL
-            ? engine->step_checks[i]
-            : lq_journal_entry_check(index, entry->term, type, entry->buf.base, entry->buf.len);
+    const struct lq_engine_given *given = &engine->given;
+    uint64_t i = index - given->first, check;
+    uint8_t type = LQ_ENTRY_BARRIER;
+    if (given->n > 0) {
+        LQ_CHECK(i < given->n && entry->term == given->entries[i].term &&
+                 entry->buf.len == given->entries[i].buf.len);
+        entry = &given->entries[i];
+        type = given->types[i];
+    }
+    LQ_CHECK(entry->type == lq_engine_raft_type(type));
+    check = given->checks != NULL
+                ? given->checks[i]
+                : lq_journal_entry_check(index, entry->term, type, entry->buf.base, entry->buf.len);
     lq_raftlog_append(engine->log, entry->term, type, check, entry->buf.base, entry->buf.len);
+}
+
+static enum lq_libraft_memory array_memory(const struct lq_engine_given *given)
+{
+    if (given->n == 0) {
+        return LQ_LIBRAFT_BARRIER_ARRAY;
+    }
+    return given->checks == NULL ? LQ_LIBRAFT_SUBMITTED_ARRAY : LQ_LIBRAFT_RECEIVED_ARRAY;
 }
 
 static void store_entries(struct lq_engine *engine, const struct raft_update *update)
@@ -147,6 +173,9 @@ static void store_entries(struct lq_engine *engine, const struct raft_update *up
     }
     if (batch != engine->borrowed) {
         raft_free(batch);
+    }
+    if (engine->ownership.caller_frees[array_memory(&engine->given)]) {
+        raft_free(update->entries.batch);
     }
     engine->callbacks.on_entries(engine->callbacks.context, index);
 }
@@ -235,6 +264,10 @@ void lq_engine_start(struct lq_engine *engine, const struct lq_engine_start *sta
     event.start.n_entries = (unsigned)log->count;
     engine->is_started = true;
     (void)lq_engine_step(engine, &event, false);
+    if (event.start.metadata != NULL) {
+        lq_engine_release_configuration(engine, LQ_LIBRAFT_START_CONFIGURATION,
+                                        &metadata.configuration);
+    }
     lq_free(entries);
 }
 
@@ -356,11 +389,12 @@ bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const u
         return false;
     }
     engine->borrowed = base;
-    engine->step_entries = &entry;
-    engine->step_types = &own_type;
-    engine->n_step_entries = 1;
+    engine->given = (struct lq_engine_given){.first = lq_raftlog_last(engine->log).index + 1,
+                                             .n = 1,
+                                             .entries = &entry,
+                                             .types = &own_type};
     is_accepted = lq_engine_step(engine, &event, true) == 0;
-    engine->n_step_entries = 0;
+    engine->given = (struct lq_engine_given){0};
     engine->borrowed = NULL;
     if (is_accepted && LQ_PLANTED(LQ_PLANT_COMMIT_ALONE)) {
         engine->commit = lq_raftlog_last(engine->log).index;

@@ -121,6 +121,10 @@ void lq_engine_snapshot_taken(struct lq_engine *engine, struct lq_raftlog_point 
 /* Frees one batch of compacted entries. Returns whether more remain. */
 bool lq_engine_compact(struct lq_engine *engine);
 
+/* Reports that a chunk of a snapshot arrived. Like a heartbeat, a chunk from the leader postpones
+ * the next election. */
+void lq_engine_received_chunk(struct lq_engine *engine, uint32_t from);
+
 /* Offers Raft a snapshot that was received from the leader. The snapshot must be complete, verified
  * and on disk. If Raft installs it, calls on_install and returns true. Returns false if the
  * snapshot is not needed. */

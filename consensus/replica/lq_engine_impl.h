@@ -4,8 +4,12 @@
 
 #include "lq_engine.h"
 #include "lq_libraft_fields.h"
+#include "lq_libraft_probe.h"
 
 #include <raft.h>
+
+/* The version of votes and of responses that libraft 0.22 uses. */
+#define LQ_LIBRAFT_MESSAGE_VERSION 2
 
 /* Replication state of one peer; see lq_engine_send.c. */
 struct lq_engine_peer {
@@ -18,8 +22,19 @@ struct lq_engine_peer {
     uint64_t sent_commit; /* the commit index last sent to the peer */
 };
 
+/* The entries passed to the current call of raft_step, with the attributes that libraft does not
+ * store. */
+struct lq_engine_given {
+    uint64_t first; /* log index of the first entry */
+    size_t n;
+    const struct raft_entry *entries;
+    const uint8_t *types;   /* enum lq_entry_type */
+    const uint64_t *checks; /* NULL for a submitted entry, whose checksum is computed locally */
+};
+
 struct lq_engine {
     struct raft raft;
+    struct lq_libraft_ownership ownership;
     struct lq_engine_options options;
     struct lq_engine_callbacks callbacks;
     struct lq_raftlog *log;
@@ -44,12 +59,7 @@ struct lq_engine {
     struct lq_engine_peer peers[LQ_MEMBERS_MAX];
     size_t n_peers;
     uint32_t responder; /* sender of the AppendEntries response being handled, or 0 */
-    /* The step_* fields are set during a call to raft_step. They hold the entries passed to
-     * libraft, and those attributes of the entries that libraft does not store. */
-    const struct raft_entry *step_entries;
-    const uint8_t *step_types;   /* each entry's type (enum lq_entry_type) */
-    const uint64_t *step_checks; /* the entries' checksums, or NULL to compute them locally */
-    size_t n_step_entries;
+    struct lq_engine_given given;
     const void *borrowed; /* bytes of a submitted entry; not to be passed to raft_free */
 };
 
@@ -68,6 +78,10 @@ void lq_engine_fail(struct lq_engine *engine, const char *what, const char *why)
 /* Converts `members` to a libraft configuration. Free it with raft_configuration_close. */
 void lq_engine_configuration(const struct lq_members *members,
                              struct raft_configuration *ret_configuration);
+
+/* Frees a configuration that was passed to raft_step, unless libraft has taken it. */
+void lq_engine_release_configuration(const struct lq_engine *engine, enum lq_libraft_memory memory,
+                                     struct raft_configuration *configuration);
 
 struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node);
 

@@ -15,6 +15,8 @@ void lq_engine_configured(struct lq_engine *engine, uint64_t index,
     if (engine->fault == NULL) {
         lq_engine_configuration(members, &event.configuration.conf);
         (void)lq_engine_step(engine, &event, false);
+        lq_engine_release_configuration(engine, LQ_LIBRAFT_COMMITTED_CONFIGURATION,
+                                        &event.configuration.conf);
     }
 }
 
@@ -34,6 +36,8 @@ void lq_engine_snapshot_taken(struct lq_engine *engine, struct lq_raftlog_point 
     lq_engine_configuration(members, &event.snapshot.metadata.configuration);
     event.snapshot.trailing = (unsigned)(point.index - keep_from);
     (void)lq_engine_step(engine, &event, false);
+    lq_engine_release_configuration(engine, LQ_LIBRAFT_TAKEN_CONFIGURATION,
+                                    &event.snapshot.metadata.configuration);
     engine->keep_from = keep_from > engine->keep_from ? keep_from : engine->keep_from;
 }
 
@@ -46,6 +50,13 @@ bool lq_engine_compact(struct lq_engine *engine)
     }
     return engine->log->base.index < engine->keep_from &&
            engine->keep_from <= lq_raftlog_last(engine->log).index;
+}
+
+void lq_engine_received_chunk(struct lq_engine *engine, uint32_t from)
+{
+    if (lq_libraft_followed(&engine->raft) == from) {
+        lq_libraft_reset_election_timer(&engine->raft, engine->now_ms + engine->skipped_ms);
+    }
 }
 
 bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlog_point point,
@@ -65,8 +76,10 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
     lq_engine_configuration(members, &message.install_snapshot.conf);
     message.install_snapshot.data.base = raft_malloc(1);
     (void)lq_engine_step(engine, &event, false);
+    lq_engine_release_configuration(engine, LQ_LIBRAFT_OFFERED_CONFIGURATION,
+                                    &message.install_snapshot.conf);
     if (!lq_libraft_is_installing(&engine->raft)) {
-        return false; /* libraft has freed the buffers in the message */
+        return false; /* libraft has freed the message's data */
     }
     raft_free(message.install_snapshot.data.base);
     return true;
@@ -80,6 +93,8 @@ void lq_engine_installed(struct lq_engine *engine)
     event.persisted_snapshot.last = true;
     engine->installing = (struct raft_snapshot_metadata){0};
     (void)lq_engine_step(engine, &event, false);
+    lq_engine_release_configuration(engine, LQ_LIBRAFT_INSTALLED_CONFIGURATION,
+                                    &event.persisted_snapshot.metadata.configuration);
 }
 
 void lq_engine_catch_up(struct lq_engine *engine, uint32_t node)

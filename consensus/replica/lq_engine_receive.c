@@ -3,11 +3,6 @@
 #include "lq_engine_impl.h"
 #include "lq_mem.h"
 
-/* The message versions that libraft 0.22 uses. */
-#define VOTE_VERSION          2
-#define VOTE_RESULT_VERSION   2
-#define APPEND_RESULT_VERSION 2
-
 /* No real cluster reaches indexes or terms above this value. */
 #define NUMBER_MAX (UINT64_C(1) << 62)
 
@@ -77,13 +72,13 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
             batch->entries[i].batch = owner;
         }
     }
-    engine->step_entries = batch->entries;
-    engine->step_types = batch->types;
-    engine->step_checks = batch->checks;
-    engine->n_step_entries = batch->count;
+    engine->given = (struct lq_engine_given){.first = append->prev_log_index + 1,
+                                             .n = to - from,
+                                             .entries = batch->entries + from,
+                                             .types = batch->types + from,
+                                             .checks = batch->checks + from};
     feed(engine, &request, node);
-    engine->n_step_entries = 0;
-    engine->step_checks = NULL;
+    engine->given = (struct lq_engine_given){0};
 }
 
 /* Tells libraft that the Raft configuration that it considers uncommitted is now committed. Call
@@ -185,7 +180,7 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     if (message->rejected > 0) {
         lq_engine_refused(engine, node);
     }
-    result.append_entries_result.version = APPEND_RESULT_VERSION;
+    result.append_entries_result.version = LQ_LIBRAFT_MESSAGE_VERSION;
     result.append_entries_result.term = message->term;
     result.append_entries_result.rejected = message->rejected;
     result.append_entries_result.last_log_index = message->last_index;
@@ -209,7 +204,7 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
     int role = lq_libraft_swap_own_role(&engine->raft, RAFT_VOTER);
-    vote.request_vote.version = VOTE_VERSION;
+    vote.request_vote.version = LQ_LIBRAFT_MESSAGE_VERSION;
     vote.request_vote.term = message->term;
     vote.request_vote.candidate_id = node;
     vote.request_vote.last_log_index = message->last_index;
@@ -236,7 +231,7 @@ static void receive_vote_result(struct lq_engine *engine, uint32_t node,
          message->term != raft_current_term(&engine->raft) + 1)) {
         return;
     }
-    result.request_vote_result.version = VOTE_RESULT_VERSION;
+    result.request_vote_result.version = LQ_LIBRAFT_MESSAGE_VERSION;
     result.request_vote_result.term = message->term;
     result.request_vote_result.vote_granted = message->is_granted;
     result.request_vote_result.pre_vote = message->is_pre_vote;

@@ -9,6 +9,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Returns whether fields from all over the struct hold what libraft wrote to them. `raft` must be
+ * new, with this id, this election timeout and pre-votes enabled. */
+bool lq_libraft_has_known_layout(struct raft *raft, uint32_t node, unsigned election_ms);
+
 void lq_libraft_disable_tracing(struct raft *raft);
 
 /* ---- Roles and elections. */
@@ -25,6 +29,7 @@ uint32_t lq_libraft_followed(const struct raft *raft);
 
 /* Returns when the election timer was last reset. */
 uint64_t lq_libraft_election_timer_start_ms(const struct raft *raft);
+void lq_libraft_reset_election_timer(struct raft *raft, uint64_t now_ms);
 
 /* Makes a follower forget its leader, so that it grants pre-votes. */
 void lq_libraft_forget_leader(struct raft *raft);

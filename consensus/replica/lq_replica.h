@@ -181,6 +181,9 @@ void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
                               size_t len); /* `len` 0: the read failed */
 
+/* Reports how many bytes of LQ_EFFECT_SNAPSHOT_WRITE for an incoming snapshot are not written yet. */
+void lq_replica_snapshot_backlog(struct lq_replica *replica, uint64_t bytes);
+
 /* Reports whether a disk operation that the replica requested is waiting for free disk space. When
  * the operation eventually finishes, the caller must report its completion as usual. */
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting);

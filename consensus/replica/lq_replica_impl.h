@@ -424,7 +424,7 @@ void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *ta
 void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark);
 
-/* ---- lq_snapshot_transfer.c */
+/* ---- lq_snapshot_sender.c and lq_snapshot_transfer.c */
 
 void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftlog_point point);
 void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct lq_message *chunk);

@@ -31,8 +31,11 @@
  * in about 2 ms. The entry's client commands have a budget of the same size (lq_drop_budget.h). */
 #define LQ_ENTRY_DROPS 4096
 
-/* Size of one chunk of a snapshot transfer. */
+/* Size of the largest chunk of a snapshot transfer. */
 #define LQ_CHUNK_BYTES (UINT32_C(128) << 10)
+
+/* A follower acknowledges no chunks while this much of a snapshot waits for its disk. */
+#define LQ_SNAPSHOT_BACKLOG_BYTES_MAX (UINT64_C(16) << 20)
 
 /* Target size of the commands in one submission, a batch that a node sends to the leader. The
  * target is much smaller than a log entry, so that submissions fill an entry with little waste. A

@@ -17,22 +17,24 @@
 #include "lq_raftlog.h"
 #include "lq_replica.h"
 #include "lq_replica_limits.h"
+#include "lq_send_window.h"
 #include "lq_snapshot.h"
 #include "lq_sync_times.h"
 #include "lq_token_pace.h"
 
 /* ---- Peers (lq_peers.c). */
 
-/* The sending side of a snapshot transfer (lq_snapshot_transfer.c). */
+/* The sending side of a snapshot transfer (lq_snapshot_sender.c). */
 struct lq_snapshot_sending {
     bool is_active;
     bool is_installed; /* the peer installed the snapshot and is catching up from the log */
     struct lq_snapshot_name name;
     uint64_t total, check;
-    uint64_t wanted;   /* offset of the next chunk that the peer wants */
-    bool is_reading;   /* that chunk is being read from disk */
-    uint64_t sent_ms;  /* when the last chunk was sent */
-    uint64_t moved_ms; /* when the peer last requested a new chunk */
+    struct lq_send_window window;
+    bool is_reading;        /* the next chunk is being read from disk */
+    uint64_t chunk_sent_ms; /* when the last chunk with data was sent */
+    uint64_t poll_at_ms;
+    uint64_t moved_ms; /* when the peer last acknowledged new data */
 };
 
 /* Number of measurement periods in `lq_rtt.lowest_ms`. Each period lasts about one round trip. The
@@ -373,6 +375,7 @@ struct lq_snapshotter {
     bool is_compacting; /* more log entries remain to be freed */
     bool is_reading;    /* a chunk is being read for the peer `reading_for` */
     uint32_t reading_for;
+    uint64_t backlog_bytes; /* received chunks that are not written yet */
 };
 
 struct lq_digest_at {

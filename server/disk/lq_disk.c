@@ -49,8 +49,15 @@ static struct lq_disk_op *new_op(struct lq_disk *disk, const struct lq_effect *e
     return op;
 }
 
+static size_t incoming_bytes(const struct lq_effect *effect)
+{
+    return effect->kind == LQ_EFFECT_SNAPSHOT_WRITE && effect->snapshot.is_incoming ? effect->len
+                                                                                    : 0;
+}
+
 static void recycle(struct lq_disk *disk, struct lq_disk_op *op)
 {
+    disk->incoming_backlog -= incoming_bytes(&op->effect);
     free_results(op);
     lq_list_append(&disk->free, &op->in_queue);
 }
@@ -157,6 +164,7 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
     }
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE) {
         follow_incoming(disk, effect);
+        disk->incoming_backlog += incoming_bytes(effect);
         op->capacity = effect->len;
     } else if (effect->kind == LQ_EFFECT_SNAPSHOT_LOAD) {
         op->capacity = (size_t)disk->incoming_len;
@@ -220,6 +228,11 @@ bool lq_disk_take(struct lq_disk *disk, struct lq_disk_result *ret_result)
         return true;
     }
     return false;
+}
+
+uint64_t lq_disk_incoming_backlog(const struct lq_disk *disk)
+{
+    return disk->incoming_backlog;
 }
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk)

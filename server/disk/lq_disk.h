@@ -79,6 +79,9 @@ bool lq_disk_take(struct lq_disk *disk, struct lq_disk_result *ret_result);
  * this changes. */
 bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);
 
+/* Returns how many submitted bytes of an incoming snapshot lq_disk_take has not seen written. */
+uint64_t lq_disk_incoming_backlog(const struct lq_disk *disk);
+
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 
 /* Returns the name of a stalled worker thread, or NULL if there is none. Never blocks. A worker is

@@ -123,6 +123,7 @@ struct lq_disk {
     size_t n_journal_ops;     /* journal operations whose result has not been fetched yet */
     bool is_failure_reported; /* LQ_DISK_FAILED has been returned */
     struct lq_disk_counters counters;
+    uint64_t incoming_backlog; /* bytes of the incoming snapshot that wait to be written */
     uint64_t incoming_len; /* size of the incoming snapshot once all submitted writes are done */
 };
 

@@ -68,11 +68,12 @@ static int begin(struct lq_disk *disk, struct lq_disk_part *part,
 }
 
 /* Syncs after every LQ_DISK_CHUNK bytes, so that one large sync at the end does not stall the
- * journal. */
+ * journal. An incoming snapshot needs no such care, because no entries arrive until it is
+ * installed, and slow syncs would limit its transfer. */
 static int sync_often(struct lq_disk_part *part, size_t len)
 {
     part->n_unsynced += len;
-    if (part->n_unsynced < LQ_DISK_CHUNK) {
+    if (part->name.is_incoming || part->n_unsynced < LQ_DISK_CHUNK) {
         return 0;
     }
     part->n_unsynced = 0;

@@ -84,6 +84,7 @@ void lq_node_poll_disk(struct lq_node *node)
     }
     if (!node->has_failed) {
         lq_replica_waiting_for_space(node->replica, lq_disk_is_waiting_for_space(node->disk));
+        lq_replica_snapshot_backlog(node->replica, lq_disk_incoming_backlog(node->disk));
     }
 }
 

@@ -13,3 +13,14 @@ target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS}
 # An LD_PRELOAD library that simulates clock slewing.
 add_library(lqslew SHARED clock_slew_preload.c)
 target_link_libraries(lqslew PRIVATE lq_strict lq_unfortified)
+
+# An LD_PRELOAD library that imitates other revisions of libraft. It cannot change a static libraft.
+if(NOT LOQUET_RAFT_PREFIX)
+    add_library(lqlibraft SHARED libraft_preload.c)
+    target_link_libraries(lqlibraft PRIVATE lq_strict lq_libraft ${CMAKE_DL_LIBS})
+    if(TARGET test_engine_memory)
+        add_test(NAME unit.engine_memory_copying COMMAND test_engine_memory)
+        set_tests_properties(unit.engine_memory_copying PROPERTIES LABELS unit
+            ENVIRONMENT "LD_PRELOAD=$<TARGET_FILE:lqlibraft>;LQ_LIBRAFT=copies")
+    endif()
+endif()

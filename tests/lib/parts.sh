@@ -63,14 +63,6 @@ build() {
             targets+=(--target "$file")
         done
         ;;
-    assertions)
-        options+=("-DLOQUET_RAFT_PREFIX=$out/raft")
-        targets=(--target loquet_sim)
-        for file in tests/unit/replica/test_engine*.c; do # the tests of the code that calls libraft
-            targets+=("$(basename "$file" .c)")
-        done
-        tests/sim/build_raft_with_assertions.sh "$out/raft"
-        ;;
     esac
     cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
     cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
@@ -84,7 +76,7 @@ run_ctest() {
         --timeout "$ctest_limit" || return 1
 }
 
-# unit PRESET [valgrind | emulated]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use
+# unit PRESET [valgrind | emulated | engine]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use
 # fewer iterations.
 unit() {
     local selection=^unit leave_out=()
@@ -112,7 +104,7 @@ unit() {
         export CK_TIMEOUT_MULTIPLIER=5
         [ -z "$long" ] || ctest_limit=400 # with sanitizers, the 20 million batches of journal_crash take an hour
         ;;
-    assertions) selection='^unit\.engine' ;;
+    *engine) selection='^unit\.engine' ;; # the tests of the code that calls libraft
     esac
     if [ -n "$long" ]; then
         ctest_limit=$((ctest_limit * 20))
@@ -179,9 +171,25 @@ sim() {
     case $1 in
     release) default_to SIM_SEEDS 2000 100000 ;;
     dev) default_to SIM_SEEDS 100 5000 ;;
-    assertions) default_to SIM_SEEDS 300 10000 ;;
     esac
     simulate "$1" | count_seeds
+}
+
+build_assertions() {
+    tests/sim/build_raft_with_assertions.sh "$out/raft"
+}
+
+# with_assertions COMMAND...: runs the release build's programs on the libraft that has assertions.
+with_assertions() {
+    local libraries
+    export LD_LIBRARY_PATH=$out/raft
+    libraries=$(ldd "$out/release/tests/sim/loquet_sim")
+    if [[ $libraries != *"$out/raft/libraft.so.0"* ]]; then
+        echo "loquet_sim does not load $out/raft/libraft.so.0"
+        exit 1
+    fi
+    default_to SIM_SEEDS 150 10000
+    "$@"
 }
 
 quick_sim() {

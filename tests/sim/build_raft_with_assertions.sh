@@ -1,9 +1,9 @@
 #!/bin/bash
-# Builds libraft with assertions enabled and prints the path of the static library. The distribution's build disables
+# Builds libraft with assertions enabled and prints the path of the shared library. The distribution's build disables
 # them, so API misuse would go unnoticed. apt downloads and verifies the source of the installed libraft-dev package.
 # The build is skipped if FOLDER already contains that version.
 #
-# usage: tests/sim/build_raft_with_assertions.sh FOLDER         (then: cmake -DLOQUET_RAFT_PREFIX=FOLDER ...)
+# usage: tests/sim/build_raft_with_assertions.sh FOLDER         (then: LD_LIBRARY_PATH=FOLDER PROGRAM ...)
 #
 # Run deploy/install-deps.sh build first. The script does not need root or change the system, because apt uses private
 # source entries, lists and cache in a temporary directory.
@@ -47,16 +47,14 @@ fetch() {
 # struct layouts match.
 compile() {
     local sources symbols top=$PWD
-    mkdir -p made/include made/lib objects
     tar -xf ./*.orig.tar.?z* --strip-components=1
     cp "$(pkg-config --variable=includedir raft)/raft.h" include/
-    cp include/raft.h made/include/
     mapfile -t sources < <(find "$top/src" -name '*.c' ! -name 'uv*' ! -name 'fixture.c')
-    (cd objects && cc -c -std=c11 -D_GNU_SOURCE -DV0_ENABLED -UNDEBUG -O2 -g -fPIC -fno-omit-frame-pointer -w \
-        "-ffile-prefix-map=$top=libraft" "${sources[@]}") >"$log" 2>&1 || die "libraft does not compile"
-    ar rcs made/lib/libraft.a objects/*.o
-    symbols=$(nm made/lib/libraft.a)
-    grep -q 'U __assert_fail$' <<<"$symbols" || die "the library has no assertions"
+    cc -shared -Wl,-soname,libraft.so.0 -o libraft.so.0 -std=c11 -D_GNU_SOURCE -DV0_ENABLED -UNDEBUG -O1 -g -fPIC \
+        -fvisibility=hidden -fno-omit-frame-pointer -w "-ffile-prefix-map=$top=libraft" "${sources[@]}" >"$log" 2>&1 ||
+        die "libraft does not compile"
+    symbols=$(nm -D libraft.so.0)
+    grep -q 'U __assert_fail' <<<"$symbols" || die "the library has no assertions"
     grep -q 'T raft_step$' <<<"$symbols" || die "the library has no raft_step"
 }
 
@@ -66,7 +64,7 @@ prefix=$(cd "$1" && pwd)
 read -r source version < <(dpkg-query -W -f '${source:Package} ${source:Version}\n' libraft-dev 2>/dev/null) ||
     die "libraft-dev is not installed: run deploy/install-deps.sh build"
 
-if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ]; then
+if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ] || [ ! -e "$prefix/libraft.so.0" ]; then
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     cd "$work"
@@ -74,7 +72,7 @@ if [ "$(cat "$prefix/version" 2>/dev/null)" != "$version" ]; then
     fetch "$source" "$version"
     compile
     rm -f "$prefix/version"
-    cp -r made/include made/lib "$prefix/"
+    cp libraft.so.0 "$prefix/"
     echo "$version" >"$prefix/version"
 fi
-echo "$prefix/lib/libraft.a"
+echo "$prefix/libraft.so.0"

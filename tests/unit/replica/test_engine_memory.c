@@ -1,7 +1,6 @@
 /* Tests the Raft engine's assumptions about which memory libraft frees, and which memory its caller
- * must free. libraft 0.22.1 does not document these rules, and its next revision changes them
- * without changing the version number. These tests count libraft's allocations and check that
- * repeated operations do not leak. */
+ * must free. These tests count libraft's allocations and check that repeated operations do not
+ * leak. They also run with tests/faults/libraft_preload.c, because later revisions have other rules. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
@@ -14,12 +13,7 @@
 /* Allowance for short-lived allocations, such as those of a message in flight. */
 #define SLACK 20
 
-#define ADVICE                                                                                     \
-    "this libraft leaves memory to its caller that 0.22.1 frees itself. Look up in its raft.h "    \
-    "and "                                                                                         \
-    "raft_step() who owns the entries, the configurations and the snapshots of events and "        \
-    "updates, "                                                                                    \
-    "and free them in consensus/replica/lq_engine*.c"
+#define ADVICE "lq_libraft_probe.c does not detect that this libraft leaves them to its caller"
 
 static struct lq_engines engines;
 static long n_blocks;

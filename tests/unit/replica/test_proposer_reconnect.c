@@ -430,13 +430,14 @@ END_TEST
 
 static unsigned n_chunks;
 
+/* The losses must end, because the leader resends a chunk only after an answer shows it missing. */
 static enum lq_nodes_fate lose_chunks(uint32_t from, uint32_t to, const struct lq_message *message)
 {
     (void)from;
     (void)to;
     if (message->kind == LQ_MESSAGE_CHUNK || message->kind == LQ_MESSAGE_CHUNK_RESULT) {
         n_chunks++;
-        return n_chunks % 3 == 0 ? LQ_NODES_PASS : LQ_NODES_DROP;
+        return n_chunks % 3 == 0 || n_chunks > 12 ? LQ_NODES_PASS : LQ_NODES_DROP;
     }
     return LQ_NODES_PASS;
 }

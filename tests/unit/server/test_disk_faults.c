@@ -396,6 +396,20 @@ START_TEST(snapshot_enospc_is_reported_once)
 }
 END_TEST
 
+START_TEST(an_incoming_snapshot_is_written_without_syncs)
+{
+    static char text[(1 << 20) + 1];
+    int before = n_syncs;
+    memset(text, 'x', sizeof text - 1);
+    write_snapshot_at(5, true, 0, text);
+    ck_assert_uint_eq(lq_disk_incoming_backlog(disk), sizeof text - 1);
+    submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 5, true));
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
+    ck_assert_uint_eq(lq_disk_incoming_backlog(disk), 0);
+    ck_assert_int_eq(n_syncs, before);
+}
+END_TEST
+
 /* Some file systems report a full disk only on sync, or need space for the rename. */
 START_TEST(enospc_when_finishing_a_snapshot)
 {
@@ -536,6 +550,7 @@ static Suite *faults_suite(void)
     tcase_add_loop_test(tcase, other_allocate_errors_are_fatal, 0, 4);
     tcase_add_loop_test(tcase, preallocation_tolerates_enospc, 0, 2);
     tcase_add_loop_test(tcase, snapshot_enospc_is_reported_once, 0, 2);
+    tcase_add_test(tcase, an_incoming_snapshot_is_written_without_syncs);
     tcase_add_loop_test(tcase, enospc_when_finishing_a_snapshot, 0, 2);
     tcase_add_loop_test(tcase, other_snapshot_errors_are_fatal, 0, 5);
     tcase_add_test(tcase, unreadable_snapshot_reads_as_empty);

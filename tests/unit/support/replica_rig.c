@@ -169,6 +169,19 @@ static void make_links(struct lq_nodes *nodes)
     }
 }
 
+/* Queues a message on `link`, and returns how long it takes to get across. */
+static uint64_t transmit_ms(struct lq_nodes_link *link, size_t len, uint64_t now_ms)
+{
+    if (link->kbit_per_s == 0) {
+        return 0;
+    }
+    if (link->busy_until_us < now_ms * 1000) {
+        link->busy_until_us = now_ms * 1000;
+    }
+    link->busy_until_us += (uint64_t)len * 8000 / link->kbit_per_s;
+    return link->busy_until_us / 1000 - now_ms + link->delay_ms;
+}
+
 static void send_one(struct lq_nodes *nodes, uint32_t from, uint32_t to, const uint8_t *body,
                      size_t len)
 {
@@ -188,6 +201,7 @@ static void send_one(struct lq_nodes *nodes, uint32_t from, uint32_t to, const u
     if (fate == LQ_NODES_DROP) {
         return;
     }
+    input.due_ms += transmit_ms(&nodes->links[from][to], len, nodes->now_ms);
     input.due_ms += fate == LQ_NODES_LATE ? 5 : 0;
     put_input(&nodes->nodes[to], input, body);
     if (fate == LQ_NODES_TWICE) {

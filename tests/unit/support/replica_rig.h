@@ -32,6 +32,12 @@ enum lq_nodes_fate {
 typedef enum lq_nodes_fate lq_nodes_filter(uint32_t from, uint32_t to,
                                            const struct lq_message *message);
 
+/* One direction of a link. All zero: unlimited bandwidth, and only `lq_nodes.latency_ms`. */
+struct lq_nodes_link {
+    uint64_t kbit_per_s, delay_ms;
+    uint64_t busy_until_us; /* when the messages that were sent so far have left */
+};
+
 struct lq_nodes_file {
     struct lq_snapshot_name name;
     bool is_finished;
@@ -72,6 +78,7 @@ struct lq_nodes {
     uint64_t wall_us;
     bool is_cut[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1];      /* [from][to]: messages are dropped */
     bool is_refusing[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* see lq_nodes_refuse */
+    struct lq_nodes_link links[LQ_NODES_MAX + 1][LQ_NODES_MAX + 1]; /* [from][to] */
     lq_nodes_filter *filter;
     struct lq_rig_client *clients[LQ_NODES_CLIENTS];
     uint32_t client_of[LQ_NODES_CLIENTS];
