@@ -328,7 +328,7 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica);
 enum lq_change_result {
     LQ_CHANGE_DONE,       /* the change has taken effect */
     LQ_CHANGE_STARTED,    /* in progress; poll lq_replica_members for the result */
-    LQ_CHANGE_BUSY,       /* another change is in progress, or too many voters are down */
+    LQ_CHANGE_BUSY,       /* another change is in progress, or too few voters are healthy */
     LQ_CHANGE_NOT_LEADER, /* retry on lq_replica_status().leader */
     LQ_CHANGE_INVALID,    /* unknown member, address in use, last voter, ... */
     /* Like NOT_LEADER, but this node has applied the change. Only for removals and replacements,

@@ -128,7 +128,7 @@ groups:
             `election_ms` to five times the round-trip time on all of them.
 
       - alert: LoquetPeerBehind
-        expr: max by (cluster, peer) (loquet_peer_lag_entries and loquet_peer_up == 1) > 5000
+        expr: max by (cluster, peer) ((loquet_peer_lag_entries > 5000 or loquet_peer_healthy == 0) and loquet_peer_up == 1)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -171,6 +171,16 @@ groups:
             The node has stopped participating in the cluster, and the other nodes write the same amount of data. Free
             up space on the file system, and the node resumes by itself. Never delete files in the data directory.
 
+      - alert: LoquetDiskHung
+        expr: loquet_disk_hung == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} does not complete writes'
+          description: >-
+            The node does not count toward the quorum, so stop no other node. Check the volume and the kernel log. The
+            node resumes by itself when the write completes. Otherwise replace it.
+
       - alert: LoquetDiskLow
         expr: loquet_disk_free_bytes < 2^30
         for: 10m
@@ -182,7 +192,7 @@ groups:
             what else is filling the file system, or enlarge it.
 
       - alert: LoquetDiskSlow
-        expr: histogram_quantile(0.99, rate(loquet_journal_write_seconds_bucket[5m])) > 0.1
+        expr: histogram_quantile(0.99, rate(loquet_journal_write_seconds_bucket[5m])) > 0.1 or loquet_disk_slow == 1
         for: 10m
         labels: {severity: warning}
         annotations:

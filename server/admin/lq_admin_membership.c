@@ -142,7 +142,7 @@ static struct lq_admin_response busy(const struct lq_node_view *view)
     struct lq_admin_response response =
         lq_admin_error(MHD_HTTP_CONFLICT, "busy",
                        "another change is in progress, the node has not caught up yet, or too few "
-                       "of the remaining voters are up: try again");
+                       "of the remaining voters are healthy: try again");
     lq_admin_set_node(response.json, "leader", view->replica.leader);
     return response;
 }

@@ -168,8 +168,8 @@ static const struct lq_option options[] = {
     NUMBER("heartbeat-ms", "MS", LQ_GROUP_CLUSTER, "40", 1, 60000, heartbeat_ms,
            "Raft heartbeat interval; use the same value on all nodes"),
     NUMBER("election-ms", "MS", LQ_GROUP_CLUSTER, "250", 3, 600000, election_ms,
-           "Raft election timeout, randomized between this value and twice this value; use the "
-           "same on all nodes"),
+           "Raft election timeout, randomized between this value and twice this value, and "
+           "extended on slow disks and links; use the same on all nodes"),
     NUMBER("origin-timeout-ms", "MS", LQ_GROUP_CLUSTER, "5000", 6, 3600000, origin_timeout_ms,
            "when a node is unreachable for this long, remove its clients from all wait queues"),
     BYTES("segment-bytes", LQ_GROUP_CLUSTER, "8M", 4096, UINT64_C(1) << 30, segment_bytes,

@@ -127,6 +127,12 @@ LoquetDiskFull:
   silent:
     1 loquet_disk_full: 0 1 0+0x38
 
+LoquetDiskHung:
+  fires:
+    1 loquet_disk_hung: 0 1x39
+  silent:
+    1 loquet_disk_hung: 0 1 0+0x38
+
 LoquetDiskLow:
   fires:
     1 loquet_disk_free_bytes: 1000000000x40

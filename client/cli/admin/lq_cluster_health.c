@@ -260,6 +260,42 @@ static void check_members(const struct lq_health *health, const struct lq_health
     }
 }
 
+static bool is_reported_not_ready(const struct lq_health_node *nodes, size_t n, json_int_t node)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.node == node) {
+            return !nodes[i].status.is_ready;
+        }
+    }
+    return false;
+}
+
+/* Reports the members whose logs do not keep up, as the leader sees them. Such a member may not have
+ * been queried, or may run an earlier release, which considers itself ready. */
+static void check_logs(const struct lq_health *health, const struct lq_health_node *nodes, size_t n)
+{
+    static const struct {
+        const char *health, *text;
+    } faults[] = {
+        {"behind", "its log does not keep up with the leader's"},
+        {"hung_disk", "its disk is hung"},
+        {"full_disk", "its disk is full"},
+    };
+    const struct lq_health_node *best = best_of(health, nodes, n);
+    const json_t *peers = best == NULL ? NULL : json_object_get(best->json, "peers");
+    for (size_t i = 0; i < json_array_size(peers); i++) {
+        const json_t *peer = json_array_get(peers, i);
+        json_int_t node = json_integer_value(json_object_get(peer, "node"));
+        for (size_t k = 0; k < sizeof faults / sizeof *faults; k++) {
+            if (lq_locks_json_field_is(peer, "health", faults[k].health) &&
+                !is_reported_not_ready(nodes, n, node)) {
+                add(health->problems, "node %" JSON_INTEGER_FORMAT " is not healthy: %s", node,
+                    faults[k].text);
+            }
+        }
+    }
+}
+
 /* Returns a field of the "level" object in the node's status. Returns 0 if the node runs release
  * 0.1.0, which has no feature levels. */
 static json_int_t level_field(const struct lq_health_node *node, const char *name)
@@ -333,6 +369,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
         health.cluster_id = cluster_id;
         health.instance_id = instance_id[0] == '\0' ? NULL : instance_id;
         check_members(&health, nodes, n);
+        check_logs(&health, nodes, n);
         check_level(&health, nodes, n);
     }
     check_quarantine(health.notes, nodes, n);
