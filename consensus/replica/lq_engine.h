@@ -151,6 +151,11 @@ bool lq_engine_is_transferring(const struct lq_engine *engine);
 /* Reports that a link to `node` came up or went down. Messages in flight are assumed lost. */
 void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_linked);
 
+/* Reports that `node`, which has no link, has lost entries that it acknowledged to this leader. Its
+ * match index reads as 0 until it links again. If it includes uncommitted entries, this node steps
+ * down, because they could otherwise be committed without a quorum. */
+void lq_engine_discount(struct lq_engine *engine, uint32_t node);
+
 /* Reports whether the send queue to `node` is full. No entries are sent while it is. */
 void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full);
 

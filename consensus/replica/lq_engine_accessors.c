@@ -54,6 +54,11 @@ uint64_t lq_engine_commit(const struct lq_engine *engine)
 uint64_t lq_engine_match(const struct lq_engine *engine, uint32_t node)
 {
     raft_index index = 0;
+    for (size_t i = 0; i < engine->n_peers; i++) {
+        if (engine->peers[i].node == node && engine->peers[i].is_discounted) {
+            return 0;
+        }
+    }
     return raft_match_index(&engine->raft, node, &index) == 0 ? index : 0;
 }
 

@@ -15,6 +15,7 @@
 struct lq_engine_peer {
     uint32_t node;
     bool is_full;
+    bool is_discounted; /* see lq_engine_discount */
     bool is_due;   /* an AppendEntries must be sent, even without entries */
     uint64_t next; /* next log index to send; 0 while libraft probes for the peer's last match */
     uint64_t probe_end;   /* index of the last entry in the latest probe */

@@ -192,6 +192,20 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     }
 }
 
+/* libraft cannot lower a match index within a term. A response from the next term ends this one. */
+void lq_engine_discount(struct lq_engine *engine, uint32_t node)
+{
+    bool is_counted = lq_members_is_voter(&engine->members, node) &&
+                      lq_engine_match(engine, node) > engine->commit;
+    lq_engine_peer(engine, node)->is_discounted = true;
+    if (is_counted) {
+        lq_engine_receive(engine, node,
+                          &(struct lq_message){.kind = LQ_MESSAGE_APPEND_RESULT,
+                                               .term = lq_engine_term(engine) + 1,
+                                               .rejected = 1});
+    }
+}
+
 /* ---- RequestVote. */
 
 /* Handles a RequestVote. A standby (non-voting member) must vote too. It may have been promoted to

@@ -235,7 +235,9 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
 void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_linked)
 {
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
-    *peer = (struct lq_engine_peer){.node = node, .sent_commit = UINT64_MAX};
+    *peer = (struct lq_engine_peer){.node = node,
+                                    .is_discounted = peer->is_discounted && !is_linked,
+                                    .sent_commit = UINT64_MAX};
     if (is_linked) {
         lq_engine_accepted(engine, node); /* resume after the known match index */
     }

@@ -298,15 +298,19 @@ static const char *reason_to_unlink(const struct lq_replica *replica, const stru
                : NULL;
 }
 
+void lq_peer_unlink(struct lq_replica *replica, struct lq_peer *peer, const char *why)
+{
+    lq_effects_put(&replica->effects,
+                   &(struct lq_effect){.kind = LQ_EFFECT_UNLINK, .node = peer->node, .text = why});
+    lq_replica_link_down(replica, peer->node, false);
+}
+
 static void recheck_peer(struct lq_replica *replica, struct lq_peer *peer)
 {
     const char *fault = peer->is_linked ? reason_to_unlink(replica, peer) : NULL;
     peer->needs_boot_check = false;
     if (fault != NULL) {
-        lq_effects_put(
-            &replica->effects,
-            &(struct lq_effect){.kind = LQ_EFFECT_UNLINK, .node = peer->node, .text = fault});
-        lq_replica_link_down(replica, peer->node, false);
+        lq_peer_unlink(replica, peer, fault);
     }
 }
 

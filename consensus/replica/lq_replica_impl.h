@@ -54,6 +54,9 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
                   const struct lq_message *message, const struct lq_message_entry *entries,
                   const struct lq_message_outcome *outcomes, bool is_held);
 
+/* Closes the link to `peer`. `why` is logged, and must be a constant. */
+void lq_peer_unlink(struct lq_replica *replica, struct lq_peer *peer, const char *why);
+
 /* If this node's term and vote are now durable, releases the messages that were held back until
  * then. */
 void lq_peers_release_held(struct lq_replica *replica);
@@ -171,6 +174,11 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
  * node's process had the number `boot`. If this node's disk has no record of that run, stops this
  * node. */
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
+
+/* Checks an APPEND_RESULT. If the peer denies entries that it acknowledged before it restarted,
+ * closes its link, refuses its disk from now on, and returns false. */
+bool lq_rollback_check_result(struct lq_replica *replica, struct lq_peer *peer,
+                              const struct lq_message *result);
 
 /* Returns whether this node is new to the cluster. A new node's log is too short to show whether a
  * peer with an empty disk is also new, or has lost its disk. */

@@ -100,6 +100,9 @@ struct lq_peer {
     struct lq_boot boot_info; /* the boot history in the peer's latest accepted HELLO */
     /* The peer's latest boot number that was refused because of a disk rollback; 0: none. */
     uint64_t rolled_back_boot;
+    /* If this node was the leader when the peer's current boot first linked: the term at that time,
+     * and the last index that the peer's earlier boots had acknowledged in it. */
+    struct lq_raftlog_point acknowledged;
     /* Set if the peer connected with an empty disk while this node was waiting to create the
      * cluster. The value is the peer's boot number at that time; 0: not set. */
     uint64_t empty_boot;

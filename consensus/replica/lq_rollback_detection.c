@@ -5,8 +5,10 @@
  * This node learns its peers' boot numbers from two sources. It remembers their HELLOs while it
  * runs. Also, each boot registers itself with an ORIGIN_OPEN command, which puts its number into
  * the Raft log and the lock table. Such a log entry proves that the boot existed, even if the entry
- * is never applied. If no running node knows a boot that the disk lacks, the rollback cannot be
- * detected. */
+ * is never applied.
+ *
+ * A copy that dates from the node's latest boot lacks no boot. Only a leader that has stayed in
+ * office can detect it, when the node denies entries that it has acknowledged. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
@@ -282,6 +284,10 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 {
     const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
                                        .boot = latest_logged_boot(replica, peer->node)};
+    if (hello->boot != peer->boot_info.boot) {
+        peer->acknowledged = (struct lq_raftlog_point){
+            .index = lq_engine_match(replica->engine, peer->node), .term = replica->term};
+    }
     /* A version 1 HELLO does not list the peer's earlier boots. If the peer has not restarted, keep
      * the list that is already known. */
     if (hello->level > 1 || hello->boot != peer->boot_info.boot) {
@@ -291,4 +297,23 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
         replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL) {
         lq_peer_send(replica, peer, &message, NULL, NULL, false);
     }
+}
+
+/* ---- Lost acknowledgments. */
+
+/* A rejection that is merely late also denies acknowledged entries. One from a later boot than the
+ * acknowledgment cannot be late, so only that is proof. */
+bool lq_rollback_check_result(struct lq_replica *replica, struct lq_peer *peer,
+                              const struct lq_message *result)
+{
+    if (!replica->lead.is_leading || result->rejected == 0 || result->term != replica->term ||
+        peer->acknowledged.term != replica->term ||
+        result->last_index >= peer->acknowledged.index) {
+        return true;
+    }
+    peer->rolled_back_boot = peer->boot; /* the refusal of its next HELLO stops the peer */
+    lq_peer_unlink(replica, peer,
+                   "the peer lacks log entries that it has acknowledged: its disk is an old copy");
+    lq_engine_discount(replica->engine, peer->node);
+    return false;
 }
