@@ -10,11 +10,12 @@
  *       that reuses the current duration; EXPIRE ends all expired leases of its key regardless
  *       of the token that it names, and removes one; ORIGIN_CLOSE drops a limited number of
  *       waiters; lock quotas; addresses in the names of mTLS clients; values
- *   4   claims
+ *   4   claims; the token floor
  *
  * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
  * support the new level (docs/operations.md, "Rolling upgrade"). The entry also raises the last
- * fencing token, so that a re-created cluster issues higher tokens than its predecessor.
+ * fencing token, so that a re-created cluster issues higher tokens than its predecessor. From level
+ * 4, each leader repeats the entry for that purpose (consensus/replica/lq_token_floor.c).
  *
  *   level entry   level u8 | reserved u8[7] = 0 | token u64 (the next token is higher)
  *                 | from level 3: instance u64 | max_lease_ms u64 | time_ms u64 | quarantine_ms u64
@@ -30,6 +31,9 @@
 
 /* The highest feature level that this build supports. */
 #define LQ_LEVEL_MAX 4
+
+/* From this level, each term advances the token counter to the wall clocks of a quorum. */
+#define LQ_TOKEN_FLOOR_LEVEL 4
 
 struct lq_level_entry {
     uint8_t level;

@@ -9,6 +9,6 @@ add_library(lq_replica STATIC
     lq_proposer_requests.c lq_quarantine.c lq_raftlog.c lq_replica.c lq_replica_disk_events.c lq_replica_start.c
     lq_replica_status.c lq_rollback_detection.c lq_snapfile.c lq_snapshot_load.c lq_snapshot_transfer.c
     lq_snapshotter.c lq_startup_recovery.c
-    lq_health.c lq_peer_reports.c lq_sync_times.c lq_timeouts.c)
+    lq_health.c lq_peer_reports.c lq_sync_times.c lq_timeouts.c lq_token_floor.c)
 target_include_directories(lq_replica PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_replica PUBLIC lq_session lq_journal PRIVATE lq_libraft PkgConfig::LZ4 PkgConfig::XXHASH)

@@ -191,6 +191,7 @@ static void apply_entry(struct lq_replica *replica)
     const struct lq_raftlog_entry *entry = lq_raftlog_at(&replica->log, index);
     bool was_member = lq_members_find(&replica->replay.members, replica->options.node) != NULL;
     uint64_t extra_work = lq_table_extra_work(replica->table);
+    uint8_t level = lq_table_level(replica->table);
     enum lq_replay_fault fault;
     LQ_CHECK(entry != NULL);
     if (entry->type == LQ_ENTRY_MEMBERS) {
@@ -211,9 +212,11 @@ static void apply_entry(struct lq_replica *replica)
                         index, lq_replay_fault_text(fault));
         return;
     }
-    if (entry->type == LQ_ENTRY_LEVEL) {
+    if (lq_table_level(replica->table) > level) {
         lq_levels_applied(replica);
-        lq_lead_restart_pace(replica);
+    }
+    if (entry->type == LQ_ENTRY_LEVEL) {
+        lq_lead_restart_pace(replica); /* the jump of the token counter is not a debt */
     }
     if (replica->replay.members_index == index) {
         lq_engine_configured(replica->engine, index, &replica->replay.members);

@@ -424,7 +424,6 @@ void lq_lead_propose(struct lq_replica *replica)
     }
     lead->proposed = lq_raftlog_last(&replica->log).index;
     lead->proposed_ms = replica->now_ms;
-    lead->first_index = lead->first_index == 0 ? lead->proposed : lead->first_index;
     if (draft.has_expired) {
         lead->expires_index = lead->proposed;
     }
@@ -438,7 +437,7 @@ void lq_lead_propose(struct lq_replica *replica)
 
 void lq_lead_propose_empty(struct lq_replica *replica)
 {
-    if (replica->lead.is_leading) {
+    if (replica->lead.is_leading && replica->lead.first_index != 0) {
         lq_lead_propose(replica);
     }
 }

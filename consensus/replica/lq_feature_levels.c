@@ -10,7 +10,7 @@
  * The first leader needs two things for that entry:
  * - It must know which levels every initial member supports. This can take a moment, because
  *   a peer's first HELLO may use the format of an earlier release.
- * - Its wall clock must be plausible. A clock may be set only shortly after the machine boots.
+ * - The wall clock must be plausible. A clock may be set only shortly after the machine boots.
  * The leader waits briefly for both, and then proceeds even if they are missing. */
 #include "lq_check.h"
 #include "lq_feature_level.h"
@@ -119,11 +119,11 @@ void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us)
 /* Builds the log entry that raises the feature level. The entry also sets the cluster instance ID,
  * which clients use to tell clusters apart. A cluster that has already served clients keeps the ID
  * that they have seen. */
-static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level)
+static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level, uint64_t token)
 {
     const struct lq_replica_options *options = &replica->options;
     struct lq_level_entry entry = {.level = level,
-                                   .token = lq_level_token(replica->levels.wall_us),
+                                   .token = token,
                                    .instance = options->cluster,
                                    .max_lease_ms = options->limits.lease_ms,
                                    .time_ms = lq_replica_cluster_ms(replica)};
@@ -135,9 +135,20 @@ static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level
     return entry;
 }
 
-static bool append(struct lq_replica *replica, uint8_t level)
+/* Gets the token for an entry that raises the level to `level`. Below the level of the token floor,
+ * peers may not report their clocks. Returns false if the leader must wait for their reports. */
+static bool read_token(struct lq_replica *replica, uint8_t level, uint64_t *ret_token)
 {
-    struct lq_level_entry entry = entry_for(replica, level);
+    if (level >= LQ_TOKEN_FLOOR_LEVEL) {
+        return lq_token_floor_read(replica, ret_token);
+    }
+    *ret_token = lq_level_token(replica->levels.wall_us);
+    return true;
+}
+
+static bool append(struct lq_replica *replica, uint8_t level, uint64_t token)
+{
+    struct lq_level_entry entry = entry_for(replica, level, token);
     struct lq_buffer bytes;
     bool is_accepted;
     lq_buffer_init(&bytes);
@@ -150,9 +161,15 @@ static bool append(struct lq_replica *replica, uint8_t level)
     return is_accepted;
 }
 
+bool lq_levels_advance_tokens(struct lq_replica *replica, uint64_t token)
+{
+    return !lq_change_stops_proposals(replica) && append(replica, lq_levels_in_log(replica), token);
+}
+
 enum lq_change_result lq_replica_raise_level(struct lq_replica *replica)
 {
     uint8_t level = replica->options.level_max;
+    uint64_t token;
     if (!replica->lead.is_leading || replica->stop != NULL) {
         return LQ_CHANGE_NOT_LEADER;
     }
@@ -162,7 +179,10 @@ enum lq_change_result lq_replica_raise_level(struct lq_replica *replica)
     if (!all_support(replica, level)) {
         return LQ_CHANGE_INVALID;
     }
-    return replica->lead.is_ready && append(replica, level) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
+    if (!replica->lead.is_ready || !read_token(replica, level, &token)) {
+        return LQ_CHANGE_BUSY;
+    }
+    return append(replica, level, token) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
 }
 
 /* ---- New clusters. */
@@ -234,8 +254,10 @@ void lq_levels_iterate(struct lq_replica *replica)
     }
     blocker = first_blocker(replica, 2, &node);
     if (blocker == LQ_BLOCKER_NONE) {
-        if (lq_level_token(levels->wall_us) > 0 || waited_ms >= UNKNOWN_MS) {
-            (void)append(replica, highest_supported(replica));
+        uint8_t level = highest_supported(replica);
+        uint64_t token;
+        if (read_token(replica, level, &token) && (token > 0 || waited_ms >= UNKNOWN_MS)) {
+            (void)append(replica, level, token);
         }
     } else if (waited_ms >= patience_ms(blocker)) {
         levels->is_settled = true;

@@ -10,6 +10,7 @@
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
+#include "lq_feature_level.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 
@@ -47,6 +48,25 @@ void lq_lead_restart_pace(struct lq_replica *replica)
                        lq_table_counts(replica->table).last_token, replica->now_ms);
 }
 
+/* Every term starts with an entry of that term, and no command is proposed until it is applied.
+ * That entry carries the token floor, which thus costs no extra commit. */
+static void propose_first(struct lq_replica *replica)
+{
+    struct lq_lead *lead = &replica->lead;
+    uint64_t token = 0;
+    if (lq_levels_in_log(replica) >= LQ_TOKEN_FLOOR_LEVEL &&
+        !lq_token_floor_read(replica, &token)) {
+        return;
+    }
+    if (token <= lq_table_counts(replica->table).last_token) {
+        lq_lead_propose(replica);
+    } else if (lq_levels_advance_tokens(replica, token)) {
+        lead->proposed = lq_raftlog_last(&replica->log).index;
+        lead->proposed_ms = replica->now_ms;
+    }
+    lead->first_index = lead->proposed;
+}
+
 void lq_lead_begin(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -68,7 +88,7 @@ void lq_lead_begin(struct lq_replica *replica)
         peer->n_outcomes = 0;
         peer->has_progress = false;
     }
-    lq_lead_propose(replica); /* every term starts with an entry of that term */
+    propose_first(replica);
 }
 
 void lq_lead_end(struct lq_replica *replica)
@@ -431,9 +451,10 @@ void lq_lead_iterate(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
     if (lead->is_leading && lead->first_index == 0) {
-        lq_lead_propose(replica);
+        propose_first(replica);
     }
     lq_levels_iterate(replica);
+    lq_token_floor_iterate(replica);
 }
 
 uint64_t lq_lead_deadline(const struct lq_replica *replica)

@@ -242,6 +242,19 @@ bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica);
 /* If this node leads a new cluster, raises the cluster's feature level. */
 void lq_levels_iterate(struct lq_replica *replica);
 
+/* Appends a level entry that keeps the level, and advances the token counter to `token`. Returns
+ * false if this leader cannot append an entry now. */
+bool lq_levels_advance_tokens(struct lq_replica *replica, uint64_t token);
+
+/* ---- lq_token_floor.c */
+
+/* Gets the latest time, in microseconds, that the wall clocks of a quorum of voters have reached,
+ * or 0 if no quorum has a plausible clock. Returns false if the leader must wait for more clocks. */
+bool lq_token_floor_read(struct lq_replica *replica, uint64_t *ret_token);
+
+/* On the leader, advances the token counter again if the floor has jumped. */
+void lq_token_floor_iterate(struct lq_replica *replica);
+
 /* ---- lq_cluster_creation.c */
 
 /* Starts cluster creation on an empty node that is an initial member. */

@@ -90,11 +90,16 @@ uint64_t lq_replica_last_stamp(const struct lq_replica *replica)
 {
     uint64_t index = lq_raftlog_last(&replica->log).index;
     struct lq_commands commands;
+    struct lq_level_entry level;
     for (; index > replica->log.base.index; index--) {
         const struct lq_raftlog_entry *entry = lq_raftlog_at(&replica->log, index);
         if (entry->type == LQ_ENTRY_COMMANDS &&
             lq_entry_open(&commands, entry->bytes, entry->len)) {
             return commands.stamp.time_ms;
+        }
+        if (entry->type == LQ_ENTRY_LEVEL && lq_level_decode(entry->bytes, entry->len, &level) &&
+            level.level >= LQ_TOKEN_FLOOR_LEVEL) {
+            return level.time_ms; /* it may be the only entry of its term */
         }
     }
     return lq_table_counts(replica->table).time_ms;

@@ -146,6 +146,14 @@ struct lq_levels {
     bool is_settled;
 };
 
+/* ---- The token floor (lq_token_floor.c). */
+
+struct lq_token_floor {
+    uint64_t last_read;
+    /* When this process stops waiting for more clocks; 0: it has never waited. */
+    uint64_t patience_ends_ms;
+};
+
 /* ---- Creating a cluster (lq_cluster_creation.c). */
 
 struct lq_creation {
@@ -438,6 +446,7 @@ struct lq_replica {
     bool has_had_leader; /* `leader` has been nonzero since this process started */
     struct lq_fast_election fast_election;
     struct lq_levels levels;
+    struct lq_token_floor token_floor;
     struct lq_creation creation;
     struct lq_quarantine quarantine;
     struct lq_rollback rollback;

@@ -278,6 +278,22 @@ static void follow_level(const struct sim_observed_node *node)
     }
 }
 
+/* From feature level 4, an entry without commands may advance the token counter, but never beyond
+ * the true time. */
+static void follow_token_floor(const struct sim_observed_node *node, const struct sim_entry *entry)
+{
+    struct sim_model *model = &node->checks->model;
+    const struct lq_table *table = lq_replica_table(node->replica);
+    uint64_t last_token = lq_table_counts(table).last_token;
+    if (!model->is_level_4 || entry->len > 0 || last_token <= model->last_token) {
+        return;
+    }
+    if (last_token > SIM_WALL_US + sim_now(node->checks->sim)) {
+        sim_fail(node->checks->sim, "tokens: the floor %" PRIu64 " is in the future", last_token);
+    }
+    sim_model_raise(model, lq_table_level(table), last_token);
+}
+
 static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
 {
     struct sim_checks *checks = node->checks;
@@ -297,6 +313,7 @@ static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
         return;
     }
     follow_level(node);
+    follow_token_floor(node, entry);
     entry->is_complete = true;
     entry->first_us = sim_now(checks->sim);
     entry->first_term = checks->term;
