@@ -14,7 +14,7 @@ type Observer struct {
 
 	// The fields below are guarded by pool.mu.
 	err         *Error
-	last        *State   // the state with the highest revision of the current instance
+	last        *State   // the state with the highest revision since the last reset
 	withheld    *pending // the latest event, while the client is connected to two cluster instances
 	isResolving bool     // a goroutine is in resolveConflict
 }
@@ -90,6 +90,7 @@ func (o *Observer) takeUnread() (unread State) {
 
 func (o *Observer) onEvent(event *response, isFirst bool) {
 	p := o.watch.pool
+	isFirst = isFirst || o.withheld != nil && o.withheld.isFirst
 	if !p.hasConflict() {
 		o.withheld = nil
 		o.accept(event.state, isFirst)
@@ -124,12 +125,17 @@ func (o *Observer) resolveConflict() {
 func (o *Observer) accept(state *State, isFirst bool) {
 	last := o.last
 	continues := last != nil && last.Instance == state.Instance
+	if continues && isFirst && state.Revision >= last.Revision && state.looksLike(*last) {
+		o.last = state
+		return
+	}
 	if continues && state.Revision <= last.Revision {
-		return
+		if !isFirst {
+			return
+		}
+		continues = false // A first event is linearizable, so the cluster was rolled back.
 	}
-	if o.last = state; continues && isFirst && state.looksLike(*last) {
-		return
-	}
+	o.last = state
 	next := state.clone()
 	next.Reset = o.takeUnread().Reset || last != nil && !continues
 	o.states <- next // It cannot block, because there is no other sender.

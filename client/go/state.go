@@ -10,10 +10,11 @@ type State struct {
 	Holders int     // above 1 only for a semaphore or a read lock
 
 	// Instance identifies the history that Revision refers to. It changes when a cluster is restored or a standalone
-	// server restarts. Revision increases with each state of one instance.
+	// server restarts. Revision increases with each state, except at a reset.
 	Instance, Revision uint64 `json:",string"`
 
-	// Reset reports that Instance has changed since the observer's previous state, so the revisions are unrelated.
+	// Reset reports that Instance has changed or the cluster was rolled back since the observer's previous state, so
+	// the revisions are unrelated.
 	Reset bool
 }
 

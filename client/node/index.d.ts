@@ -202,7 +202,7 @@ export interface ElectionState {
   instance: bigint;
   /** Increases with each state of one instance. */
   revision: bigint;
-  /** Whether the instance has changed since the observer's previous state, so that the revisions are unrelated. */
+  /** Whether the instance has changed or was rolled back since the previous state, so that the revisions are unrelated. */
   reset: boolean;
   /** Returns the fields, with `instance` and `revision` as strings and the leader's `value` in base64. */
   toJSON(): Record<string, unknown>;

@@ -177,10 +177,11 @@ void lq_http_stream_state(struct lq_http_conn *conn, const struct lq_frame *even
 {
     struct lq_http_event_id *last = &conn->exchange.last_event;
     struct lq_buffer *text = begin_chunk(conn);
-    if (event->instance != last->instance || event->revision > last->revision) {
+    /* Only the first event can be older than `last`. It is linearizable, so that is a rollback. */
+    bool is_unrelated = event->instance != last->instance || event->revision < last->revision;
+    if (is_unrelated || event->revision > last->revision) {
         json_t *state = lq_http_json_state(event);
-        lq_http_json_set(state, "reset",
-                         json_boolean(last->instance != 0 && event->instance != last->instance));
+        lq_http_json_set(state, "reset", json_boolean(last->instance != 0 && is_unrelated));
         *last = (struct lq_http_event_id){event->instance, event->revision};
         add_id(text, last);
         add_data(text, state);

@@ -57,6 +57,7 @@ MISTAKES = [Mistake(*row) for row in (
     # 20. Resume watches
     ("watches_once", "observers.resumes,how=reset", "the request O"),
     ("goes_back", "observers.stale", "was to be dropped"),
+    ("hides_rollback", "observers.rolled_back,first=lower", "not reset=1"),
     ("hides_reset", "observers.reset,server=cluster,revision=3", "not reset=1"),
     # 21. Notice a loss early
     ("ignores_events", "early_notice.first_event,limit=1", "the request K"),

@@ -164,15 +164,16 @@ class Watches(HttpCase):
             self.assertEqual([event["id"] for event in events], ["{instance}-{revision}".format(**event["data"]) for event in events])
             self.assertEqual(events[0]["retry"], "1000")
 
-    def test_a_resumed_watch_never_goes_backwards_and_signals_a_reset(self):
+    def test_a_resumed_watch_signals_a_reset_after_a_rollback_or_a_restart(self):
         c = self.http()
         state = c.get("holders", "k").body
         ahead = int(state["revision"]) + 50
         watcher = self.watching("k", Last_Event_ID=f"{state['instance']}-{ahead}")
-        for _ in range(50):
-            c.post("release", key="k", token=c.hold("k"))
         event = watcher.event()
-        self.assertEqual((int(event["data"]["revision"]) > ahead, event["data"]["reset"]), (True, False))
+        self.assertEqual((int(event["data"]["revision"]) < ahead, event["data"]["reset"]), (True, True))
+        c.hold("k")
+        self.assertFalse(watcher.event()["data"]["reset"])
+        self.assertFalse(self.watching("k", Last_Event_ID=event["id"]).event()["data"]["reset"])
         other = self.start()
         watcher = self.watching("k", other, Last_Event_ID=event["id"])
         self.assertTrue(watcher.event()["data"]["reset"])

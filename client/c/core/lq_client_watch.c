@@ -222,15 +222,20 @@ static bool record_state(struct lq_client_watch *watch, const struct lq_frame *e
     struct lq_key_state *last = watch->state, next;
     bool is_continued = last->holder.is_known && event->instance == last->instance;
 
-    if (is_continued && event->revision <= watch->revision &&
-        !LQ_PLANTED(LQ_PLANT_CLIENT_OLD_EVENT)) {
+    lq_key_state_read(&next, event);
+    if (is_continued && is_first && event->revision >= watch->revision &&
+        lq_key_state_is_same(last, &next)) {
+        watch->revision = event->revision;
         return false;
+    }
+    if (is_continued && event->revision <= watch->revision) {
+        if (is_first) {
+            is_continued = false; /* a first event is linearizable, so this is a rollback */
+        } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_OLD_EVENT)) {
+            return false;
+        }
     }
     watch->revision = event->revision;
-    lq_key_state_read(&next, event);
-    if (is_continued && is_first && lq_key_state_is_same(last, &next)) {
-        return false;
-    }
     next.is_reset = is_continued ? watch->is_unread && last->is_reset : last->holder.is_known;
     *last = next;
     return true;

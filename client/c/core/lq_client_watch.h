@@ -62,7 +62,7 @@ struct lq_client_watch {
     /* An observer's latest state, or NULL for a hint. `holder.is_known` is false before the first
      * event. */
     struct lq_key_state *state;
-    uint64_t revision;      /* the highest revision seen of `state->instance` */
+    uint64_t revision;      /* the highest revision seen since the last reset */
     uint64_t read_instance; /* the instance of the state that was last read */
     uint16_t key_len;
     uint8_t key[];

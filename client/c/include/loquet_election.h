@@ -85,9 +85,10 @@ bool loquet_cancel_wait(struct loquet_cancel *cancel, uint64_t timeout_ms);
 struct loquet_state {
     size_t size;       /* set to sizeof(struct loquet_state) before the call */
     uint64_t instance; /* the cluster instance, or one run of a standalone server */
-    uint64_t revision; /* increases within one instance */
+    uint64_t revision; /* increases, except at a reset */
     uint32_t holders;  /* 0 if there is no leader */
-    /* The previous state came from another instance, so their revisions cannot be compared. */
+    /* The previous state came from another instance, or the cluster was rolled back since, so their
+     * revisions cannot be compared. */
     bool is_reset;
     char address[256]; /* these three are as in struct loquet_holder */
     char name[256];

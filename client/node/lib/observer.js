@@ -28,7 +28,7 @@ class Observer {
   #stop = new AbortController();
   #started = false;
   /** @type {Request | undefined} the request that delivered the last event */ #request;
-  /** @type {WatchEvent | undefined} the event with the highest revision of the current instance */ #last;
+  /** @type {WatchEvent | undefined} the event with the highest revision since the last reset */ #last;
   /** @type {{event: WatchEvent, isFirst: boolean} | undefined} held back by an instance conflict */ #withheld;
   #isResolving = false;
   /** @type {ElectionState | undefined} */ #unread;
@@ -116,7 +116,7 @@ class Observer {
 
   /** @param {WatchEvent} event @param {Request} request */
   #onEvent(event, request) {
-    const isFirst = request !== this.#request;
+    const isFirst = request !== this.#request || this.#withheld?.isFirst === true;
     this.#request = request;
     this.#withheld = this.#pool.hasConflict() ? { event, isFirst } : undefined;
     if (!this.#withheld) this.#accept(event, isFirst);
@@ -137,11 +137,13 @@ class Observer {
   /** @param {WatchEvent} event @param {boolean} isFirst whether it is the first event since the watch was resumed */
   #accept(event, isFirst) {
     const last = this.#last;
-    const continues = last?.instance === event.instance;
-    if (this.#stop.signal.aborted || (continues && event.revision <= last.revision)) return;
+    const isSameInstance = last?.instance === event.instance;
+    const advances = isSameInstance && event.revision > last.revision;
+    if (this.#stop.signal.aborted || (isSameInstance && !advances && !isFirst)) return;
     this.#last = event;
-    if (continues && isFirst && isSameState(event, last)) return;
-    this.#unread = new ElectionState(event, { reset: (last !== undefined && !continues) || this.#unread?.reset === true });
+    if (isSameInstance && isFirst && event.revision >= last.revision && isSameState(event, last)) return;
+    // A first event is linearizable, so if it does not advance, the cluster was rolled back.
+    this.#unread = new ElectionState(event, { reset: (last !== undefined && !advances) || this.#unread?.reset === true });
     this.#serve();
   }
 }

@@ -155,10 +155,9 @@ async def certificate_expires(s):
     await report(s, call, second, 101, b"second")
 
 
-@case("After resuming, an event whose revision is not above the last one is dropped")
+@case("Within a watch, an event whose revision is not above the last one is dropped")
 async def stale(s):
     _, call, watch = await observing(s, 2)
-    watch = await resumed(s, watch)
     await not_reported(call, lambda: s.event(watch, 99, value=b"older"))
     await not_reported(call, lambda: s.event(watch, 100, value=b"old"))
     await report(s, call, watch, 101, b"second")
@@ -168,8 +167,9 @@ async def stale(s):
 async def unchanged(s):
     _, call, watch = await observing(s, 2)
     watch = await resumed(s, watch)
-    await not_reported(call, lambda: s.event(watch, 200, value=b"first"))
+    await not_reported(call, lambda: s.event(watch, 100, value=b"first"))
     watch = await resumed(s, watch)
+    await not_reported(call, lambda: s.event(watch, 200, value=b"first"))
     await not_reported(call, lambda: s.event(watch, 150, value=b"in between"))
     await report(s, call, watch, 201, b"second")
     watch = await resumed(s, watch)
@@ -193,6 +193,18 @@ async def reset(s, server, revision):
     watch = await s.next("O")
     await report(s, call, watch, revision, b"first", reset=1, instance=NEW)
     await report(s, call, watch, revision + 1, b"second", instance=NEW)
+
+
+ROLLBACKS = {"lower": (99, b"older"), "lower_but_alike": (3, b"first"), "equal_but_different": (100, b"other")}
+
+
+@case("A first event that contradicts the last one of its instance is a reset, and its revision counts", first=ROLLBACKS)
+async def rolled_back(s, first):
+    _, call, watch = await observing(s)
+    revision, value = ROLLBACKS[first]
+    watch = await resumed(s, watch)
+    await report(s, call, watch, revision, value, reset=1)
+    await report(s, call, watch, revision + 1, b"second")
 
 
 @case("While two instances respond, nothing is reported; the reset follows once the old one has gone", old=("closed", "silent"))

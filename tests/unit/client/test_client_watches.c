@@ -95,6 +95,17 @@ START_TEST(resuming_drops_old_and_unchanged_states)
 }
 END_TEST
 
+START_TEST(a_first_event_with_a_lower_revision_is_a_reset)
+{
+    observe();
+    resume(OLD, 1000);
+    send_event(live, started, 5, "a", 1000);
+    expect_state(observer, 5, true);
+    send_event(live, started, 6, "b", 1000);
+    expect_state(observer, 6, false);
+}
+END_TEST
+
 START_TEST(slow_reader_gets_the_latest_state_and_a_skipped_reset)
 {
     observe();
@@ -300,6 +311,7 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, resuming_drops_old_and_unchanged_states);
+    tcase_add_test(tcase, a_first_event_with_a_lower_revision_is_a_reset);
     tcase_add_test(tcase, slow_reader_gets_the_latest_state_and_a_skipped_reset);
     tcase_add_test(tcase, second_instance_is_withheld_until_the_first_is_gone);
     tcase_add_loop_test(tcase, refusal_follows_the_unread_state, 0, 4);

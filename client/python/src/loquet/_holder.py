@@ -83,8 +83,8 @@ class ElectionState:
     leader: Leader | None  #: None if the key is free
     holders: int
     instance: int  #: identifies the cluster, or one run of a standalone server
-    revision: int  #: increases within an instance
-    reset: bool = False  #: True if the instance has changed since the observer's previous state
+    revision: int  #: increases, except at a reset
+    reset: bool = False  #: True if the instance has changed or was rolled back since the observer's previous state
 
 
 def _split_name(text: str) -> tuple[str, str, str | None]:

@@ -88,25 +88,28 @@ class Client:
             await asyncio.sleep(0.1)
 
     async def watch(self, key, on_event):
-        """Calls `on_event` for each event, and resumes the watch until the task is canceled."""
+        """Calls `on_event` with each event and whether it is the first. Resumes the watch until the task is canceled."""
         while True:
             link, number = await self.pool.get(FOREVER), next(self.numbers)
             events = link.request(struct.pack(">cBQ", b"O", 0, number), number, key)
+            is_first = True
             try:
                 while (event := (await poll(lambda: events, FOREVER)).popleft()) and event.op == "O":
-                    on_event(event)
+                    on_event(event, is_first)
+                    is_first = False
             finally:
                 link.send(struct.pack(">cQ", b"U", number) + key + b"\n")
             if self.has("watches_once"):
                 raise CallFailed("unavailable")
 
     async def observe(self, key, report):
-        def on_event(event):
+        def on_event(event, is_first):
             nonlocal last
-            is_reset = last is not None and event.instance != last.instance
+            is_rollback = last is not None and is_first and event.instance == last.instance and event.revision < last.revision
+            is_reset = is_rollback or (last is not None and event.instance != last.instance)
             if not last or is_reset or event.revision > last.revision or self.has("goes_back"):
                 last = event
-                report(event, is_reset and not self.has("hides_reset"))
+                report(event, is_reset and not self.has("hides_rollback" if is_rollback else "hides_reset"))
 
         last = None
         await self.watch(key, on_event)

@@ -60,7 +60,7 @@ class Lock:
         report_loss(f"the process was blocked for {longest_tick:.1f} s" if was_blocked else "no renewal was confirmed")
 
     async def _watch(self):
-        def hint(event):
+        def hint(event, is_first):
             self.is_hinted = not self.has("ignores_events")
 
         await asyncio.sleep(1)

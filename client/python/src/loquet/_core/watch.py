@@ -108,7 +108,7 @@ class Observation(Watch):
     Readers take nothing out of it, so an interrupted reader loses no state. Any thread may read `latest`.
     """
 
-    # The last state to report, and the number of times that the instance had changed by then.
+    # The last state to report, and the number of resets by then.
     latest: tuple[ElectionState, int] | None = None
     _revision = 0  # may be above that of `latest`
     _withheld: tuple[wire.Response, bool] | None = None  # the last event that arrived while two instances were connected
@@ -140,6 +140,7 @@ class Observation(Watch):
 
     def _on_event(self, event: wire.Response, is_first: bool) -> None:
         pool = self._core.pool
+        is_first = is_first or bool(self._withheld and self._withheld[1])
         if pool.may_conflict and conflict(pool.connections):
             if not self._withheld:
                 self.scheduler.ready.append(self)
@@ -149,11 +150,13 @@ class Observation(Watch):
         state = parse_state(event)
         last, resets = self.latest or (None, 0)
         if last and last.instance == state.instance:
-            if state.revision <= self._revision:
-                return
-            if is_first and (state.holders, state.leader) == (last.holders, last.leader):
+            if is_first and state.revision >= self._revision and (state.holders, state.leader) == (last.holders, last.leader):
                 self._revision = state.revision
                 return
+            if state.revision <= self._revision:
+                if not is_first:
+                    return
+                resets += 1  # a first event is linearizable, so the cluster was rolled back
         elif last:
             resets += 1
         self.latest, self._revision = (state, resets), state.revision

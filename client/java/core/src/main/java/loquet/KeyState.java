@@ -9,7 +9,7 @@ import java.util.Optional;
  * @param leader the oldest holder, unless the key is free
  * @param instance the ID of the cluster instance, unsigned
  * @param revision the position in that instance's history at which this state was current, unsigned
- * @param reset whether the instance has changed since the previous state, so that earlier revisions and tokens are unrelated
+ * @param reset whether the instance has changed or was rolled back since the previous state, so that earlier revisions are unrelated
  */
 public record KeyState(int holders, Optional<Leader> leader, long instance, long revision, boolean reset) {
 }

@@ -30,12 +30,15 @@ public final class Observe extends Watch {
             call(new InstanceCheck(core, key, Limits.NEVER), this::resumeLater);
             return;
         }
-        boolean continues = last != null && last.instance() == event.field(1);
-        KeyState state = Query.parseState(event, last != null && !continues);
-        if (continues && Long.compareUnsigned(state.revision(), last.revision()) <= 0) {
+        boolean isSameInstance = last != null && last.instance() == event.field(1);
+        boolean advances = isSameInstance && Long.compareUnsigned(event.field(2), last.revision()) > 0;
+        if (isSameInstance && !advances && !isFirst) {
             return;
         }
-        boolean isRepeat = continues && isFirst && state.holders() == last.holders() && state.leader().equals(last.leader());
+        // A first event is linearizable, so if it does not advance, the cluster was rolled back.
+        KeyState state = Query.parseState(event, last != null && !advances);
+        boolean isRepeat = isSameInstance && isFirst && (advances || state.revision() == last.revision())
+                && state.holders() == last.holders() && state.leader().equals(last.leader());
         last = state;
         if (!isRepeat) {
             onState.accept(state);
