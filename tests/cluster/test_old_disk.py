@@ -6,15 +6,16 @@ import shutil
 
 from clustercase import ClusterCase
 from lqcluster import wait_until
+from lqwatch import WatchSteps
 
 import lqserver
 
 FAILED = 3  # exit status of a node that stopped itself for good
 
 
-class OldDisk(ClusterCase):
+class CopyCase(ClusterCase):
     def copy(self, node):
-        """Of a node that is down."""
+        """Of a node that is down or idle."""
         path = node.data_dir + "-copy"
         shutil.copytree(node.data_dir, path)
         return path
@@ -23,6 +24,8 @@ class OldDisk(ClusterCase):
         shutil.rmtree(node.data_dir)
         os.rename(path, node.data_dir)
 
+
+class OldDisk(CopyCase):
     def live_on(self, node, starts):
         for left in reversed(range(starts)):
             node.start().wait_ready()
@@ -124,3 +127,52 @@ class OldDisk(ClusterCase):
             node.kill()
             self.put_back(node, self.copy(node))
             node.start().wait_ready()
+
+
+class CopyOfTheCurrentRun(WatchSteps, CopyCase):
+    """Such a copy lacks no boot."""
+
+    options = ("--election-ms=1000",)  # only a leader that stays in office detects a follower's copy
+
+    def cycle(self, node, key):
+        """Returns the last of several tokens."""
+        c = self.to(node)
+        for _ in range(20):
+            token = self.grant(c, key)
+            self.assertReleased(c, key, token)
+        return token
+
+    def wait_until_stored(self):
+        index = self.cluster.wait_for_leader().status()["log"]["last_index"]
+        wait_until("all have the log", lambda: all(x.status()["log"]["durable_index"] >= index for x in self.cluster.running()))
+
+    def test_of_a_follower_is_stopped(self):
+        leader, node = self.cluster.wait_for_leader(), self.cluster.followers()[0]
+        self.wait_until_stored()
+        path = self.copy(node)
+        self.cycle(leader, self.key())
+        self.wait_until_stored()
+        node.kill()
+        self.put_back(node, path)
+        node.start()
+        self.assertEqual(node.wait(20), FAILED, node.story())
+        self.assertIn("the data directory of this node is an old copy", node.story())
+        self.assertIn("lacks log entries that it has acknowledged", leader.story())
+        self.assertEqual([peer["match_index"] for peer in leader.status()["peers"] if peer["node"] == node.id], [0])
+        self.cycle(leader, self.key())
+
+    def test_of_all_nodes_repeats_no_token(self):
+        nodes, key = list(self.cluster.nodes.values()), self.key()
+        self.wait_until_stored()
+        paths = [self.copy(node) for node in nodes]
+        forgotten = self.cycle(nodes[0], key)
+        seen = self.start_watch(self.at_level_3(self.to(nodes[0])), key)
+        for node in nodes:
+            node.kill()
+        for node, path in zip(nodes, paths):
+            self.put_back(node, path)
+        self.cluster.start()
+        self.assertGreater(self.grant(self.to(nodes[0]), key), forgotten)
+        first = self.start_watch(self.at_level_3(self.to(nodes[0])), key)
+        self.assertEqual(first.instance, seen.instance)
+        self.assertLess(first.revision, seen.revision, "observers recognize the rollback by this")

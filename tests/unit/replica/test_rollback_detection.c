@@ -307,6 +307,73 @@ START_TEST(an_outdated_node_links_with_a_whole_new_membership)
 }
 END_TEST
 
+/* ---- A copy from the node's current boot, under a leader that stays in office. */
+
+static uint64_t match_of(uint32_t leader, uint32_t id)
+{
+    struct lq_replica_peer peer;
+    ck_assert(lq_replica_peer(nodes.nodes[leader].replica, id, &peer));
+    return peer.match_index;
+}
+
+/* Forms a cluster of `n` that node 1 leads, and copies the disk of the running node 2. */
+static void form_and_copy(unsigned n, uint8_t level, struct copy *ret_copy)
+{
+    lq_nodes_init(&nodes, n);
+    nodes.options.level_max = level;
+    (void)lq_nodes_form(&nodes, n);
+    lq_nodes_lead(&nodes, 1);
+    lq_nodes_advance(&nodes, 200);
+    take_copy(2, ret_copy);
+}
+
+static void acquire_and_roll_back(struct copy *copy)
+{
+    lq_rig_send_text(lq_nodes_connect(&nodes, 1), "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 20);
+    stop(2);
+    roll_back(2, copy);
+    nodes.nodes[2].may_stop = true;
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 100);
+    /* The fixture does not close a link when a replica asks for it. */
+    lq_nodes_refuse(&nodes, 1, 2, true);
+    lq_nodes_refuse(&nodes, 1, 2, false);
+}
+
+START_TEST(a_follower_that_denies_its_acknowledgments_is_stopped)
+{
+    struct copy copy;
+    uint64_t term;
+    form_and_copy(3, (uint8_t)_i, &copy);
+    term = lq_nodes_status(&nodes, 1).term;
+    acquire_and_roll_back(&copy);
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
+    ck_assert_uint_eq(match_of(1, 2), 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
+    ck_assert(lq_nodes_status(&nodes, 1).is_serving);
+}
+END_TEST
+
+/* Of five nodes, only 1 and 2 store the entry. Once node 2 has lost it, node 3 makes no quorum. */
+START_TEST(a_lost_acknowledgment_commits_nothing)
+{
+    struct copy copy;
+    form_and_copy(5, LQ_LEVEL_MAX, &copy);
+    nodes.nodes[3].holds_disk = nodes.nodes[4].holds_disk = nodes.nodes[5].holds_disk = true;
+    acquire_and_roll_back(&copy);
+    lq_nodes_advance(&nodes, 20);
+    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
+    nodes.nodes[3].holds_disk = false;
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
+    nodes.nodes[4].holds_disk = nodes.nodes[5].holds_disk = false;
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert(lq_nodes_status(&nodes, 1).is_serving);
+}
+END_TEST
+
 static void form_at_1(void)
 {
     lq_nodes_init(&nodes, 3);
@@ -318,6 +385,7 @@ int main(void)
 {
     Suite *suite = suite_create("rollback_detection");
     TCase *tests = tcase_create("rollback_detection"), *old = tcase_create("level 1");
+    TCase *current = tcase_create("current boot");
     tcase_add_checked_fixture(tests, form, done);
     tcase_add_loop_test(tests, a_rolled_back_disk_does_not_count_toward_a_quorum, 0,
                         (int)(sizeof copies / sizeof *copies));
@@ -333,5 +401,10 @@ int main(void)
     tcase_add_test(old, a_node_may_be_downgraded);
     tcase_add_test(old, a_fallback_to_hello_version_1_is_accepted);
     suite_add_tcase(suite, old);
+    tcase_add_checked_fixture(current, NULL, done);
+    tcase_add_loop_test(current, a_follower_that_denies_its_acknowledgments_is_stopped, 1,
+                        LQ_LEVEL_MAX + 1);
+    tcase_add_test(current, a_lost_acknowledgment_commits_nothing);
+    suite_add_tcase(suite, current);
     return lq_test_run(suite);
 }

@@ -400,7 +400,7 @@ static void run_iteration(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
     struct lq_session *session;
     lq_replica_wake(node->replica, lq_nodes_local_ms(nodes, node->id));
-    lq_replica_set_wall_clock(node->replica, nodes->wall_us);
+    lq_replica_set_wall_clock(node->replica, nodes->wall_us + (uint64_t)node->wall_error_us);
     if (!node->holds_disk) {
         lq_nodes_run_disk(nodes, node);
     }

@@ -52,6 +52,7 @@ struct lq_nodes_node {
     /* The highest feature level that the node supports after its next start, or 0 to use
      * `nodes->options`. */
     uint8_t level_max;
+    int64_t wall_error_us; /* how far its wall clock is ahead of `nodes->wall_us` */
     bool is_paused;  /* runs no event loop iterations */
     bool holds_disk; /* the disk is stalled: queued I/O requests do not complete */
     bool is_full;    /* the disk has no space for another segment */
