@@ -16,7 +16,7 @@ struct lq_engine_peer {
     uint32_t node;
     bool is_full;
     bool is_discounted; /* see lq_engine_discount */
-    bool is_due;   /* an AppendEntries must be sent, even without entries */
+    bool is_due;        /* an AppendEntries must be sent, even without entries */
     uint64_t next; /* next log index to send; 0 while libraft probes for the peer's last match */
     uint64_t probe_end;   /* index of the last entry in the latest probe */
     uint64_t probed_ms;   /* when that probe was sent; 0: never */

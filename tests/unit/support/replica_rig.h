@@ -53,9 +53,9 @@ struct lq_nodes_node {
      * `nodes->options`. */
     uint8_t level_max;
     int64_t wall_error_us; /* how far its wall clock is ahead of `nodes->wall_us` */
-    bool is_paused;  /* runs no event loop iterations */
-    bool holds_disk; /* the disk is stalled: queued I/O requests do not complete */
-    bool is_full;    /* the disk has no space for another segment */
+    bool is_paused;        /* runs no event loop iterations */
+    bool holds_disk;       /* the disk is stalled: queued I/O requests do not complete */
+    bool is_full;          /* the disk has no space for another segment */
     bool may_stop;
     char stop_text[256]; /* why the node stopped; "" if it did not */
     uint64_t notes[LQ_NODES_NOTES];
