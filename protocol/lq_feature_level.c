@@ -41,7 +41,7 @@ static bool read_level_3(struct lq_reader *reader, struct lq_level_entry *entry)
     entry->time_ms = lq_read_u64(reader);
     entry->quarantine_ms = lq_read_u64(reader);
     return entry->instance != 0 && entry->max_lease_ms <= LQ_LEASE_MAX_MS &&
-           entry->time_ms <= UINT64_MAX / 2 && entry->quarantine_ms <= LQ_QUARANTINE_MAX_MS;
+           entry->time_ms <= LQ_LEVEL_TIME_MAX_MS && entry->quarantine_ms <= LQ_QUARANTINE_MAX_MS;
 }
 
 bool lq_level_decode(const uint8_t *bytes, size_t len, struct lq_level_entry *ret_entry)

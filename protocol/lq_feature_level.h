@@ -35,6 +35,9 @@
 /* From this level, each term advances the token counter to the wall clocks of a quorum. */
 #define LQ_TOKEN_FLOOR_LEVEL 4
 
+/* The highest valid `time_ms` of a level entry. */
+#define LQ_LEVEL_TIME_MAX_MS (UINT64_MAX / 2)
+
 struct lq_level_entry {
     uint8_t level;
     uint64_t token;

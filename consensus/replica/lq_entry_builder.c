@@ -403,14 +403,12 @@ static void fill(struct draft *draft, uint64_t time_ms)
 void lq_lead_propose(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    struct lq_stamp stamp = {.limits = replica->options.limits};
-    uint64_t last_ms = lq_replica_last_stamp(replica);
+    const struct lq_stamp stamp = {.time_ms = lq_replica_next_stamp(replica),
+                                   .limits = replica->options.limits};
     struct draft draft = {.replica = replica};
     if (lq_change_stops_proposals(replica)) {
         return;
     }
-    stamp.time_ms = lq_replica_cluster_ms(replica);
-    stamp.time_ms = stamp.time_ms > last_ms ? stamp.time_ms : last_ms;
     lead->entry.len = 0;
     lq_entry_begin(&lead->entry, &stamp,
                    LQ_PLANTED(LQ_PLANT_LEVEL_EARLY) ? 2 : lq_table_level(replica->table));

@@ -122,11 +122,13 @@ void lq_replica_set_wall_clock(struct lq_replica *replica, uint64_t wall_us)
 static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level, uint64_t token)
 {
     const struct lq_replica_options *options = &replica->options;
+    /* Cluster time comes from peers, and an entry with too high a time could not be decoded. */
+    uint64_t time_ms = lq_earlier(lq_replica_next_stamp(replica), LQ_LEVEL_TIME_MAX_MS);
     struct lq_level_entry entry = {.level = level,
                                    .token = token,
                                    .instance = options->cluster,
                                    .max_lease_ms = options->limits.lease_ms,
-                                   .time_ms = lq_replica_cluster_ms(replica)};
+                                   .time_ms = time_ms};
     if (lq_levels_is_cluster_unused(replica)) {
         entry.instance =
             options->instance != 0 ? options->instance : lq_replica_random(replica, 1, UINT64_MAX);

@@ -32,9 +32,8 @@ void lq_replica_put_held(struct lq_replica *replica, const struct lq_journal_rec
 /* Starts Raft from the current log. */
 void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t vote);
 
-/* Returns the timestamp of the last log entry that has one, or the lock table's cluster time if no
- * entry has one. */
-uint64_t lq_replica_last_stamp(const struct lq_replica *replica);
+/* Returns the timestamp for a new log entry: the cluster time, but no less than any in the log. */
+uint64_t lq_replica_next_stamp(const struct lq_replica *replica);
 
 /* Returns the cluster time (the replicated clock on which leases expire) as this node currently
  * sees it. */

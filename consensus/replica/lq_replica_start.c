@@ -86,7 +86,8 @@ static void on_term(void *context, uint64_t term, uint64_t vote)
     }
 }
 
-uint64_t lq_replica_last_stamp(const struct lq_replica *replica)
+/* Returns the timestamp of the last log entry that has one, or else the lock table's time. */
+static uint64_t last_stamp(const struct lq_replica *replica)
 {
     uint64_t index = lq_raftlog_last(&replica->log).index;
     struct lq_commands commands;
@@ -105,6 +106,11 @@ uint64_t lq_replica_last_stamp(const struct lq_replica *replica)
     return lq_table_counts(replica->table).time_ms;
 }
 
+uint64_t lq_replica_next_stamp(const struct lq_replica *replica)
+{
+    return lq_later(lq_replica_cluster_ms(replica), last_stamp(replica));
+}
+
 /* Updates a follower's estimate of cluster time from the timestamps of the entries that it
  * received. A leader skips this for two reasons. Its own entries tell it nothing new about the
  * time. Also, libraft appends the first entry of a term before the cluster clock knows about that
@@ -113,7 +119,7 @@ static void observe_stamps(struct lq_replica *replica)
 {
     if (lq_engine_role(replica->engine) == LQ_ENGINE_FOLLOWER) {
         lq_cluster_clock_observe(&replica->clock, lq_raftlog_last(&replica->log).term,
-                                 lq_replica_last_stamp(replica), replica->now_ms);
+                                 last_stamp(replica), replica->now_ms);
     }
 }
 
@@ -346,8 +352,8 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     /* Clients may ask for the feature level before the event loop first runs. */
     replica->backend.level = lq_table_level(replica->table);
     replica->backend.instance = lq_levels_instance(replica);
-    lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
-                          lq_replica_last_stamp(replica), now_ms);
+    lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term, last_stamp(replica),
+                          now_ms);
     create_engine(replica);
     lq_proposer_init(replica);
     lq_lead_init(replica);
