@@ -173,8 +173,6 @@ static void change_members(struct lq_node *node, uint64_t index)
     lq_node_dial_members(node);
 }
 
-/* Logs an election that starts without waiting for the election timeout. This is rate-limited,
- * because a node without a quorum keeps retrying. */
 static void log_disk_speed(const struct lq_node *node, enum lq_member_health disk, uint64_t ms)
 {
     if (disk == LQ_HEALTH_HUNG_DISK) {
@@ -189,6 +187,8 @@ static void log_disk_speed(const struct lq_node *node, enum lq_member_health dis
     }
 }
 
+/* Logs an election that starts without waiting for the election timeout. This is rate-limited,
+ * because a node without a quorum keeps retrying. */
 static void log_fast_election(struct lq_node *node, uint64_t leader)
 {
     const char *msg = leader != 0

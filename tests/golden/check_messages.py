@@ -29,6 +29,7 @@ KINDS = {
     "CHUNK": (14, ("term", "index", "index_term", "total", "check", "offset"), "b"),
     "CHUNK_RESULT": (15, ("term", "index", "check", "next"), "f"),
     "LAST_BOOT": (17, ("boot",), ""),
+    "REPORT": (18, ("wall_us", "expected_sync_ms", "usual_sync_ms"), "f"),
 }
 TIMES = ("time_ms", "ping_ms", "echo_ms")
 MESSAGE_MAX = 4 << 20

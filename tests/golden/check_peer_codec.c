@@ -39,6 +39,7 @@ static const char *const kinds[] = {
     [LQ_MESSAGE_CHUNK] = "CHUNK",
     [LQ_MESSAGE_CHUNK_RESULT] = "CHUNK_RESULT",
     [LQ_MESSAGE_LAST_BOOT] = "LAST_BOOT",
+    [LQ_MESSAGE_REPORT] = "REPORT",
 };
 
 static uint8_t kind_of(const json_t *json)
@@ -74,6 +75,9 @@ static void flags_of(const json_t *json, struct lq_message *message)
     message->is_disrupting = message->kind == LQ_MESSAGE_VOTE && is_second;
     message->is_granted = message->kind == LQ_MESSAGE_VOTE_RESULT && is_second;
     message->is_refused = message->kind == LQ_MESSAGE_CHUNK_RESULT && is_first;
+    message->is_full = message->kind == LQ_MESSAGE_REPORT && is_first;
+    message->is_hung = message->kind == LQ_MESSAGE_REPORT && is_second;
+    message->is_behind = message->kind == LQ_MESSAGE_REPORT && (flags & 4) != 0;
 }
 
 static void items_of(const json_t *json, struct expected *expected)
@@ -125,6 +129,9 @@ static void message_of(const json_t *json, struct expected *ret_expected)
         .rejected = number_of(json, "rejected"),
         .incarnation = number_of(json, "incarnation"),
         .boot = number_of(json, "boot"),
+        .wall_us = number_of(json, "wall_us"),
+        .expected_sync_ms = number_of(json, "expected_sync_ms"),
+        .usual_sync_ms = number_of(json, "usual_sync_ms"),
         .next_seq = number_of(json, "next_seq"),
         .through = number_of(json, "through"),
         .index = number_of(json, "index"),

@@ -84,6 +84,10 @@ static void fill(struct lq_node_view *view)
                                                .outbox_bytes = 19,
                                                .held_requests = 20,
                                                .log_bytes = 21,
+                                               .health = LQ_HEALTH_FULL_DISK,
+                                               .usual_sync_ms = 54,
+                                               .pending_sync_ms = 55,
+                                               .election_ms = 56,
                                                .queued_bytes = 22};
     view->is_ready = false;
     view->not_ready = "the disk is full";
@@ -96,9 +100,12 @@ static void fill(struct lq_node_view *view)
                                                     .received_bytes = 25,
                                                     .since_ms = 99990},
                                            .heard_ms = 26,
-                                           .match_index = 27};
-    view->peers[1] = (struct lq_node_peer){
-        .node = 9, .link = {.since_ms = 100001, .text = "refused \xff"}, .heard_ms = UINT64_MAX};
+                                           .match_index = 27,
+                                           .health = LQ_HEALTH_BEHIND};
+    view->peers[1] = (struct lq_node_peer){.node = 9,
+                                           .link = {.since_ms = 100001, .text = "refused \xff"},
+                                           .heard_ms = UINT64_MAX,
+                                           .health = LQ_HEALTH_UNREACHABLE};
     view->initial_members[0] = (struct lq_node_initial_member){.node = 1};
     view->initial_members[1] =
         (struct lq_node_initial_member){.node = 2, .missing = "Connection refused"};
@@ -148,6 +155,7 @@ START_TEST(status_reports_every_field)
         "{'version': '" LOQUET_VERSION "', 'node': 1, 'name': 'one', 'cluster_id': "
         "'ffffffffffffffff', 'uptime_ms': 1000, 'role': 'candidate', 'term': 10, 'leader': null, "
         "'ready': false, 'not_ready': 'the disk is full', 'stopping': false, 'serving': true, "
+        "'health': 'full_disk', 'election_ms': 56, "
         "'boot': 11, 'incarnation': '18446744073709551615', 'connections': 38, "
         "'security': null, 'pending_restart': [], 'instance_id': null, 'replaced_by': null, "
         "'drill': false, 'warnings': [], 'backup_ago_ms': null, "
@@ -168,13 +176,15 @@ START_TEST(status_reports_every_field)
         "'requests': {'all': 32, 'granted': 33, 'timeouts': 34, 'busy': 35, 'errors': 36, "
         "'taken_back': 37}, 'watches': {'active': 51, 'events': 52, 'refused': 53}, 'disk': "
         "{'full': true, 'free_bytes': 43, 'writes': 39, "
-        "'written_bytes': 40, 'last_write_us': 41, 'longest_write_us': 42}, 'peers': ["
+        "'written_bytes': 40, 'last_write_us': 41, 'longest_write_us': 42, "
+        "'sync_ms': 54, 'pending_ms': 55}, 'peers': ["
         "{'node': 2, 'up': true, 'changed_ago_ms': 10, 'reason': '', 'heard_ago_ms': 26, "
         "'match_index': 27, 'full': true, 'queued_bytes': 23, 'sent_bytes': 24, "
-        "'received_bytes': 25}, "
+        "'received_bytes': 25, 'health': 'behind'}, "
         "{'node': 9, 'up': false, 'changed_ago_ms': 0, 'reason': '(not UTF-8)', 'heard_ago_ms': "
         "null, 'match_index': 0, 'full': false, 'queued_bytes': 0, 'sent_bytes': 0, "
-        "'received_bytes': 0}], 'forming': [{'node': 1, 'met': true, 'reason': ''}, "
+        "'received_bytes': 0, 'health': 'unreachable'}], "
+        "'forming': [{'node': 1, 'met': true, 'reason': ''}, "
         "{'node': 2, 'met': false, 'reason': 'Connection refused'}], 'level': {'active': 45, "
         "'highest': 4, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
         "{'node': 3, 'reason': 'it has not connected since this node started'}]}}");
@@ -197,6 +207,51 @@ START_TEST(a_backup_is_recent_for_26_hours)
         ck_assert((strstr(client.bytes, "no_recent_backup") != NULL) == (hours == 27));
     }
     ck_assert_ptr_nonnull(strstr(client.bytes, "the latest backup is 27 hours old"));
+    rig_close(&rig);
+}
+END_TEST
+
+static const struct {
+    enum lq_member_health own, peer;
+    uint64_t sync_ms;
+    const char *code, *message; /* of the only warning, if any */
+} health_rows[] = {
+    {LQ_HEALTH_OK, LQ_HEALTH_OK, 199, NULL, NULL},
+    {LQ_HEALTH_OK, LQ_HEALTH_SLOW_DISK, 0, NULL, NULL},
+    {LQ_HEALTH_SLOW_DISK, LQ_HEALTH_OK, 200, "slow_disk", "node 1 is slow: a sync takes 200 ms"},
+    {LQ_HEALTH_HUNG_DISK, LQ_HEALTH_OK, 300, "hung_disk", "the disk of node 1 is hung"},
+    {LQ_HEALTH_OK, LQ_HEALTH_BEHIND, 0, "no_spare_voter", "node 3 is not keeping up"},
+    {LQ_HEALTH_OK, LQ_HEALTH_HUNG_DISK, 0, "no_spare_voter", "node 3 is not keeping up"},
+    {LQ_HEALTH_OK, LQ_HEALTH_FULL_DISK, 0, "no_spare_voter", "node 3 is not keeping up"},
+    {LQ_HEALTH_OK, LQ_HEALTH_UNREACHABLE, 0, "no_spare_voter", "node 3 is unreachable"},
+};
+
+/* Node 1 is one of three linked voters, and node 2 is healthy. */
+START_TEST(warnings_name_the_unhealthy_member)
+{
+    struct rig rig;
+    struct client client;
+    json_t *json, *warnings;
+    rig_open(&rig);
+    ck_assert(lq_members_set_role(&rig.members, 3, LQ_ROLE_VOTER));
+    rig.view.wall_ms = rig.view.backup_wall_ms = 1000;
+    rig.view.replica.health = health_rows[_i].own;
+    rig.view.replica.usual_sync_ms = health_rows[_i].sync_ms;
+    rig.view.is_ready = lq_health_is_good(health_rows[_i].own);
+    rig.view.peers[0] = (struct lq_node_peer){.node = 2, .link.is_up = true};
+    rig.view.peers[1] =
+        (struct lq_node_peer){.node = 3, .link.is_up = true, .health = health_rows[_i].peer};
+    rig.view.n_peers = 2;
+    ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
+    json = json_of(&client);
+    warnings = json_object_get(json, "warnings");
+    ck_assert_uint_eq(json_array_size(warnings), health_rows[_i].code != NULL);
+    if (health_rows[_i].code != NULL) {
+        ck_assert_str_eq(json_string_value(json_object_get(json_array_get(warnings, 0), "code")),
+                         health_rows[_i].code);
+        ck_assert_ptr_nonnull(strstr(client.bytes, health_rows[_i].message));
+    }
+    json_decref(json);
     rig_close(&rig);
 }
 END_TEST
@@ -346,6 +401,8 @@ static Suite *admin_suite(void)
     tcase_add_test(tcase, members_are_listed);
     tcase_add_test(tcase, status_reports_every_field);
     tcase_add_test(tcase, a_backup_is_recent_for_26_hours);
+    tcase_add_loop_test(tcase, warnings_name_the_unhealthy_member, 0,
+                        sizeof health_rows / sizeof *health_rows);
     tcase_add_test(tcase, roles_are_reported_by_name);
     tcase_add_loop_test(tcase, requests_are_routed, 0, sizeof route_rows / sizeof *route_rows);
     tcase_add_test(tcase, head_is_get_without_body);

@@ -1,0 +1,310 @@
+/* Tests clusters with slow, hung and full disks: member health, readiness, the guard on membership
+ * changes, leadership transfers and the election timeout. Node 1 is the first leader. */
+#include "lq_test.h"
+#include "replica_disk.h"
+#include "replica_rig.h"
+
+#include <stdio.h>
+
+#define N_NODES 3
+
+static struct lq_nodes nodes;
+static struct lq_rig_client *client;
+static uint64_t sync_ms[N_NODES + 1], waited_ms[N_NODES + 1];
+static unsigned n_keys;
+
+#define HUNG UINT64_MAX /* a sync time */
+
+static void setup(void)
+{
+    lq_nodes_init(&nodes, N_NODES);
+    (void)lq_nodes_form(&nodes, N_NODES);
+    lq_nodes_lead(&nodes, 1);
+    lq_nodes_advance(&nodes, 1000);
+    client = lq_nodes_connect(&nodes, 1);
+    for (uint32_t id = 1; id <= N_NODES; id++) {
+        sync_ms[id] = waited_ms[id] = 0;
+    }
+}
+
+static void teardown(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+/* Completes the node's queued disk operations once they have waited for its sync time. */
+static void run_disk(uint32_t id)
+{
+    struct lq_nodes_node *node = &nodes.nodes[id];
+    node->holds_disk = sync_ms[id] != 0;
+    waited_ms[id] = node->n_pending > 0 ? waited_ms[id] + 1 : 0;
+    if (node->holds_disk && waited_ms[id] >= sync_ms[id]) {
+        waited_ms[id] = 0;
+        lq_replica_wake(node->replica, lq_nodes_local_ms(&nodes, id));
+        lq_nodes_run_disk(&nodes, node);
+    }
+}
+
+static void advance(uint64_t ms)
+{
+    for (uint64_t i = 0; i < ms; i++) {
+        for (uint32_t id = 1; id <= N_NODES; id++) {
+            run_disk(id);
+        }
+        lq_nodes_advance(&nodes, 1);
+    }
+}
+
+/* Advances time while the client locks a new key every 100 ms. */
+static void work(uint64_t ms)
+{
+    for (uint64_t i = 0; i < ms; i += 100) {
+        char request[64];
+        n_keys++;
+        (void)snprintf(request, sizeof request, "A 0 600 %u key%u", n_keys, n_keys);
+        lq_rig_send_text(client, request);
+        advance(100);
+    }
+}
+
+static void set_sync_times(uint64_t first_ms, uint64_t second_ms, uint64_t third_ms)
+{
+    sync_ms[1] = first_ms;
+    sync_ms[2] = second_ms;
+    sync_ms[3] = third_ms;
+}
+
+static const char *health_seen(uint32_t by, uint32_t id)
+{
+    struct lq_replica_peer peer;
+    if (by == id) {
+        return lq_health_name(lq_nodes_status(&nodes, id).health);
+    }
+    ck_assert(lq_replica_peer(nodes.nodes[by].replica, id, &peer));
+    return lq_health_name(peer.health);
+}
+
+static void assert_all_see(uint32_t id, const char *health)
+{
+    for (uint32_t by = 1; by <= N_NODES; by++) {
+        ck_assert_str_eq(health_seen(by, id), health);
+    }
+}
+
+static const char *readiness(uint32_t id)
+{
+    const char *why = lq_replica_not_ready(nodes.nodes[id].replica);
+    return why == NULL ? "ready" : why;
+}
+
+static enum lq_change_result change(enum lq_change_kind kind, uint32_t id)
+{
+    return lq_replica_change(nodes.nodes[1].replica, kind, id, NULL);
+}
+
+/* ---- The guard on membership changes. */
+
+static void fill_disk(void)
+{
+    nodes.nodes[3].is_full = true;
+    for (int i = 0; i < 500 && !lq_nodes_status(&nodes, 3).is_full; i++) {
+        work(100);
+    }
+    work(200);
+}
+
+static void hang_disk(void)
+{
+    sync_ms[3] = HUNG;
+    work(5500);
+}
+
+static void stall_disk(void)
+{
+    sync_ms[3] = HUNG;
+    work(1200);
+}
+
+static void freeze(void)
+{
+    nodes.nodes[3].is_paused = true;
+    advance(500);
+}
+
+static const struct {
+    void (*inject)(void);
+    const char *health;
+} faults[] = {{fill_disk, "full_disk"},
+              {hang_disk, "hung_disk"},
+              {stall_disk, "behind"},
+              {freeze, "unreachable"}};
+
+#define N_FAULTS (sizeof faults / sizeof *faults)
+
+START_TEST(a_healthy_voter_stays_until_the_other_recovers)
+{
+    faults[_i].inject();
+    ck_assert_str_eq(health_seen(1, 3), faults[_i].health);
+    for (uint32_t id = 1; id <= 2; id++) {
+        ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, id), LQ_CHANGE_BUSY);
+        ck_assert_int_eq(change(LQ_CHANGE_REMOVE, id), LQ_CHANGE_BUSY);
+    }
+    sync_ms[3] = 0;
+    nodes.nodes[3].is_full = nodes.nodes[3].is_paused = false;
+    work(3000);
+    assert_all_see(3, "ok");
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_STARTED);
+}
+END_TEST
+
+START_TEST(the_unhealthy_voter_itself_can_be_demoted)
+{
+    faults[_i].inject();
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 3), LQ_CHANGE_STARTED);
+    advance(100);
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 3), LQ_CHANGE_DONE);
+}
+END_TEST
+
+/* ---- Readiness. */
+
+START_TEST(a_node_with_a_hung_disk_is_not_ready)
+{
+    hang_disk();
+    assert_all_see(3, "hung_disk");
+    ck_assert_str_eq(readiness(3), "its disk is hung");
+    ck_assert_str_eq(readiness(1), "ready");
+    ck_assert_str_eq(readiness(2), "ready");
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_DISK_SPEED], 1);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).election_ms, nodes.options.election_ms);
+    sync_ms[3] = 0;
+    work(1000);
+    ck_assert_str_eq(readiness(3), "ready");
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_DISK_SPEED], 2);
+}
+END_TEST
+
+static const uint64_t slow_ms[] = {300, 1000, 2000};
+
+START_TEST(equally_slow_nodes_stay_ready_and_keep_their_leader)
+{
+    uint64_t term = lq_nodes_status(&nodes, 1).term, ms = slow_ms[_i];
+    set_sync_times(ms, ms, ms);
+    for (uint64_t i = 0; i < 6 * ms; i += 100) {
+        work(100);
+        for (uint32_t id = 1; id <= N_NODES; id++) {
+            ck_assert_str_eq(readiness(id), "ready");
+        }
+    }
+    for (uint32_t id = 1; id <= N_NODES; id++) {
+        assert_all_see(id, "slow_disk");
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).term, term);
+        ck_assert_uint_eq(nodes.nodes[id].notes[LQ_NOTE_DISK_SPEED], 1);
+    }
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_STARTED);
+}
+END_TEST
+
+/* ---- Leadership. */
+
+static const struct {
+    uint64_t sync_ms[N_NODES];
+    uint32_t leader; /* 0: any node but the first leader */
+} handovers[] = {
+    {{1000, 0, 0}, 0},    {{HUNG, 0, 0}, 0},     {{HUNG, 300, 300}, 0}, {{300, 0, 0}, 1},
+    {{1000, 0, 1000}, 1}, {{1000, 700, 700}, 1}, {{1000, 0, HUNG}, 1},
+};
+
+START_TEST(a_leader_hands_over_only_to_a_faster_quorum)
+{
+    const uint64_t *ms = handovers[_i].sync_ms;
+    uint64_t term = lq_nodes_status(&nodes, 1).term;
+    set_sync_times(ms[0], ms[1], ms[2]);
+    work(8000);
+    if (handovers[_i].leader == 0) {
+        ck_assert_uint_gt(lq_nodes_leader(&nodes), 1);
+        term++;
+    } else {
+        ck_assert_uint_eq(lq_nodes_leader(&nodes), handovers[_i].leader);
+    }
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term);
+}
+END_TEST
+
+/* The cluster is idle, so the election is the first that the nodes learn of their slow disks. */
+START_TEST(slow_nodes_elect_a_leader)
+{
+    uint64_t ms = slow_ms[_i];
+    set_sync_times(0, ms, ms);
+    lq_nodes_kill(&nodes, 1);
+    for (int i = 0; i < 60 && lq_nodes_leader(&nodes) == 0; i++) {
+        advance(ms);
+    }
+    advance(6 * ms);
+    ck_assert_str_eq(readiness(2), "ready");
+    ck_assert_str_eq(readiness(3), "ready");
+}
+END_TEST
+
+/* ---- The election timeout. */
+
+START_TEST(the_election_timeout_follows_the_sync_time)
+{
+    set_sync_times(300, 300, 300);
+    work(2000);
+    ck_assert_uint_ge(lq_nodes_status(&nodes, 2).election_ms, 1200);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 2).election_ms, 1500);
+    set_sync_times(0, 0, 0);
+    work(1000);
+    for (uint32_t id = 1; id <= N_NODES; id++) {
+        assert_all_see(id, "ok");
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).election_ms, nodes.options.election_ms);
+    }
+}
+END_TEST
+
+static enum lq_nodes_fate drop_votes(uint32_t from, uint32_t to, const struct lq_message *message)
+{
+    (void)from;
+    (void)to;
+    return message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_pre_vote ? LQ_NODES_DROP
+                                                                            : LQ_NODES_PASS;
+}
+
+START_TEST(the_election_timeout_backs_off_while_elections_fail)
+{
+    uint64_t term = lq_nodes_status(&nodes, 2).term;
+    nodes.filter = drop_votes;
+    lq_nodes_kill(&nodes, 1);
+    advance(60000);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).election_ms, 10000);
+    ck_assert_uint_le(lq_nodes_status(&nodes, 2).term, term + 20);
+    nodes.filter = NULL;
+    advance(21000);
+    for (uint32_t id = 2; id <= N_NODES; id++) {
+        ck_assert_str_eq(readiness(id), "ready");
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).election_ms, nodes.options.election_ms);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("health");
+    TCase *tcase = tcase_create("health");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_loop_test(tcase, a_healthy_voter_stays_until_the_other_recovers, 0, N_FAULTS);
+    tcase_add_loop_test(tcase, the_unhealthy_voter_itself_can_be_demoted, 0, N_FAULTS);
+    tcase_add_test(tcase, a_node_with_a_hung_disk_is_not_ready);
+    tcase_add_loop_test(tcase, equally_slow_nodes_stay_ready_and_keep_their_leader, 0,
+                        sizeof slow_ms / sizeof *slow_ms);
+    tcase_add_loop_test(tcase, a_leader_hands_over_only_to_a_faster_quorum, 0,
+                        sizeof handovers / sizeof *handovers);
+    tcase_add_loop_test(tcase, slow_nodes_elect_a_leader, 0, sizeof slow_ms / sizeof *slow_ms);
+    tcase_add_test(tcase, the_election_timeout_follows_the_sync_time);
+    tcase_add_test(tcase, the_election_timeout_backs_off_while_elections_fail);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
