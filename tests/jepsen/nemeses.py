@@ -361,13 +361,15 @@ def duplicate(strike):
 # ---- Disks.
 
 
-def on_disk(strike, places, what, rule):
-    """rule(layer): makes it bad."""
+def on_disk(strike, places, what, rule, sync_ms=None):
+    """rule(layer) makes a disk slow by `sync_ms`, or else unusable. While a quorum's disks work, the cluster must make progress."""
     if not places or not strike.claim(places):
         return
-    fault = strike.hurt(what, places, slow=True)
+    if sync_ms is None and 2 * len(places) < len(strike.world.voters()):
+        sync_ms = 0
+    fault = strike.hurt(what, places, slow=True, sync_ms=sync_ms)
     rules = [rule(place.layer) for place in places]
-    yield strike.draw((0.3, 2), (2, 8))
+    yield strike.draw((0.3, 2), (2, 8), (8, 14))
     for rule in rules:
         rule.disarm()
     strike.wait_ready(places)
@@ -380,8 +382,8 @@ def whom_on_disk(strike):
 
 @nemesis("disk-slow", "disk")
 def disk_slow(strike):
-    ms = strike.random.choice((10, 50, 300))
-    return on_disk(strike, whom_on_disk(strike), "syncs +%d ms" % ms, lambda layer: layer.stall("sync", ms=ms))
+    ms = strike.random.choice((10, 50, 300, 600))
+    return on_disk(strike, whom_on_disk(strike), "syncs +%d ms" % ms, lambda layer: layer.stall("sync", ms=ms), ms)
 
 
 @nemesis("disk-stall", "disk")

@@ -24,14 +24,17 @@ class Faults:
         self.count = 0
         self.no_majority = None  # id of the fault that says so
 
-    def begin(self, what, excused, down=(), pairs=(), detail="", mild=False, slow=False, quiet=False, only_down=False):
+    def begin(self, what, excused, down=(), pairs=(), detail="", mild=False, slow=False, quiet=False, only_down=False,
+              sync_ms=None):
         """`excused`: places whose clients may suffer. `mild`: nothing is excused at all. `slow`: what goes by them takes
-        long. `quiet`: what they said may reach their clients late. `only_down`: the other places must go on working."""
+        long. `quiet`: what they said may reach their clients late. `only_down`: the other places must go on working.
+        `sync_ms`: a quorum goes on working, with syncs that take this much longer."""
         with self.lock:
             self.count += 1
             number = self.count
             nodes = [p.number for p in excused]
-            self._write("fault", number, what=what, nodes=nodes, detail=detail, mild=mild, slow=slow, quiet=quiet, down=only_down)
+            self._write("fault", number, what=what, nodes=nodes, detail=detail, mild=mild, slow=slow, quiet=quiet, down=only_down,
+                        sync_ms=sync_ms)
             self.active[number] = (what, {p.number for p in down}, {(a.number, b.number) for a, b in pairs},
                                    self.world.seconds())  # fmt: skip
             self._look()
@@ -44,7 +47,7 @@ class Faults:
             self._look()
 
     def _write(self, kind, number, **fields):
-        self.record(kind, id=number, **{name: value for name, value in fields.items() if value or name == "nodes"})
+        self.record(kind, id=number, **{name: value for name, value in fields.items() if value or name in ("nodes", "sync_ms")})
 
     def _look(self):
         """Without a majority of nodes that hear each other all clients may suffer."""

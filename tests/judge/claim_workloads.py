@@ -185,6 +185,15 @@ class Claimless(Worker):
     uses_claims = False
 
 
+class Loner(Worker):
+    """Takes a new key each time, so only the cluster can keep it waiting."""
+
+    pause_s = 0.05
+
+    def key(self):
+        return "%sfree-%d" % (self.driver.prefix, self.driver.owner())
+
+
 class SharedWorker(Worker):
     """Reads beside others, and often writes."""
 

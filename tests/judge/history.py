@@ -20,6 +20,7 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
               slow                                     true: what goes by these nodes takes long, whoever asked for it
               quiet                                    true: what these nodes said may reach their clients late
               down                                     true: these nodes do nothing at all, and the others are unharmed
+              sync_ms                                  a quorum keeps working, and each of its syncs takes this much longer
     healed    id                                       that fault has ended
     lead      node, term                               a node says that it leads in that term
     snapshot  node                                     a node says that it has installed a snapshot

@@ -12,14 +12,15 @@ smallest limit among them, and no lease is cut short), certain leases (no more c
 (the fenced store), N (not for a token that certainly holds), R and K (only for one that may), fifo, T (nobody was passed
 over, or refused while there was room), B, late, fresh (a grant that is told is news), W (it tells what was so), levels (what
 a cluster can do it does not unlearn), in time, connections, leaders, progress, key progress (a grant that nobody received
-does not block its key). For claims: superseded, silent, kept position. For watches: observed leader, first event, revisions,
-equal revisions, grant order, convergence.
+does not block its key), disk progress (slow disks pause grants only for some syncs). For claims: superseded, silent, kept
+position. For watches: observed leader, first event, revisions, equal revisions, grant order, convergence.
 """
 
 import argparse
 import sys
 
 import rules_claims
+import rules_disks
 import rules_holds
 import rules_look
 import rules_progress
@@ -51,6 +52,7 @@ def judge(events, limits=None):
     rules_shared.check_shared(case, positions)
     rules_claims.check_claims(case, positions)
     rules_progress.check_key_progress(case)
+    rules_disks.check_disk_progress(case)
     rules_look.check_looks(case)
     rules_look.check_levels(case)
     rules_watch.check_watches(case)

@@ -443,6 +443,15 @@ jepsen() {
     wait
 }
 
+# Runs the scenarios with slow, hung, full and rolled-back disks. They mostly wait, so all run at once.
+jepsen_disks() {
+    need "$out/release/tests/faults/liblqfaults.so"
+    environment
+    export PYTHONPATH=$root/tests/cluster LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-10}"
+    export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so LOQUET=$out/release/client/cli/loquet
+    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/jepsen/disks
+}
+
 # library_tests NAME...: runs these tests of the C library against real clusters.
 library_tests() {
     environment
