@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures every figure in docs/benchmarks.md, in under 30 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in docs/benchmarks.md, in about 30 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. If another system fails, its cells say so and the run continues.
@@ -29,8 +29,8 @@ from reports import number, rate
 # pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose
 # rows on the page stay unless they were measured again.
 ON_THE_PAGE = (
-    "machine", "throughput", "latency", "connections", "failover", "progress", "isolation", "release", "standalone", "tls", "http",
-    "waiters", "watchers", "notice", "capacity", "values",
+    "machine", "throughput", "latency", "connections", "failover", "progress", "disks", "isolation", "release", "standalone", "tls",
+    "http", "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
 SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_THE_PAGE, "background")}
 

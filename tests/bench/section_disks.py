@@ -1,0 +1,85 @@
+"""The longest pause between two grants when all disks turn slow, and when the leader then restarts."""
+
+import contextlib
+import functools
+import math
+import re
+import time
+
+import clusters
+import failover_probe
+from harness import Harness
+from reports import NAMES, cell, median, number, table
+from slow_disk import SlowDisk
+
+SYSTEMS = ("loquet", "etcd")
+SYNCS_MS = {10: "10 ms", 300: "300 ms", 2000: "2 s"}
+
+# Each phase lasts this many seconds plus this many syncs, and then until the next grant.
+PHASE_S, PHASE_SYNCS = 4, 10
+
+# The histogram in which each system times the syncs of its log.
+HISTOGRAMS = {"loquet": "loquet_journal_write_seconds", "etcd": "etcd_disk_wal_fsync_duration_seconds"}
+
+
+def sync_totals(cluster: clusters.Cluster) -> tuple[float, float]:
+    """Returns the seconds that all nodes have spent in syncs, and the number of syncs."""
+    addresses = cluster.admins if isinstance(cluster, clusters.Loquet) else cluster.clients
+    text = "".join((clusters.fetch("http://%s/metrics" % address) or b"").decode() for address in addresses)
+    seconds, count = (re.findall(r"(?m)^%s_%s (\S+)$" % (HISTOGRAMS[cluster.name], part), text) for part in ("sum", "count"))
+    if len(count) != len(addresses):
+        raise clusters.ClusterTrouble("a node of %s does not report its syncs" % cluster.name)
+    return sum(map(float, seconds)), sum(map(float, count))
+
+
+def verify_sync_ms(before: tuple[float, float], after: tuple[float, float], sync_ms: int) -> float:
+    """Returns the mean sync time between two readings. A sync that began before the disk turned slow may lower it."""
+    seen_ms = 1e3 * (after[0] - before[0]) / max(1, after[1] - before[1])
+    if not 0.85 * sync_ms <= seen_ms <= 1.15 * sync_ms + 10:
+        raise clusters.ClusterTrouble("its syncs took %.0f ms instead of %d ms" % (seen_ms, sync_ms))
+    return seen_ms
+
+
+def run(harness: Harness, system: str, sync_ms: int) -> dict:
+    sync_s = sync_ms / 1e3
+    phase_s = harness.seconds(PHASE_S + PHASE_SYNCS * sync_s)
+    with SlowDisk() as disk, contextlib.ExitStack() as stack:
+        cluster = disk.call(stack.enter_context, harness.fresh(system))
+        pause_s = functools.partial(failover_probe.longest_pause, system, cluster.clients, phase_s, max(0.01, sync_s / 20))
+        failover_probe.first_grant(system, cluster.clients)
+        disk.sync_s = sync_s
+        time.sleep(0.02)  # lets the last fast syncs finish
+        before = sync_totals(cluster)
+        slow_s = pause_s()
+        seen_ms = verify_sync_ms(before, sync_totals(cluster), sync_ms)
+        leader = cluster.wait_for("leader", lambda: cluster.leaders(getattr(cluster, "admins", cluster.clients)))[0]
+        cluster.kill(leader)
+        disk.call(cluster.restart, leader)
+        restart_s = pause_s()
+    if system == "loquet" and math.inf in (slow_s, restart_s):
+        raise clusters.ClusterTrouble("loquet granted no lock for %d s" % failover_probe.TIMEOUT_S)
+    return {"sync_ms": seen_ms, "slow_ms": slow_s * 1e3, "restart_ms": restart_s * 1e3}
+
+
+def measure(harness: Harness) -> dict:
+    plan = {
+        "%s/%d" % (system, sync_ms): {"": functools.partial(run, harness, system, sync_ms)}
+        for sync_ms in SYNCS_MS
+        for system in harness.selected(*SYSTEMS)
+    }
+    return harness.alternate(plan, 1)
+
+
+def time_ms(field: str, runs: list[dict]) -> str:
+    ms = median(runs, lambda report: report[field])
+    return "over " + number(failover_probe.TIMEOUT_S * 1e3) if ms == math.inf else number(ms)
+
+
+def render(data: dict) -> str:
+    def row(system: str, sync_ms: int) -> list[str]:
+        cells = (cell(data, "%s/%d" % (system, sync_ms), functools.partial(time_ms, field))
+                 for field in ("sync_ms", "slow_ms", "restart_ms"))
+        return ["%s, %s" % (SYNCS_MS[sync_ms], NAMES[system]), *cells]
+
+    head = ["Times in ms", "Sync, as the system saw it", "Pause as the disks turn slow", "Pause as the leader restarts"]
+    return table(head, [row(system, sync_ms) for sync_ms in SYNCS_MS for system in SYSTEMS])
