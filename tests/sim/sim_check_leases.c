@@ -110,6 +110,13 @@ static uint64_t latest_cluster_ms(const struct sim_checks *checks)
     return latest_ms;
 }
 
+/* The leader has one entry with EXPIRE commands in flight, so the next must wait for a commit. */
+void sim_checks_slow_commits(struct sim_checks *checks, uint64_t commit_us)
+{
+    checks->slow_cluster_ms =
+        lq_later(checks->slow_cluster_ms, latest_cluster_ms(checks) + commit_us / SIM_MS);
+}
+
 /* Returns whether the leader should have expired this holder's lease before creating an entry with
  * timestamp `stamp_ms`. The leader learns of a grant only by applying it, which may happen long
  * after the grant's timestamp. Time during which the leader was paused does not count: it must
@@ -129,7 +136,7 @@ static bool is_overdue(struct sim_checks *checks, const struct sim_model_holder 
         grant->due_paused_ms = checks->leader_paused_ms;
     }
     uint64_t paused_ms = checks->leader_paused_ms - grant->due_paused_ms;
-    return stamp_ms > grant->due_ms + paused_ms + OVERDUE_MS;
+    return stamp_ms > lq_later(grant->due_ms + paused_ms, checks->slow_cluster_ms) + OVERDUE_MS;
 }
 
 /* A new leader expires no lease until its first entry commits, which a slow disk may delay. */

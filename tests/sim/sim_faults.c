@@ -6,7 +6,9 @@
 
 #include <string.h>
 
-#define OUTRUN_US (800 * SIM_MS)
+#define OUTRUN_US    (800 * SIM_MS)
+#define SLOW_STEP_US (100 * SIM_MS)
+#define COMMIT_SYNCS 4 /* the creation of a segment that is in progress takes three */
 
 typedef void inject_fn(struct sim *sim);
 
@@ -306,6 +308,44 @@ static void inject_stall(struct sim *sim)
     }
 }
 
+/* Ends the slowness of all disks once its time is up. Until then, it counts as a fault on every node,
+ * because each waits for the quorum. Progress runs check what must still hold. */
+static void on_slow_step(struct sim *sim, void *argument)
+{
+    bool is_over = sim->is_calm || sim->now_us >= sim->faults.slow_until_us;
+    (void)argument;
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim->checks != NULL) {
+            sim_checks_node_fault(sim->checks, id, "slow disks");
+            sim_checks_slow_commits(sim->checks, COMMIT_SYNCS * sim->nodes[id].disk.sync_us);
+        }
+        if (is_over && sim->nodes[id].disk.sync_us != 0) {
+            sim_disk_slow(&sim->nodes[id].disk, 0);
+        }
+    }
+    if (is_over) {
+        sim->faults.slow_until_us = 0;
+    } else {
+        (void)sim_at(sim, sim->now_us + SLOW_STEP_US, on_slow_step, NULL);
+    }
+}
+
+static void inject_slow(struct sim *sim)
+{
+    unsigned percent = sim_percent(sim, 50) ? 100 : 50;
+    uint64_t sync_us = draw_duration_us(sim, 60, 2000);
+    if (sim->faults.slow_until_us != 0) {
+        return;
+    }
+    sim->faults.slow_until_us = sim->now_us + draw_duration_us(sim, 1000, 30000);
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim_percent(sim, percent)) {
+            sim_disk_slow(&sim->nodes[id].disk, sync_us);
+        }
+    }
+    on_slow_step(sim, NULL);
+}
+
 static void on_room(struct sim *sim, void *argument)
 {
     struct sim_node *node = argument;
@@ -463,6 +503,7 @@ static const struct {
     [SIM_FAULT_ROLLBACK] = {"copy", sim_rollback_inject, 8000},
     [SIM_FAULT_BOOTSTRAP] = {"founders", sim_lost_disks_inject, 8000},
     [SIM_FAULT_OUTRUN] = {"outrun", inject_outrun, 8000},
+    [SIM_FAULT_DISK_SLOW] = {"slow", inject_slow, 12000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)

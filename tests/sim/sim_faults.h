@@ -29,6 +29,7 @@ enum sim_fault {
     SIM_FAULT_ROLLBACK,       /* a disk is rolled back to an older copy */
     SIM_FAULT_BOOTSTRAP,      /* initial members start on empty disks while later members run */
     SIM_FAULT_OUTRUN, /* a follower misses so many entries in a second that it needs a snapshot */
+    SIM_FAULT_DISK_SLOW, /* syncs take up to 2 s on some or all disks */
     SIM_N_FAULTS,
 };
 
@@ -50,6 +51,7 @@ struct sim_goal {
 struct sim_faults {
     uint64_t gap_us[SIM_N_FAULTS]; /* mean time between faults of each kind; 0 if disabled */
     bool is_partitioned;
+    uint64_t slow_until_us; /* when the slow disks become fast again; 0 if none is slow */
     struct sim_goal goals[SIM_GOALS_MAX];
     unsigned n_goals;
     unsigned n_lost; /* number of nodes whose disk or state was lost or corrupted */

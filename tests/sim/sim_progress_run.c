@@ -21,14 +21,14 @@
 #define HUNG_US (30 * SIM_S)
 
 /* The share of the seeds that are progress runs, unless the options describe an ordinary run. */
-#define PERCENT 0
+#define PERCENT 10
 
 const char *sim_progress_scenario_of(const struct sim_options *options)
 {
     struct lq_rand rand = lq_rand_of(options->seed, UINT64_C(0x6469736B73));
     unsigned n = 0;
     if (options->scenario != NULL || options->profile != NULL || options->n_nodes != 0 ||
-        lq_rand_below(&rand, 100) + 1 > PERCENT) {
+        lq_rand_below(&rand, 100) >= PERCENT) {
         return options->scenario;
     }
     while (sim_progress_scenario_name(n) != NULL) {
