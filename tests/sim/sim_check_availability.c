@@ -121,11 +121,13 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = tolerated_outage_us(checks, request);
         tolerated_us = us < tolerated_us ? us : tolerated_us;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        /* The node may also close the session in these two cases:
+        /* The node may also close the session in these cases:
          * - The client reads too slowly.
          * - The requested lease may exceed the max_lease of a new leader. The node renews a delayed
-         *   grant before delivering it, and the new leader could reject that renewal. */
-        if (request->is_slow_reader || request->may_exceed_max_lease) {
+         *   grant before delivering it, and the new leader could reject that renewal.
+         * - The client's claim has ended the delayed grant, so that renewal fails. */
+        if (request->is_slow_reader || request->may_exceed_max_lease ||
+            sim_requests_was_withdrawn(checks, request)) {
             return;
         }
     }

@@ -18,6 +18,13 @@ struct sim_acquire *sim_requests_acquire(struct sim_checks *checks,
     return &checks->acquires[request->id - 1];
 }
 
+bool sim_requests_was_withdrawn(struct sim_checks *checks, const struct sim_request *request)
+{
+    const struct sim_acquire *acquire = sim_requests_acquire(checks, request);
+    return acquire->fact == SIM_FACT_GRANTED &&
+           sim_requests_grant(checks, acquire->token)->end == SIM_FACT_WITHDRAWN;
+}
+
 struct sim_request *sim_requests_of_owner(struct sim_checks *checks, uint64_t owner)
 {
     uint32_t at = sim_hash_table_get(&checks->by_owner, owner);

@@ -120,14 +120,6 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     }
 }
 
-/* Returns whether the acquire was granted, and its claim then ended that grant. */
-static bool was_withdrawn(struct sim_checks *checks, const struct sim_request *request)
-{
-    const struct sim_acquire *acquire = sim_requests_acquire(checks, request);
-    return acquire->fact == SIM_FACT_GRANTED &&
-           sim_requests_grant(checks, acquire->token)->end == SIM_FACT_WITHDRAWN;
-}
-
 /* Checks that a request did not take effect, as the server has claimed. The server claims this by
  * responding with FAILED, or by sending ERROR while the request is unanswered. This checks only the
  * log so far; sim_check_requests.c reports a violation if the request is committed later. */
@@ -135,7 +127,7 @@ static void check_not_done(struct sim_checks *checks, const struct sim_request *
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
     if (request->op == LQ_OP_ACQUIRE) {
-        if ((fact == SIM_FACT_GRANTED && !was_withdrawn(checks, request)) ||
+        if ((fact == SIM_FACT_GRANTED && !sim_requests_was_withdrawn(checks, request)) ||
             fact == SIM_FACT_QUEUED) {
             fail_response(checks, request, LQ_OP_FAILED, "the request took effect");
         }
@@ -184,7 +176,7 @@ static void check_claim_reason(struct sim_checks *checks, const struct sim_reque
     if (request->frame_op != LQ_OP_CLAIM) {
         fail_response(checks, request, LQ_OP_FAILED, "the request has no claim");
     } else if (reason == LQ_REASON_SUPERSEDED && fact != SIM_FACT_SUPERSEDED &&
-               !was_withdrawn(checks, request)) {
+               !sim_requests_was_withdrawn(checks, request)) {
         fail_response(checks, request, LQ_OP_FAILED, "the attempt was not superseded");
     } else if (reason == LQ_REASON_SILENT && !was_silent) {
         fail_response(checks, request, LQ_OP_FAILED, "the client was not silent for long enough");

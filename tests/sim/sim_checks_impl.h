@@ -285,6 +285,9 @@ void sim_requests_check_overdue(struct sim_checks *checks);
 /* Returns the record for `token`, creating it if necessary. */
 struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token);
 
+/* Returns whether the acquire was granted, and its claim then ended that grant. */
+bool sim_requests_was_withdrawn(struct sim_checks *checks, const struct sim_request *request);
+
 /* sim_requests_at returns the request with this id. sim_requests_acquire returns what the committed
  * log says about an acquire request. */
 struct sim_request *sim_requests_at(struct sim_checks *checks, uint64_t id);
