@@ -62,7 +62,7 @@ static void work(uint64_t ms)
         char request[64];
         n_keys++;
         (void)snprintf(request, sizeof request, "A 0 600 %u key%u", n_keys, n_keys);
-        lq_rig_send_text(client, request);
+        lq_rig_send_text(client, "%s", request);
         advance(100);
     }
 }
