@@ -172,7 +172,7 @@ static void time_out(struct lq_replica *replica, struct lq_request *request)
 static uint64_t first_timeout_ms(const struct lq_replica *replica, int timer)
 {
     const struct lq_list *list = &replica->proposer.timers[timer];
-    uint64_t extra_ms = replica->timeouts.commit_ms - replica->timeouts.contact_ms;
+    uint64_t extra_ms = lq_timeouts_extra_ms(replica);
     if (lq_list_is_empty(list)) {
         return LQ_NEVER;
     }

@@ -111,6 +111,9 @@ void lq_timeouts_iterate(struct lq_replica *replica);
 /* Returns the time that an election is given. */
 uint64_t lq_timeouts_election_ms(const struct lq_replica *replica);
 
+/* Returns how much longer than usual a submitted request may take because of slow disks. */
+uint64_t lq_timeouts_extra_ms(const struct lq_replica *replica);
+
 /* A command, or a follower's log, counts as stalled after this many commit timeouts. */
 #define LQ_STALLED_TIMEOUTS UINT64_C(4)
 

@@ -75,11 +75,12 @@ struct lq_report {
 struct lq_timeouts {
     uint64_t contact_ms; /* for a response that needs no disk */
     uint64_t commit_ms;  /* for a step that needs the disks of a quorum */
-    /* The sync times of the fastest quorum; 0 without a working quorum. The expected time is at
-     * least this node's own. */
-    uint64_t expected_sync_ms, usual_sync_ms;
-    uint64_t led_term;     /* the latest term in which this node has known a leader */
-    uint64_t settled_term; /* the latest term that is known to have committed an entry */
+    /* The sync times of the fastest quorum, and this node's expected one; 0 without a working
+     * quorum. */
+    uint64_t expected_sync_ms, usual_sync_ms, own_sync_ms;
+    uint64_t extra_until_ms; /* see lq_timeouts_extra_ms */
+    uint64_t led_term;       /* the latest term in which this node has known a leader */
+    uint64_t settled_term;   /* the latest term that is known to have committed an entry */
 };
 
 struct lq_peer {

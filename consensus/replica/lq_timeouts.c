@@ -4,7 +4,7 @@
  *
  *   contact    covers a response that needs no disk: a heartbeat, a ping or a pre-vote
  *   commit     covers a step that needs the disks of a quorum
- *   election   is the commit timeout, doubled for each further election that fails
+ *   election   also covers this node's own disk, and doubles with each further election that fails
  *
  * A follower therefore detects a silent leader just as quickly on slow disks, but gives the election
  * that follows enough time. */
@@ -76,9 +76,7 @@ static void measure_quorum(struct lq_replica *replica)
     }
     timeouts->expected_sync_ms = expected.n > last ? expected.ms[last] : 0;
     timeouts->usual_sync_ms = usual.n > last ? usual.ms[last] : 0;
-    if (expected.n > last && can_write(&own)) {
-        timeouts->expected_sync_ms = lq_later(timeouts->expected_sync_ms, own.expected_sync_ms);
-    }
+    timeouts->own_sync_ms = expected.n > last && can_write(&own) ? own.expected_sync_ms : 0;
 }
 
 /* Limits `ms` to the allowed range. Rounds it up to a multiple of the configured timeout, because
@@ -96,7 +94,16 @@ uint64_t lq_timeouts_election_ms(const struct lq_replica *replica)
 {
     uint64_t normal_term = replica->timeouts.settled_term + NORMAL_ELECTIONS;
     uint64_t doublings = replica->term > normal_term ? replica->term - normal_term : 0;
-    return bounded(replica, replica->timeouts.commit_ms << lq_earlier(doublings, DOUBLINGS_MAX));
+    uint64_t own_ms = bounded(replica, SYNCS_PER_TIMEOUT * replica->timeouts.own_sync_ms);
+    return bounded(replica, lq_later(replica->timeouts.commit_ms, own_ms)
+                                << lq_earlier(doublings, DOUBLINGS_MAX));
+}
+
+/* The extra time runs down instead of ending at once. When slow disks turn out to be hung, the node
+ * can thus reject its unsubmitted requests before an overdue one closes their connection. */
+uint64_t lq_timeouts_extra_ms(const struct lq_replica *replica)
+{
+    return lq_later(replica->timeouts.extra_until_ms, replica->now_ms) - replica->now_ms;
 }
 
 void lq_timeouts_start(struct lq_replica *replica, uint64_t term)
@@ -128,6 +135,8 @@ void lq_timeouts_iterate(struct lq_replica *replica)
     measure_quorum(replica);
     timeouts->commit_ms = bounded(replica, RTTS_PER_TIMEOUT * rtt_ms +
                                                SYNCS_PER_TIMEOUT * timeouts->expected_sync_ms);
+    timeouts->extra_until_ms = lq_later(
+        timeouts->extra_until_ms, replica->now_ms + timeouts->commit_ms - timeouts->contact_ms);
     lq_engine_set_election_timeout(
         replica->engine, (uint32_t)(waits_for_disks(replica) ? lq_timeouts_election_ms(replica)
                                                              : timeouts->contact_ms));

@@ -113,6 +113,10 @@ static uint64_t latest_cluster_ms(const struct sim_checks *checks)
 /* The leader has one entry with EXPIRE commands in flight, so the next must wait for a commit. */
 void sim_checks_slow_commits(struct sim_checks *checks, uint64_t commit_us)
 {
+    if (commit_us > 0) {
+        checks->slow_commit_us = commit_us;
+        checks->slow_until_us = sim_now(checks->sim);
+    }
     checks->slow_cluster_ms =
         lq_later(checks->slow_cluster_ms, latest_cluster_ms(checks) + commit_us / SIM_MS);
 }

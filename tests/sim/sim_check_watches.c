@@ -170,6 +170,9 @@ void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, 
         return;
     }
     watch->awaited_us += us;
+    if (sim_now(checks->sim) < checks->slow_until_us + watch->awaited_us) {
+        election_us = lq_later(election_us, checks->slow_commit_us); /* timeouts follow the disks */
+    }
     if (watch->awaited_us > limit_us + STALE_ELECTIONS * election_us + TRANSIT_US &&
         !sim_log_is_corrupted(checks, watch->node)) {
         sim_fail(checks->sim,

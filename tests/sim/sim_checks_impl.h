@@ -212,8 +212,9 @@ struct sim_checks {
     struct sim_batch batch;
     /* The cluster time at which an entry last contained the maximum number of EXPIRE commands. */
     uint64_t batch_cluster_ms;
-    uint64_t leader_paused_ms; /* total time that nodes spent paused while leading */
-    uint64_t slow_cluster_ms;  /* the cluster time until which slow disks may delay a commit */
+    uint64_t leader_paused_ms;              /* total time that nodes spent paused while leading */
+    uint64_t slow_commit_us, slow_until_us; /* of the latest period of slow disks */
+    uint64_t slow_cluster_ms; /* the cluster time until which slow disks may delay a commit */
 
     /* ---- sim_check_nodes.c */
     struct sim_hash_table leaders; /* maps each term to its leader */

@@ -95,11 +95,11 @@ static void change_role(uint32_t node, enum sim_goal_kind kind)
     }
 }
 
-/* A paused leader still lists three voters after its successor has demoted one. Losing a disk now
- * would leave the cluster without a quorum forever. */
+/* A paused leader still lists three voters after its successor has demoted it. Losing a voter's disk
+ * now would leave the cluster without a quorum forever. */
 START_TEST(no_disk_is_lost_while_the_leader_is_stale)
 {
-    uint32_t deposed, successor;
+    uint32_t deposed, successor, third;
 
     sim_operator_start(sim);
     do { /* a disk may be lost only once the log is long enough */
@@ -112,11 +112,14 @@ START_TEST(no_disk_is_lost_while_the_leader_is_stale)
     while ((successor = sim_leader(sim)) == deposed) {
         run_briefly();
     }
-    change_role(1 + 2 + 3 - deposed - successor, SIM_GOAL_STANDBY); /* the remaining node */
+    third = 1 + 2 + 3 - deposed - successor;
+    change_role(deposed, SIM_GOAL_STANDBY);
+    sim_network_block(sim, successor, third, true);
+    sim_network_block(sim, third, successor, true);
     while (sim_leader(sim) != deposed) { /* the successor steps down for lack of a quorum */
         run_briefly();
     }
-    ck_assert(!sim_operator_can_lose(sim, deposed));
+    ck_assert(!sim_operator_can_lose(sim, third));
 }
 END_TEST
 

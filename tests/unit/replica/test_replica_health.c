@@ -4,8 +4,6 @@
 #include "replica_disk.h"
 #include "replica_rig.h"
 
-#include <stdio.h>
-
 #define N_NODES 3
 
 static struct lq_nodes nodes;
@@ -59,10 +57,8 @@ static void advance(uint64_t ms)
 static void work(uint64_t ms)
 {
     for (uint64_t i = 0; i < ms; i += 100) {
-        char request[64];
         n_keys++;
-        (void)snprintf(request, sizeof request, "A 0 600 %u key%u", n_keys, n_keys);
-        lq_rig_send_text(client, "%s", request);
+        lq_rig_send_text(client, "A 0 255 %u key%u", n_keys, n_keys);
         advance(100);
     }
 }

@@ -2,6 +2,7 @@
  * a millisecond. */
 #include "lq_leader_impl.h"
 #include "lq_limits.h"
+#include "lq_sync_times.h"
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -95,7 +96,8 @@ START_TEST(a_flood_does_not_pile_up_during_an_election)
 }
 END_TEST
 
-/* The loop index selects the outage: the other nodes die, or their disks stall. */
+/* The loop index selects the outage: the other nodes die, or their disks hang. At first, a hung disk
+ * looks like a slow one. */
 START_TEST(an_outage_rejects_the_requests_behind_a_full_window)
 {
     struct lq_rig_client *client;
@@ -111,7 +113,7 @@ START_TEST(an_outage_rejects_the_requests_behind_a_full_window)
     for (unsigned i = 0; i < FLOOD_DEPTH; i++) {
         lq_rig_send_text(client, "A 0 5 %u k", i);
     }
-    lq_nodes_advance(&nodes, 4000);
+    lq_nodes_advance(&nodes, _i == 0 ? 4000 : LQ_SYNC_HUNG_MIN_MS + 3000);
     ck_assert_uint_ge(lq_rig_recv_count(client, LQ_OP_FAILED), FLOOD_DEPTH - 4 * LQ_WINDOW_MIN);
 }
 END_TEST

@@ -1,4 +1,5 @@
 /* Tests when a node reports that it is ready, and the reason it gives when it is not. */
+#include "lq_sync_times.h"
 #include "lq_test.h"
 #include "replica_rig.h"
 #include "session_frame_notation.h"
@@ -114,9 +115,9 @@ START_TEST(not_ready_when_commits_stall)
     nodes.nodes[follower].holds_disk = nodes.nodes[third].holds_disk = true;
     is_ready(leader);
     lq_rig_send_text(client, "A 0 60 1 key");
-    lq_nodes_advance(&nodes, 200);
-    is_ready(leader); /* still ready: so far, the commit could just be slow */
-    lq_nodes_advance(&nodes, UINT64_C(4) * nodes.options.election_ms);
+    lq_nodes_advance(&nodes, LQ_SYNC_HUNG_MIN_MS - 200);
+    is_ready(leader); /* still ready: so far, the disks could just be slow */
+    lq_nodes_advance(&nodes, 300);
     is_not_ready(leader, "not being committed");
     nodes.nodes[follower].holds_disk = nodes.nodes[third].holds_disk = false;
     lq_nodes_advance(&nodes, 2000);
