@@ -32,8 +32,10 @@ const char *lq_health_name(enum lq_member_health health)
 
 bool lq_health_is_responsive(const struct lq_replica *replica, const struct lq_peer *peer)
 {
+    /* The contact timeout follows the nearest quorum, and this peer may be farther away. */
     return peer != NULL && peer->is_linked && peer->echoed_ms != 0 &&
-           replica->now_ms < peer->echoed_ms + replica->timeouts.contact_ms + LQ_PING_MS;
+           replica->now_ms < peer->echoed_ms + replica->timeouts.contact_ms +
+                                 lq_later(LQ_PING_MS, lq_rtt_usual_ms(&peer->rtt));
 }
 
 static enum lq_member_health reported_health(const struct lq_report *report)

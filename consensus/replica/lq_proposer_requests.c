@@ -215,8 +215,7 @@ static bool is_recent_enough(struct lq_replica *replica, const struct lq_outcome
 
 static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    uint64_t fresh_ms = lq_later(FRESH_MS, commit_time_ms(replica->timeouts.expected_sync_ms));
-    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, fresh_ms));
+    return is_recent_enough(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
 }
 
 /* Returns whether a renewal's outcome is recent enough to report. The renewed lease must still be

@@ -125,7 +125,8 @@ void lq_timeouts_iterate(struct lq_replica *replica)
     struct lq_timeouts *timeouts = &replica->timeouts;
     /* A sample of the round-trip time includes up to one ping interval of waiting. */
     uint64_t rtt_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica), LQ_PING_MS) - LQ_PING_MS;
-    if (replica->leader != 0) {
+    /* libraft keeps naming the old leader when a vote request starts a new term. */
+    if (replica->leader != 0 && lq_raftlog_last(&replica->log).term == replica->term) {
         timeouts->led_term = replica->term;
     }
     if (lq_raftlog_term_of(&replica->log, lq_engine_commit(replica->engine)) == replica->term) {

@@ -57,8 +57,9 @@ static void set_direct(struct lq_disk_spare *spare, bool is_direct)
     spare->is_direct = fcntl(spare->fd, F_SETFL, is_direct ? O_DIRECT : 0) == 0 && is_direct;
 }
 
-/* Writes one chunk of zeros, and completes the file after the last chunk. */
-static int grow(struct lq_disk *disk)
+/* Writes one chunk of zeros, and completes the file after the last chunk. If the journal awaits the
+ * file, it is synced only once, because a sync per chunk would take a minute on a slow disk. */
+static int grow(struct lq_disk *disk, bool is_awaited)
 {
     struct lq_disk_spare *spare = &disk->spare;
     uint64_t left = spare->len - spare->done;
@@ -72,7 +73,7 @@ static int grow(struct lq_disk *disk)
         set_direct(spare, false);
         error = lq_file_write(spare->fd, disk->zeros, len, spare->done);
     }
-    if (error == 0 && !spare->is_direct) { /* dirty pages must not pile up */
+    if (error == 0 && !spare->is_direct && !is_awaited) { /* dirty pages must not pile up */
         error = lq_file_sync_data(spare->fd);
     }
     spare->done += len;
@@ -80,10 +81,10 @@ static int grow(struct lq_disk *disk)
 }
 
 /* Creates a spare file of `len` bytes, or writes its next chunk if it already exists. */
-static int step(struct lq_disk *disk, uint64_t len)
+static int step(struct lq_disk *disk, uint64_t len, bool is_awaited)
 {
     const struct lq_disk_spare *spare = &disk->spare;
-    return spare->fd >= 0 && spare->len == len ? grow(disk) : begin(disk, len);
+    return spare->fd >= 0 && spare->len == len ? grow(disk, is_awaited) : begin(disk, len);
 }
 
 static bool is_spare_ready(const struct lq_disk *disk, uint64_t len)
@@ -112,7 +113,7 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk)
     if (len == 0 || disk->has_failed || is_spare_ready(disk, len)) {
         return UINT64_MAX;
     }
-    error = step(disk, len);
+    error = step(disk, len, false);
     if (handle_error(disk, error)) {
         disk->wanted_spare_bytes = 0;
     }
@@ -128,7 +129,7 @@ static void allocate(struct lq_disk *disk, struct lq_disk_op *op)
         if (disk->is_stopping) {
             return;
         }
-        error = step(disk, op->effect.len);
+        error = step(disk, op->effect.len, true);
     }
     if (error == 0) {
         disk->spare.is_ready = false;

@@ -117,9 +117,9 @@ static void describe_vote(const struct lq_message *message, char *ret_text, size
 bool sim_network_describe(const uint8_t *body, size_t len, char *ret_text, size_t cap)
 {
     static const char *const names[] = {
-        "?",       "vote",   "vote result", "append",       "appended", "timeout",
-        "open",    "close",  "submit",      "resend",       "outcomes", "ping",
-        "removed", "digest", "chunk",       "chunk result", "outcomes", "last boot"};
+        "?",     "vote",         "vote result", "append",    "appended", "timeout", "open",
+        "close", "submit",       "resend",      "outcomes",  "ping",     "removed", "digest",
+        "chunk", "chunk result", "outcomes",    "last boot", "report"};
     struct lq_message message;
     if (!lq_message_decode(body, len, &message) || message.kind == LQ_MESSAGE_PING ||
         message.kind == LQ_MESSAGE_DIGEST) {

@@ -109,11 +109,14 @@ static enum lq_exit report_incomplete(const struct init *init, const char *admin
                        init->plan.cluster_id, admin, why);
 }
 
+/* A node syncs two files and their directory before it responds, which is slow on a slow disk. */
+#define ASSIGN_MS 20000
+
 /* Sends the cluster ID to one node. `is_untouched` means that no node has the ID yet. */
 static enum lq_exit assign_one(const struct init *init, size_t at, bool is_untouched)
 {
     char body[96];
-    struct lq_fetch_call call = {.body = body};
+    struct lq_fetch_call call = {.body = body, .timeout_ms = ASSIGN_MS};
     enum lq_exit code = LQ_EXIT_OK;
     (void)snprintf(body, sizeof body, "{\"cluster_id\": \"%s\", \"quarantine_ms\": %" PRIu64 "}",
                    init->plan.cluster_id, init->plan.quarantine_ms);

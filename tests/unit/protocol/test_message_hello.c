@@ -193,7 +193,7 @@ START_TEST(version_1_keeps_only_its_own_fields)
     struct lq_rand rand = lq_rand_of(seed, 7);
     struct lq_hello hello = draw(&rand, 2), first = lq_hello_to_v1(&hello);
     hello.level = 1;
-    hello.is_probe = false;
+    hello.is_probe = hello.is_leaderless = false;
     hello.before = hello.since = hello.near = 0;
     check_same(&first, &hello);
 }
