@@ -10,6 +10,9 @@
 /* A node is unhealthy once it has lagged for 4 election timeouts, and not ready after 6 more. */
 #define STALE_ELECTIONS 12
 
+/* The cap on the timeouts, which a stall of a few seconds reaches. */
+#define STALLED_ELECTION_US (10 * SIM_S)
+
 /* Further time for an event to arrive, and for the first event of a watch. */
 #define TRANSIT_US (2 * SIM_S)
 #define FIRST_US   (6 * SIM_S)
@@ -160,9 +163,28 @@ uint64_t sim_checks_watch_target(const struct sim_checks *checks, const struct s
                     checks->nodes[watch->node].installed_index);
 }
 
-void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, uint64_t us)
+void sim_checks_disk_stalled(struct sim_checks *checks, uint64_t stall_us)
+{
+    checks->stalled_until_us = lq_later(checks->stalled_until_us, sim_now(checks->sim) + stall_us);
+}
+
+/* Returns the longest election timeout that the nodes may have used in the last `us`. A stalled disk
+ * counts as slow, because nodes cannot tell the difference at first. */
+static uint64_t longest_election_us(const struct sim_checks *checks, uint64_t us)
 {
     uint64_t election_us = sim_replica_options(checks->sim)->election_ms * SIM_MS;
+    if (sim_now(checks->sim) < checks->stalled_until_us + us) {
+        election_us = lq_later(election_us, STALLED_ELECTION_US);
+    }
+    if (sim_now(checks->sim) < checks->slow_until_us + us) {
+        election_us = lq_later(election_us, checks->slow_commit_us);
+    }
+    return election_us;
+}
+
+void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, uint64_t us)
+{
+    uint64_t election_us;
     uint64_t limit_us = watch->revision == 0 ? FIRST_US : 0;
     if (watch->revision >= watch->awaited) {
         watch->awaited = sim_checks_watch_target(checks, watch);
@@ -170,9 +192,7 @@ void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, 
         return;
     }
     watch->awaited_us += us;
-    if (sim_now(checks->sim) < checks->slow_until_us + watch->awaited_us) {
-        election_us = lq_later(election_us, checks->slow_commit_us); /* timeouts follow the disks */
-    }
+    election_us = longest_election_us(checks, watch->awaited_us);
     if (watch->awaited_us > limit_us + STALE_ELECTIONS * election_us + TRANSIT_US &&
         !sim_log_is_corrupted(checks, watch->node)) {
         sim_fail(checks->sim,

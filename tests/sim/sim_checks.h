@@ -51,6 +51,9 @@ void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char 
 /* Records that some disks are slow, so that a commit that begins now may take `commit_us`. */
 void sim_checks_slow_commits(struct sim_checks *checks, uint64_t commit_us);
 
+/* Records that a disk stalls for `stall_us` from now. */
+void sim_checks_disk_stalled(struct sim_checks *checks, uint64_t stall_us);
+
 /* Records that the node resumes after its process was paused for `paused_us`. */
 void sim_checks_node_resumed(struct sim_checks *checks, uint32_t node, uint64_t paused_us);
 

@@ -214,6 +214,7 @@ struct sim_checks {
     uint64_t batch_cluster_ms;
     uint64_t leader_paused_ms;              /* total time that nodes spent paused while leading */
     uint64_t slow_commit_us, slow_until_us; /* of the latest period of slow disks */
+    uint64_t stalled_until_us;              /* the end of the latest disk stall */
     uint64_t slow_cluster_ms; /* the cluster time until which slow disks may delay a commit */
 
     /* ---- sim_check_nodes.c */

@@ -304,6 +304,9 @@ static void inject_stall(struct sim *sim)
         uint64_t until_us = sim->now_us + draw_duration_us(sim, 100, 8000);
         report_fault(sim, node, "disk stalled");
         sim_disk_stall(&node->disk, until_us);
+        if (sim->checks != NULL) {
+            sim_checks_disk_stalled(sim->checks, until_us - sim->now_us);
+        }
         (void)sim_at(sim, until_us, on_stall_over, node);
     }
 }

@@ -50,6 +50,24 @@ START_TEST(the_usual_rtt_rises_only_after_several_separate_delays)
 }
 END_TEST
 
+START_TEST(a_distant_voter_is_healthy)
+{
+    lq_nodes_init(&nodes, 3);
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, 1);
+    for (uint32_t id = 1; id <= 2; id++) {
+        nodes.links[id][3].delay_ms = nodes.links[3][id].delay_ms = 300;
+    }
+    lq_nodes_advance(&nodes, 10000);
+    for (int i = 0; i < 50; i++) {
+        struct lq_replica_peer peer;
+        lq_nodes_advance(&nodes, 17);
+        ck_assert(lq_replica_peer(nodes.nodes[1].replica, 3, &peer));
+        ck_assert_int_eq(peer.health, LQ_HEALTH_OK);
+    }
+}
+END_TEST
+
 /* ---- Pacing for slow voters. */
 
 /* Forms a cluster of `n` nodes with node 1 as the leader, and drops its messages to node 3. */
@@ -206,6 +224,7 @@ int main(void)
     tcase_add_test(tcase, a_leader_does_not_wait_for_a_stalled_or_distant_voter);
     tcase_add_test(tcase, a_leader_of_five_nodes_does_not_wait_for_one_slow_voter);
     tcase_add_test(tcase, a_frozen_voter_does_not_slow_the_others);
+    tcase_add_test(tcase, a_distant_voter_is_healthy);
     tcase_add_test(tcase, short_leases_work_with_high_latency);
     tcase_add_loop_test(tcase, a_late_grant_is_confirmed_despite_inflated_rtt_estimates, 0, 2);
     suite_add_tcase(suite, tcase);
