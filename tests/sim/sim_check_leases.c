@@ -121,6 +121,13 @@ void sim_checks_slow_commits(struct sim_checks *checks, uint64_t commit_us)
         lq_later(checks->slow_cluster_ms, latest_cluster_ms(checks) + commit_us / SIM_MS);
 }
 
+void sim_checks_disk_stalled(struct sim_checks *checks, uint64_t stall_us)
+{
+    checks->stalled_until_us = lq_later(checks->stalled_until_us, sim_now(checks->sim) + stall_us);
+    checks->slow_cluster_ms =
+        lq_later(checks->slow_cluster_ms, latest_cluster_ms(checks) + stall_us / SIM_MS);
+}
+
 /* Returns whether the leader should have expired this holder's lease before creating an entry with
  * timestamp `stamp_ms`. The leader learns of a grant only by applying it, which may happen long
  * after the grant's timestamp. Time during which the leader was paused does not count: it must

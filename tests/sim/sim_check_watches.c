@@ -163,11 +163,6 @@ uint64_t sim_checks_watch_target(const struct sim_checks *checks, const struct s
                     checks->nodes[watch->node].installed_index);
 }
 
-void sim_checks_disk_stalled(struct sim_checks *checks, uint64_t stall_us)
-{
-    checks->stalled_until_us = lq_later(checks->stalled_until_us, sim_now(checks->sim) + stall_us);
-}
-
 /* Returns the longest election timeout that the nodes may have used in the last `us`. A stalled disk
  * counts as slow, because nodes cannot tell the difference at first. */
 static uint64_t longest_election_us(const struct sim_checks *checks, uint64_t us)
