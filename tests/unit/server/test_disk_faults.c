@@ -325,8 +325,8 @@ END_TEST
 
 START_TEST(enospc_on_allocate_is_recoverable)
 {
-    static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs, &fail_syncs};
-    break_disk(which[_i], 1 + _i / 3, _i == 1 ? EDQUOT : ENOSPC);
+    static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs};
+    break_disk(which[_i], 1, _i == 1 ? EDQUOT : ENOSPC);
     allocate();
     expect_result(LQ_DISK_NO_SPACE);
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));
@@ -334,6 +334,15 @@ START_TEST(enospc_on_allocate_is_recoverable)
     expect_result(LQ_DISK_NO_SPACE);
     fail_with = 0;
     write_term(1);
+}
+END_TEST
+
+/* A second sync would fail. On a slow disk, one per chunk would stall the journal. */
+START_TEST(an_awaited_segment_is_synced_once)
+{
+    break_disk(&fail_syncs, 2, ENOSPC);
+    allocate();
+    expect_result(LQ_DISK_ALLOCATED);
 }
 END_TEST
 
@@ -546,7 +555,8 @@ static Suite *faults_suite(void)
     tcase_add_loop_test(tcase, a_new_segment_waits_for_space, 0, 3);
     tcase_add_test(tcase, a_removal_waits_for_space);
     tcase_add_test(tcase, a_directory_sync_is_never_retried);
-    tcase_add_loop_test(tcase, enospc_on_allocate_is_recoverable, 0, 4);
+    tcase_add_loop_test(tcase, enospc_on_allocate_is_recoverable, 0, 3);
+    tcase_add_test(tcase, an_awaited_segment_is_synced_once);
     tcase_add_loop_test(tcase, other_allocate_errors_are_fatal, 0, 4);
     tcase_add_loop_test(tcase, preallocation_tolerates_enospc, 0, 2);
     tcase_add_loop_test(tcase, snapshot_enospc_is_reported_once, 0, 2);
