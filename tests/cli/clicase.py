@@ -111,8 +111,10 @@ class CliCase(unittest.TestCase):
         self.folder = tempfile.mkdtemp(prefix="loquet-cli-")
         self.addCleanup(subprocess.run, ["rm", "-rf", self.folder], check=True)
         self.addCleanup(self.end_holders)
+        self.addCleanup(self.end_keepers)
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("LOQUET")}
         self.environment["LOQUET_CONFIG"] = "/dev/null"  # whatever this machine has
+        self.environment["LQ_TEST_FOLDER"] = self.folder
         self.server = None
         if not self.serverless:
             self.server = Single(*self.options)
@@ -137,6 +139,18 @@ class CliCase(unittest.TestCase):
                     if self.folder.encode() in file.read():
                         os.kill(pid, KILL)
             except (FileNotFoundError, ProcessLookupError):
+                pass
+
+    def end_keepers(self):
+        """Ends this test's orphaned keepers, which would keep retrying a release at its stopped server."""
+        mark = b"LQ_TEST_FOLDER=" + self.folder.encode()
+        for pid in pids():
+            try:
+                if name_of(pid) == "lq-keeper":
+                    with open("/proc/%d/environ" % pid, "rb") as file:
+                        if mark in file.read().split(b"\0"):
+                            os.kill(pid, KILL)
+            except (FileNotFoundError, ProcessLookupError, PermissionError):
                 pass
 
     @staticmethod
