@@ -253,7 +253,12 @@ bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_membe
 
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_link_verdict reason)
 {
-    if (reason == LQ_LINK_NOT_MEMBER) { /* removal is permanent: node ids are never reused */
+    if (reason == LQ_LINK_NOT_MEMBER || reason == LQ_LINK_LOST_DISK) {
+        lq_creation_forbid(replica, node);
+    }
+    /* Removal is permanent, because node ids are never reused. An empty node keeps running, so that
+     * `loquet member replace` can give it a new id. */
+    if (reason == LQ_LINK_NOT_MEMBER && replica->creation.state != LQ_CREATION_FORBIDDEN) {
         lq_replica_stop(replica,
                         "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
@@ -261,8 +266,6 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
         /* The peer reports that this node's disk was rolled back, so this node must stop. Other
          * peers may be unaware of the rollback and would still count this node's votes. */
         lq_rollback_stop_reported(replica, node);
-    } else if (reason == LQ_LINK_LOST_DISK) {
-        lq_creation_forbid(replica, node);
     }
 }
 

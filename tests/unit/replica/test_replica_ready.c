@@ -56,6 +56,15 @@ START_TEST(not_ready_until_all_initial_members_connect)
 }
 END_TEST
 
+START_TEST(an_empty_node_whose_id_was_removed_waits_for_a_new_one)
+{
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 10);
+    lq_replica_link_refused(nodes.nodes[1].replica, 2, LQ_LINK_NOT_MEMBER);
+    is_not_ready(1, "replace this node");
+}
+END_TEST
+
 START_TEST(not_ready_until_added)
 {
     (void)lq_nodes_form(&nodes, 3);
@@ -224,6 +233,7 @@ static Suite *suite_of_ready(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, all_nodes_of_a_healthy_cluster_are_ready);
     tcase_add_test(tcase, not_ready_until_all_initial_members_connect);
+    tcase_add_test(tcase, an_empty_node_whose_id_was_removed_waits_for_a_new_one);
     tcase_add_test(tcase, not_ready_until_added);
     tcase_add_test(tcase, not_ready_when_partitioned);
     tcase_add_test(tcase, not_ready_when_links_are_silent);
