@@ -20,7 +20,7 @@ from suite_paths import BUILD, C_BUILD, HERE, ROOT
 TIMEOUT = 15  # seconds to wait for any expected event
 REQUEST_TIMEOUT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
 ACQUIRING = ("acquire", "try", "acquire_all", "campaign", "adopt", "lead")  # the verbs that can report a lock
-TIMES = ("wait", "lease", "time", "step")  # These fields are in seconds here, but in milliseconds in the line protocol.
+TIMES = ("wait", "lease", "time", "step", "max_hold")  # These fields are in seconds here, but in milliseconds in the line protocol.
 
 
 class Failure(Exception):
@@ -96,7 +96,7 @@ def drivers(names):
 
 
 class Notice(NamedTuple):
-    """A line that a driver wrote at time `at` about a call in progress. `word` is "event", "elected" or "deposed"."""
+    """A line that a driver wrote at time `at` about a call or a client. `word` is "event", "elected", "deposed" or "warning"."""
     word: str
     fields: dict
     at: float
@@ -169,13 +169,14 @@ class Program:
     """A running driver process, used with `async with`.
 
     `losses` maps each lock to the times at which it was reported lost, and `loss_texts` to the last message.
+    `warnings` maps each client to the notices of what it has logged.
     """
 
     def __init__(self, driver, environment=None):
         self.environment = {**driver.environment, **(environment or {})}
         self.driver, self.calls, self.numbers = driver, {}, itertools.count(1)
         self.losses, self.loss_texts = collections.defaultdict(list), {}
-        self.protocol_errors = []
+        self.warnings, self.protocol_errors = collections.defaultdict(list), []
 
     async def __aenter__(self):
         self.errors = tempfile.TemporaryFile()
@@ -232,6 +233,8 @@ class Program:
                 if (number, word) == ("*", "lost"):
                     self.losses[fields["lock"]].append(now())
                     self.loss_texts[fields["lock"]] = fields.get("text", "")
+                elif (number, word) == ("*", "warning"):
+                    self.warnings[fields["client"]].append(Notice(word, fields, now()))
                 elif number == "*" and word in ("event", "elected", "deposed"):
                     self.calls[fields.pop("call")].notify(word, fields)
                 else:
@@ -279,8 +282,8 @@ class Client:
         numbers = {"wait": 0, "lease": 30, "limit": 1, "keep": 0, **numbers}
         return self.call("acquire_all", client=self.name, lock=self.program.name(), keys=keys, **numbers)
 
-    def campaign(self, key="job", value=b"me", lease=30):
-        return self.call("campaign", client=self.name, lock=self.program.name(), key=key, value=value, lease=lease)
+    def campaign(self, key="job", value=b"me", lease=30, **numbers):
+        return self.call("campaign", client=self.name, lock=self.program.name(), key=key, value=value, lease=lease, **numbers)
 
     def lead(self, key="job", value=b"me", lease=30):
         return self.call("lead", client=self.name, key=key, value=value, lease=lease)
@@ -314,6 +317,9 @@ class Client:
 
     def losses(self, lock):
         return self.program.losses[lock.asked["lock"]]
+
+    def warnings(self):
+        return self.program.warnings[self.name]
 
     async def claimed_until(self, lock):
         """Returns a time until which the client claims to hold the lock, or 0 if it does not claim the lock."""

@@ -99,6 +99,33 @@ MISTAKES = [Mistake(*row) for row in (
     ("stays_when_not_ready", "claims_pings.leaves,how=not_ready", "the request A"),
     ("leaves_for_nowhere", "claims_pings.stays,how=not_ready,other=down", "closed the connection of its wait"),
     ("ignores_round_trip", "claims_pings.slow_link", "A was sent 2 times"),
+    # 28. Finish a release
+    ("releases_for_5_s", "releases.server_down,kind=lock", "the release after the outage"),
+    ("releases_for_5_s", "releases.late_grant", "the release after the outage"),
+    ("releases_for_one_lease", "releases.server_down,kind=short", "the release after the outage"),
+    ("releases_in_turn", "releases.server_down,kind=set", "the release after the outage"),
+    ("floods_releases", "releases.no_leader,how=F4", "without a pause"),
+    ("nothing_is_final", "releases.ended,answer=F1", "the idle client sent"),
+    ("releases_anywhere", "releases.other_instance", "went to another instance"),
+    ("close_drops_release", "releases.close_awaits", "the request R"),
+    ("close_releases_all", "releases.close_finishes", "close released a held lock"),
+    ("close_awaits_outage", "releases.close_is_bounded", "close ended after"),
+    # 29. Hold many locks
+    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 1088 locks"),
+    ("watches_first_locks", "many_locks.watches_are_capped", "take the free watches"),
+    ("makes_no_room", "many_locks.room_for_observers,locks=12", "observe gave busy"),
+    ("one_server", "many_locks.server_ends,how=crash", "check gave lost"),
+    # 30. Limit the hold time
+    ("holds_forever", "max_hold.ends,kind=lock", "the loss is reported"),
+    ("releases_at_max_hold", "max_hold.ends,kind=lock", "released the lock itself"),
+    ("renews_after_max_hold", "max_hold.ends,kind=leader", "renewed after its maximum"),
+    ("holds_from_the_send", "max_hold.from_the_grant", "the loss was reported after"),
+    ("keeps_hold_timer", "max_hold.not_reached", "a loss was reported after the release"),
+    # 31. Say why there is no server
+    ("never_warns", "never_connected.says_why,call=wait", "the warning"),
+    ("hides_causes", "never_connected.says_why,call=wait", "is missing"),
+    ("warns_twice", "never_connected.says_why,call=observe", "warned 2 times"),
+    ("always_warns", "never_connected.only_without_server", "has a ready server warned"),
     # Leases, responses and real servers
     ("counts_from_answer", "leases.from_the_send,kind=A,lease=8", "too long"),
     ("perfect_clock", "leases.from_the_send,kind=K,lease=200", "too long"),

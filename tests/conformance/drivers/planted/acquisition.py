@@ -23,7 +23,7 @@ class Acquisition:
         self.key, self.wait, self.lease, self.limit, self.value = key, wait, lease, limit, value
         self.deadline = now() + (wait or (2 if self.has("impatient") else 8 if self.has("too_patient") else 5))
         self.claim = b"the same 16 byte" if self.has("one_claim") else uuid.uuid4().bytes if self.has("uuid_claim") else os.urandom(16)
-        self.attempt, self.sent = 0, None
+        self.attempt, self.sent, self.instance = 0, None, 0
         self.unknown_on = None  # the link of an unknown attempt
 
     async def run(self):
@@ -46,6 +46,7 @@ class Acquisition:
             link = await self._link()
             response = await self._attempt(link)
             if response and response.op == "A":
+                self.instance = link.instance
                 return response.token
             self._judge(link, response)
             await asyncio.sleep(0.1)

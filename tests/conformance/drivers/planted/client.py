@@ -13,13 +13,15 @@ from links import Pool, poll
 from locks import Lock
 
 FOREVER = float("inf")
+MAX_WATCHES = 13
 
 
 class Client:
     def __init__(self, addresses, mistake):
         self.has = lambda name: name == mistake
         self.pool, self.numbers = Pool(addresses, self.has), itertools.count(1)
-        self.locks, self.tasks, self.abandons = [], [], []
+        self.locks, self.tasks, self.abandons, self.releases = [], [], [], []
+        self.hints, self.hints_max = [], FOREVER if self.has("watches_every_lock") else 1024  # the tasks that watch locks
 
     def start(self, coroutine):
         self.tasks.append(asyncio.create_task(coroutine))
@@ -30,9 +32,34 @@ class Client:
             task.cancel()
         if self.abandons and not self.has("close_drops_abandon"):
             await asyncio.wait(self.abandons, timeout=2)
-        for task in self.abandons:
+        if self.has("close_releases_all"):
+            await asyncio.gather(*(lock.release() for lock in self.locks if lock.ends))
+        if self.releases and not self.has("close_drops_release"):
+            await asyncio.wait(self.releases, timeout=8 if self.has("close_awaits_outage") else 2)
+        for task in self.abandons + self.releases:
             task.cancel()
         self.pool.close()
+
+    async def warn_without_server(self, log):
+        await poll(lambda: self.pool.causes, FOREVER)
+        await asyncio.sleep(3)
+        causes = ["%s:%d: %s" % (*address, "failed" if self.has("hides_causes") else why) for address, why in self.pool.causes.items()]
+        if not self.has("never_warns") and (not self.pool.has_connected or self.has("always_warns")):
+            for _ in range(2 if self.has("warns_twice") else 1):
+                log("; ".join(causes))
+
+    async def release(self, key, token, lease, instance):
+        """Sends a release until it has a definite response. Returns its opcode, or None."""
+        began = now()
+        deadline = began + (5 if self.has("releases_for_5_s") else lease if self.has("releases_for_one_lease") else lease + 300)
+        while now() < deadline and (link := await self.pool.get(deadline)):
+            if link.instance != instance and now() > began + 5 and not self.has("releases_anywhere"):
+                break
+            response = await self.exchange(link, struct.pack(">cQ", b"R", token), token, key)
+            if response and (response.op in "RN" or response.op == "F" and response.code in FINAL and not self.has("nothing_is_final")):
+                return response.op
+            await asyncio.sleep(0 if self.has("floods_releases") else 0.1)
+        return None
 
     async def exchange(self, link, header, number, key):
         """Returns the response to a request that does not wait, or None."""
@@ -60,13 +87,14 @@ class Client:
         first = 60 if lease > 255 and not self.has("long_at_once") else lease
         acquisition = Acquisition(self, key, wait, first, limit, value)
         try:
-            lock = Lock(self, key, await acquisition.run())
+            lock = Lock(self, key, await acquisition.run(), acquisition.instance)
         except CallFailed as failure:
             is_own = any(each.key == key and each.ends > now() for each in self.locks) and not self.has("hides_own_lock")
             if failure.args[0] == "held" and is_own:
                 raise CallFailed("held", "the key is held by this client; locks are not reentrant") from None
             raise
         lock.count(acquisition.sent, first)
+        lock.held_from = acquisition.sent if self.has("holds_from_the_send") else now()
         if first != lease:
             await lock.renew(lease)
         if now() >= acquisition.deadline and not self.has("takes_late_grant"):
@@ -84,10 +112,17 @@ class Client:
                 if failure.args[0] in FINAL.values() or self.has("campaigns_once"):
                     raise
                 if failure.args[0] == "unknown" and self.has("unknown_is_a_win"):
-                    return Lock(self, key, 7)
+                    return Lock(self, key, 7, 0)
             await asyncio.sleep(0.1)
 
-    async def watch(self, key, on_event):
+    def _make_room(self):
+        """Ends half of the watches of locks. Returns whether there were any."""
+        hints, self.hints_max = list(self.hints), len(self.hints) // 2
+        for task in hints[self.hints_max:]:
+            task.cancel()
+        return bool(hints)
+
+    async def watch(self, key, on_event, is_hint=False):
         """Calls `on_event` with each event and whether it is the first. Resumes the watch until the task is canceled."""
         while True:
             link, number = await self.pool.get(FOREVER), next(self.numbers)
@@ -99,6 +134,12 @@ class Client:
                     is_first = False
             finally:
                 link.send(struct.pack(">cQ", b"U", number) + key + b"\n")
+            if event and event.op == "F" and event.code == MAX_WATCHES:
+                if is_hint:
+                    return
+                if self.has("makes_no_room") or not self._make_room():
+                    raise CallFailed("busy")
+                await asyncio.sleep(0.1)
             if self.has("watches_once"):
                 raise CallFailed("unavailable")
 

@@ -34,8 +34,9 @@ def take_response(buffer):
 
 
 class Link(asyncio.Protocol):
-    def __init__(self, address, is_for_waits, has):
-        self.address, self.is_for_waits, self.has = address, is_for_waits, has
+    def __init__(self, address, is_for_waits, pool):
+        self.address, self.is_for_waits, self.pool, self.has = address, is_for_waits, pool, pool.has
+        pool.causes.setdefault(address, "no response")
         self.buffer, self.transport, self.expected = bytearray(), None, {}
         self.level, self.instance, self.ready = 1, 0, None  # `ready` stays None with a 0.1.0 server
         self.opened = self.received = self.sent = now()
@@ -47,6 +48,7 @@ class Link(asyncio.Protocol):
             await asyncio.get_running_loop().create_connection(lambda: self, *self.address)
             self.send(PROBES)
         except OSError:
+            self.pool.causes[self.address] = "connection refused"
             self.close()
 
     def connection_made(self, transport):
@@ -68,6 +70,8 @@ class Link(asyncio.Protocol):
         if response.op == "I":
             self.send(b"Iplanted\n" if self.ready is None else b"")
             self.level, self.ready = response.level, response.ready
+            self.pool.causes[self.address] = "not ready"
+            self.pool.has_connected |= self.ready == 1
         elif response.op == "D":
             self.instance = response.number
         elif response.op == "P" and self.round_trip:
@@ -84,7 +88,7 @@ class Link(asyncio.Protocol):
 
     def send(self, data):
         self.sent = now()
-        if not self.is_closed:
+        if not self.is_closed and not self.transport.is_closing():
             self.transport.write(data)
 
     def ping(self):
@@ -119,6 +123,7 @@ async def poll(holds, deadline):
 class Pool:
     def __init__(self, addresses, has):
         self.has, self.links, self.latest = has, [], {}
+        self.causes, self.has_connected = {}, False  # why each address that was dialed is of no use
         self.addresses = itertools.cycle(addresses[:1] if has("one_server") else addresses)
 
     def live(self):
@@ -135,13 +140,13 @@ class Pool:
         if ready := next(filter(self._is_usable, links), None):
             return ready
         if self.has("no_pause"):  # One dial per poll would be too few on a busy machine.
-            self.links += [Link(next(self.addresses), is_for_waits, self.has) for _ in range(8 if len(links) < 150 else 0)]
+            self.links += [Link(next(self.addresses), is_for_waits, self) for _ in range(8 if len(links) < 150 else 0)]
         latest = self.latest.get(is_for_waits)
         is_pending = latest in links and not latest.round_trip
         if not latest or now() - latest.opened > (0.05 if not is_pending else 60 if self.has("no_race") else 0.25):
             address = next(self.addresses)
             if not any(link.address == address and (not link.round_trip or link.ready == 0) for link in links):
-                self.latest[is_for_waits] = Link(address, is_for_waits, self.has)
+                self.latest[is_for_waits] = Link(address, is_for_waits, self)
                 self.links.append(self.latest[is_for_waits])
         return None
 

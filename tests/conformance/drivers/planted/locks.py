@@ -6,15 +6,15 @@ import struct
 from time import monotonic as now
 
 from acquisition import CallFailed
-from links import TICK
+from links import TICK, poll
 
 
 class Lock:
-    def __init__(self, client, key, token):
+    def __init__(self, client, key, token, instance):
         self.client, self.has, self.key, self.token = client, client.has, key, token
         self.ends, self.lease, self.tasks = 0, 0, []
         self.longest = float("inf")  # the shortest lease of an unanswered renewal that may still shorten this one
-        self.is_hinted = False
+        self.is_hinted, self.instance, self.held_from = False, instance, 0
 
     def count(self, sent, lease):
         self.lease = lease
@@ -36,15 +36,35 @@ class Lock:
 
     async def release(self):
         self._end()
-        await self.client.retry(lambda link: struct.pack(">cQ", b"R", self.token), self.token, self.key)
+        task = asyncio.create_task(self.client.release(self.key, self.token, self.lease, self.instance))
+        self.client.releases.append(task)
+        await asyncio.wait([task], timeout=5)
+        op = task.result() if task.done() and not task.cancelled() else None
+        if op != "R":
+            raise CallFailed("lost") if op == "N" else CallFailed("unknown", "the release continues in the background")
 
     def _end(self):
         self.ends = 0
-        for task in self.tasks:
+        for task in self.tasks[:2] if self.has("keeps_hold_timer") else self.tasks:
             task.cancel()
 
-    def keep(self, report_loss):
+    def keep(self, report_loss, max_hold):
         self.tasks = [self.client.start(self._renew_until_lost(report_loss)), self.client.start(self._watch())]
+        if max_hold and not self.has("holds_forever"):
+            self.tasks.append(self.client.start(self._limit_hold(report_loss, max_hold)))
+
+    async def _limit_hold(self, report_loss, max_hold):
+        await asyncio.sleep(self.held_from + max_hold - now())
+        report_loss("the maximum hold time was reached")
+        self._end()
+        if self.has("releases_at_max_hold"):
+            self.client.start(self.release())
+        if self.has("renews_after_max_hold"):
+            self.client.start(self._renew_unseen())
+
+    async def _renew_unseen(self):
+        await asyncio.sleep(1)
+        await self.renew(self.lease)
 
     async def _renew_until_lost(self, report_loss):
         longest_tick = 0
@@ -53,7 +73,7 @@ class Lock:
                 if self.is_hinted or self.ends - now() < 0.6 * self.lease:
                     self.is_hinted = False
                     await self.renew(self.lease)
-                await asyncio.sleep(TICK)
+                await asyncio.sleep(max(TICK, self.lease / 200))
                 longest_tick = max(longest_tick, now() - before)
         self._end()
         was_blocked = longest_tick > 1 and not self.has("hides_stall")
@@ -63,9 +83,16 @@ class Lock:
         def hint(event, is_first):
             self.is_hinted = not self.has("ignores_events")
 
+        client = self.client
         await asyncio.sleep(1)
-        if any(link.level >= 3 for link in self.client.pool.live()):
-            await self.client.watch(self.key, hint)
+        if any(link.level >= 3 for link in client.pool.live()):
+            if not await poll(lambda: len(client.hints) < client.hints_max, 0 if self.has("watches_first_locks") else float("inf")):
+                return
+            client.hints.append(task := asyncio.current_task())
+            try:
+                await client.watch(self.key, hint, is_hint=True)
+            finally:
+                client.hints.remove(task)
 
 
 class KeySet:
@@ -87,5 +114,11 @@ class KeySet:
                 raise CallFailed(failure.args[0], key.decode()) from None
 
     async def release(self):
+        if self.client.has("releases_in_turn"):
+            for lock in self.locks.values():
+                await lock.release()
+        await asyncio.gather(*(lock.release() for lock in self.locks.values()))
+
+    def keep(self, report_loss, max_hold):
         for lock in self.locks.values():
-            await lock.release()
+            lock.keep(report_loss, max_hold)

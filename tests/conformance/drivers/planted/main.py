@@ -17,17 +17,21 @@ def write(*words, **fields):
 
 
 async def acquire(client, verb, fields):
-    wait, lease = (int(fields.get(name, 0)) / 1000 for name in ("wait", "lease"))
+    def keep(held):
+        if fields.get("keep") != "0":
+            held.keep(lambda text: write("*", "lost", lock=fields["lock"], text=text), max_hold)
+
+    wait, lease, max_hold = (int(fields.get(name, 0)) / 1000 for name in ("wait", "lease", "max_hold"))
     key, value = fields.get("key", "").encode(), bytes.fromhex(fields.get("value", ""))
     if verb == "acquire_all":
         keys = fields["keys"].encode().split(b"\n")
         key_set = locks[fields["lock"]] = KeySet(client)
         await key_set.acquire(keys, wait, lease)
+        keep(key_set)
         return {"tokens": ",".join(str(key_set.locks[each].token) for each in keys)}
     call = client.campaign(key, lease, value) if verb == "campaign" else client.acquire(key, wait, lease, int(fields["limit"]), value)
     lock = locks[fields["lock"]] = await call
-    if fields.get("keep") != "0":
-        lock.keep(lambda text: write("*", "lost", lock=fields["lock"], text=text))
+    keep(lock)
     return {"token": lock.token}
 
 
@@ -40,7 +44,9 @@ async def execute(number, verb, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if verb == "open":
         addresses = [(host, int(port)) for host, port in (each.split(":") for each in fields["endpoints"].split(","))]
-        clients[fields["client"]] = Client(addresses, fields.get("mistake"))
+        client = clients[fields["client"]] = Client(addresses, fields.get("mistake"))
+        if fields.get("log") == "1":
+            client.start(client.warn_without_server(lambda text: write("*", "warning", client=fields["client"], text=text)))
     elif verb == "close":
         await client.close()
     elif verb in ("acquire", "acquire_all", "campaign"):
