@@ -11,6 +11,7 @@ import loquet.internal.core.Adopt;
 import loquet.internal.core.Close;
 import loquet.internal.core.Lease;
 import loquet.internal.core.LeaseSet;
+import loquet.internal.core.MaxLease;
 import loquet.internal.core.Query;
 import loquet.internal.core.Terms;
 import loquet.internal.io.Driver;
@@ -33,7 +34,7 @@ import loquet.internal.wire.Protocol;
  *
  * <p>All of the client's threads are daemon threads.
  */
-public final class LoquetClient implements AutoCloseable {
+public class LoquetClient implements AutoCloseable { // Not final, so that frameworks can create class proxies.
     private static final Duration DEFAULT_LEASE = Duration.ofSeconds(30);
 
     private final Driver driver;
@@ -145,6 +146,14 @@ public final class LoquetClient implements AutoCloseable {
         return OperationFuture.start(driver, query(key, index));
     }
 
+    /**
+     * Asks for the longest lease that the servers allow: their {@code max_lease}, but at most 255 s at feature level 1. This needs the
+     * permission to lock the key, and changes nothing. It takes two round trips for the default of one hour, and up to 19 otherwise.
+     */
+    public CompletableFuture<Duration> maxLeaseAsync(String key) {
+        return OperationFuture.start(driver, new MaxLease(driver.core(), Arguments.key(key)));
+    }
+
     /** Returns the election on a key, with a lease of 30 s. Contacts no server. */
     public Election election(String key) {
         return election(key, DEFAULT_LEASE);
@@ -163,6 +172,7 @@ public final class LoquetClient implements AutoCloseable {
     public void close() {
         driver.awaitUninterruptibly(new Close(driver.core()));
         driver.stop();
+        driver.reporter().flush();
     }
 
     @Override

@@ -60,6 +60,14 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
     }
 
     /**
+     * Declares that no work depends on the lock any longer, although it stays held. A later loss is then not logged, and is not an event.
+     * The methods and callbacks of this lock still report it.
+     */
+    public final void ignoreLoss() {
+        driver.run(lease::ignoreLoss);
+    }
+
+    /**
      * Ends this client's use of the lock without releasing the key, which stays locked until its lease expires. No loss is reported, and a
      * later release does nothing. To hand the token to another process, acquire it without automatic renewal.
      *

@@ -54,6 +54,7 @@ public final class Lease implements Holding {
     private final Timer timer = new Timer(this::review);
     private boolean renews;
     private boolean defersLoss;
+    private boolean ignoresLoss;
     private boolean monitored;
     private boolean detached;
     private volatile boolean ended;
@@ -135,6 +136,10 @@ public final class Lease implements Holding {
     public void deferLoss() {
         defersLoss = !renews;
         reschedule();
+    }
+
+    public void ignoreLoss() {
+        ignoresLoss = true;
     }
 
     private double lostAt() {
@@ -273,7 +278,9 @@ public final class Lease implements Holding {
         loss = loss == null ? failure : loss;
         stop();
         if (wasMonitored) {
-            report(Event.Kind.LOST, Double.NaN, loss);
+            if (!ignoresLoss) {
+                report(Event.Kind.LOST, Double.NaN, loss);
+            }
             onLoss.accept(loss);
         }
     }

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import loquet.Event;
 import loquet.internal.core.Report;
@@ -22,12 +23,14 @@ public final class Reporter {
     /** Each kind of message is logged at most BURST times in PERIOD seconds. */
     private static final int BURST = 10;
     private static final double PERIOD = 60;
+    /** How long closing waits for the log. A blocked hook must not block it. */
+    private static final double FLUSH = 0.5;
     private static final ThreadLocal<Boolean> IN_HOOK = new ThreadLocal<>();
 
     private record Period(double began, int count) {
     }
 
-    private final System.Logger logger = System.getLogger("loquet");
+    private final Log logger = new Log();
     private final Consumer<? super Event> hook;
     private final Executor workers;
     private final Queue<Report> backlog = new ConcurrentLinkedQueue<>();
@@ -65,7 +68,20 @@ public final class Reporter {
         int count = logger.isLoggable(level) ? count(prefix) : Integer.MAX_VALUE;
         if (count <= BURST) {
             String suffix = count == BURST ? " (further messages of this kind are suppressed for up to a minute)" : "";
-            logger.log(level, prefix + detail + suffix, error);
+            logger.write(level, prefix + detail + suffix, error);
+        }
+    }
+
+    /** Waits briefly until the submitted events are logged, because the JVM may end as soon as its client is closed. */
+    public void flush() {
+        double deadline = Clock.now() + FLUSH;
+        boolean interrupted = false;
+        while ((!backlog.isEmpty() || draining.get()) && IN_HOOK.get() == null && Clock.now() < deadline) {
+            LockSupport.parkNanos(this, 1_000_000);
+            interrupted |= Thread.interrupted();
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
         }
     }
 
