@@ -2,7 +2,15 @@ package loquet.shedlock;
 
 import static java.util.Objects.requireNonNull;
 
+import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import loquet.InvalidRequestException;
 import loquet.LockOptions;
 import loquet.LoquetClient;
 import loquet.LoquetException;
@@ -15,14 +23,24 @@ import net.javacrumbs.shedlock.support.LockException;
 /**
  * Keeps ShedLock's locks in Loquet. It is thread-safe, and does not close its client.
  *
- * <p>{@code lockAtMostFor} is the lease, which is renewed only by {@link SimpleLock#extend}. Both durations count from the grant, and
- * depend on no wall clock.
+ * <p>{@code lockAtMostFor} is the lease. Only if it exceeds the servers' {@code max_lease} is the lock renewed, and never beyond it. It
+ * counts from the grant, and {@code lockAtLeastFor} from the call. Neither depends on a wall clock.
  */
-public final class LoquetLockProvider implements ExtensibleLockProvider {
+public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable {
+    /** How long a job waits for a server by default. */
+    public static final Duration DEFAULT_OUTAGE_WAIT = Duration.ofSeconds(30);
+
     private static final LockOptions OPTIONS = LockOptions.defaults().withAutoRenew(false);
+    private static final Duration RETRY = Duration.ofMillis(250);
+    /** Instances that wait for the same run reach a returning server within this time, so lockAtLeastFor must cover it. */
+    private static final Duration RECONNECT_SPREAD = Duration.ofSeconds(2);
+    private static final Duration CLOSE = Duration.ofSeconds(2);
 
     private final LoquetClient client;
     private final String prefix;
+    private final Duration outageWait;
+    private final LeaseLimit limit;
+    private final Set<CompletableFuture<Void>> running = ConcurrentHashMap.newKeySet();
 
     /** Creates a provider whose keys are {@code shedlock/} followed by the name of the lock. */
     public LoquetLockProvider(LoquetClient client) {
@@ -31,8 +49,18 @@ public final class LoquetLockProvider implements ExtensibleLockProvider {
 
     /** Creates a provider whose keys are the prefix followed by the name of the lock. */
     public LoquetLockProvider(LoquetClient client, String prefix) {
+        this(client, prefix, DEFAULT_OUTAGE_WAIT);
+    }
+
+    /** Also sets how long a job that falls due in an outage waits for a server. Zero makes one attempt. */
+    public LoquetLockProvider(LoquetClient client, String prefix, Duration outageWait) {
+        if (outageWait.isNegative()) {
+            throw new IllegalArgumentException("the outage wait must not be negative, but is " + outageWait);
+        }
         this.client = requireNonNull(client, "client");
         this.prefix = requireNonNull(prefix, "prefix");
+        this.outageWait = outageWait;
+        limit = new LeaseLimit(client);
     }
 
     /**
@@ -58,26 +86,97 @@ public final class LoquetLockProvider implements ExtensibleLockProvider {
     }
 
     /**
-     * Makes one attempt, and returns nothing only if the key is held.
+     * Returns nothing only if the key is held, and never waits for its holder. In an outage, it waits for a server.
      *
-     * @throws LockException after any other failure, such as an outage or a lease above {@code max_lease}. Its cause is a
-     *     {@link LoquetException}, or an {@link InterruptedException}, in which case the thread stays interrupted
+     * @throws LockException after any other failure, such as an outage that outlasts the wait. Its cause is a {@link LoquetException}, or
+     *     an {@link InterruptedException}, in which case the thread stays interrupted
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
+        Deadline due = Deadline.after(Duration.ZERO);
         try {
-            return client.tryLock(prefix + configuration.getName(), OPTIONS.withLease(JobLock.leaseFor(configuration)))
-                    .map(lock -> startJob(lock, configuration));
-        } catch (LoquetException e) {
-            throw JobLock.failure("acquire", configuration, e);
+            while (true) {
+                try {
+                    return attempt(configuration, due);
+                } catch (LoquetException e) {
+                    Duration left = due.plus(outageWait).left();
+                    if (!Keeper.isOutage(e) || left.isZero()) {
+                        throw JobLock.failure("acquire", configuration, e);
+                    }
+                    TimeUnit.NANOSECONDS.sleep(Deadline.shorter(left, RETRY).toNanos());
+                }
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LockException("interrupted while acquiring a lock", e);
         }
     }
 
-    private static SimpleLock startJob(LoquetLock lock, LockConfiguration configuration) {
-        lock.deferLoss(); // A job may use all of its lockAtMostFor.
-        return new JobLock(lock, ThreadTokens.add(configuration.getName(), lock.token()), configuration);
+    /** Waits until the running jobs have unlocked, and returns whether they have. A job that outlives its lockAtMostFor does not count. */
+    public boolean awaitIdle(Duration timeout) throws InterruptedException {
+        try {
+            CompletableFuture.allOf(running.toArray(CompletableFuture<?>[]::new))
+                    .get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
+            return true;
+        } catch (TimeoutException | ExecutionException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Gives running jobs 2 s to unlock, because a scheduler that stops only interrupts them, and the JVM may end next. Spring calls this
+     * before it closes the client. It releases nothing, and the provider remains usable.
+     */
+    @Override
+    public void close() {
+        try {
+            awaitIdle(CLOSE);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private Optional<SimpleLock> attempt(LockConfiguration configuration, Deadline due) throws InterruptedException {
+        String key = prefix + configuration.getName();
+        Duration wanted = Deadline.longer(configuration.getLockAtMostFor(), Leases.SHORTEST);
+        if (limit.isInDoubtFor(wanted)) {
+            refreshLimit(key);
+        }
+        Duration lease = limit.isExceededBy(wanted) ? Deadline.shorter(Leases.within(Deadline.after(wanted).left()), limit.get()) : wanted;
+        try {
+            return client.tryLock(key, OPTIONS.withLease(lease)).map(lock -> startJob(lock, lease, configuration, due));
+        } catch (InvalidRequestException e) {
+            refreshLimit(key);
+            if (!limit.isExceededBy(lease)) {
+                throw e;
+            }
+            return attempt(configuration, due);
+        }
+    }
+
+    private void refreshLimit(String key) throws InterruptedException {
+        try {
+            limit.refresh(key).get();
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof LoquetException cause ? cause : new IllegalStateException(e);
+        }
+    }
+
+    private SimpleLock startJob(LoquetLock lock, Duration lease, LockConfiguration configuration, Deadline due) {
+        limit.warnOnceIfExceededBy(configuration);
+        Duration least = configuration.getLockAtLeastFor();
+        Deadline atLeast = due.plus(least).orLater(Deadline.after(Deadline.shorter(least, RECONNECT_SPREAD)));
+        Deadline atMost = Deadline.after(configuration.getLockAtMostFor());
+        Keeper keeper = new Keeper(lock, limit);
+        CompletableFuture<Void> ended = keeper.expired();
+        running.add(ended);
+        ended.thenRun(() -> running.remove(ended));
+        keeper.start(lease, configuration.getLockAtMostFor());
+        ThreadTokens.Entry token = ThreadTokens.add(configuration.getName(), lock.token());
+        JobLock.Job job = new JobLock.Job(keeper, limit, outageWait, () -> {
+            token.remove();
+            ended.complete(null);
+        });
+        return new JobLock(job, configuration.getName(), atMost, atLeast);
     }
 }

@@ -4,7 +4,6 @@ import static java.time.Duration.ZERO;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
-import static loquet.Support.assertContains;
 import static loquet.Support.eventually;
 import static loquet.shedlock.LoquetLockProvider.currentToken;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -24,7 +23,6 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import loquet.Event;
-import loquet.InvalidRequestException;
 import loquet.LoquetClient;
 import loquet.ServerBusyException;
 import loquet.UnavailableException;
@@ -44,7 +42,7 @@ class ProviderTest {
     private final FakeServer server = FakeServer.start();
     private final List<Event> events = new CopyOnWriteArrayList<>();
     private final LoquetClient client = server.builder().onEvent(events::add).build();
-    private final LoquetLockProvider provider = new LoquetLockProvider(client, "app/");
+    private final LoquetLockProvider provider = new LoquetLockProvider(client, "app/", ZERO);
 
     @AfterEach
     void stop() {
@@ -112,22 +110,6 @@ class ProviderTest {
         lock.unlock();
         assertInstanceOf(InterruptedException.class, causeOfFailure());
         assertTrue(Thread.interrupted());
-        assertFalse(isLocked());
-    }
-
-    @Test
-    void aLeaseAboveMaxLeaseIsRefused() {
-        for (Duration tooLong : List.of(ofMinutes(61), Duration.ofDays(2), ofSeconds(Integer.MAX_VALUE * 10L))) {
-            LockException failure = assertThrows(LockException.class, () -> lock(tooLong, ZERO));
-            assertInstanceOf(InvalidRequestException.class, failure.getCause());
-            assertContains("max_lease", failure.getMessage());
-            assertContains("lockAtMostFor", failure.getMessage());
-            assertFalse(isLocked());
-        }
-        SimpleLock lock = lock(ofMinutes(60), ZERO);
-        assertContains("max_lease", assertThrows(LockException.class, () -> lock.extend(ofMinutes(61), ZERO)).getMessage());
-        assertLease(ofMinutes(59), ofMinutes(60));
-        lock.unlock();
         assertFalse(isLocked());
     }
 
@@ -270,11 +252,13 @@ class ProviderTest {
         };
         try {
             SimpleLock lock = new KeepAliveLockProvider(provider, timer).lock(configuration("job", ofMinutes(5), ZERO)).orElseThrow();
-            CompletableFuture.runAsync(extension.join()).thenRun(extension.join()).join();
+            for (int renewals : List.of(1, 2)) {
+                CompletableFuture.runAsync(extension.join()).join();
+                eventually(renewals + " renewals", () -> count(Event.Kind.RENEWED) == renewals);
+            }
             assertEquals(tokenOf("job"), currentToken());
             lock.unlock();
             assertFalse(isLocked());
-            eventually("two renewals", () -> count(Event.Kind.RENEWED) == 2);
         } finally {
             timer.shutdownNow();
         }
