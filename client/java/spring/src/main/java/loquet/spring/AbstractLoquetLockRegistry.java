@@ -3,9 +3,12 @@ package loquet.spring;
 import static java.util.Objects.requireNonNull;
 
 import java.time.Duration;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.TimeUnit;
+import loquet.InvalidRequestException;
 import loquet.LockLostException;
 import loquet.LockOptions;
 import loquet.LoquetClient;
@@ -20,6 +23,7 @@ import org.springframework.dao.DataAccessResourceFailureException;
  * queue. A lock key is a string, UUID, number or enum constant.
  *
  * <ul>
+ * <li>A call that waits does so through outages.
  * <li>{@code tryLock} returns false only if the key is held. Any other failure of an acquire is a {@code CannotAcquireLockException} whose
  *     cause is a {@link LoquetException}. So is reentering a lost lock.
  * <li>The last {@code unlock} of a lost lock throws {@link java.util.ConcurrentModificationException}. Until then, other threads of this
@@ -27,14 +31,18 @@ import org.springframework.dao.DataAccessResourceFailureException;
  * <li>Conditions are not supported.
  * </ul>
  */
-public abstract class AbstractLoquetLockRegistry {
+public abstract class AbstractLoquetLockRegistry implements AutoCloseable {
     static final String DEFAULT_PREFIX = "spring/";
     static final Duration DEFAULT_LEASE = Duration.ofSeconds(30);
+    private static final Duration CLOSE = Duration.ofSeconds(2);
 
     final LoquetClient client;
     final LockOptions options;
-    /** The keys that threads have locked. This is the only state, so lock objects need no cache. */
+    final Ttls ttls;
+    /** The keys that threads have locked. Lock objects have no state, so they need no cache. */
     final ConcurrentMap<String, Hold> holds = new ConcurrentHashMap<>();
+    /** The holds that have not ended. A hold leaves {@link #holds} before its release, and this set after it. */
+    final Set<Hold> unfinished = ConcurrentHashMap.newKeySet();
 
     private final String prefix;
 
@@ -42,6 +50,7 @@ public abstract class AbstractLoquetLockRegistry {
         this.client = client;
         this.prefix = prefix;
         this.options = options;
+        ttls = new Ttls(client);
     }
 
     /**
@@ -50,7 +59,7 @@ public abstract class AbstractLoquetLockRegistry {
      *
      * @throws IllegalMonitorStateException if this thread has not locked the key
      */
-    public final long token(Object lockKey) {
+    public long token(Object lockKey) {
         return lockOf(lockKey).token();
     }
 
@@ -60,29 +69,64 @@ public abstract class AbstractLoquetLockRegistry {
      * @throws LockLostException if the lock is lost
      * @throws IllegalMonitorStateException if this thread has not locked the key
      */
-    public final void check(Object lockKey) {
+    public void check(Object lockKey) {
         lockOf(lockKey).check();
     }
 
     /** Renews a lock of this thread now, which is never necessary. It throws like {@link #renewLock(Object, Duration)}. */
-    public final void renewLock(Object lockKey) {
+    public void renewLock(Object lockKey) {
         renew(lockOf(lockKey)::renew);
     }
 
     /**
-     * Changes the lease of a lock of this thread, until it is unlocked.
+     * Changes the lease of a lock of this thread, until it is unlocked. The lease is adjusted to between 1 s and {@code max_lease}.
      *
      * @throws IllegalStateException if the lock is lost
-     * @throws DataAccessResourceFailureException if no server confirmed the renewal, or the lease exceeds {@code max_lease}
+     * @throws DataAccessResourceFailureException if no server confirmed the renewal
      * @throws IllegalMonitorStateException if this thread has not locked the key
      */
-    public final void renewLock(Object lockKey, Duration ttl) {
+    public void renewLock(Object lockKey, Duration ttl) {
         LoquetLock lock = lockOf(lockKey);
-        renew(() -> lock.renew(RegistryLock.leaseFor(ttl)));
+        renew(() -> {
+            Duration lease = ttls.leaseFor(ttl);
+            try {
+                lock.renew(lease);
+            } catch (InvalidRequestException e) {
+                if (!ttls.learnIfTooLong(lock.key(), lease)) {
+                    throw e;
+                }
+                lock.renew(ttls.leaseFor(ttl));
+            }
+        });
     }
 
     /** Does nothing, because the registry keeps nothing for unused locks. */
-    public final void expireUnusedOlderThan(long age) {
+    public void expireUnusedOlderThan(long age) {
+    }
+
+    /** Waits until the locks that are locked now are unlocked, and returns whether they are. */
+    public boolean awaitIdle(Duration timeout) throws InterruptedException {
+        long start = System.nanoTime();
+        long nanos = Math.max(TimeUnit.NANOSECONDS.convert(timeout), 0);
+        for (Hold hold : Set.copyOf(unfinished)) {
+            if (!hold.ended.await(nanos - (System.nanoTime() - start), TimeUnit.NANOSECONDS)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Gives threads 2 s to unlock, because stopping a leader initiator or an executor only interrupts them, and the JVM may end next.
+     * Spring calls this before it closes the client. It releases nothing, and the registry remains usable.
+     */
+    @Override
+    public void close() {
+        try {
+            awaitIdle(CLOSE);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     /** Accepts only types whose text is the same in every process. */

@@ -11,9 +11,9 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
 
 /**
  * The lock registry for Spring Integration 7. {@link AbstractLoquetLockRegistry} describes its locks. The {@code ttl} of a
- * {@link DistributedLock} is its lease, which is renewed like any other and lasts at least a second.
+ * {@link DistributedLock} is its lease, which is renewed like any other, and is adjusted to between a second and {@code max_lease}.
  */
-public final class LoquetLockRegistry extends AbstractLoquetLockRegistry
+public class LoquetLockRegistry extends AbstractLoquetLockRegistry
         implements ExpirableLockRegistry<DistributedLock>, RenewableLockRegistry<DistributedLock> {
     private static final class LockWithTtl extends RegistryLock implements DistributedLock {
         LockWithTtl(LoquetLockRegistry registry, String key) {

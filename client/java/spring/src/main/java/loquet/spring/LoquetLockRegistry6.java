@@ -11,7 +11,7 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
 
 /** The lock registry for Spring Integration 6. {@link AbstractLoquetLockRegistry} describes its locks. */
 @SuppressWarnings("rawtypes") // The interfaces of version 6 are the raw types of those of version 7.
-public final class LoquetLockRegistry6 extends AbstractLoquetLockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
+public class LoquetLockRegistry6 extends AbstractLoquetLockRegistry implements ExpirableLockRegistry, RenewableLockRegistry {
     /** Creates a registry with the prefix {@code spring/} and a lease of 30 s. */
     public LoquetLockRegistry6(LoquetClient client) {
         this(client, DEFAULT_PREFIX, DEFAULT_LEASE);

@@ -1,5 +1,7 @@
 package loquet.spring;
 
+import static java.util.Objects.requireNonNull;
+
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
 import java.util.Optional;
@@ -7,11 +9,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import loquet.LockLostException;
-import loquet.LockOptions;
 import loquet.LoquetException;
 import loquet.LoquetLock;
-import loquet.UnavailableException;
-import loquet.UnknownOutcomeException;
 import org.springframework.dao.CannotAcquireLockException;
 
 /**
@@ -22,27 +21,13 @@ import org.springframework.dao.CannotAcquireLockException;
  */
 class RegistryLock implements Lock {
     private static final long FOREVER = Long.MAX_VALUE;
-    private static final long WAIT_MAX_NANOS = TimeUnit.DAYS.toNanos(1);
-    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final Duration LEASE_MIN = Duration.ofSeconds(1);
 
     private final AbstractLoquetLockRegistry registry;
     private final String key;
 
-    private record Deadline(long startNanos, long timeoutNanos) {
-        long nanosLeft() {
-            return timeoutNanos - (System.nanoTime() - startNanos);
-        }
-    }
-
     RegistryLock(AbstractLoquetLockRegistry registry, String key) {
         this.registry = registry;
         this.key = key;
-    }
-
-    /** A lock is renewed anyway, so a longer lease only delays the takeover after a crash. */
-    static Duration leaseFor(Duration ttl) {
-        return ttl.compareTo(LEASE_MIN) < 0 ? LEASE_MIN : ttl;
     }
 
     @Override
@@ -51,7 +36,7 @@ class RegistryLock implements Lock {
     }
 
     public void lock(Duration ttl) {
-        acquireUninterruptibly(FOREVER, leaseFor(ttl));
+        acquireUninterruptibly(FOREVER, requireNonNull(ttl, "ttl"));
     }
 
     @Override
@@ -61,16 +46,16 @@ class RegistryLock implements Lock {
 
     @Override
     public boolean tryLock() {
-        return acquireUninterruptibly(0, null);
+        return acquireUninterruptibly(Request.ONE_ATTEMPT, null);
     }
 
     @Override
     public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
-        return acquire(unit.toNanos(time), null);
+        return acquire(Math.max(unit.toNanos(time), 0), null);
     }
 
     public boolean tryLock(Duration waitTime, Duration ttl) throws InterruptedException {
-        return acquire(TimeUnit.NANOSECONDS.convert(waitTime), leaseFor(ttl));
+        return acquire(Math.max(TimeUnit.NANOSECONDS.convert(waitTime), 0), requireNonNull(ttl, "ttl"));
     }
 
     @Override
@@ -85,6 +70,7 @@ class RegistryLock implements Lock {
         } catch (LockLostException e) {
             throw new ConcurrentModificationException("the work may have been unprotected: " + e.getMessage(), e);
         } finally {
+            registry.unfinished.remove(hold);
             hold.ended.countDown();
         }
     }
@@ -104,12 +90,12 @@ class RegistryLock implements Lock {
         return key.hashCode();
     }
 
-    private boolean acquireUninterruptibly(long timeoutNanos, Duration lease) {
+    private boolean acquireUninterruptibly(long timeoutNanos, Duration ttl) {
         boolean interrupted = false;
         try {
             while (true) {
                 try {
-                    return acquire(timeoutNanos, lease);
+                    return acquire(timeoutNanos, ttl);
                 } catch (InterruptedException e) {
                     interrupted = true;
                 }
@@ -121,16 +107,15 @@ class RegistryLock implements Lock {
         }
     }
 
-    /** A null {@code lease} selects that of the registry. */
-    private boolean acquire(long timeoutNanos, Duration lease) throws InterruptedException {
+    /** A null {@code ttl} selects the lease of the registry. */
+    private boolean acquire(long timeoutNanos, Duration ttl) throws InterruptedException {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
         try {
             Hold hold = registry.findHold(key);
             if (hold == null) {
-                Deadline deadline = new Deadline(System.nanoTime(), Math.max(timeoutNanos, 0));
-                return acquireFirst(deadline, lease == null ? registry.options : registry.options.withLease(lease));
+                return acquireFirst(new Request(registry, key, timeoutNanos, ttl));
             }
             // After an exception, LockRegistryLeaderInitiator unlocks its first hold. After false, it would keep that hold forever.
             hold.lock.check();
@@ -141,45 +126,23 @@ class RegistryLock implements Lock {
         }
     }
 
-    private boolean acquireFirst(Deadline deadline, LockOptions options) throws InterruptedException {
+    private boolean acquireFirst(Request request) throws InterruptedException {
         while (true) {
-            Optional<LoquetLock> grant = request(deadline, options);
+            Optional<LoquetLock> grant = request.send();
             if (grant.isEmpty()) {
                 return false;
             }
-            Hold previous = registry.holds.putIfAbsent(key, new Hold(grant.get()));
+            Hold hold = new Hold(grant.get());
+            Hold previous = registry.holds.putIfAbsent(key, hold);
             if (previous == null) {
+                registry.unfinished.add(hold);
                 return true;
             }
             // Another thread has lost the lock and is still working. Wait for it without blocking other processes.
             grant.get().close();
-            if (!previous.ended.await(deadline.nanosLeft(), TimeUnit.NANOSECONDS)) {
+            if (!previous.ended.await(request.nanosLeft(), TimeUnit.NANOSECONDS)) {
                 return false;
             }
         }
-    }
-
-    /**
-     * Starts without a wait, so that even the shortest timeout gets a response, and even an endless wait fails if it starts in an outage.
-     * Once it waits, it outlasts the failure of a server.
-     */
-    private Optional<LoquetLock> request(Deadline deadline, LockOptions options) throws InterruptedException {
-        Optional<LoquetLock> grant = registry.client.tryLock(key, options);
-        long left = deadline.nanosLeft();
-        while (grant.isEmpty() && left > 0) {
-            try {
-                grant = registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, WAIT_MAX_NANOS))));
-                left = deadline.nanosLeft();
-            } catch (UnavailableException | UnknownOutcomeException e) {
-                // A new acquire is safe. If the failed one was granted, nobody uses that lock, and it is abandoned or expires.
-                TimeUnit.NANOSECONDS.sleep(Math.min(deadline.nanosLeft(), RETRY_NANOS));
-                left = deadline.nanosLeft();
-                if (left <= 0) {
-                    // With healthy servers too, the deadline can pass before the request is sent or just before its grant arrives.
-                    return registry.client.tryLock(key, options);
-                }
-            }
-        }
-        return grant;
     }
 }

@@ -12,6 +12,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.ConcurrentModificationException;
@@ -27,10 +29,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
-import java.util.function.Consumer;
-import loquet.Event;
 import loquet.LockLostException;
 import loquet.LoquetClient;
 import loquet.ServerBusyException;
@@ -39,8 +38,9 @@ import loquet.UnknownOutcomeException;
 import loquet.testing.FakeServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.dao.CannotAcquireLockException;
-import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.integration.leader.Context;
 import org.springframework.integration.leader.DefaultCandidate;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
@@ -143,7 +143,7 @@ class RegistryTest {
         assertContains("max_lease", assertThrows(CannotAcquireLockException.class, tooLong::lock).getMessage());
         assertFalse(isLocked());
         server.setAvailable(false);
-        assertInstanceOf(UnavailableException.class, assertThrows(CannotAcquireLockException.class, lock::lock).getCause());
+        assertInstanceOf(UnavailableException.class, assertThrows(CannotAcquireLockException.class, lock::tryLock).getCause());
     }
 
     @Test
@@ -158,19 +158,81 @@ class RegistryTest {
     @Test
     void aWaitContinuesIfItsServerFails() throws Exception {
         FakeServer.Hold other = server.hold(KEY);
-        AtomicBoolean armed = new AtomicBoolean();
-        Consumer<Event> breakTheWait = event -> {
-            if (event.kind() == Event.Kind.ACQUIRE_FAILED && !armed.getAndSet(true)) {
-                server.failNextAcquire(FakeServer.Fault.UNKNOWN);
-            }
-        };
-        try (LoquetClient hooked = server.builder().onEvent(breakTheWait).build()) {
-            Future<Boolean> waiter = threads.submit(() -> new LoquetLockRegistry6(hooked, "app/", Duration.ofMinutes(1))
-                    .obtain("job").tryLock(60, SECONDS));
-            eventually("a new wait", () -> waiter.isDone() || server.waiters(KEY) == 1);
-            other.close();
-            assertTrue(waiter.get());
+        server.failNextAcquire(FakeServer.Fault.UNKNOWN);
+        Future<Boolean> waiter = threads.submit(() -> lock.tryLock(60, SECONDS));
+        eventually("a new wait", () -> waiter.isDone() || server.waiters(KEY) == 1);
+        other.close();
+        assertTrue(waiter.get());
+    }
+
+    @Test
+    void lockOutlastsTheFailureOfItsFirstAttempt() {
+        for (FakeServer.Fault fault : List.of(FakeServer.Fault.UNKNOWN, FakeServer.Fault.LOST_RESPONSE)) {
+            server.failNextAcquire(fault);
+            lock.lock();
+            lock.unlock();
+            assertFalse(isLocked());
         }
+    }
+
+    @Test
+    void waitsThatStartInAnOutageOutlastIt() throws Exception {
+        server.setAvailable(false);
+        List<Future<Integer>> waiters = List.of(threads.submit(() -> registry.executeLocked("job", () -> ++counter)),
+                threads.submit(() -> registry.executeLocked("job", Duration.ofMinutes(1), () -> ++counter)));
+        assertThrows(CannotAcquireLockException.class, () -> lock.tryLock(300, MILLISECONDS));
+        server.setAvailable(true);
+        assertEquals(3, waiters.get(0).get() + waiters.get(1).get());
+    }
+
+    @Test
+    void aSilentServerDelaysAShortTimeoutOnlyBriefly() throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 8, InetAddress.getByName("127.0.0.1"));
+                LoquetClient stuck = server.builder().endpoints("127.0.0.1:" + silent.getLocalPort()).build()) {
+            Lock unreachable = new LoquetLockRegistry6(stuck).obtain("job");
+            long start = System.nanoTime();
+            assertThrows(CannotAcquireLockException.class, () -> unreachable.tryLock(100, MILLISECONDS));
+            assertTrue(System.nanoTime() - start < SECONDS.toNanos(4), "an attempt without a wait takes 5 s");
+        }
+    }
+
+    @Test
+    void closingWaitsForAnUnlockButReleasesNothing() throws Exception {
+        lock.lock();
+        assertFalse(loquet.awaitIdle(Duration.ofMillis(20)));
+        assertTrue(isLocked());
+        lock.unlock();
+        assertTrue(loquet.awaitIdle(Duration.ZERO));
+    }
+
+    @Test
+    void aContextThatClosesWaitsForAThreadToUnlock() throws Exception {
+        Thread testThread = Thread.currentThread();
+        try (GenericApplicationContext context = new GenericApplicationContext()) {
+            context.registerBean(AbstractLoquetLockRegistry.class, () -> loquet);
+            context.refresh();
+            threads.submit(() -> registry.executeLocked("job", () -> {
+                eventually("the shutdown", () -> List.of(testThread.getStackTrace()).stream()
+                        .anyMatch(frame -> frame.getMethodName().equals("awaitIdle")));
+                return null;
+            }));
+            eventually("the lock", () -> !loquet.unfinished.isEmpty());
+        }
+        assertFalse(isLocked());
+    }
+
+    @Test
+    void classProxiesWork() throws Exception {
+        AbstractLoquetLockRegistry proxy = proxy(IS_VERSION_7 ? new LoquetLockRegistry(proxy(client), "app/", Duration.ofMinutes(1))
+                : new LoquetLockRegistry6(proxy(client), "app/", Duration.ofMinutes(1)));
+        ((LockRegistry<?>) proxy).executeLocked("job", () -> assertEquals(server.holders(KEY).get(0).token(), proxy.token("job")));
+    }
+
+    @SuppressWarnings("unchecked")
+    private static <T> T proxy(T target) {
+        ProxyFactory factory = new ProxyFactory(target);
+        factory.setProxyTargetClass(true);
+        return (T) factory.getProxy();
     }
 
     @Test
@@ -227,8 +289,8 @@ class RegistryTest {
         loquet.renewLock("job", Duration.ofMinutes(10));
         loquet.renewLock("job");
         assertEquals(10, leaseMinutes());
-        assertContains("max_lease",
-                assertThrows(DataAccessResourceFailureException.class, () -> loquet.renewLock("job", Duration.ofHours(2))).getMessage());
+        loquet.renewLock("job", Duration.ofHours(2));
+        assertEquals(60, leaseMinutes());
         lock.unlock();
     }
 
@@ -241,6 +303,11 @@ class RegistryTest {
         assertTrue(((DistributedLock) lock).tryLock(Duration.ofDays(365_000), Duration.ofMillis(1)));
         assertEquals(0, leaseMinutes());
         lock.unlock();
+        for (Duration tooLong : List.of(Duration.ofHours(2), Duration.ofDays(2))) {
+            ((DistributedLock) lock).lock(tooLong);
+            assertEquals(60, leaseMinutes());
+            lock.unlock();
+        }
     }
 
     @Test

@@ -1,0 +1,127 @@
+package loquet.spring;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import loquet.InvalidRequestException;
+import loquet.LockOptions;
+import loquet.LoquetException;
+import loquet.LoquetLock;
+import loquet.UnavailableException;
+import loquet.UnknownOutcomeException;
+
+/**
+ * Asks the servers for a key on behalf of one call, until its timeout.
+ *
+ * <p>After an outage or an unknown outcome, a new acquire is safe: if the failed one was granted, nobody uses that lock, and it is
+ * abandoned or expires.
+ */
+final class Request {
+    /** The timeout of {@code tryLock()}, which makes one attempt. */
+    static final long ONE_ATTEMPT = -1;
+
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** A shorter wait could end before a healthy server has granted a free key, so an attempt without a wait precedes it. */
+    private static final long SHORT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** How long a call may overrun its timeout to get a response. */
+    private static final long OVERRUN_NANOS = TimeUnit.SECONDS.toNanos(2);
+    /** The longest wait that every feature level supports. */
+    private static final long BASIC_WAIT_NANOS = TimeUnit.SECONDS.toNanos(255);
+
+    private final AbstractLoquetLockRegistry registry;
+    private final String key;
+    private final Duration ttl;
+    private final long startNanos = System.nanoTime();
+    private final long timeoutNanos;
+    private long waitMaxNanos = TimeUnit.DAYS.toNanos(1);
+
+    /** A null {@code ttl} selects the lease of the registry. */
+    Request(AbstractLoquetLockRegistry registry, String key, long timeoutNanos, Duration ttl) {
+        this.registry = registry;
+        this.key = key;
+        this.timeoutNanos = timeoutNanos;
+        this.ttl = ttl;
+    }
+
+    long nanosLeft() {
+        return timeoutNanos - (System.nanoTime() - startNanos);
+    }
+
+    /** Returns nothing only if a server has said that the key is held. */
+    Optional<LoquetLock> send() throws InterruptedException {
+        while (true) {
+            Duration lease = ttl == null ? null : registry.ttls.leaseFor(ttl);
+            LockOptions options = lease == null ? registry.options : registry.options.withLease(lease);
+            try {
+                return timeoutNanos == ONE_ATTEMPT ? registry.client.tryLock(key, options) : acquire(options);
+            } catch (InvalidRequestException e) {
+                if (!exceedsMaxLease(lease)) {
+                    if (Math.min(waitMaxNanos, nanosLeft()) <= BASIC_WAIT_NANOS) {
+                        throw e;
+                    }
+                    waitMaxNanos = BASIC_WAIT_NANOS;
+                }
+            }
+        }
+    }
+
+    /** An outage during the question counts as true, so that the acquire waits for its end. */
+    private boolean exceedsMaxLease(Duration lease) {
+        try {
+            return lease != null && registry.ttls.learnIfTooLong(key, lease);
+        } catch (UnavailableException e) {
+            if (nanosLeft() <= 0) {
+                throw e;
+            }
+            return true;
+        }
+    }
+
+    private Optional<LoquetLock> acquire(LockOptions options) throws InterruptedException {
+        boolean isFirst = nanosLeft() < SHORT_NANOS;
+        while (true) {
+            long left = nanosLeft();
+            boolean waits = left > 0 && !isFirst;
+            isFirst = false;
+            try {
+                Optional<LoquetLock> grant = waits
+                        ? registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, waitMaxNanos)))) : ask(options);
+                if (grant.isPresent() || nanosLeft() <= 0) {
+                    return grant;
+                }
+            } catch (UnavailableException | UnknownOutcomeException e) {
+                // With healthy servers too, a wait can end before it is sent or just before its grant arrives, so ask once more.
+                if (!waits && nanosLeft() <= 0) {
+                    throw e;
+                }
+                TimeUnit.NANOSECONDS.sleep(Math.min(nanosLeft(), RETRY_NANOS));
+            }
+        }
+    }
+
+    /** Makes an attempt without a wait. The blocking form could take 5 s. */
+    private Optional<LoquetLock> ask(LockOptions options) throws InterruptedException {
+        CompletableFuture<Optional<LoquetLock>> attempt = registry.client.tryLockAsync(key, options);
+        try {
+            return attempt.get(Math.min(nanosLeft(), SHORT_NANOS) + OVERRUN_NANOS, TimeUnit.NANOSECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            if (attempt.cancel(false)) {
+                throw new UnknownOutcomeException("no server responded in time for '" + key + "'", key);
+            }
+        } catch (InterruptedException e) {
+            if (attempt.cancel(false)) {
+                throw e;
+            }
+            Thread.currentThread().interrupt(); // The outcome came first.
+        }
+        try {
+            return attempt.join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof LoquetException cause ? cause : e;
+        }
+    }
+}
