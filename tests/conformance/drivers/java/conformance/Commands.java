@@ -14,8 +14,11 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import java.util.stream.Collectors;
 import loquet.ClientBuilder;
+import loquet.Election;
 import loquet.KeyState;
 import loquet.KeyStatus;
 import loquet.LockHandle;
@@ -27,6 +30,9 @@ import loquet.Observation;
 
 /** Maps each command to the client's public API. */
 final class Commands {
+    /** Keeps the logger, and thus its filter, from being collected. */
+    private static final Logger LOGGER = Logger.getLogger("loquet");
+
     private final Map<String, LoquetClient> clients = new ConcurrentHashMap<>();
     private final Map<String, LockHandle> locks = new ConcurrentHashMap<>();
 
@@ -39,7 +45,7 @@ final class Commands {
             case "try" -> client.tryLock(key, options(line)).map(lock -> keep(line, lock)).orElse(null);
             case "adopt" -> keep(line, client.adopt(key, Long.parseUnsignedLong(line.text("token")), options(line)));
             case "acquire_all" -> acquireAll(client, line);
-            case "campaign" -> keep(line, client.election(key, line.time("lease")).campaign(line.value()));
+            case "campaign" -> keep(line, election(client, line).campaign(line.value()));
             case "lead" -> lead(client, line);
             case "leader" -> describe(client.election(key).leader());
             case "observe" -> observe(client, line);
@@ -70,6 +76,14 @@ final class Commands {
         Optional.ofNullable(line.text("key")).map(Path::of).ifPresent(builder::keyFile);
         Optional.ofNullable(line.text("ca")).map(Path::of).ifPresent(builder::caFile);
         Optional.ofNullable(line.text("tls")).map("1"::equals).ifPresent(builder::tls);
+        if ("1".equals(line.text("log"))) {
+            LOGGER.setFilter(message -> {
+                if (message.getLevel().intValue() >= Level.WARNING.intValue()) {
+                    Line.write("*", "warning", Map.of("client", line.text("client"), "text", message.getMessage()));
+                }
+                return false;
+            });
+        }
         return builder.build();
     }
 
@@ -79,7 +93,16 @@ final class Commands {
 
     private static LockOptions options(Line line) {
         return LockOptions.defaults().withWait(line.time("wait")).withLease(line.time("lease")).withAutoRenew(isKept(line))
-                .withLimit(Integer.parseInt(line.fields().getOrDefault("limit", "1"))).withValue(line.value());
+                .withLimit(Integer.parseInt(line.fields().getOrDefault("limit", "1"))).withValue(line.value())
+                .withMaxHold(maxHold(line));
+    }
+
+    private static Election election(LoquetClient client, Line line) {
+        return client.election(line.text("key"), line.time("lease")).withMaxHold(maxHold(line));
+    }
+
+    private static Duration maxHold(Line line) {
+        return Duration.ofMillis(Long.parseLong(line.fields().getOrDefault("max_hold", "0")));
     }
 
     private void register(Line line, LockHandle lock) {
@@ -102,7 +125,7 @@ final class Commands {
     }
 
     private static Map<String, ?> lead(LoquetClient client, Line line) throws InterruptedException, ExecutionException {
-        client.election(line.text("key"), line.time("lease")).run(line.value(), leadership -> {
+        election(client, line).run(line.value(), leadership -> {
             Line.write("*", "elected", Map.of("call", line.number(), "token", Long.toUnsignedString(leadership.token())));
             try {
                 Thread.sleep(Long.MAX_VALUE);

@@ -4,13 +4,14 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import loquet.internal.core.Core;
 import loquet.internal.core.Failure;
 import loquet.internal.core.Holding;
 import loquet.internal.core.Operation;
 import loquet.internal.core.Report;
 import loquet.internal.io.Clock;
 import loquet.internal.io.Driver;
+import loquet.internal.io.Supervisor;
 
 /**
  * One call that yields a lock, in any of its blocking or asynchronous forms.
@@ -29,9 +30,10 @@ final class Acquisition<T extends Holding, H extends LockHandle> {
     private H handle;
 
     /** {@code newOperation} receives the listener for a loss. */
-    Acquisition(Driver driver, Function<Consumer<Failure>, Operation<T>> newOperation, BiFunction<Acquisition<?, ?>, T, H> newHandle) {
-        this.driver = driver;
-        this.operation = newOperation.apply(loss::complete);
+    Acquisition(Supervisor supervisor, BiFunction<Core, Consumer<Failure>, Operation<T>> newOperation,
+            BiFunction<Acquisition<?, ?>, T, H> newHandle) {
+        this.driver = supervisor.driver();
+        this.operation = newOperation.apply(driver.core(), loss::complete);
         this.newHandle = newHandle;
         began = driver.reporter().hasHook() ? Clock.now() : 0;
     }

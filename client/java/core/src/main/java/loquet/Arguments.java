@@ -12,6 +12,7 @@ import loquet.internal.wire.Text;
 /** Validates arguments before anything is sent. */
 final class Arguments {
     private static final Duration DAY = Duration.ofMillis(Protocol.DAY_MS);
+    private static final Duration CENTURY = Duration.ofDays(36_500);
     private static final Duration LEASE_MIN = Duration.ofMillis(Protocol.LEASE_MIN_MS);
 
     private Arguments() {
@@ -49,6 +50,14 @@ final class Arguments {
             throw invalid("a lease must be from 1 s to the servers' max_lease, which is at most one day, not " + lease);
         }
         return roundUp(lease);
+    }
+
+    /** A time that is too long to matter is shortened, so that it cannot overflow. */
+    static long maxHoldMs(Duration time) {
+        if (time.isNegative()) {
+            throw invalid("a maximum hold time must not be negative, but is " + time);
+        }
+        return roundUp(time.compareTo(CENTURY) > 0 ? CENTURY : time);
     }
 
     /** Returns a copy. */

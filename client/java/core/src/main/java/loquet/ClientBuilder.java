@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import loquet.internal.core.Endpoint;
 import loquet.internal.io.Credentials;
-import loquet.internal.io.Driver;
+import loquet.internal.io.Supervisor;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -105,11 +105,8 @@ public final class ClientBuilder {
      */
     public LoquetClient build() {
         List<Endpoint> servers = endpoints != null ? endpoints : Endpoints.parse(variable("LOQUET_ENDPOINTS").orElse("127.0.0.1"));
-        try {
-            return new LoquetClient(Driver.start(servers, clientName(), credentials(), hook), servers.toString());
-        } catch (IOException e) {
-            throw new UnavailableException("cannot start the client: " + e.getMessage(), null);
-        }
+        Supervisor.Settings settings = new Supervisor.Settings(List.copyOf(servers), clientName(), credentials(), hook);
+        return new LoquetClient(Supervisor.start(settings), servers.toString());
     }
 
     private Optional<String> variable(String variableName) {

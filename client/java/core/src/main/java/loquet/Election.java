@@ -3,12 +3,15 @@ package loquet;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import loquet.internal.core.Campaign;
 import loquet.internal.core.Lease;
 import loquet.internal.core.Query;
+import loquet.internal.core.Terms;
 import loquet.internal.io.Driver;
+import loquet.internal.io.Supervisor;
 import loquet.internal.wire.Text;
 
 /**
@@ -16,14 +19,21 @@ import loquet.internal.wire.Text;
  * to 1024 bytes, such as its address. Any key can be observed. It is thread-safe. Values and observers require feature level 3.
  */
 public final class Election {
-    private final Driver driver;
+    private final Supervisor supervisor;
     private final String key;
     private final long leaseMs;
+    private final long maxHoldMs;
 
-    Election(Driver driver, String key, long leaseMs) {
-        this.driver = driver;
+    Election(Supervisor supervisor, String key, long leaseMs, long maxHoldMs) {
+        this.supervisor = supervisor;
         this.key = key;
         this.leaseMs = leaseMs;
+        this.maxHoldMs = maxHoldMs;
+    }
+
+    /** Returns the same election, with terms that are lost after this time. See {@link LockOptions#withMaxHold}. */
+    public Election withMaxHold(Duration time) {
+        return new Election(supervisor, key, leaseMs, Arguments.maxHoldMs(time));
     }
 
     /** Returns the key. */
@@ -39,7 +49,13 @@ public final class Election {
      * @throws ClientClosedException if the client is closed
      */
     public Leadership campaign(byte[] value) throws InterruptedException {
-        return newCampaign(value).await();
+        while (true) {
+            try {
+                return newCampaign(value).await();
+            } catch (UnknownOutcomeException ignored) {
+                // Only an unexpected error, such as a full heap, ends a campaign this way. The client has recovered from it.
+            }
+        }
     }
 
     /** Like {@link #campaign(byte[])}, with text as UTF-8. */
@@ -82,6 +98,7 @@ public final class Election {
 
     /** Returns the current state, by a linearizable read that may take 5 s. */
     public KeyState leader() throws InterruptedException {
+        Driver driver = supervisor.driver();
         Query<KeyState> query = Query.state(driver.core(), key);
         driver.await(query);
         return OperationFuture.outcome(query);
@@ -89,12 +106,13 @@ public final class Election {
 
     /** Like {@link #leader}. */
     public CompletableFuture<KeyState> leaderAsync() {
+        Driver driver = supervisor.driver();
         return OperationFuture.start(driver, Query.state(driver.core(), key));
     }
 
     /** Starts observing the key. Close the result when it is no longer needed. */
     public Observation observe() {
-        return Observation.start(driver, key);
+        return Observation.start(supervisor, key);
     }
 
     @Override
@@ -103,7 +121,7 @@ public final class Election {
     }
 
     private Acquisition<Lease, Leadership> newCampaign(byte[] value) {
-        byte[] copy = Arguments.value(value);
-        return new Acquisition<>(driver, onLoss -> new Campaign(driver.core(), key, leaseMs, copy, onLoss), Leadership::new);
+        Terms terms = Campaign.terms(leaseMs, maxHoldMs, Arguments.value(value));
+        return new Acquisition<>(supervisor, (core, onLoss) -> new Campaign(core, key, terms, onLoss), Leadership::new);
     }
 }

@@ -15,7 +15,6 @@ import java.util.stream.Collectors;
 import loquet.internal.core.Failure;
 import loquet.internal.core.Holding;
 import loquet.internal.core.Lease;
-import loquet.internal.core.Operation;
 import loquet.internal.core.Report;
 import loquet.internal.io.Clock;
 import loquet.internal.io.Driver;
@@ -29,6 +28,7 @@ import loquet.internal.wire.Text;
  */
 public abstract sealed class LockHandle implements AutoCloseable permits LoquetLock, LockSet {
     final Driver driver;
+    final Custody custody;
 
     private final Holding holding;
     private final CompletableFuture<Failure> loss;
@@ -42,6 +42,7 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         this.driver = acquisition.driver;
         this.loss = acquisition.loss;
         this.holding = holding;
+        custody = new Custody(driver, holding);
     }
 
     /** Returns whether the lock is guaranteed to be held right now. Contacts no server. */
@@ -75,7 +76,7 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         loss.thenAcceptAsync(failure -> {
             try {
                 callback.accept((LockLostException) failure.toException());
-            } catch (RuntimeException | Error e) {
+            } catch (Exception | Error e) {
                 driver.reporter().log(Level.WARNING, "the loss callback failed for ", Text.quoted(failure.key()), e);
             }
         }, driver);
@@ -95,30 +96,25 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
 
     /**
      * Releases the lock, and waits up to 5 s for the confirmation, even if the thread is interrupted. It is idempotent. Renewal ends
-     * whatever the outcome.
+     * whatever the outcome. Without a confirmation, the release continues in the background until the lease has ended.
+     *
+     * <p>It also works after the client was closed, and succeeds if only that has ended the lock.
      *
      * @throws LockLostException if the lock was lost, so that the work may have been unprotected
-     * @throws UnavailableException if no server was ready, so that the key stays locked until the lease expires
+     * @throws UnavailableException if no server was ready
      * @throws UnknownOutcomeException if no server confirmed the release
      */
     public final void release() {
-        Operation<Void> release = holding.release();
-        driver.awaitUninterruptibly(release);
-        conclude(release);
+        conclude(custody.release());
     }
 
     /** Like {@link #release}. Canceling the future does not stop the release. */
     public final CompletableFuture<Void> releaseAsync() {
-        Operation<Void> release = holding.release();
         CompletableFuture<Void> future = new CompletableFuture<>();
-        driver.submit(release, () -> {
-            try {
-                conclude(release);
-                future.complete(null);
-            } catch (RuntimeException | Error e) {
-                future.completeExceptionally(e);
-            }
-        });
+        custody.releaseAsync(failure -> {
+            conclude(failure);
+            future.complete(null);
+        }, future::completeExceptionally);
         return future;
     }
 
@@ -136,8 +132,7 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         } catch (LockLostException e) {
             throw e;
         } catch (LoquetException e) {
-            driver.reporter().log(Level.WARNING, "a key may stay locked until its lease expires: ",
-                    keyList() + ": " + e.getMessage(), null);
+            logUnconfirmed(e);
         }
     }
 
@@ -146,6 +141,10 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
     public final String toString() {
         String state = isHeld() ? "held" : isLost() ? "lost" : Double.isFinite(holding.validUntil()) ? "expiring" : "released";
         return getClass().getSimpleName() + "[" + keyList() + " " + state + "]";
+    }
+
+    final void logUnconfirmed(Throwable error) {
+        driver.reporter().log(Level.WARNING, "no server has confirmed the release of ", keyList() + ": " + error.getMessage(), null);
     }
 
     final boolean isLost() {
@@ -171,15 +170,16 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         }
     }
 
-    private void conclude(Operation<Void> release) {
-        Failure failure = release.failure();
+    private void conclude(Failure failure) {
         if (failure == null) {
             releaseConfirmed = true;
-        } else if (failure.kind() == Failure.Kind.LOST || failure.kind() == Failure.Kind.MAYBE_LOST) {
+        } else if (failure.isLoss()) {
             releaseThrewLoss = true;
         }
         reportRelease(failure);
-        OperationFuture.outcome(release);
+        if (failure != null) {
+            throw failure.toException();
+        }
     }
 
     private String keyList() {

@@ -11,20 +11,22 @@ public final class LockOptions {
     /** The limit of a read lock, which admits any number of readers but no exclusive holder. */
     public static final int SHARED = Protocol.LIMIT_MAX;
 
-    private static final LockOptions DEFAULTS = new LockOptions(0, 30_000, 1, true, new byte[0]);
+    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, 1, true, new byte[0], false, 0));
 
     private final long waitMs;
     private final long leaseMs;
     private final int limit;
     private final boolean autoRenew;
     private final byte[] value;
+    private final long maxHoldMs;
 
-    private LockOptions(long waitMs, long leaseMs, int limit, boolean autoRenew, byte[] value) {
-        this.waitMs = waitMs;
-        this.leaseMs = leaseMs;
-        this.limit = limit;
-        this.autoRenew = autoRenew;
-        this.value = value;
+    private LockOptions(Terms terms) {
+        waitMs = terms.waitMs();
+        leaseMs = terms.leaseMs();
+        limit = terms.limit();
+        autoRenew = terms.renews();
+        value = terms.value();
+        maxHoldMs = terms.maxHoldMs();
     }
 
     /** Returns the options for one attempt at an exclusive lock, with a lease of 30 s that is renewed automatically. */
@@ -34,27 +36,36 @@ public final class LockOptions {
 
     /** Sets how long to wait, up to a day. A call overruns this by at most 1.5 s. Zero makes one attempt, which may take 5 s. */
     public LockOptions withWait(Duration wait) {
-        return new LockOptions(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value);
+        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs));
     }
 
     /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
     public LockOptions withLease(Duration lease) {
-        return new LockOptions(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value);
+        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs));
     }
 
     /** Sets the number of holders. Above 1, the key is a semaphore. For a read-write lock, readers pass {@link #SHARED} and writers 1. */
     public LockOptions withLimit(int holders) {
-        return new LockOptions(waitMs, leaseMs, Arguments.inRange("the limit", holders, 1, SHARED), autoRenew, value);
+        int valid = Arguments.inRange("the limit", holders, 1, SHARED);
+        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs));
     }
 
     /** Sets whether the lock is renewed in the background until it is released. */
     public LockOptions withAutoRenew(boolean enabled) {
-        return new LockOptions(waitMs, leaseMs, limit, enabled, value);
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs));
+    }
+
+    /**
+     * Sets the maximum hold time, which counts from the grant, or for a set from its last grant. Zero, the default, means none. When it is
+     * reached, the lock is lost and no longer renewed. The key is not released, because the work may still be stopping.
+     */
+    public LockOptions withMaxHold(Duration time) {
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time)));
     }
 
     /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
     public LockOptions withValue(byte[] bytes) {
-        return new LockOptions(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs));
     }
 
     /** Attaches text to the grant, as UTF-8. */
@@ -65,10 +76,11 @@ public final class LockOptions {
     @Override
     public String toString() {
         return "LockOptions[wait=" + Duration.ofMillis(waitMs) + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + limit
-                + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes]";
+                + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"
+                + (maxHoldMs == 0 ? "" : ", maxHold=" + Duration.ofMillis(maxHoldMs)) + "]";
     }
 
     Terms terms(boolean namesHolder) {
-        return new Terms(waitMs, leaseMs, limit, autoRenew, value, namesHolder);
+        return new Terms(waitMs, leaseMs, limit, autoRenew, value, namesHolder, maxHoldMs);
     }
 }

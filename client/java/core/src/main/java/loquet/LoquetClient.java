@@ -8,13 +8,13 @@ import java.util.concurrent.CompletableFuture;
 import loquet.internal.core.Acquire;
 import loquet.internal.core.AcquireAll;
 import loquet.internal.core.Adopt;
-import loquet.internal.core.Close;
 import loquet.internal.core.Lease;
 import loquet.internal.core.LeaseSet;
 import loquet.internal.core.MaxLease;
 import loquet.internal.core.Query;
 import loquet.internal.core.Terms;
 import loquet.internal.io.Driver;
+import loquet.internal.io.Supervisor;
 import loquet.internal.wire.Protocol;
 
 /**
@@ -37,11 +37,11 @@ import loquet.internal.wire.Protocol;
 public class LoquetClient implements AutoCloseable { // Not final, so that frameworks can create class proxies.
     private static final Duration DEFAULT_LEASE = Duration.ofSeconds(30);
 
-    private final Driver driver;
+    private final Supervisor supervisor;
     private final String endpoints;
 
-    LoquetClient(Driver driver, String endpoints) {
-        this.driver = driver;
+    LoquetClient(Supervisor supervisor, String endpoints) {
+        this.supervisor = supervisor;
         this.endpoints = endpoints;
     }
 
@@ -136,14 +136,16 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     /** Returns the numbers of holders and waiters, and the holder at {@code index}, from 0 (the oldest) to 999. It may take 5 s. */
     public KeyStatus status(String key, int index) throws InterruptedException {
-        Query<KeyStatus> query = query(key, index);
+        Driver driver = supervisor.driver();
+        Query<KeyStatus> query = query(driver, key, index);
         driver.await(query);
         return OperationFuture.outcome(query);
     }
 
     /** Like {@link #status}. */
     public CompletableFuture<KeyStatus> statusAsync(String key, int index) {
-        return OperationFuture.start(driver, query(key, index));
+        Driver driver = supervisor.driver();
+        return OperationFuture.start(driver, query(driver, key, index));
     }
 
     /**
@@ -151,6 +153,7 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
      * permission to lock the key, and changes nothing. It takes two round trips for the default of one hour, and up to 19 otherwise.
      */
     public CompletableFuture<Duration> maxLeaseAsync(String key) {
+        Driver driver = supervisor.driver();
         return OperationFuture.start(driver, new MaxLease(driver.core(), Arguments.key(key)));
     }
 
@@ -161,18 +164,16 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     /** Returns the election on a key. A leader that dies is replaced when its {@code lease} expires. Contacts no server. */
     public Election election(String key, Duration lease) {
-        return new Election(driver, Arguments.key(key), Arguments.leaseMs(lease));
+        return new Election(supervisor, Arguments.key(key), Arguments.leaseMs(lease), 0);
     }
 
     /**
      * Ends all calls and connections, after waiting up to 2 s for pending releases and cancels. Unreleased locks are lost and left to
-     * expire, because their work may still be running. It is idempotent.
+     * expire, because their work may still be running. They can still be released afterward. It is idempotent.
      */
     @Override
     public void close() {
-        driver.awaitUninterruptibly(new Close(driver.core()));
-        driver.stop();
-        driver.reporter().flush();
+        supervisor.close();
     }
 
     @Override
@@ -182,12 +183,12 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     private Acquisition<Lease, LoquetLock> acquire(String key, Terms terms) {
         Arguments.key(key);
-        return new Acquisition<>(driver, onLoss -> new Acquire(driver.core(), key, terms, onLoss), LoquetLock::new);
+        return new Acquisition<>(supervisor, (core, onLoss) -> new Acquire(core, key, terms, onLoss), LoquetLock::new);
     }
 
     private Acquisition<LeaseSet, LockSet> acquireAll(Collection<String> keys, LockOptions options) {
         List<String> valid = Arguments.keys(keys);
-        return new Acquisition<>(driver, onLoss -> new AcquireAll(driver.core(), valid, options.terms(true), onLoss), LockSet::new);
+        return new Acquisition<>(supervisor, (core, onLoss) -> new AcquireAll(core, valid, options.terms(true), onLoss), LockSet::new);
     }
 
     private Acquisition<Lease, LoquetLock> adoption(String key, long token, LockOptions options) {
@@ -195,10 +196,10 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
         if (token == 0) {
             throw new InvalidRequestException("a token must not be 0", key);
         }
-        return new Acquisition<>(driver, onLoss -> new Adopt(driver.core(), key, token, options.terms(false), onLoss), LoquetLock::new);
+        return new Acquisition<>(supervisor, (core, onLoss) -> new Adopt(core, key, token, options.terms(false), onLoss), LoquetLock::new);
     }
 
-    private Query<KeyStatus> query(String key, int index) {
+    private static Query<KeyStatus> query(Driver driver, String key, int index) {
         return Query.status(driver.core(), Arguments.key(key), Arguments.inRange("the index", index, 0, Protocol.INDEX_MAX));
     }
 }

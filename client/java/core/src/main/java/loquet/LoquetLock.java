@@ -2,8 +2,10 @@ package loquet;
 
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import loquet.internal.core.Drain;
 import loquet.internal.core.Lease;
 import loquet.internal.core.Renewal;
+import loquet.internal.io.Clock;
 
 /** An acquired lock on one key, or one slot of a semaphore. */
 public sealed class LoquetLock extends LockHandle permits Leadership {
@@ -74,7 +76,8 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
      * @throws LockLostException if the lock was lost. The key is not released then either
      */
     public final void detach() {
-        driver.runCaughtUp(lease::detach);
+        Custody.Place at = custody.place();
+        at.driver().runCaughtUp(at.holding().leases().get(0)::detach);
         release(); // This sends nothing for a detached lease, but reports the outcome.
     }
 
@@ -82,11 +85,24 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
      * Like {@link #detach}, but also releases the key after a delay of up to a day, unless the client is closed by then. It does not extend
      * the lease.
      *
+     * <p>It also works after the client was closed. The process may then exit before the delay is over, so it first shortens the lease to
+     * the delay, rounded up to whole seconds.
+     *
      * @throws LockLostException if the lock was lost. If the token still holds the key, it is released after the delay all the same
      */
     public final void releaseAfter(Duration delay) {
         long delayMs = Arguments.waitMs(delay);
-        driver.runCaughtUp(() -> lease.releaseAfter(delayMs / 1000.0));
+        double time = Clock.now() + delayMs / 1000.0;
+        Custody.Place at = custody.livePlace();
+        Lease live = at.holding().leases().get(0);
+        long leaseMs = (delayMs + 999) / 1000 * 1000;
+        if (at.isCopy() && leaseMs > 0 && Clock.now() + leaseMs / 1000.0 < live.validUntil()) {
+            at.driver().awaitUninterruptibly(Renewal.requested(live, leaseMs));
+        }
+        at.driver().runCaughtUp(() -> live.releaseAt(time));
+        if (at.isCopy()) {
+            at.driver().awaitUninterruptibly(Drain.briefly(at.driver().core()));
+        }
         release();
     }
 

@@ -9,8 +9,10 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import loquet.internal.core.Failure;
 import loquet.internal.core.Observe;
 import loquet.internal.io.Driver;
+import loquet.internal.io.Supervisor;
 
 /**
  * The states of a key: first the current one, and then one after each change of its holders.
@@ -19,20 +21,21 @@ import loquet.internal.io.Driver;
  * thread-safe, and each state goes to one reader.
  */
 public final class Observation implements AutoCloseable {
-    private final Driver driver;
-    private final Observe operation;
+    private record Source(Driver driver, Observe operation) {
+    }
+
+    private final AtomicReference<Source> source = new AtomicReference<>();
     private final AtomicReference<KeyState> latest = new AtomicReference<>();
     private final Semaphore changed = new Semaphore(0);
     private volatile boolean closed;
 
-    private Observation(Driver driver, String key) {
-        this.driver = driver;
-        operation = new Observe(driver.core(), key, this::offer);
+    private Observation() {
     }
 
-    static Observation start(Driver driver, String key) {
-        Observation observation = new Observation(driver, key);
-        driver.run(() -> observation.operation.start(observation::signal));
+    static Observation start(Supervisor supervisor, String key) {
+        Observation observation = new Observation();
+        Driver driver = supervisor.driver();
+        observation.replace(null, new Source(driver, new Observe(driver.core(), key, observation::offer)));
         return observation;
     }
 
@@ -63,12 +66,12 @@ public final class Observation implements AutoCloseable {
         requireNonNull(listener);
         CompletableFuture<Void> future = new CompletableFuture<>();
         future.whenComplete((unused, error) -> close());
-        driver.execute(() -> {
+        source.get().driver.execute(() -> {
             try {
                 while (!future.isDone()) {
                     listener.accept(next());
                 }
-            } catch (InterruptedException | RuntimeException | Error e) {
+            } catch (Exception | Error e) {
                 if (e instanceof ClientClosedException && closed) {
                     future.complete(null);
                 } else {
@@ -84,7 +87,18 @@ public final class Observation implements AutoCloseable {
     public void close() {
         closed = true;
         signal();
-        driver.run(operation::abandon);
+        Source last = source.get();
+        last.driver.run(last.operation::abandon);
+    }
+
+    private void replace(Source old, Source next) {
+        if (source.compareAndSet(old, next)) {
+            next.driver.run(() -> {
+                if (!closed) {
+                    next.operation.start(this::signal);
+                }
+            });
+        }
     }
 
     /** A reset that the reader has not seen carries over to the state that replaces it. */
@@ -108,14 +122,18 @@ public final class Observation implements AutoCloseable {
         }
         long began = System.nanoTime();
         do {
-            boolean hasEnded = operation.isDone();
+            Source from = source.get();
+            boolean hasEnded = from.operation.isDone();
             KeyState state = closed ? null : latest.getAndSet(null);
             if (state != null) {
                 return state;
             }
-            if (closed || hasEnded) {
+            if (!closed && hasEnded && from.operation.failure().kind() == Failure.Kind.STOPPED) {
+                Driver driver = from.driver.supervisor().driver();
+                replace(from, new Source(driver, from.operation.resumeIn(driver.core())));
+            } else if (closed || hasEnded) {
                 signal(); // Other readers must end too.
-                throw closed ? new ClientClosedException("the observation is closed", null) : operation.failure().toException();
+                throw closed ? new ClientClosedException("the observation is closed", null) : from.operation.failure().toException();
             }
         } while (changed.tryAcquire(Math.max(timeoutNanos, 0) - (System.nanoTime() - began), TimeUnit.NANOSECONDS));
         return null;

@@ -138,7 +138,7 @@ class CancellationIT {
     @Test
     void aFailedReleaseCompletesWithItsExceptionLikeOtherFutures() throws Exception {
         LoquetLock lock = client.lock("job");
-        client.close();
+        other.adopt("job", lock.token(), LockOptions.defaults()).release();
         assertInstanceOf(LockLostException.class, lock.releaseAsync().handle((unused, error) -> error).get());
     }
 }

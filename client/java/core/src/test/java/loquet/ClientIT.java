@@ -204,7 +204,7 @@ class ClientIT {
         client.close();
         client.close();
         assertInstanceOf(ClientClosedException.class, assertThrows(ExecutionException.class, waiter::get).getCause());
-        assertContains("the client was closed", assertThrows(LockLostException.class, lock::release).getMessage());
+        assertContains("the client was closed", assertThrows(LockLostException.class, lock::check).getMessage());
         assertThrows(ClientClosedException.class, () -> client.lock("new", PATIENT));
         assertThrows(ClientClosedException.class, () -> client.who("new"));
         assertThrows(ClientClosedException.class, () -> client.election("new").observe().next());

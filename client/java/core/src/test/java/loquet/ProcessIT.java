@@ -38,12 +38,16 @@ class ProcessIT {
         }
     }
 
-    /** Closes its client, and waits for the client's threads to end. */
+    /** Closes its client, releases a lock, and waits for the client's threads to end. */
     static final class Closing {
         public static void main(String[] arguments) throws Exception {
+            Logger.getLogger("").setLevel(Level.OFF);
+            LoquetLock late;
             try (LoquetClient client = LoquetClient.create()) {
                 client.lockAsync("job", LockOptions.defaults()).get().releaseAsync().get();
+                late = client.lock("late");
             }
+            late.release();
             for (Thread thread : Thread.getAllStackTraces().keySet()) {
                 if (thread.getName().startsWith("loquet")) {
                     thread.join();
@@ -129,6 +133,8 @@ class ProcessIT {
             CompletableFuture<LockLostException> loss = new CompletableFuture<>();
             lock.onLost(loss::complete);
             CompletableFuture<?> waiter = client.lockAsync("job", LockOptions.defaults().withWait(Duration.ofDays(1)));
+            Observation observation = client.election("later").observe();
+            observation.next();
             Thread.sleep(1); // The first call may allocate.
             for (int length = 1 << 16; length > 0; length /= 2) {
                 try {
@@ -145,7 +151,8 @@ class ProcessIT {
             ballast = null;
             loss.get(20, TimeUnit.SECONDS);
             System.out.println(waiter.handle((unused, error) -> error.getMessage()).get(20, TimeUnit.SECONDS));
-            System.out.println(client.statusAsync("job", 0).handle((unused, error) -> error.getMessage()).get());
+            client.lock("later", Duration.ofSeconds(20));
+            System.out.println(observation.next().holders());
         }
     }
 
@@ -169,9 +176,9 @@ class ProcessIT {
     }
 
     @Test
-    void runningOutOfMemoryEndsLocksAndCallsWithTheReason() throws Exception {
-        String reason = "the client has stopped after an unexpected error: java.lang.OutOfMemoryError: Java heap space\n";
-        assertEquals(reason.repeat(2), run(Support.JAVA, Exhausted.class));
+    void runningOutOfMemoryEndsLocksAndCallsButNotTheClient() throws Exception {
+        String reason = "the client has ended all its calls and locks after an unexpected error: java.lang.OutOfMemoryError";
+        assertEquals(reason + ": Java heap space\n1\n", run(Support.JAVA, Exhausted.class));
     }
 
     @Test

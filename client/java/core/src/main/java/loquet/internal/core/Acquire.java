@@ -210,7 +210,7 @@ public final class Acquire extends Operation<Lease> {
 
     /** Renews a new lock if its lease is shorter than wanted, or if a long wait has left the start of the lease unclear. */
     private void confirm() {
-        lease.token = request.response.field(0);
+        lease.grantedBy(request);
         lease.countFrom(request);
         boolean isLong = terms.leaseMs() > lease.leaseMs;
         double left = deadline - scheduler.now;
@@ -235,6 +235,7 @@ public final class Acquire extends Operation<Lease> {
         if (scheduler.now >= deadline || lease.check() != null) { // the "release a late grant" rule
             fail(Failure.of(Kind.UNKNOWN, Text.quoted(key) + " was granted too late and is being released"));
         } else {
+            lease.limitHold(terms.maxHoldMs());
             lease.monitor();
             succeed(lease);
         }
@@ -258,7 +259,7 @@ public final class Acquire extends Operation<Lease> {
         undone = true;
         request.unwanted = true;
         if (request.isGranted()) {
-            lease.token = request.response.field(0);
+            lease.grantedBy(request);
             lease.releaseInBackground();
         } else if (request.connection != null && request.isOpen()) {
             new Withdrawal(core, request).detach();

@@ -48,7 +48,7 @@ public final class AcquireAll extends Operation<LeaseSet> {
     private void acquireNext() {
         String next = keys.get(set.members.size());
         long leftMs = Math.max(0, Math.round((deadline - scheduler.now) * 1000));
-        Acquire acquire = new Acquire(core, next, terms.renewing().withWaitMs(leftMs), this::lose);
+        Acquire acquire = new Acquire(core, next, terms.forMember(leftMs), this::lose);
         call(acquire, () -> {
             if (acquire.failure() != null) {
                 giveUp(acquire.failure());
@@ -69,6 +69,7 @@ public final class AcquireAll extends Operation<LeaseSet> {
             if (!terms.renews()) {
                 set.members.forEach(Lease::stopRenewing);
             }
+            set.members.forEach(each -> each.limitHold(terms.maxHoldMs()));
             succeed(set);
         }
     }
@@ -91,7 +92,7 @@ public final class AcquireAll extends Operation<LeaseSet> {
     }
 
     private void awaitReleases(double until, Failure failure) {
-        if (scheduler.now < until && !set.members.stream().allMatch(each -> each.backgroundRelease.isDone())) {
+        if (scheduler.now < until && set.members.stream().anyMatch(each -> core.releases.isSending(each.backgroundRelease))) {
             await(scheduler.now + Limits.RECHECK, () -> awaitReleases(until, failure));
         } else {
             fail(failure);

@@ -10,11 +10,15 @@ public final class Campaign extends Operation<Lease> {
     private final Backoff backoff = new Backoff();
     private Acquire acquire;
 
-    public Campaign(Core core, String key, long leaseMs, byte[] value, Consumer<Failure> onLoss) {
+    public Campaign(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
         super(core, key);
-        // The wait is the longest possible, because a new acquire joins the end of the queue.
-        this.terms = new Terms(Protocol.DAY_MS, leaseMs, 1, true, value, false);
+        this.terms = terms;
         this.onLoss = onLoss;
+    }
+
+    /** Returns the terms of a campaign. Its wait is the longest possible, because a new acquire joins the end of the queue. */
+    public static Terms terms(long leaseMs, long maxHoldMs, byte[] value) {
+        return new Terms(Protocol.DAY_MS, leaseMs, 1, true, value, false, maxHoldMs);
     }
 
     @Override

@@ -2,7 +2,7 @@ package loquet.internal.core;
 
 /** Closes the client, after a brief wait for pending cancels, abandons and releases. Unreleased locks are lost and left to expire. */
 public final class Close extends Operation<Void> {
-    private static final String WHY = "the client was closed";
+    static final String WHY = "the client was closed";
 
     private double deadline;
 
@@ -12,6 +12,8 @@ public final class Close extends Operation<Void> {
 
     @Override
     void begin() {
+        core.closure = Failure.CLOSED;
+        core.releases.hurry();
         core.beginClosing(WHY);
         deadline = scheduler.now + Limits.CLOSE;
         await(Limits.NEVER, this::drain);

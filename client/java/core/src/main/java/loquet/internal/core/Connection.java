@@ -422,7 +422,7 @@ public final class Connection {
         forget(request);
         request.complete(frame);
         if (request.unwanted && frame.op() == 'A') {
-            scheduler.post(() -> core.releaseInBackground(request.key, frame.field(0), request.leaseMs));
+            core.releases.add(Grant.of(request.key, frame.field(0), instance, request.leaseMs, scheduler.now));
         }
     }
 

@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
-import loquet.internal.wire.Protocol;
 
 /**
  * The state of one client.
@@ -25,8 +25,10 @@ public final class Core {
      *
      * @param name the text of the I frame, or empty to send none
      * @param reports receives events during an iteration, and must neither block nor call the core
+     * @param warnings likewise receives the constant start and the rest of each warning that is no event
      */
-    public record Config(List<Endpoint> endpoints, String name, boolean tls, Consumer<Report> reports) {
+    public record Config(List<Endpoint> endpoints, String name, boolean tls, Consumer<Report> reports,
+            BiConsumer<String, String> warnings) {
     }
 
     final Config config;
@@ -34,6 +36,7 @@ public final class Core {
     final Secrets secrets;
     final Scheduler scheduler = new Scheduler();
     final Pool pool;
+    final Releases releases = new Releases(this);
     final Set<Operation<?>> operations = new LinkedHashSet<>();
     /** The monitored leases, by key. */
     final Map<String, Set<Lease>> leases = new HashMap<>();
@@ -41,10 +44,10 @@ public final class Core {
     final Set<Abandon> abandons = new LinkedHashSet<>();
     final Set<Connection> changed = new LinkedHashSet<>();
     final ArrayDeque<Endpoint> lookups = new ArrayDeque<>();
-    /** Whether the client accepts no more acquires. Releases continue until the pool is closed too. */
-    boolean closing;
+    /** Whether the client accepts no more calls. The pending releases continue until the pool is closed too. */
+    volatile boolean closing;
     /** The failure of the calls that closing ends or refuses. */
-    Failure closure = Failure.of(Failure.Kind.CLOSED, "the client is closed");
+    Failure closure = Failure.CLOSED;
 
     private long nextId;
 
@@ -104,8 +107,28 @@ public final class Core {
 
     /** Closes the client at once after an unexpected error. {@code why} is the message of all further failures. */
     public void fail(String why) {
-        closure = closure.withText(why);
+        closure = Failure.of(Failure.Kind.STOPPED, why);
         abort(why);
+    }
+
+    /** Any thread may call this. */
+    public boolean isClosing() {
+        return closing;
+    }
+
+    /** Returns the background releases that no server has confirmed. */
+    public List<Grant> pendingReleases() {
+        return releases.pending();
+    }
+
+    /** Continues the background releases of an earlier core. */
+    public void releaseInBackground(List<Grant> grants) {
+        grants.forEach(releases::add);
+    }
+
+    /** Turns off the warning about never having reached a server, which is the task of a client's first core. */
+    public void skipFirstContact() {
+        pool.firstContact.end();
     }
 
     /** Ends all operations, locks and connections at once. Afterwards, no operation needs a timer to finish. */
@@ -132,7 +155,7 @@ public final class Core {
                 operation.fail(closure);
             }
         }
-        leases.values().stream().flatMap(Set::stream).toList().forEach(lease -> lease.lose(why));
+        leases.values().stream().flatMap(Set::stream).toList().forEach(lease -> lease.loseByClosing(why));
     }
 
     /** Returns a fresh owner or watch ID. */
@@ -142,14 +165,5 @@ public final class Core {
 
     void report(Report report) {
         config.reports().accept(report);
-    }
-
-    /** Starts a release that nobody needs to wait for. If it fails, the lock is freed when its lease expires. */
-    Operation<?> releaseInBackground(String key, long token, long leaseMs) {
-        boolean isLong = leaseMs > Protocol.BASIC_MAX_MS;
-        double seconds = isLong ? Limits.FIRST_LEASE_MS / 1000.0 : Math.min(leaseMs / 1000.0, Limits.REQUEST_TIMEOUT);
-        IdempotentCall call = new IdempotentCall(this, 'R', token, key, seconds);
-        call.detach();
-        return call;
     }
 }

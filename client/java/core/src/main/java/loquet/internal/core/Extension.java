@@ -28,6 +28,7 @@ final class Extension extends Operation<Void> {
     void begin() {
         // A shorter lease applies from now on, because the server shortens it before its response arrives.
         untilBefore = lease.until;
+        lease.longestMs = Math.max(lease.longestMs, leaseMs);
         lease.until = Math.min(untilBefore, scheduler.now + Lease.validSeconds(leaseMs));
         lease.reschedule();
         call(call, this::conclude);

@@ -20,12 +20,21 @@ import loquet.UnknownOutcomeException;
  * @param holder the holder for {@code HELD}, or null
  */
 public record Failure(Kind kind, String text, boolean reached, String key, Holder holder) {
+    /** The failure of a release that did nothing because its core is closing. The caller must use {@link Holding#copyTo}. */
+    public static final Failure MUST_MOVE = new Failure(Kind.CLOSED, "the client is closed", false, "", null);
+
+    static final Failure CLOSED = of(Kind.CLOSED, "the client is closed");
+    /** The failure of a release that was not sent because its token means nothing to the server. */
+    static final Failure OTHER_INSTANCE = of(Kind.INVALID, "the ready server belongs to another cluster instance");
     static final Failure ABANDONED = of(Kind.CLOSED, "the call was canceled");
     /** The failure of a request that was not sent because the connections report different instance IDs. */
     static final Failure INSTANCE_CONFLICT = of(Kind.UNAVAILABLE, "connected to two different cluster instances");
 
-    /** After any kind but UNKNOWN, a request was definitely not executed. LOST is certain, and MAYBE_LOST is not. */
-    public enum Kind { HELD, BUSY, UNAVAILABLE, UNKNOWN, LOST, MAYBE_LOST, DENIED, TLS, INVALID, CLOSED }
+    /**
+     * After any kind but UNKNOWN and STOPPED, a request was definitely not executed. LOST is certain, and MAYBE_LOST is not. STOPPED means
+     * that an unexpected error has ended the core, and that its successor accepts the call.
+     */
+    public enum Kind { HELD, BUSY, UNAVAILABLE, UNKNOWN, LOST, MAYBE_LOST, DENIED, TLS, INVALID, CLOSED, STOPPED }
 
     static Failure of(Kind kind, String text) {
         return new Failure(kind, text, false, null, null);
@@ -45,7 +54,11 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
 
     /** Returns whether repeating the request cannot help. */
     boolean isFinal() {
-        return kind == Kind.DENIED || kind == Kind.TLS || kind == Kind.INVALID || kind == Kind.CLOSED;
+        return kind == Kind.DENIED || kind == Kind.TLS || kind == Kind.INVALID || kind == Kind.CLOSED || kind == Kind.STOPPED;
+    }
+
+    public boolean isLoss() {
+        return kind == Kind.LOST || kind == Kind.MAYBE_LOST;
     }
 
     public LoquetException toException() {
@@ -53,7 +66,7 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
             case HELD -> new LockHeldException(text, key, holder);
             case BUSY -> new ServerBusyException(text, key);
             case UNAVAILABLE -> new UnavailableException(text, key);
-            case UNKNOWN -> new UnknownOutcomeException(text, key);
+            case UNKNOWN, STOPPED -> new UnknownOutcomeException(text, key);
             case LOST, MAYBE_LOST -> new LockLostException(text, key, kind == Kind.LOST);
             case DENIED -> new DeniedException(text, key);
             case TLS -> new TlsException(text, key);

@@ -13,6 +13,9 @@ public sealed interface Holding permits Lease, LeaseSet {
     /** Returns a new operation that releases it. Any thread may call this. */
     Operation<Void> release();
 
+    /** Returns a copy that another core can release. It is not renewed, and not lost if only the closing of this core has ended it. */
+    Holding copyTo(Core other);
+
     /** Returns its leases. Any thread may call this once it was acquired. */
     List<Lease> leases();
 }

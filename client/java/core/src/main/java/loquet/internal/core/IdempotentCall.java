@@ -16,6 +16,8 @@ final class IdempotentCall extends Operation<Request> {
     /** If X leaves a longer lease than requested, whether to follow it with one L, which is not retried. */
     boolean mustShorten;
     Claim claim;
+    /** See {@link Request#instance}. */
+    long instance;
 
     /** Whether an attempt got no response, so that it may have been executed or may be executed later. */
     boolean unanswered;
@@ -57,12 +59,20 @@ final class IdempotentCall extends Operation<Request> {
         settle();
     }
 
+    /** Returns whether the finished call has a response, or a refusal that every server of the cluster would repeat. */
+    boolean isSettled() {
+        Failure last = request.failure;
+        return request.response != null
+                || last != null && request.connection != null && (last.kind() == Kind.DENIED || last.kind() == Kind.INVALID);
+    }
+
     private void attempt() {
         request = new Request(this, op, op == 'O' || op == 'Z' ? core.nextId() : number, realDeadline());
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
         request.claim = claim;
+        request.instance = instance;
         request.mode = Protocol.WATCH_ONCE;
         core.pool.submit(request);
         poll();

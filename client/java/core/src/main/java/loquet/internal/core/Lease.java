@@ -14,7 +14,7 @@ import loquet.internal.wire.Text;
  *
  * <pre>
  * granted --monitor()--&gt; monitored --release--&gt; released
- *                            +--N response, expiry, closing the client--&gt; lost
+ *                            +--N response, expiry, maximum hold time, closing the client--&gt; lost
  * </pre>
  *
  * <p>A lease is counted from the time at which its request was sent. The lock is declared lost shortly before the lease expires, so that
@@ -25,7 +25,11 @@ public final class Lease implements Holding {
     final Core core;
     final String key;
     long token;
+    /** The cluster instance that granted or first confirmed the token, or 0. */
+    long instance;
     long leaseMs;
+    /** The longest lease that was ever requested. */
+    long longestMs;
     /** Whether the lock is known to be exclusive. */
     boolean exclusive;
     /** When the lock stops counting as held. It is then declared lost, unless that is deferred. */
@@ -37,7 +41,7 @@ public final class Lease implements Holding {
     /** A server has confirmed the release. */
     boolean settled;
     /** The release that nobody waits for, once it has started. */
-    Operation<?> backgroundRelease;
+    Grant backgroundRelease;
     /** The running renewal. Renewals run one at a time, because they could reach the server in any order. */
     Renewal renewal;
     /** The renewals that the application has requested meanwhile. */
@@ -57,7 +61,11 @@ public final class Lease implements Holding {
     private boolean ignoresLoss;
     private boolean monitored;
     private boolean detached;
+    /** Whether the lock was still held when the client began to close. */
+    private boolean closed;
     private volatile boolean ended;
+    private long maxHoldMs;
+    private volatile double holdEnds = Limits.NEVER;
     private volatile Endpoint server;
     /** The scheduler's total of stalls when the last confirmed request was sent. */
     private double stalledBefore;
@@ -72,6 +80,7 @@ public final class Lease implements Holding {
         this.scheduler = core.scheduler;
         this.key = key;
         this.leaseMs = terms.leaseMs();
+        this.longestMs = leaseMs;
         this.renews = terms.renews();
         this.exclusive = terms.limit() == 1;
         this.onLoss = onLoss;
@@ -102,7 +111,7 @@ public final class Lease implements Holding {
 
     @Override
     public double validUntil() {
-        return ended ? Limits.LONG_AGO : until;
+        return ended ? Limits.LONG_AGO : Math.min(until, holdEnds);
     }
 
     @Override
@@ -116,6 +125,34 @@ public final class Lease implements Holding {
     }
 
     @Override
+    public Lease copyTo(Core other) {
+        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0), unused -> { });
+        copy.token = token;
+        copy.instance = instance;
+        copy.longestMs = longestMs;
+        copy.unansweredMs = unansweredMs;
+        copy.until = until;
+        copy.defersLoss = defersLoss;
+        copy.maxHoldMs = maxHoldMs;
+        copy.holdEnds = holdEnds;
+        copy.server = server;
+        copy.loss = isOnlyClosed() ? null : loss;
+        copy.released = released;
+        copy.settled = settled;
+        return copy;
+    }
+
+    /** Returns whether nothing but the closing of the client has ended the lock. */
+    boolean isOnlyClosed() {
+        return closed && !released;
+    }
+
+    /** Returns whether releasing the lock involves a server. */
+    boolean mayNeedRelease() {
+        return !settled && (loss == null || loss.kind() != Failure.Kind.LOST && !released);
+    }
+
+    @Override
     public Failure check() {
         Failure failure = checkEnded();
         return failure == null && scheduler.now >= until ? describeLoss(Failure.Kind.MAYBE_LOST, "its lease may have expired") : failure;
@@ -123,7 +160,9 @@ public final class Lease implements Holding {
 
     /** Returns why the lock is lost or released, or null if a server may still be asked to renew it. */
     Failure checkEnded() {
-        if (loss == null && !released && scheduler.now >= lostAt()) {
+        if (loss == null && !released && scheduler.now >= holdEnds && holdEnds <= lostAt()) {
+            lose("it has reached its maximum hold time of " + Text.seconds(maxHoldMs));
+        } else if (loss == null && !released && scheduler.now >= lostAt()) {
             lose(renews ? "no renewal was confirmed in time" + cause() : "its lease expired without renewal");
         }
         if (loss != null || !released) {
@@ -164,7 +203,20 @@ public final class Lease implements Holding {
         return describeLoss(Failure.Kind.LOST, "its lease expired, or another client released it");
     }
 
+    void grantedBy(Request acquire) {
+        token = acquire.response.field(0);
+        instance = acquire.connection.instance;
+    }
+
+    /** Has the lock lost this long from now, or never for 0. */
+    void limitHold(long ms) {
+        maxHoldMs = ms;
+        holdEnds = ms == 0 ? Limits.NEVER : scheduler.now + ms / 1000.0;
+        reschedule();
+    }
+
     void countFrom(Request request) {
+        instance = instance == 0 ? request.connection.instance : instance;
         long ms = Math.min(leaseMs, unansweredMs);
         server = request.connection.server.endpoint;
         stalledBefore = request.sentAt - request.sentRunning;
@@ -208,7 +260,8 @@ public final class Lease implements Holding {
 
     void reschedule() {
         if (monitored) {
-            scheduler.set(timer, Math.min(Math.min(lostAt(), noticeAt), renews && renewal == null ? renewAt : Limits.NEVER));
+            double ends = Math.min(lostAt(), holdEnds);
+            scheduler.set(timer, Math.min(Math.min(ends, noticeAt), renews && renewal == null ? renewAt : Limits.NEVER));
         }
     }
 
@@ -239,11 +292,11 @@ public final class Lease implements Holding {
         released = true; // Also after a loss, because the token may still hold the key.
     }
 
-    /** Detaches the lease, and releases it in the background after a delay. */
-    public void releaseAfter(double seconds) {
+    /** Detaches the lease, and releases it in the background at the given time. */
+    public void releaseAt(double time) {
         if (!released) {
             detach();
-            scheduler.set(new Timer(() -> core.releaseInBackground(key, token, leaseMs)), scheduler.now + seconds);
+            new DelayedRelease(core, grant(), time).detach();
         }
     }
 
@@ -267,6 +320,11 @@ public final class Lease implements Holding {
 
     void lose(String why) {
         lose(describeLoss(Failure.Kind.MAYBE_LOST, why));
+    }
+
+    void loseByClosing(String why) {
+        closed = loss == null;
+        lose(why);
     }
 
     void loseCertainly() {
@@ -294,7 +352,19 @@ public final class Lease implements Holding {
         if (!released) {
             released = true;
             stop();
-            backgroundRelease = core.releaseInBackground(key, token, leaseMs);
+            continueRelease();
         }
+    }
+
+    /** Leaves the release to the background. */
+    void continueRelease() {
+        if (backgroundRelease == null) {
+            backgroundRelease = grant();
+            core.releases.add(backgroundRelease);
+        }
+    }
+
+    private Grant grant() {
+        return Grant.of(key, token, instance, longestMs, scheduler.now);
     }
 }

@@ -41,6 +41,14 @@ public final class LeaseSet implements Holding {
         return new ReleaseAll();
     }
 
+    @Override
+    public LeaseSet copyTo(Core other) {
+        LeaseSet copy = new LeaseSet(other);
+        members.forEach(each -> copy.members.add(each.copyTo(other)));
+        copy.loss = members.stream().allMatch(Lease::isOnlyClosed) ? null : loss;
+        return copy;
+    }
+
     void lose(Failure failure) {
         loss = failure;
         members.forEach(Lease::stop);
@@ -66,6 +74,10 @@ public final class LeaseSet implements Holding {
 
         @Override
         void begin() {
+            if (core.closing && members.stream().anyMatch(Lease::mayNeedRelease)) {
+                fail(Failure.MUST_MOVE);
+                return;
+            }
             check();
             if (loss != null) {
                 members.stream().filter(each -> each.loss == null || each.loss.kind() != Failure.Kind.LOST)

@@ -24,6 +24,14 @@ public final class Limits {
     static final double AFTERMATH = 0.25;
     /** How long closing the client waits for pending releases, cancels and abandons. */
     static final double CLOSE = 2;
+    /** How long a release is repeated beyond its lease, which does not run while a cluster has no leader. */
+    static final double OUTAGE = 3600;
+    /** The most background releases in flight to one cluster instance. */
+    static final int RELEASES = 128;
+    /** The interval at which the core for releases after closing checks whether it is still needed. */
+    static final double LINGER = 1;
+    /** How long after its first attempt a client that has reached no ready server says so. */
+    static final double FIRST_CONTACT = 4;
 
     /** The connect timeout, which allows for one lost SYN. */
     static final double DIAL = 2;

@@ -17,6 +17,13 @@ public final class Observe extends Watch {
         this.onState = onState;
     }
 
+    /** Returns an operation that continues this finished one in another core. */
+    public Observe resumeIn(Core other) {
+        Observe next = new Observe(other, key, onState);
+        next.last = last;
+        return next;
+    }
+
     @Override
     void prepare(Request next) {
         // A TLS failure at the start is a mistake in the configuration. Later it is an outage, such as a late certificate rotation.

@@ -17,6 +17,7 @@ import loquet.internal.wire.Protocol;
 final class Pool {
     final Servers servers;
     final Dialer dialer;
+    final FirstContact firstContact;
     final List<Connection> connections = new ArrayList<>();
     final RequestQueue queue = new RequestQueue();
     /** The number of leases that will need a connection for their renewals. */
@@ -43,9 +44,16 @@ final class Pool {
         servers = new Servers(core.config.endpoints(), core.random);
         dialer = new Dialer(core, this);
         doubts = new Doubts(core, this);
+        firstContact = new FirstContact(core, this);
+    }
+
+    boolean isClosed() {
+        return closed;
     }
 
     void close() {
+        firstContact.warnIfAllFailed();
+        firstContact.end();
         closed = true;
         failQueued(core.closure, request -> true);
         List.copyOf(connections).forEach(Connection::close);
@@ -64,6 +72,7 @@ final class Pool {
         } else if (!queue.lane(request).isEmpty() || !trySend(request)) {
             request.queuedAt = scheduler.now;
             queue.add(request);
+            firstContact.expect();
             if (isDenied(request)) {
                 withdraw(request);
             }
@@ -135,7 +144,7 @@ final class Pool {
 
     void sendReleases(Connection connection) {
         for (Request request : List.copyOf(queue.idempotent)) {
-            if (request.op == 'R') {
+            if (request.op == 'R' && request.mayUse(connection)) {
                 connection.send(request);
                 queue.remove(request);
             }
@@ -145,8 +154,8 @@ final class Pool {
     /** Returns false if the request must wait for a dial or a pong. */
     private boolean trySend(Request request) {
         Connection connection = request.waits ? findForWait() : findShared(isSharing() || !request.isAcquire() && !request.isWatch());
-        if (connection != null && request.op == 'Z' && !request.claim.mayUse(connection)) {
-            connection = connections.stream().filter(each -> each.isUsable() && request.claim.mayUse(each)).findAny().orElse(connection);
+        if (connection != null && !request.isAcquire() && !request.mayUse(connection)) {
+            connection = connections.stream().filter(each -> each.isUsable() && request.mayUse(each)).findAny().orElse(connection);
         }
         if (connection == null || request.isAcquire() && dialer.mustProbe(connection, request.deadline)) {
             return false;
@@ -235,6 +244,9 @@ final class Pool {
         boolean mayDeny = servers.allDeny(Limits.LONG_AGO);
         failQueued(servers.explain(),
                 request -> mayDeny && isDenied(request) || request.retry == Request.Retry.ONE_ROUND && request.queuedAt <= roundBegan);
+        if (queue.isEmpty()) {
+            firstContact.warnIfAllFailed();
+        }
     }
 
     private void failQueued(Failure failure, Predicate<Request> isOver) {
@@ -268,6 +280,7 @@ final class Pool {
         Server server = connection.server;
         Server preferred = servers.preferred();
         server.clearFailure();
+        firstContact.end();
         if (!works(preferred) || preferred.dials > 0 && preferred.dialedAt < server.dialedAt) {
             servers.prefer(server);
         }

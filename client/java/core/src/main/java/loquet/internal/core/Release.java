@@ -25,6 +25,10 @@ final class Release extends Operation<Void> {
 
     @Override
     void begin() {
+        if (core.closing && lease.mayNeedRelease()) {
+            fail(Failure.MUST_MOVE);
+            return;
+        }
         repeated = lease.released;
         lease.check();
         if (lease.loss != null) {
@@ -43,8 +47,12 @@ final class Release extends Operation<Void> {
     }
 
     private void conclude() {
-        if (call.failure() != null) {
-            fail(call.failure());
+        Failure failure = call.failure();
+        if (!call.isSettled()) {
+            lease.continueRelease();
+            fail(core.closing ? failure : failure.withText(failure.text() + "; the release continues in the background"));
+        } else if (failure != null) {
+            fail(failure);
         } else if (call.result().response.op() == 'N' && !repeated && !call.unanswered) {
             // After a retry, N may only mean that an earlier attempt succeeded. Here it means that the lock was lost.
             lease.loss = lease.notHeld();

@@ -45,6 +45,8 @@ final class Request {
     boolean mayShortenWait;
     /** The claim of an acquire or abandon. */
     Claim claim;
+    /** If not 0, the only cluster instance that may receive this release. */
+    long instance;
     int mode;
     /** Receives the events of a watch that stays open after its first event. */
     Consumer<Frame> onEvent;
@@ -109,10 +111,15 @@ final class Request {
         }
     }
 
+    /** Returns whether a connection leads to the cluster instance that the request is meant for. */
+    boolean mayUse(Connection target) {
+        return (claim == null || claim.mayUse(target)) && (instance == 0 || target.instance == 0 || target.instance == instance);
+    }
+
     /** Returns why the request must not be sent on a connection, or null. */
     Failure obstacle(Connection target, Pool pool) {
-        if (claim != null && !claim.mayUse(target)) {
-            return Claim.OUT_OF_REACH;
+        if (!mayUse(target)) {
+            return claim != null ? Claim.OUT_OF_REACH : Failure.OTHER_INSTANCE;
         }
         if (target.level < 3 && (op == 'V' || op == 'O')) {
             return Failure.of(Kind.INVALID, target.describe("does not support values and watches, which require feature level 3: "

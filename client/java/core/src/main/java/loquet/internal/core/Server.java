@@ -24,6 +24,10 @@ final class Server {
         this.address = address;
     }
 
+    boolean wasTried() {
+        return failure != null || dials > 0;
+    }
+
     boolean isDenied() {
         return failure != null && failure.kind() == Failure.Kind.TLS;
     }

@@ -78,7 +78,7 @@ final class Servers {
     /** Explains why no request could be sent. */
     Failure explain() {
         String text = rotation.stream()
-                .filter(server -> server.failure != null || server.dials > 0)
+                .filter(Server::wasTried)
                 .map(server -> server.failure != null ? server.failure
                         : Failure.of(Failure.Kind.UNAVAILABLE, server.endpoint + " did not respond in time"))
                 .sorted(Comparator.comparing(failure -> !failure.reached()))

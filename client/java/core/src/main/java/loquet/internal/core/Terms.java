@@ -5,13 +5,11 @@ package loquet.internal.core;
  *
  * @param renews whether the lock is renewed automatically
  * @param namesHolder whether to query the holder for the message if the key is held
+ * @param maxHoldMs the maximum hold time, or 0 for none
  */
-public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder) {
-    Terms withWaitMs(long newWaitMs) {
-        return new Terms(newWaitMs, leaseMs, limit, renews, value, namesHolder);
-    }
-
-    Terms renewing() {
-        return new Terms(waitMs, leaseMs, limit, true, value, namesHolder);
+public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs) {
+    /** Returns the terms for one key of a set, which must stay held while the others are acquired. */
+    Terms forMember(long leftMs) {
+        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0);
     }
 }

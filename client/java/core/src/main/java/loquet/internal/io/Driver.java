@@ -2,6 +2,7 @@ package loquet.internal.io;
 
 import java.io.IOException;
 import java.lang.ref.Reference;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -14,10 +15,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Consumer;
-import loquet.Event;
 import loquet.internal.core.Core;
-import loquet.internal.core.Endpoint;
+import loquet.internal.core.Grant;
 import loquet.internal.core.Limits;
 import loquet.internal.core.Operation;
 
@@ -45,10 +44,10 @@ public final class Driver implements Executor {
     private static final double MOMENT = 0.005;
 
     private final ReentrantLock mutex = new ReentrantLock();
-    private final Workers workers = new Workers();
+    private final Workers workers;
     /** The callers to wake once the mutex is free. */
     private final Queue<Thread> finished = new ConcurrentLinkedQueue<>();
-    private final List<Endpoint> endpoints;
+    private final Supervisor supervisor;
     private final Reporter reporter;
     private final Core core;
     private final Network network;
@@ -63,27 +62,31 @@ public final class Driver implements Executor {
     /** The unexpected error that stopped the driver, or null. */
     private volatile Throwable defect;
 
-    private Driver(List<Endpoint> endpoints, String name, Credentials credentials, Consumer<? super Event> hook) throws IOException {
-        this.endpoints = List.copyOf(endpoints);
-        reporter = new Reporter(hook, this);
-        Core.Config config = new Core.Config(this.endpoints, name, credentials != null, reporter::submit);
+    private Driver(Supervisor supervisor) throws IOException {
+        Supervisor.Settings settings = supervisor.settings;
+        this.supervisor = supervisor;
+        workers = new Workers(supervisor.loader);
+        reporter = new Reporter(settings.hook(), this);
+        Core.Config config = new Core.Config(settings.endpoints(), settings.name(), settings.credentials() != null, reporter::submit,
+                reporter::submitWarning);
         core = new Core(config, ThreadLocalRandom.current().nextLong(), Entropy.open());
-        network = new Network(this, core, credentials);
+        network = new Network(this, core, settings.credentials());
         selectorThread = workers.newThread("loquet-selector", this::loop);
     }
 
-    /** Returns a running driver. {@code credentials} and {@code hook} may be null. */
-    public static Driver start(List<Endpoint> endpoints, String name, Credentials credentials, Consumer<? super Event> hook)
-            throws IOException {
-        Driver driver = new Driver(endpoints, name, credentials, hook);
-        RUNNING.add(driver);
+    /** Returns a running driver. */
+    static Driver start(Supervisor supervisor) throws IOException {
+        Driver driver = new Driver(supervisor);
         driver.selectorThread.start();
+        RUNNING.add(driver);
         return driver;
     }
 
     /** Returns the running drivers that have this endpoint. */
     public static List<Driver> using(String endpoint) {
-        return RUNNING.stream().filter(driver -> driver.endpoints.stream().anyMatch(each -> each.toString().equals(endpoint))).toList();
+        return RUNNING.stream()
+                .filter(driver -> driver.supervisor.settings.endpoints().stream().anyMatch(each -> each.toString().equals(endpoint)))
+                .toList();
     }
 
     /** Returns the core, for constructing operations and for use inside {@link #run}. */
@@ -93,6 +96,10 @@ public final class Driver implements Executor {
 
     public Reporter reporter() {
         return reporter;
+    }
+
+    public Supervisor supervisor() {
+        return supervisor;
     }
 
     /** Runs a task in a worker thread. */
@@ -170,9 +177,19 @@ public final class Driver implements Executor {
     }
 
     /** Ends the selector thread. The core must be closed. */
-    public void stop() {
+    void stop() {
         stopped = true;
         network.wakeUp();
+    }
+
+    boolean isStopped() {
+        return stopped;
+    }
+
+    List<Grant> pendingReleases() {
+        List<Grant> grants = new ArrayList<>();
+        run(() -> grants.addAll(core.pendingReleases()));
+        return grants;
     }
 
     private void startAwaited(Operation<?> operation, Runnable onDone) {
@@ -267,6 +284,7 @@ public final class Driver implements Executor {
         Reference.reachabilityFence(new byte[HEADROOM_BYTES]); // Running out halfway could lose a notification.
         try {
             run(() -> core.fail(Reporter.STOPPED + ": " + defect));
+            supervisor.inherit(pendingReleases());
         } catch (RuntimeException e) {
             defect.addSuppressed(e);
         }

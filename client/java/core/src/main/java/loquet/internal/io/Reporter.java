@@ -16,7 +16,7 @@ import loquet.internal.wire.Text;
 
 /** Passes events to the application's hook and to the logger "loquet", never in the selector thread. It is thread-safe. */
 public final class Reporter {
-    static final String STOPPED = "the client has stopped after an unexpected error";
+    static final String STOPPED = "the client has ended all its calls and locks after an unexpected error";
 
     /** If the hook falls this far behind, the oldest events are dropped. */
     private static final int BACKLOG_MAX = 10_000;
@@ -56,7 +56,7 @@ public final class Reporter {
         IN_HOOK.set(true);
         try {
             hook.accept(report.toEvent());
-        } catch (RuntimeException e) {
+        } catch (Exception e) { // Other languages can throw checked exceptions from any lambda.
             log(Level.WARNING, "the event hook failed for ", report.kind().toString(), e);
         } finally {
             IN_HOOK.remove();
@@ -96,6 +96,10 @@ public final class Reporter {
             takeOldest();
         }
         drainSoon();
+    }
+
+    void submitWarning(String prefix, String detail) {
+        workers.execute(() -> log(Level.WARNING, prefix, detail, null));
     }
 
     void submitDefect(Throwable error) {

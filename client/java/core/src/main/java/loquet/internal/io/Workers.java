@@ -21,12 +21,16 @@ final class Workers {
     private static final Method IS_VIRTUAL =
             Arrays.stream(Thread.class.getMethods()).filter(method -> method.getName().equals("isVirtual")).findAny().orElse(null);
 
-    private final ClassLoader loader = Thread.currentThread().getContextClassLoader();
+    private final ClassLoader loader;
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_SECONDS, TimeUnit.SECONDS,
             new SynchronousQueue<>(), task -> newThread("loquet-worker", task));
     private final Queue<Runnable> backlog = new ConcurrentLinkedQueue<>();
     /** Whether a worker has been called for and has yet to look at the backlog. */
     private final AtomicBoolean starting = new AtomicBoolean();
+
+    Workers(ClassLoader loader) {
+        this.loader = loader;
+    }
 
     static boolean isVirtual(Thread thread) {
         try {

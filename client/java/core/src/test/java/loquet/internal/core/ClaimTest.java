@@ -198,7 +198,7 @@ class ClaimTest {
     @CsvSource({"1, A, 255", "2, S, 86400000", "3, S, 86400000", "4, Q, 86400000"})
     void aCampaignAsksForTheLongestWaitOfEachLevel(int level, char op, long wait) {
         scene.level = level;
-        scene.start(new Campaign(core, "job", 30_000, new byte[0], scene.losses::add));
+        scene.start(new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[0]), scene.losses::add));
         assertEquals(wait, scene.take(op).frame().field(0));
     }
 }

@@ -191,7 +191,7 @@ class CoreTest {
 
     @Test
     void aCampaignOutlastsItsWaitWithANewOwner() {
-        Campaign campaign = scene.start(new Campaign(core, "job", 30_000, new byte[] {1}, scene.losses::add));
+        Campaign campaign = scene.start(new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[] {1}), scene.losses::add));
         Sent first = scene.take('V');
         scene.pass(86_400.1);
         scene.take('C');

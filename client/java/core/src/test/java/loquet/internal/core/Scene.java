@@ -30,6 +30,9 @@ final class Scene {
     final Core core;
     final List<Sent> inbox = new ArrayList<>();
     final List<Failure> losses = new ArrayList<>();
+    final List<String> warnings = new ArrayList<>();
+    /** The servers that refuse connections. */
+    final Set<Endpoint> down = new HashSet<>();
     /** The servers that respond to nothing. */
     final Set<Endpoint> frozen = new HashSet<>();
     /** When the servers received pings. */
@@ -49,11 +52,11 @@ final class Scene {
     Scene(int servers) {
         List<Endpoint> endpoints = IntStream.rangeClosed(1, servers)
                 .mapToObj(port -> new Endpoint("server", port, InetAddress.getLoopbackAddress())).toList();
-        core = new Core(new Core.Config(endpoints, "", false, report -> { }), 1, this::draw);
+        core = new Core(new Core.Config(endpoints, "", false, report -> { }, (start, rest) -> warnings.add(start + rest)), 1, this::draw);
     }
 
     static Terms terms(long waitMs, long leaseMs, boolean renews) {
-        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false);
+        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false, 0);
     }
 
     void run(Runnable action) {
@@ -61,7 +64,9 @@ final class Scene {
         action.run();
         core.runReady();
         for (Connection connection = core.nextChanged(); connection != null; connection = core.nextChanged()) {
-            if (opened.add(connection)) {
+            if (down.contains(connection.endpoint()) && !connection.isClosed()) {
+                connection.lost("Connection refused");
+            } else if (opened.add(connection) && !connection.isClosed()) {
                 connection.opened(null);
             }
             serve(connection);
@@ -83,6 +88,12 @@ final class Scene {
         }
         now = end;
         run(core::runTimers);
+    }
+
+    /** Breaks all connections, and refuses new ones until {@link #down} is cleared. */
+    void beginOutage() {
+        down.addAll(core.config.endpoints());
+        run(() -> core.changed.addAll(core.pool.connections));
     }
 
     /** Lets time pass while the process is stopped. */

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class WorkersTest {
     @Test
     void oneStartRunsAllTasksEvenIfEachBlocksUntilTheLastHasBegun() throws Exception {
-        Workers workers = new Workers();
+        Workers workers = new Workers(getClass().getClassLoader());
         Phaser all = new Phaser(50);
         for (int i = 0; i < all.getRegisteredParties(); i++) {
             workers.add(all::arriveAndAwaitAdvance);

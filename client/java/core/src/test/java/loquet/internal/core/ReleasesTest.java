@@ -1,0 +1,117 @@
+package loquet.internal.core;
+
+import static loquet.Support.assertContains;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.ArrayList;
+import java.util.List;
+import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Protocol;
+import org.junit.jupiter.api.Test;
+
+/** Tests the releases that continue in the background. */
+class ReleasesTest {
+    private final Scene scene = new Scene();
+    private final Core core = scene.core;
+
+    private void releaseInOutage(Lease lease) {
+        scene.beginOutage();
+        Operation<Void> release = scene.start(lease.release());
+        scene.pass(5);
+        assertContains("continues in the background", release.failure().text());
+    }
+
+    /** Waits up to 2 s for a request. */
+    private void endOutage() {
+        scene.down.clear();
+        for (int i = 0; i < 2000 && scene.inbox.isEmpty(); i++) {
+            scene.pass(0.001);
+        }
+    }
+
+    @Test
+    void aReleaseOutlastsItsLeaseBecauseAnOutageStopsTheClustersClock() {
+        releaseInOutage(scene.hold(3000, true));
+        scene.pass(600);
+        endOutage();
+        scene.respond(scene.take('R'), 'R');
+        scene.pass(20);
+        assertEquals("", scene.ops());
+        assertTrue(core.operations.isEmpty());
+    }
+
+    @Test
+    void aReleaseEndsAnHourAfterItsLease() {
+        releaseInOutage(scene.hold(90_000, true));
+        scene.pass(3690);
+        assertEquals(1, core.pendingReleases().size());
+        scene.pass(30);
+        assertEquals(List.of(), core.pendingReleases());
+        assertEquals(Limits.NEVER, core.due());
+    }
+
+    @Test
+    void anotherInstanceGetsNoReleaseAndItsOwnAreNotHeldUp() {
+        scene.instance = 1;
+        releaseInOutage(scene.hold(30_000, false));
+        scene.instance = 2;
+        endOutage();
+        scene.pass(10);
+        assertEquals("", scene.ops());
+        scene.run(scene.hold(30_000, false)::releaseInBackground);
+        scene.respond(scene.take('R'), 'R');
+        scene.beginOutage();
+        scene.instance = 1;
+        endOutage();
+        assertEquals(1, scene.take('R').number());
+    }
+
+    @Test
+    void aBacklogIsSentInPortions() {
+        List<Lease> leases = new ArrayList<>();
+        for (int i = 0; i < 1000; i++) {
+            leases.add(scene.hold(30_000, false));
+        }
+        scene.beginOutage();
+        leases.forEach(lease -> scene.start(lease.release()));
+        scene.pass(7);
+        endOutage();
+        assertEquals(Limits.RELEASES, scene.inbox.size());
+        for (int i = 0; i < 1000; i++) {
+            scene.respond(scene.take('R'), 'R');
+        }
+        assertEquals(List.of(), core.pendingReleases());
+    }
+
+    @Test
+    void aDeniedReleaseIsNotRepeated() {
+        Operation<Void> release = scene.start(scene.hold(30_000, false).release());
+        scene.refuse(scene.take('R'), Protocol.F_DENIED);
+        assertEquals(Kind.DENIED, release.failure().kind());
+        assertEquals(List.of(), core.pendingReleases());
+    }
+
+    @Test
+    void closingWaitsForPendingReleasesAndSendsNoOthers() {
+        scene.hold(30_000, false);
+        releaseInOutage(scene.hold(30_000, false));
+        Close close = scene.start(new Close(core));
+        endOutage();
+        assertFalse(close.isDone());
+        scene.respond(scene.take('R'), 'R');
+        scene.pass(0.01);
+        assertTrue(close.isDone());
+        assertEquals("", scene.ops());
+    }
+
+    @Test
+    void aFailedCoreKeepsItsReleasesForTheNextOne() {
+        releaseInOutage(scene.hold(30_000, false));
+        scene.run(() -> core.fail("out of memory"));
+        Scene next = new Scene();
+        next.run(() -> next.core.releaseInBackground(core.pendingReleases()));
+        assertEquals("R", next.ops());
+    }
+}
