@@ -18,9 +18,10 @@
 /* A struct must not end with padding. A later version's field would start there, and be read from
  * bytes that older programs do not initialize. */
 #define ENDS_WITH(type, field)                                                                     \
-    _Static_assert(offsetof(type, field) + sizeof(size_t) == sizeof(type), "tail padding")
-ENDS_WITH(struct loquet_lock_request, value_len);
-ENDS_WITH(struct loquet_election, context);
+    _Static_assert(offsetof(type, field) + sizeof((type *)NULL)->field == sizeof(type),            \
+                   "tail padding")
+ENDS_WITH(struct loquet_lock_request, max_hold_ms);
+ENDS_WITH(struct loquet_election, max_hold_ms);
 ENDS_WITH(struct loquet_keys, failed);
 ENDS_WITH(struct loquet_state, value_len);
 
@@ -118,6 +119,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         .limit = (uint16_t)ret_request->limit,
         .value = ret_request->value,
         .value_len = ret_request->value_len,
+        .max_hold_ms = ret_request->max_hold_ms,
         .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
     return problem;
 }
@@ -175,7 +177,8 @@ struct lq_request_params lq_api_args_campaign(const struct loquet_election *elec
                                        .key_len = election->key_len,
                                        .lease_ms = election->lease_ms,
                                        .value = election->value,
-                                       .value_len = election->value_len};
+                                       .value_len = election->value_len,
+                                       .max_hold_ms = election->max_hold_ms};
 
     lq_campaign_prepare(&params, now_ms);
     return params;

@@ -17,8 +17,7 @@ static void release_in_background(struct loquet_client *client,
 {
     for (size_t i = 0; i < lq_held_acquire_count(acquire); i++) {
         const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
-        (void)lq_core_release_grant(client->driver.cluster.core, &lock, lock.token,
-                                    lq_time_now_ms());
+        (void)lq_core_release_grant(client->driver.cluster.core, &lock, lq_time_now_ms());
     }
     lq_client_iterate(client);
 }

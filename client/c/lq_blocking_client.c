@@ -150,7 +150,7 @@ static void end_lock_update(struct loquet_client *client, struct lq_caller *call
     struct lq_core *core = client->driver.cluster.core;
 
     if (caller->goal == LQ_GOAL_RELEASE) {
-        lq_lock_state_end_release(caller->lock_state, caller->outcome.result);
+        lq_lock_state_end_release(caller->lock_state, &caller->outcome);
     } else {
         lq_lock_state_end_renewal(caller->lock_state, core, caller->lease_ms, caller->began_ms,
                                   &caller->outcome);

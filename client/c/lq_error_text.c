@@ -285,6 +285,17 @@ void lq_error_text_add_interruption(const struct lq_operation_outcome *outcome, 
     (void)snprintf(text, cap, "the wait was interrupted (%s), and then %s", first, last);
 }
 
+void lq_error_text_add_continued(char *text, size_t cap)
+{
+    static const char suffix[] = "; the release continues in the background";
+    size_t len = lq_earlier(strlen(text), cap - sizeof suffix);
+
+    while (len > 0 && ((unsigned char)text[len] & 0xC0) == 0x80) {
+        len--; /* do not split a UTF-8 character */
+    }
+    memcpy(text + len, suffix, sizeof suffix);
+}
+
 bool lq_error_text_stall(uint64_t stall_ms, uint32_t lease_ms, char *ret_text, size_t cap)
 {
     char duration[LQ_DURATION_TEXT_MAX];

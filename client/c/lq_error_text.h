@@ -15,6 +15,9 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
 void lq_error_text_add_interruption(const struct lq_operation_outcome *outcome, const char *where,
                                     char *text, size_t cap);
 
+/* Appends to the message of a failed release that it continues, shortening `text` if necessary. */
+void lq_error_text_add_continued(char *text, size_t cap);
+
 /* Writes the message for a denied permission. `name` is the client's identity, or "" if it has
  * none. */
 void lq_error_text_denied(const struct lq_denied *denied, const char *name, char *ret_text,

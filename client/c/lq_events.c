@@ -17,14 +17,16 @@
 /* At most one disconnect and one reconnect are logged in this time. */
 #define QUIET_MS 10000
 
+/* Room for a reason from each endpoint. */
+#define MESSAGE_MAX ((LQ_ENDPOINTS_MAX + 1) * sizeof((struct loquet_why *)NULL)->text)
+
 struct lq_event {
     struct lq_list link;
     loquet_event_fn *on_event;
     void *context;
     struct loquet_event fields;
     char server[LQ_ENDPOINT_TEXT_MAX];
-    char message[LQ_ENDPOINT_TEXT_MAX + 320];
-    char key[];
+    char key[]; /* followed by the message */
 };
 
 /* The name of each kind, and the words that start its message. */
@@ -39,14 +41,15 @@ static const struct {
     [LOQUET_EVENT_RENEW_FAILED] = {"renew_failed", "could not renew"},
     [LOQUET_EVENT_LOST] = {"lost", "lost"},
     [LOQUET_EVENT_RELEASED] = {"released", "released"},
+    [LOQUET_EVENT_NEVER_CONNECTED] = {"never_connected", ""},
 };
 
 /* ---- Recording. */
 
-static void write_message(struct lq_event *event, const char *reason)
+static void write_message(const struct loquet_event *fields, const struct loquet_why *why,
+                          char ret_message[MESSAGE_MAX])
 {
-    const struct loquet_event *fields = &event->fields;
-    const char *words = kinds[fields->kind].words;
+    const char *words = kinds[fields->kind].words, *reason = why->text;
     char key[LQ_KEY_SHOWN_MAX + 1], subject[LQ_ENDPOINT_TEXT_MAX];
 
     if (fields->kind == LOQUET_EVENT_RELEASED && reason[0] != '\0') {
@@ -55,14 +58,14 @@ static void write_message(struct lq_event *event, const char *reason)
         words = "may have lost";
     }
     if (fields->kind <= LOQUET_EVENT_DISCONNECTED) {
-        (void)snprintf(subject, sizeof subject, "%s",
-                       event->server[0] != '\0' ? event->server : "a server");
+        const char *server = why->endpoint[0] != '\0' ? why->endpoint : "a server";
+        lq_printable_copy(subject, sizeof subject, server, strlen(server));
     } else {
         lq_printable_copy(key, sizeof key, fields->key, fields->key_len);
         (void)snprintf(subject, sizeof subject, "'%s%s'", key,
                        fields->key_len > LQ_KEY_SHOWN_MAX ? "..." : "");
     }
-    (void)snprintf(event->message, sizeof event->message, "%s %s%s%.255s", words, subject,
+    (void)snprintf(ret_message, MESSAGE_MAX, "%s %s%s%.255s", words, subject,
                    reason[0] != '\0' ? ": " : "", reason);
 }
 
@@ -70,8 +73,17 @@ static void write_message(struct lq_event *event, const char *reason)
 static struct lq_event *record(const struct lq_events *events, const struct loquet_event *fields,
                                const struct loquet_why *why)
 {
-    struct lq_event *event = lq_malloc(sizeof *event + fields->key_len + 1);
+    char message[MESSAGE_MAX];
+    struct lq_event *event;
+    size_t message_cap;
 
+    if (fields->kind == LOQUET_EVENT_NEVER_CONNECTED) {
+        lq_server_set_explain_unreached(events->cluster, message, sizeof message);
+    } else {
+        write_message(fields, why, message);
+    }
+    message_cap = strlen(message) + 1;
+    event = lq_malloc(sizeof *event + fields->key_len + 1 + message_cap);
     event->on_event = events->on_event;
     event->context = events->context;
     if (fields->key_len > 0) {
@@ -82,11 +94,10 @@ static struct lq_event *record(const struct lq_events *events, const struct loqu
     event->fields = *fields;
     event->fields.size = sizeof *fields;
     event->fields.name = kinds[fields->kind].name;
-    event->fields.message = event->message;
+    event->fields.message = memcpy(event->key + fields->key_len + 1, message, message_cap);
     event->fields.key = event->key;
     event->fields.server = event->server;
     event->fields.error = lq_error_class_get(why);
-    write_message(event, why->text);
     return event;
 }
 
@@ -112,6 +123,9 @@ static int priority_of(struct lq_events *events, const struct lq_notice *notice)
         events->awaits_reconnect = false;
         return LOG_INFO;
     }
+    if (notice->kind == LOQUET_EVENT_NEVER_CONNECTED) {
+        return LOG_WARNING;
+    }
     return notice->lease != NULL && notice->lease->n_failures == 1 ? LOG_WARNING : LOG_DEBUG;
 }
 
@@ -128,7 +142,11 @@ static void add_notice(void *context, const struct lq_notice *notice)
     if (notice->lease != NULL) {
         fields.token = notice->lease->token;
     }
-    lq_server_set_explain(events->cluster, notice->outcome, &why);
+    if (notice->kind == LOQUET_EVENT_NEVER_CONNECTED) {
+        lq_error_class_report(&why, LOQUET_ERROR_UNAVAILABLE, "no server is ready");
+    } else {
+        lq_server_set_explain(events->cluster, notice->outcome, &why);
+    }
     add(events, &fields, &why);
 }
 
@@ -161,6 +179,11 @@ struct lq_event *lq_events_of_call(const struct lq_events *events,
 void lq_events_add_loss(struct lq_events *events, const struct lq_lock_state *state,
                         enum loquet_loss loss)
 {
+    static const char reasons[][40] = {
+        [LOQUET_LOSS_CERTAIN] = "the server reports that it is not held",
+        [LOQUET_LOSS_POSSIBLE] = "no renewal was confirmed in time",
+        [LOQUET_LOSS_MAX_HOLD] = "its maximum hold time was reached",
+    };
     const struct loquet_event fields = {.kind = LOQUET_EVENT_LOST,
                                         .priority = LOG_ERR,
                                         .key = state->key,
@@ -172,11 +195,12 @@ void lq_events_add_loss(struct lq_events *events, const struct lq_lock_state *st
     if (events->on_event == NULL) {
         return;
     }
-    lq_error_class_report(&why, LOQUET_ERROR_LOST,
-                          loss == LOQUET_LOSS_CERTAIN ? "the server reports that it is not held"
-                                                      : "no renewal was confirmed in time");
-    (void)lq_error_text_stall(lq_core_stall_ms(events->cluster->core, state->lease.confirmed_ms),
-                              state->lease_ms, why.text, sizeof why.text);
+    lq_error_class_report(&why, LOQUET_ERROR_LOST, reasons[loss]);
+    if (loss != LOQUET_LOSS_MAX_HOLD) {
+        (void)lq_error_text_stall(
+            lq_core_stall_ms(events->cluster->core, state->lease.confirmed_ms), state->lease_ms,
+            why.text, sizeof why.text);
+    }
     add(events, &fields, &why);
 }
 

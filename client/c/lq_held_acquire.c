@@ -33,6 +33,7 @@ struct lq_request_params lq_held_acquire_lock(const struct lq_held_acquire *acqu
     struct lq_request_params lock = key_at(acquire, index);
 
     lock.token = grant_at(acquire, index)->token;
+    lock.instance = grant_at(acquire, index)->instance;
     return lock;
 }
 
@@ -40,6 +41,9 @@ void lq_held_acquire_record(const struct lq_held_acquire *acquire, size_t index,
                             struct lq_lock_state *state, struct lq_lock_state *first)
 {
     lq_lock_state_granted(state, acquire->params->lease_ms, grant_at(acquire, index));
+    if (acquire->outcome->hold_until_ms != 0) { /* for a set, it counts from the last grant */
+        state->hold_until_ms = acquire->outcome->hold_until_ms;
+    }
     lq_held_keys_add(acquire->held, state);
     if (state != first) {
         lq_list_append(&first->in_set, &state->in_set);

@@ -18,7 +18,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     memset(state, 0, sizeof *state);
     state->token = token;
     state->known.stray_ms = state->unanswered_ms = UINT32_MAX;
-    state->cap_ms = LQ_NEVER;
+    state->cap_ms = state->hold_until_ms = LQ_NEVER;
     state->limit = LOQUET_READER;
     lq_list_init(&state->by_key);
     lq_list_init(&state->in_set);
@@ -38,11 +38,15 @@ void lq_lock_state_done(struct lq_lock_state *state)
 struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
                                               uint64_t deadline_ms)
 {
+    bool is_release = goal == LQ_GOAL_RELEASE;
+
     return (struct lq_request_params){.goal = goal,
                                       .key = state->key,
                                       .key_len = state->key_len,
                                       .token = state->token,
-                                      .lease_ms = state->lease_ms,
+                                      .instance = state->instance,
+                                      .is_persistent = is_release && !state->is_release_continued,
+                                      .lease_ms = is_release ? state->longest_ms : state->lease_ms,
                                       .deadline_ms = deadline_ms,
                                       .redial_until_ms = deadline_ms};
 }
@@ -69,7 +73,8 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
     state->token = outcome->token;
     state->owner = outcome->owner;
     state->limit = outcome->limit;
-    state->lease_ms = lease_ms;
+    state->instance = outcome->instance;
+    state->lease_ms = state->longest_ms = lease_ms;
     state->known.sent_ms = outcome->sent_ms;
     state->known.ends_ms = outcome->ends_ms;
     if (outcome->n_stray > 0) {
@@ -86,6 +91,7 @@ static void keep(struct lq_lock_state *state, struct lq_core *core)
     lock.limit = state->limit;
     state->kept = true;
     lq_core_start_auto_renewal(core, &state->lease, &lock, &state->known);
+    lq_core_limit_hold(core, &state->lease, state->hold_until_ms);
     lq_core_cap_lease(core, &state->lease,
                       lq_renewal_plan_kill_ms(state->renewing_ms, state->cap_ms));
 }
@@ -124,7 +130,7 @@ void lq_lock_state_discard(struct lq_lock_state *state, struct lq_core *core, ui
 
     lq_lock_state_stop_auto_renew(state, core);
     if (!state->loss_confirmed && !state->released) {
-        (void)lq_core_release_grant(core, &lock, state->token, now_ms);
+        (void)lq_core_release_grant(core, &lock, now_ms);
         state->released = true;
     }
 }
@@ -151,6 +157,7 @@ void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *co
     if (lease_ms == 0) {
         return; /* the lease keeps its current length */
     }
+    state->longest_ms = (uint32_t)lq_later(state->longest_ms, lease_ms);
     if (state->n_renewing > 0) { /* concurrent renewals may be executed in either order */
         state->known.stray_ms = lq_renewal_plan_shorter(
             state->known.stray_ms, lq_renewal_plan_shorter(lease_ms, state->renewing_ms));
@@ -178,6 +185,7 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
     /* A successful renewal shows that the lock is still held, unless a server has reported
      * it lost. */
     state->lost = state->loss_confirmed;
+    state->instance = outcome->instance;
     state->lease_ms = lease_ms;
     /* a later renewal may have been answered first */
     if (outcome->sent_ms > state->known.sent_ms) {
@@ -239,10 +247,13 @@ void lq_lock_state_begin_release(struct lq_lock_state *state, struct lq_core *co
     state->n_releasing++;
 }
 
-void lq_lock_state_end_release(struct lq_lock_state *state, enum loquet_result result)
+void lq_lock_state_end_release(struct lq_lock_state *state,
+                               const struct lq_operation_outcome *outcome)
 {
     state->n_releasing--;
-    if (result != LOQUET_CLOSED && result != LOQUET_INVALID) {
+    state->is_release_continued |= outcome->is_continued;
+    if (outcome->is_continued ||
+        (outcome->result != LOQUET_CLOSED && outcome->result != LOQUET_INVALID)) {
         state->released = true; /* an INDETERMINATE release may have taken effect too */
     }
 }
@@ -254,7 +265,7 @@ uint64_t lq_lock_state_ends_ms(const struct lq_lock_state *state)
     if (state->lost || state->released) {
         return 0;
     }
-    return lq_earlier(state->cap_ms,
+    return lq_earlier(lq_earlier(state->cap_ms, state->hold_until_ms),
                       state->kept ? state->lease.plan.ends_ms : state->known.ends_ms);
 }
 

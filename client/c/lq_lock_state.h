@@ -16,7 +16,10 @@ struct lq_lock_state {
      * renewal runs, the `lease` field below is more up to date. */
     struct lq_lease_info known;
     uint32_t lease_ms;
-    uint16_t limit; /* LOQUET_READER if unknown */
+    uint32_t longest_ms;    /* the longest lease that was ever requested */
+    uint64_t instance;      /* the cluster instance that granted the lock; 0 if unknown */
+    uint64_t hold_until_ms; /* the maximum hold time, or LQ_NEVER */
+    uint16_t limit;         /* LOQUET_READER if unknown */
     /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
      * none.
      *
@@ -25,10 +28,11 @@ struct lq_lock_state {
     uint32_t unanswered_ms;
     bool kept;
     bool lost, released;
-    bool loss_confirmed;  /* a server reported the lock as lost; this is final */
-    unsigned n_releasing; /* number of releases in progress */
-    unsigned n_renewing;  /* number of manual renewals in progress */
-    uint32_t renewing_ms; /* the shortest lease that a manual renewal in progress requests */
+    bool is_release_continued; /* the core has a background release for the lock */
+    bool loss_confirmed;       /* a server reported the lock as lost; this is final */
+    unsigned n_releasing;      /* number of releases in progress */
+    unsigned n_renewing;       /* number of manual renewals in progress */
+    uint32_t renewing_ms;      /* the shortest lease that a manual renewal in progress requests */
     /* A manual renewal that is in progress may shorten the lease. `cap_ms` is the earliest expiry
      * that such a renewal could cause, or LQ_NEVER. */
     uint64_t cap_ms;
@@ -93,7 +97,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
 
 /* Record the start and the result of a release. */
 void lq_lock_state_begin_release(struct lq_lock_state *state, struct lq_core *core);
-void lq_lock_state_end_release(struct lq_lock_state *state, enum loquet_result result);
+void lq_lock_state_end_release(struct lq_lock_state *state,
+                               const struct lq_operation_outcome *outcome);
 
 /* Returns a conservative estimate of when the lease expires. Returns 0 if the expiry is unknown, or
  * if the lock is lost or released. */

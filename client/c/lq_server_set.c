@@ -167,4 +167,38 @@ void lq_server_set_explain(const struct lq_server_set *cluster,
     if (outcome->result == LOQUET_INDETERMINATE) {
         explain_interruption(endpoints, outcome, ret_why);
     }
+    if (outcome->is_continued) {
+        lq_error_text_add_continued(ret_why->text, sizeof ret_why->text);
+    }
+}
+
+/* Explains the failure of an endpoint by the first of its addresses that was dialed. */
+static void explain_endpoint(const struct lq_server_set *cluster, size_t endpoint,
+                             struct loquet_why *ret_why)
+{
+    const struct lq_endpoints *endpoints = &cluster->endpoints;
+
+    for (size_t i = 0; i < endpoints->n_addresses; i++) {
+        const struct lq_operation_outcome failure = lq_core_first_failure(cluster->core, i);
+        if (endpoints->addresses[i].endpoint == endpoint && failure.why != LQ_WHY_NOTHING) {
+            lq_server_set_explain(cluster, &failure, ret_why);
+            return;
+        }
+    }
+    lq_endpoints_text(endpoints, endpoint, ret_why->endpoint, sizeof ret_why->endpoint);
+    (void)snprintf(ret_why->text, sizeof ret_why->text, "%.200s has not been tried yet",
+                   ret_why->endpoint);
+}
+
+void lq_server_set_explain_unreached(const struct lq_server_set *cluster, char *ret_text,
+                                     size_t cap)
+{
+    (void)snprintf(ret_text, cap, "never connected to a ready server");
+    for (size_t i = 0; i < cluster->endpoints.n; i++) {
+        size_t len = strlen(ret_text);
+        struct loquet_why why;
+
+        explain_endpoint(cluster, i, &why);
+        (void)snprintf(ret_text + len, cap - len, "%s %s", i == 0 ? ":" : ";", why.text);
+    }
 }

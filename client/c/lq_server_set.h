@@ -44,4 +44,8 @@ struct lq_operation *lq_server_set_submit(struct lq_server_set *cluster,
 void lq_server_set_explain(const struct lq_server_set *cluster,
                            const struct lq_operation_outcome *outcome, struct loquet_why *ret_why);
 
+/* Writes the message for a client that has never connected, with each endpoint's cause. */
+void lq_server_set_explain_unreached(const struct lq_server_set *cluster, char *ret_text,
+                                     size_t cap);
+
 #endif

@@ -190,7 +190,7 @@ START_TEST(no_server_listening)
     ck_assert_uint_ge(lq_time_now_ms() - began_ms, 5000);
     ck_assert_uint_lt(lq_time_now_ms() - began_ms, 5000 + SLACK_MS);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
-    ck_assert(loquet_ticket_is_held(ticket)); /* the lease has not expired by the local clock */
+    ck_assert(!loquet_ticket_is_held(ticket)); /* the release continues, and may succeed any time */
     loquet_ticket_free(ticket);
 }
 END_TEST

@@ -345,6 +345,44 @@ END_TEST
 
 /* ---- Structs, arguments and forks. */
 
+static void count_max_hold(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
+{
+    (void)context;
+    n_losses += loss == LOQUET_LOSS_MAX_HOLD && !loquet_ticket_is_held(ticket);
+}
+
+/* Index 0 has automatic renewal, and index 1 does not. */
+START_TEST(renewal_does_not_extend_the_maximum_hold_time)
+{
+    const struct loquet_lock_request request = {
+        .size = sizeof request, .key = "job", .lease_ms = LEASE_MS, .max_hold_ms = 500};
+    struct loquet_ticket *ticket;
+
+    ck_assert_int_eq(loquet_lock(client, &request, &ticket, &why), LOQUET_ACQUIRED);
+    ck_assert(_i == 1 || loquet_keep(ticket, count_max_hold, NULL));
+    ck_assert_int_eq(loquet_renew_ms(ticket, LEASE_MS, &why), LOQUET_RENEWED);
+    while (loquet_ticket_is_held(ticket)) { /* the test's timeout bounds this wait */
+        (void)poll(NULL, 0, 1);
+    }
+    await_count(&n_losses, _i == 0);
+    ck_assert_int_eq(loquet_renew_ms(ticket, LEASE_MS, &why), LOQUET_RENEWED);
+    ck_assert(!loquet_ticket_is_held(ticket) && !loquet_keep(ticket, NULL, NULL));
+    ck_assert_int_eq(loquet_release(ticket, &why), LOQUET_RELEASED);
+    loquet_ticket_free(ticket);
+}
+END_TEST
+
+START_TEST(largest_maximum_hold_time_does_not_overflow)
+{
+    struct loquet_ticket *ticket;
+
+    election.max_hold_ms = UINT64_MAX;
+    ck_assert_int_eq(loquet_campaign(client, &election, &ticket, &why), LOQUET_ACQUIRED);
+    ck_assert(loquet_ticket_is_held(ticket));
+    ck_assert_int_eq(loquet_resign(ticket, &why), LOQUET_RELEASED);
+}
+END_TEST
+
 START_TEST(structs_of_other_versions)
 {
     struct loquet_lock_request old = {.size = offsetof(struct loquet_lock_request, value),
@@ -427,6 +465,8 @@ int main(void)
     tcase_add_test(tcase, watch_survives_manual_renewals);
     tcase_add_test(tcase, set_is_lost_once_and_released_by_the_application);
     tcase_add_test(tcase, failed_set_names_its_key_and_frees_the_others);
+    tcase_add_loop_test(tcase, renewal_does_not_extend_the_maximum_hold_time, 0, 2);
+    tcase_add_test(tcase, largest_maximum_hold_time_does_not_overflow);
     tcase_add_test(tcase, structs_of_other_versions);
     tcase_add_test(tcase, invalid_arguments);
     tcase_add_test(tcase, child_process_is_refused);

@@ -100,6 +100,46 @@ START_TEST(next_term_waits_for_the_end_of_the_last)
 }
 END_TEST
 
+START_TEST(term_ends_at_its_maximum_hold_time)
+{
+    struct loquet_election limited = election;
+    struct loquet_uv_candidate *candidate;
+
+    limited.max_hold_ms = 300;
+    candidate = loquet_uv_lead(client, &limited, on_term, on_done, NULL);
+    run_until(&n_stops, 1);
+    ck_assert(n_terms == 1 && loquet_fake_holders(fake, "job", NULL, 0) == 1);
+    loquet_uv_end_term(candidate);
+    run_until(&n_terms, 2);
+    loquet_uv_cancel_lead(candidate);
+    loquet_uv_end_term(candidate);
+    run_until(&n_done, 1);
+}
+END_TEST
+
+static void release_in_outage(void *context, enum loquet_result result,
+                              struct loquet_uv_ticket *ticket, const struct loquet_why *why)
+{
+    (void)why;
+    ck_assert_int_eq(result, LOQUET_ACQUIRED);
+    loquet_fake_set_available(fake, false);
+    loquet_uv_release(ticket, on_done, context);
+    loquet_uv_ticket_free(ticket);
+}
+
+START_TEST(unfinished_release_keeps_no_loop_alive_and_closing_finishes_it)
+{
+    (void)loquet_uv_campaign(client, &election, release_in_outage, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert(n_done == 1 && strstr(last_why.text, "continues in the background") != NULL);
+    ck_assert_uint_eq(loquet_fake_holders(fake, "job", NULL, 0), 1);
+    loquet_fake_set_available(fake, true);
+    close_client();
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_uint_eq(loquet_fake_holders(fake, "job", NULL, 0), 0);
+}
+END_TEST
+
 /* Bit 0 of the index selects closing instead of canceling, and bit 1 a term instead of a wait. */
 START_TEST(lead_is_ended)
 {
@@ -242,6 +282,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 30); /* less than the time until the first regular renewal */
     tcase_add_test(tcase, next_term_waits_for_the_end_of_the_last);
+    tcase_add_test(tcase, term_ends_at_its_maximum_hold_time);
+    tcase_add_test(tcase, unfinished_release_keeps_no_loop_alive_and_closing_finishes_it);
     tcase_add_loop_test(tcase, lead_is_ended, 0, 4);
     tcase_add_test(tcase, invalid_election_fails_later);
     tcase_add_test(tcase, observer_ends_with_its_client);

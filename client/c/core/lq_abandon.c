@@ -17,7 +17,7 @@ static void begin(struct lq_core *core, const struct lq_operation *acquire, uint
     abandon->attempts = acquire->attempts;
     abandon->outcome.owner = ++core->owner;
     core->n_abandons++;
-    core->linger_ms = now_ms + LQ_CLEANUP_RELEASE_MS;
+    core->linger_ms = lq_later(core->linger_ms, now_ms + LQ_CLEANUP_RELEASE_MS);
     lq_operation_start(core, abandon, LQ_OP_ABANDON, until_ms);
 }
 
@@ -38,14 +38,4 @@ void lq_abandon_unknown(struct lq_core *core, struct lq_operation *acquire, uint
         begin(core, acquire, now_ms);
     }
     acquire->attempts.n_unknown = 0; /* a paused request is concluded twice */
-}
-
-bool lq_core_has_cleanup(const struct lq_core *core)
-{
-    for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
-        if (LQ_CONTAINER(at, struct lq_operation, all)->role == LQ_OPERATION_CLEANUP) {
-            return true;
-        }
-    }
-    return false;
 }

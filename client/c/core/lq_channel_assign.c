@@ -45,8 +45,12 @@ static bool is_barred(struct lq_core *core, const struct lq_channel *channel,
     if (request->step == LQ_OP_ABANDON) {
         return !lq_attempts_fit(&request->attempts, channel); /* its instance may return */
     }
-    request->is_unsupported =
-        !supports(channel, request) || !lq_attempts_fit(&request->attempts, channel);
+    if (lq_operation_is_foreign(request, channel) && channel->instance == 0) {
+        return true; /* a node may learn its instance ID after the handshake */
+    }
+    request->is_unsupported = !supports(channel, request) ||
+                              lq_operation_is_foreign(request, channel) ||
+                              !lq_attempts_fit(&request->attempts, channel);
     core->has_unsupported |= request->is_unsupported;
     return request->is_unsupported;
 }
@@ -147,23 +151,6 @@ static void assign_request(struct lq_core *core, struct lq_channel *channel,
     lq_channel_pool_refresh(core, channel);
 }
 
-static void assign_common(struct lq_core *core)
-{
-    struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
-    struct lq_channel *channel = core->common;
-
-    if (channel == NULL && at != queue && is_scarce(core)) {
-        channel = least_loaded(core);
-    }
-    while (at != queue && channel != NULL && channel->phase == LQ_CHANNEL_OPEN) {
-        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-        at = at->next;
-        if (!is_barred(core, channel, request) && !hold_back(core, channel, request)) {
-            assign_request(core, channel, request);
-        }
-    }
-}
-
 static uint64_t number_at(const struct lq_list *link)
 {
     return LQ_CONTAINER(link, struct lq_operation, link)->number;
@@ -177,23 +164,49 @@ static int by_number(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-/* Restores the submission order of the queued waits. */
-static void sort_waits(struct lq_core *core)
+/* Restores the submission order of a queue. */
+static void sort_queue(struct lq_core *core, enum lq_channel_kind kind)
 {
-    struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING], *link;
-    struct lq_list **links = lq_calloc(core->n_queued_waits, sizeof(struct lq_list *));
+    struct lq_list *queue = &core->queues[kind], **links;
     size_t n = 0;
 
-    while ((link = lq_list_take(queue)) != NULL) {
-        LQ_CHECK(n < core->n_queued_waits);
-        links[n++] = link;
+    for (const struct lq_list *at = queue->next; at != queue; at = at->next) {
+        n++;
+    }
+    links = lq_calloc(n + 1, sizeof(struct lq_list *));
+    for (size_t i = 0; i < n; i++) {
+        links[i] = lq_list_take(queue);
     }
     qsort(links, n, sizeof(struct lq_list *), by_number);
     for (size_t i = 0; i < n; i++) {
         lq_list_append(queue, links[i]);
     }
     lq_free(links);
-    core->has_unsorted_waits = false;
+    core->is_unsorted[kind] = false;
+}
+
+static void assign_common(struct lq_core *core)
+{
+    struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
+    struct lq_channel *channel = core->common;
+
+    if (channel == NULL && at != queue && is_scarce(core)) {
+        channel = least_loaded(core);
+    }
+    if (channel == NULL || channel->phase != LQ_CHANNEL_OPEN) {
+        return;
+    }
+    if (core->is_unsorted[LQ_CHANNEL_COMMON]) {
+        sort_queue(core, LQ_CHANNEL_COMMON);
+        at = queue->next;
+    }
+    while (at != queue) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+        at = at->next;
+        if (!is_barred(core, channel, request) && !hold_back(core, channel, request)) {
+            assign_request(core, channel, request);
+        }
+    }
 }
 
 static void assign_waits(struct lq_core *core)
@@ -210,8 +223,8 @@ static void assign_waits(struct lq_core *core)
         if (hold_back(core, channel, request)) {
             return;
         }
-        if (core->has_unsorted_waits) {
-            sort_waits(core);
+        if (core->is_unsorted[LQ_CHANNEL_WAITING]) {
+            sort_queue(core, LQ_CHANNEL_WAITING);
             at = queue->next;
         } else {
             assign_request(core, channel, request);
@@ -248,20 +261,14 @@ void lq_channel_pool_borrow(struct lq_core *core, struct lq_operation *request)
 
 /* Inserts a request into its queue in submission order. A request that is requeued from a channel
  * gets its original position, because a release must not overtake an earlier renewal.
- * Thousands of waits may be requeued at once, so they are appended, and sorted when they can be sent. */
+ * Thousands may be requeued at once, so they are appended, and sorted when they can be sent. */
 static void insert(struct lq_core *core, struct lq_operation *request)
 {
     enum lq_channel_kind kind = kind_of(request);
-    struct lq_list *queue = &core->queues[kind], *next = queue;
+    struct lq_list *queue = &core->queues[kind];
 
-    while (next->prev != queue && number_at(next->prev) > request->number) {
-        if (kind == LQ_CHANNEL_WAITING) {
-            core->has_unsorted_waits = true;
-            break;
-        }
-        next = next->prev;
-    }
-    lq_list_append(next, &request->link); /* insert before `next` */
+    core->is_unsorted[kind] |= queue->prev != queue && number_at(queue->prev) > request->number;
+    lq_list_append(queue, &request->link);
     if (kind == LQ_CHANNEL_WAITING) {
         core->n_queued_waits++;
         lq_tls_backoff_limit_jitter(core, request);

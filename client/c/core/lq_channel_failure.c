@@ -103,6 +103,7 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
     fault.address = channel->address;
     if (lq_channel_is_dialing(channel)) {
         lq_tls_backoff_record(core, &fault, now_ms);
+        lq_first_contact_failed(core, &fault);
     } else {
         notify_disconnected(core, &fault);
     }
@@ -133,7 +134,7 @@ static void assign_step(struct lq_core *core, struct lq_channel *channel, enum l
     while (at != queue) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         at = at->next;
-        if (request->step == step) {
+        if (request->step == step && !lq_operation_is_foreign(request, channel)) {
             lq_list_remove(&request->link);
             lq_channel_queue(channel, request);
         }
@@ -206,6 +207,7 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
         return;
     }
     lq_tls_backoff_record(core, &fault, now_ms);
+    lq_first_contact_failed(core, &fault);
     fault.is_counted = record_address_failure(core, channel, why, now_ms);
     suspend(core, channel, LQ_READINESS_UNREADY, now_ms);
     suspend_siblings(core, channel, now_ms);
@@ -222,6 +224,7 @@ void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, ui
     }
     lq_channel_pool_set_idle(core, channel, false);
     channel->readiness = LQ_READINESS_READY;
+    lq_first_contact_end(core);
     if (!core->dial.is_proven && channel->address != SIZE_MAX) {
         lq_dial_use(&core->dial, channel->address);
         lq_channel_pool_stop_dialing(core);

@@ -14,6 +14,7 @@ static void open_channel(struct lq_core *core, struct lq_channel *channel)
     core->n_dialing[channel->kind]--;
     channel->phase = LQ_CHANNEL_OPEN;
     channel->stagger_ms = LQ_NEVER;
+    lq_first_contact_end(core);
     if (channel->attempt == core->dial.attempt) {
         lq_dial_connected(&core->dial);
     }
@@ -261,6 +262,9 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         return true;
     }
     lq_attempts_answered(request);
+    if (frame->op == LQ_OP_ACQUIRE || request->goal == LQ_GOAL_RENEW) {
+        request->outcome.instance = channel->instance;
+    }
     request->outcome.may_lack_leader = channel->level == LQ_SERVER_NO_INFO;
     if (frame->op == LQ_OP_TIMEOUT && channel->level != LQ_SERVER_NO_INFO && !channel->is_expired &&
         lq_operation_wants_holder(core, request)) {

@@ -44,6 +44,26 @@
  * Beyond it, an unseen grant blocks its key until its lease ends. */
 #define LQ_ABANDONS_MAX 16384
 
+/* A background release is retried for one lease plus this time, because a lease does not run out
+ * while the cluster has no leader. After a longer outage, a lock that stays behind blocks its key for
+ * less time than the outage did. */
+#define LQ_RELEASE_GRACE_MS 300000
+
+/* How many background releases may be queued or in flight, so that a renewal waits behind few, and
+ * how many may be pending in all. The latter take about 150 MB. */
+#define LQ_RELEASES_STARTED_MAX 256
+#define LQ_RELEASES_PENDING_MAX 262144
+
+/* How many automatic renewals may be in progress. That is enough for 100,000 leases of 30 s over a
+ * round trip of 0.2 s, and a server executes them long before any counts as slow. Leases with less
+ * than LQ_RENEWAL_URGENT_MS left get as many again, in case the others wait on a frozen server. */
+#define LQ_RENEWALS_MAX      ((size_t)2048)
+#define LQ_RENEWAL_URGENT_MS LQ_REQUEST_TIMEOUT_MS
+
+/* A client that has reached no ready server this long after its first dial says why. Attempts have
+ * timed out by then, and an election is over. */
+#define LQ_NEVER_CONNECTED_MS 3000
+
 /* If two connections report different cluster instance IDs, the client pings both servers, and each
  * must respond within this time. This allows for several lost packets, and is well within
  * LQ_REQUEST_TIMEOUT_MS. */
@@ -191,6 +211,13 @@
 /* An automatically renewed lock is watched once it has been held for this long. Shorter holds thus
  * cause no further traffic. */
 #define LQ_HINT_AFTER_MS 1000
+
+/* The maximum number of locks that are watched. Each failover restarts all of these watches, and
+ * each restart causes a renewal. A server allows 65,536 watches per connection by default. */
+#define LQ_HINTS_MAX 1024
+
+/* After a server has refused a watch for lack of room, fewer locks are watched for this long. */
+#define LQ_HINTS_LOWERED_MS 60000
 
 /* After a blocking call, the background thread leaves the sockets to the next caller for up to this
  * long, even if there are watches. A series of calls then needs no context switch. */

@@ -62,6 +62,45 @@ enum lq_news lq_client_watch_read(struct lq_core *core, struct lq_client_watch *
     return LQ_NEWS_NONE;
 }
 
+/* ---- The slots of hints. */
+
+static bool has_free_slot(const struct lq_core *core)
+{
+    const struct lq_hint_slots *slots = &core->hint_slots;
+
+    return slots->n_holders <
+           (core->now_ms < slots->lowered_until_ms ? slots->lowered_max : LQ_HINTS_MAX);
+}
+
+static void lower_slots(struct lq_core *core, size_t max)
+{
+    core->hint_slots.lowered_max = max;
+    core->hint_slots.lowered_until_ms = core->now_ms + LQ_HINTS_LOWERED_MS;
+}
+
+static void wait_for_slot(struct lq_core *core, struct lq_client_watch *hint)
+{
+    hint->phase = LQ_CLIENT_WATCH_WAITING;
+    lq_list_append(&core->hint_slots.waiting, &hint->slot);
+}
+
+static void take_slot(struct lq_core *core, struct lq_client_watch *hint)
+{
+    lq_list_append(&core->hint_slots.holders, &hint->slot);
+    core->hint_slots.n_holders++;
+}
+
+void lq_client_watch_pass_slots(struct lq_core *core)
+{
+    while (!lq_list_is_empty(&core->hint_slots.waiting) && has_free_slot(core)) {
+        struct lq_client_watch *hint =
+            LQ_CONTAINER(lq_list_take(&core->hint_slots.waiting), struct lq_client_watch, slot);
+        take_slot(core, hint);
+        hint->phase = LQ_CLIENT_WATCH_PAUSED;
+        lq_heap_insert(&core->paused_watches, &hint->timer, core->now_ms + LQ_HINT_AFTER_MS);
+    }
+}
+
 /* ---- Ending. */
 
 static void withdraw_request(struct lq_core *core, struct lq_operation *request)
@@ -73,15 +112,14 @@ static void withdraw_request(struct lq_core *core, struct lq_operation *request)
     lq_operation_free(core, request);
 }
 
-static void end(struct lq_core *core, struct lq_client_watch *watch)
+/* Takes a watch off its channel and timer, and out of its slot. The caller sets the next phase. */
+static void stop(struct lq_core *core, struct lq_client_watch *watch)
 {
     struct lq_channel *channel = watch->channel;
 
-    if (watch->phase == LQ_CLIENT_WATCH_ENDED) {
-        return;
-    }
-    watch->phase = LQ_CLIENT_WATCH_ENDED;
-    core->n_watches--;
+    core->hint_slots.n_holders -=
+        !lq_list_is_empty(&watch->slot) && watch->phase != LQ_CLIENT_WATCH_WAITING;
+    lq_list_remove(&watch->slot);
     if (lq_heap_is_linked(&watch->timer)) {
         lq_heap_remove(&core->paused_watches, &watch->timer);
     }
@@ -95,6 +133,16 @@ static void end(struct lq_core *core, struct lq_client_watch *watch)
         lq_channel_pool_settle(core, channel, core->now_ms);
     }
     lq_list_remove(&watch->link);
+}
+
+static void end(struct lq_core *core, struct lq_client_watch *watch)
+{
+    if (watch->phase != LQ_CLIENT_WATCH_ENDED) {
+        stop(core, watch);
+        watch->phase = LQ_CLIENT_WATCH_ENDED;
+        core->n_watches--;
+        lq_client_watch_pass_slots(core);
+    }
 }
 
 static void end_for_closing(struct lq_core *core, struct lq_client_watch *watch)
@@ -139,6 +187,7 @@ static struct lq_client_watch *create(struct lq_core *core, const struct lq_requ
     memcpy(watch->key, params->key, params->key_len);
     lq_list_init(&watch->link);
     lq_list_init(&watch->news);
+    lq_list_init(&watch->slot);
     lq_list_append(&core->watches, &watch->all);
     core->n_watches++;
     lq_heap_insert(&core->paused_watches, &watch->timer, from_ms);
@@ -208,7 +257,15 @@ void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, u
         return;
     }
     lq_heap_remove(&core->paused_watches, &watch->timer);
+    if (is_hint(watch) && lq_list_is_empty(&watch->slot)) {
+        if (!has_free_slot(core)) {
+            wait_for_slot(core, watch);
+            return;
+        }
+        take_slot(core, watch);
+    }
     watch->phase = LQ_CLIENT_WATCH_STARTING;
+    watch->yields_seen = core->hint_slots.n_yields;
     watch->request = lq_operation_begin(core, &params, LQ_OPERATION_WATCH, now_ms);
     watch->request->watch = watch;
     watch->request->mode = watch->mode;
@@ -281,11 +338,35 @@ static bool is_final(const struct lq_client_watch *watch,
            (outcome->result == LOQUET_INVALID || outcome->why == LQ_WHY_REFUSED);
 }
 
+/* Handles an observer that a server has no room for. Returns whether hints have made room since its
+ * request began, or do so now. */
+static bool make_room(struct lq_core *core, const struct lq_client_watch *observer)
+{
+    struct lq_hint_slots *slots = &core->hint_slots;
+
+    if (observer->yields_seen == slots->n_yields && slots->n_holders > 0) {
+        slots->n_yields++;
+        lower_slots(core, slots->n_holders / 2);
+        while (slots->n_holders > slots->lowered_max) {
+            struct lq_client_watch *hint =
+                LQ_CONTAINER(slots->holders.prev, struct lq_client_watch, slot);
+            stop(core, hint);
+            wait_for_slot(core, hint);
+        }
+    }
+    return observer->yields_seen != slots->n_yields;
+}
+
 void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
                             const struct lq_operation_outcome *outcome)
 {
+    bool lacks_room = outcome->why == LQ_WHY_MAX_WATCHES;
+
     watch->request = NULL;
-    if (!is_final(watch, outcome)) {
+    if (lacks_room && is_hint(watch)) {
+        lower_slots(core, core->hint_slots.n_holders - 1); /* or the next hint would fail too */
+    }
+    if (!is_final(watch, outcome) || (lacks_room && !is_hint(watch) && make_room(core, watch))) {
         lq_channel_pause_watch(core, watch);
         return;
     }

@@ -14,7 +14,9 @@
  *                   |                   refused, or closing |
  *                   '----------- outage --------------------'
  *
- * A hint is dormant while the servers are below feature level 3.
+ * A hint is dormant while the servers are below feature level 3. To start, it also needs one of
+ * LQ_HINTS_MAX slots, and is WAITING until it has one. If a server refuses an observer for lack of
+ * room, half of the hints give their slots back, and the observer starts again.
  *
  * After lq_core_take_lost, a driver with watches runs:
  *
@@ -37,9 +39,18 @@
 enum lq_client_watch_phase {
     LQ_CLIENT_WATCH_PAUSED,
     LQ_CLIENT_WATCH_DORMANT,
+    LQ_CLIENT_WATCH_WAITING,
     LQ_CLIENT_WATCH_STARTING,
     LQ_CLIENT_WATCH_LIVE,
     LQ_CLIENT_WATCH_ENDED,
+};
+
+struct lq_hint_slots {
+    struct lq_list holders, waiting; /* hints, oldest first */
+    size_t n_holders;
+    size_t lowered_max; /* replaces LQ_HINTS_MAX until `lowered_until_ms` */
+    uint64_t lowered_until_ms;
+    uint64_t n_yields; /* how often hints have made room for an observer */
 };
 
 /* Drivers may read `user`, `phase` and `outcome`, and pass `request` to lq_core_last_error. */
@@ -51,12 +62,14 @@ struct lq_client_watch {
     struct lq_list all;           /* in the core's list of all watches */
     struct lq_list link;          /* in the channel's `watches` or the core's `dormant` list */
     struct lq_list news;          /* in the core's `news` or `withheld` list */
+    struct lq_list slot;          /* a hint's link in one of the lists of struct lq_hint_slots */
     struct lq_heap_node timer;    /* in the core's heap while PAUSED */
     struct lq_operation *request; /* set while STARTING */
     struct lq_channel *channel;   /* set while LIVE */
     struct lq_lease *lease;       /* the automatic renewal that receives the events, or NULL */
     uint64_t id, live_ms;         /* while LIVE: the ID on the wire, and the first event's time */
     uint64_t backoff_ms;
+    uint64_t yields_seen; /* `n_yields` when the latest request began */
     enum lq_watch_mode mode;
     bool is_unread; /* an event awaits lq_client_watch_read */
     /* An observer's latest state, or NULL for a hint. `holder.is_known` is false before the first
@@ -113,6 +126,9 @@ void lq_client_watch_event(struct lq_core *core, struct lq_client_watch *watch,
 /* Handles the failure of `watch->request`, or a FAILED frame for a live watch. */
 void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
                             const struct lq_operation_outcome *outcome);
+
+/* Gives the free slots to waiting hints. They pause first, because their locks may be released next. */
+void lq_client_watch_pass_slots(struct lq_core *core);
 
 /* Records whether a ready server has feature level 3. If so, dormant hints start. */
 void lq_client_watch_set_level(struct lq_core *core, bool is_level_3);

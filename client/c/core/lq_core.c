@@ -1,6 +1,7 @@
 /* The entry points of the client core, a state machine that does no I/O. */
 #include "lq_core.h"
 
+#include "lq_background_release.h"
 #include "lq_campaign.h"
 #include "lq_channel_pool.h"
 #include "lq_channel_watches.h"
@@ -20,13 +21,26 @@
 struct lq_core *lq_core_new(size_t n_addresses, uint64_t random, struct lq_claim_source claims)
 {
     struct lq_core *core = lq_calloc(1, sizeof *core);
-    struct lq_list *lists[] = {&core->all,     &core->done,      &core->lost,   &core->open,
-                               &core->ready,   &core->with_room, &core->closed, &core->lost_members,
-                               &core->watches, &core->dormant,   &core->news,   &core->withheld};
+    struct lq_list *lists[] = {&core->all,
+                               &core->done,
+                               &core->lost,
+                               &core->open,
+                               &core->ready,
+                               &core->with_room,
+                               &core->closed,
+                               &core->lost_members,
+                               &core->watches,
+                               &core->dormant,
+                               &core->news,
+                               &core->withheld,
+                               &core->deferred_releases,
+                               &core->hint_slots.holders,
+                               &core->hint_slots.waiting};
 
     lq_heap_init(&core->operations);
     lq_heap_init(&core->channels);
     lq_heap_init(&core->leases);
+    lq_heap_init(&core->due_leases);
     lq_heap_init(&core->paused_watches);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         lq_list_init(lists[i]);
@@ -36,6 +50,7 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random, struct lq_claim
     }
     lq_dial_init(&core->dial, n_addresses, random);
     lq_tls_backoff_reset(core);
+    core->first_contact.due_ms = LQ_NEVER;
     core->claims = claims;
     core->nonce = random;
     /* start the owner IDs at random, so that they differ between clients */
@@ -62,6 +77,7 @@ void lq_core_free(struct lq_core *core)
     lq_heap_done(&core->operations);
     lq_heap_done(&core->channels);
     lq_heap_done(&core->leases);
+    lq_heap_done(&core->due_leases);
     lq_heap_done(&core->paused_watches);
     lq_free(core->forgotten);
     lq_free(core);
@@ -96,6 +112,7 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_
 {
     struct lq_list *at = core->open.next;
 
+    lq_first_contact_move(core, moved);
     lq_dial_set(&core->dial, n_addresses, moved_to(moved, core->dial.at));
     lq_tls_backoff_reset(core);
     while (at != &core->open) {
@@ -133,7 +150,7 @@ bool lq_core_wants_lookup(struct lq_core *core)
 
 /* ---- Requests. */
 
-/* Returns whether a request is queued. Watches and abandons do not count, because they must not delay
+/* Returns whether a request is queued. Watches and cleanup do not count, because they must not delay
  * a call. */
 static bool has_queued(const struct lq_core *core)
 {
@@ -141,7 +158,7 @@ static bool has_queued(const struct lq_core *core)
 
     for (struct lq_list *at = queue->prev; at != queue; at = at->prev) {
         const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-        if (request->role != LQ_OPERATION_WATCH && request->step != LQ_OP_ABANDON) {
+        if (request->role != LQ_OPERATION_WATCH && request->role != LQ_OPERATION_CLEANUP) {
             return true;
         }
     }
@@ -219,6 +236,10 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
         return;
     }
     core->is_shut = true;
+    lq_first_contact_end(core);
+    if (core->n_cleanups > 0) {
+        lq_dial_restart(&core->dial); /* a backoff could take most of the remaining time */
+    }
     while (core->leases.count > 0) {
         lq_lease_end(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer));
     }
@@ -240,11 +261,16 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
 
 uint64_t lq_core_linger_ms(const struct lq_core *core)
 {
-    if (core->n_requests > core->n_abandons || core->leases.count > 0 || core->n_watches > 0 ||
+    if (core->n_requests > core->n_cleanups || core->leases.count > 0 || core->n_watches > 0 ||
         !lq_list_is_empty(&core->lost)) {
         return LQ_NEVER;
     }
-    return core->n_abandons > 0 ? core->linger_ms : 0;
+    return core->n_cleanups > 0 ? lq_later(core->linger_ms, 1) : 0;
+}
+
+bool lq_core_has_cleanup(const struct lq_core *core)
+{
+    return core->n_cleanups > 0;
 }
 
 bool lq_core_is_idle(const struct lq_core *core)
@@ -278,6 +304,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
         }
     } while (lq_dial_race_skip_dial(core, now_ms));
     channel = lq_channel_pool_dial(core, now_ms);
+    lq_first_contact_dialed(core, channel->address, now_ms);
     *ret_address = channel->address;
     return channel;
 }
@@ -445,10 +472,10 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms)
         lq_channel_pool_tick(
             core, LQ_CONTAINER(lq_heap_first(&core->channels), struct lq_channel, timer), now_ms);
     }
-    while (lq_heap_first_ms(&core->leases) <= now_ms) {
-        lq_lease_tick(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer),
-                      now_ms);
-    }
+    lq_lease_tick(core, now_ms);
+    lq_background_release_tick(core);
+    lq_first_contact_tick(core, now_ms);
+    lq_client_watch_pass_slots(core); /* a lowered limit expires without a timer */
     while (lq_heap_first_ms(&core->paused_watches) <= now_ms) {
         lq_client_watch_tick(
             core, LQ_CONTAINER(lq_heap_first(&core->paused_watches), struct lq_client_watch, timer),
@@ -458,9 +485,16 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 
 uint64_t lq_core_timer_ms(const struct lq_core *core)
 {
-    return lq_earlier(
-        lq_earlier(lq_heap_first_ms(&core->operations), lq_heap_first_ms(&core->paused_watches)),
-        lq_earlier(lq_heap_first_ms(&core->channels), lq_heap_first_ms(&core->leases)));
+    const uint64_t timers[] = {
+        lq_heap_first_ms(&core->operations), lq_heap_first_ms(&core->paused_watches),
+        lq_heap_first_ms(&core->channels),   lq_lease_due_ms(core),
+        lq_background_release_due_ms(core),  core->first_contact.due_ms};
+    uint64_t first_ms = LQ_NEVER;
+
+    for (size_t i = 0; i < sizeof timers / sizeof *timers; i++) {
+        first_ms = lq_earlier(first_ms, timers[i]);
+    }
+    return first_ms;
 }
 
 uint64_t lq_core_due_ms(const struct lq_core *core)

@@ -44,7 +44,8 @@
  *      '--> DONE, TIMEOUT or CLOSED: definitely not sent
  *
  * A cleanup release is a request that the core submits itself, to release a grant that must not be
- * delivered to the caller. Its outcome is discarded.
+ * delivered to the caller, or to continue a caller's release (lq_background_release.h). Its outcome
+ * is discarded.
  *
  * Each connection is a channel (lq_channel.h). The common channel pipelines releases, renewals,
  * pings and acquires without a wait. Waiting acquires use separate channels, at most
@@ -155,7 +156,12 @@ struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
     size_t key_len;
-    uint64_t token; /* RELEASE, RENEW: the lock's fencing token */
+    uint64_t token;    /* RELEASE, RENEW: the lock's fencing token */
+    uint64_t instance; /* RELEASE: the cluster instance that granted the lock; 0 if unknown */
+    /* RELEASE: without a definite response, continue in the background. `lease_ms` is then the longest
+     * lease that the lock may have, or 0 if that is unknown. */
+    bool is_persistent;
+    uint64_t max_hold_ms; /* ACQUIRE: determines the outcome's `hold_until_ms`; 0 for no limit */
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
     uint32_t lease_ms;
@@ -209,17 +215,20 @@ struct lq_interruption {
 struct lq_operation_outcome {
     enum loquet_result result;
     void *user;
-    uint64_t token;       /* the request's token or, for ACQUIRED, the granted token */
-    uint64_t owner;       /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
-    uint64_t sent_ms;     /* when the client sent the frame that started the lease */
-    uint64_t ends_ms;     /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
-    uint64_t deadline_ms; /* ACQUIRE: the deadline of the last attempt */
-    uint16_t limit;       /* ACQUIRE: the request's limit, at least 1 */
+    uint64_t token;         /* the request's token or, for ACQUIRED, the granted token */
+    uint64_t owner;         /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
+    uint64_t sent_ms;       /* when the client sent the frame that started the lease */
+    uint64_t ends_ms;       /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
+    uint64_t deadline_ms;   /* ACQUIRE: the deadline of the last attempt */
+    uint64_t hold_until_ms; /* ACQUIRED: when the maximum hold time is reached; 0 without one */
+    uint64_t instance;      /* the cluster instance that the token belongs to; 0 if unknown */
+    uint16_t limit;         /* ACQUIRE: the request's limit, at least 1 */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; always false for WHO */
     /* ACQUIRE: an attempt stayed unknown, and the core abandons it in the background. The result is
      * INDETERMINATE, unless the caller canceled. */
     bool is_abandoned;
+    bool is_continued; /* RELEASE: the core keeps trying in the background */
     /* The number of unanswered copies of this renewal that could shorten the lease (RENEW, or
      * EXTEND with a nonzero lease). A server may execute one of them late, and so replace the
      * remaining time with a shorter lease. */
@@ -275,7 +284,7 @@ void lq_core_resolved(struct lq_core *core, uint64_t now_ms);
 
 /* An event that is not the outcome of a caller's request. */
 struct lq_notice {
-    /* CONNECTED, DISCONNECTED, RENEWED, RENEW_FAILED, or for a campaign ACQUIRE_FAILED */
+    /* CONNECTED, DISCONNECTED, RENEWED, RENEW_FAILED, NEVER_CONNECTED, or for a campaign ACQUIRE_FAILED */
     enum loquet_event_kind kind;
     const struct lq_operation_outcome *outcome; /* the address, and the error if there is one */
     const struct lq_lease *lease;               /* set for events of renewals */
@@ -289,6 +298,10 @@ typedef void lq_core_notice_fn(void *context, const struct lq_notice *notice);
 
 /* Sets the function that receives events, or NULL. */
 void lq_core_on_notice(struct lq_core *core, lq_core_notice_fn *on_notice, void *context);
+
+/* Returns why an address is of no use, for the notice NEVER_CONNECTED. `why` is LQ_WHY_NOTHING if the
+ * address has not been dialed. */
+struct lq_operation_outcome lq_core_first_failure(const struct lq_core *core, size_t address);
 
 /* ---- Requests. */
 
@@ -315,26 +328,22 @@ bool lq_core_is_unsent(const struct lq_operation *request);
 
 /* Returns the outcome of the next finished request, in completion order, or false if there is none.
  * A grant whose deadline or lease has expired by now is released instead of delivered (the "release
- * a late grant" rule). Taking an outcome starts the abandon of its unknown attempts. */
+ * a late grant" rule). Taking an outcome starts the abandon of its unknown attempts, or continues a
+ * persistent release. */
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
-/* Releases a lock in the background, because its grant must not reach the caller. A failed release
- * is retried for at most the length of the lease, and for at most the first of these limits that
- * applies:
- * - LQ_CLEANUP_RELEASE_MS, if the client is closing;
- * - LQ_LEASE_FIRST_MS, if the lease is longer than LQ_LEASE_DIRECT_MAX_MS;
- * - LQ_REQUEST_TIMEOUT_MS.
- * The result is only for the core's own use. */
+/* Releases a lock in the background, because its grant must not reach the caller. Reads the key,
+ * `token`, `instance` and `lease_ms` of `lock`. The result is only for the core's own use, and may be
+ * NULL. */
 struct lq_operation *lq_core_release_grant(struct lq_core *core,
-                                           const struct lq_request_params *acquire, uint64_t token,
-                                           uint64_t now_ms);
+                                           const struct lq_request_params *lock, uint64_t now_ms);
 
 /* Starts shutting down the core. This function is idempotent.
  * - Acquires in progress are canceled.
  * - Other requests in progress get LQ_CANCEL_MARGIN_MS to finish.
  * - New requests fail with CLOSED.
  * - Automatic renewal stops, and watches end.
- * - Abandons and background releases of unwanted grants get LQ_CLEANUP_RELEASE_MS. */
+ * - Abandons and background releases get LQ_CLEANUP_RELEASE_MS. */
 void lq_core_shutdown(struct lq_core *core, uint64_t now_ms);
 
 /* Returns whether the core has no requests, cleanup, auto-renewed leases or watches. */
@@ -345,7 +354,8 @@ bool lq_core_is_idle(const struct lq_core *core);
 bool lq_core_has_cleanup(const struct lq_core *core);
 
 /* Returns until when the core should keep its process alive: 0 if it is idle, and LQ_NEVER if it has
- * other work than abandons. An abandon counts only for its first LQ_CLEANUP_RELEASE_MS. */
+ * other work than cleanup. An abandon counts only for its first LQ_CLEANUP_RELEASE_MS, the release
+ * of a grant for its first LQ_REQUEST_TIMEOUT_MS, and a continued release not at all. */
 uint64_t lq_core_linger_ms(const struct lq_core *core);
 
 /* Returns whether the core is waiting for a response or a connection, so that the driver must poll
@@ -465,6 +475,9 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
  * shorten the lease. The core therefore considers the lock lost at the time `lost_ms` at the
  * latest. To resume automatic renewal, pass LQ_NEVER as `lost_ms`. */
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
+
+/* Makes an auto-renewed lock count as lost at `until_ms`, which is its maximum hold time. */
+void lq_core_limit_hold(struct lq_core *core, struct lq_lease *lease, uint64_t until_ms);
 
 /* Stops automatic renewal. Does nothing if the lock is not being renewed. */
 void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease);

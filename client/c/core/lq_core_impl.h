@@ -16,12 +16,14 @@
  *     lq_retry.c               whether an unanswered or failed request is retried
  *     lq_operation_response.c  what each response means, and completion of requests
  *     lq_abandon.c             abandoning the attempts of an acquire that stay unknown
+ *     lq_background_release.c  releases that no caller waits for
  *     lq_lease.c               automatic renewal
  *     lq_client_watch.c        observers, and early notice of a loss
  *   Mechanism
  *     lq_operation_submit.c    creation of requests, and queueing of their steps
  *     lq_channel_assign.c      assignment of requests to channels
  *     lq_channel_pool.c        the lists and timers of channels, and dialing
+ *     lq_first_contact.c       why no server has been ready yet
  *     lq_stagger.c             how long to wait for one server before trying the next
  *     lq_tls_backoff.c         backoff after TLS rejections, and reconnect jitter
  *     lq_channel_watches.c     the live watches of one connection
@@ -37,8 +39,10 @@
 #define LQ_CORE_IMPL_H
 
 #include "lq_channel.h"
+#include "lq_client_watch.h"
 #include "lq_core.h"
 #include "lq_dial.h"
+#include "lq_first_contact.h"
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_list.h"
@@ -49,18 +53,23 @@ struct lq_core {
     struct lq_heap operations; /* requests, ordered by their next timer */
     struct lq_heap channels;   /* channels, ordered by their next timer */
     struct lq_heap leases;     /* auto-renewed leases, ordered by their next timer */
+    struct lq_heap due_leases; /* those whose renewal waits for room, ordered by their loss */
+    size_t n_renewals;         /* number of automatic renewals in progress */
 
     struct lq_list all; /* all requests, except abandoned ones that only await a late response */
     struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
-    struct lq_list done;         /* finished requests whose outcome has not been taken */
-    struct lq_list lost;         /* lost leases that lq_core_take_lost has yet to return */
-    struct lq_list lost_members; /* lost leases of key sets that are still being acquired */
-    size_t n_requests;           /* length of `all` */
-    size_t n_done;               /* length of `done` */
-    size_t n_abandons;           /* number of requests in `all` whose step is ABANDON */
-    uint64_t linger_ms;          /* the latest abandon keeps the process alive until this time */
-    size_t n_queued_waits;       /* length of queues[LQ_CHANNEL_WAITING] */
-    bool has_unsorted_waits;     /* the queue of waits may not be in submission order */
+    struct lq_list done;              /* finished requests whose outcome has not been taken */
+    struct lq_list lost;              /* lost leases that lq_core_take_lost has yet to return */
+    struct lq_list lost_members;      /* lost leases of key sets that are still being acquired */
+    size_t n_requests;                /* length of `all` */
+    size_t n_done;                    /* length of `done` */
+    size_t n_abandons;                /* number of requests in `all` whose step is ABANDON */
+    size_t n_cleanups;                /* number of requests in `all` whose role is CLEANUP */
+    struct lq_list deferred_releases; /* background releases that wait for room */
+    size_t n_started_releases;        /* number of the other background releases */
+    uint64_t linger_ms;    /* the latest cleanup keeps the process alive until this time */
+    size_t n_queued_waits; /* length of queues[LQ_CHANNEL_WAITING] */
+    bool is_unsorted[LQ_CHANNEL_N_KINDS]; /* the queue may not be in submission order */
 
     struct lq_list watches;        /* all watches */
     struct lq_heap paused_watches; /* ordered by when they start */
@@ -69,6 +78,7 @@ struct lq_core {
     struct lq_list withheld;       /* watches whose news wait until `has_conflict` ends */
     size_t n_watches;              /* number of watches that have not ended */
     size_t n_live_watches;
+    struct lq_hint_slots hint_slots;
     bool knows_level_3; /* the server that last reported being ready has feature level 3 */
 
     struct lq_list open;      /* channels that are open or dialing */
@@ -93,6 +103,7 @@ struct lq_core {
     struct lq_claim_source claims;
 
     struct lq_dial dial;
+    struct lq_first_contact first_contact;
     struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
     uint64_t waits_from_ms; /* earliest time to dial a channel for waiting acquires */
     uint64_t nonce;         /* nonce of the most recent PING */

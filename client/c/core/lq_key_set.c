@@ -73,6 +73,7 @@ static struct lq_request_params lock_of(const struct lq_operation *request,
     return (struct lq_request_params){.key = member->key,
                                       .key_len = member->key_len,
                                       .token = member->grant.token,
+                                      .instance = member->grant.instance,
                                       .lease_ms = request->lease_ms,
                                       .limit = request->limit};
 }
@@ -167,7 +168,7 @@ static bool release_all(struct lq_core *core, struct lq_operation *request, uint
     }
     while (set->n_held > 0) {
         const struct lq_request_params lock = lock_of(request, &set->members[--set->n_held]);
-        struct lq_operation *release = lq_core_release_grant(core, &lock, lock.token, now_ms);
+        struct lq_operation *release = lq_core_release_grant(core, &lock, now_ms);
         if (waits && release != NULL) {
             lq_operation_await(request, release);
         }

@@ -12,7 +12,7 @@
 
 static bool may_renew(const struct lq_lease *lease)
 {
-    return lease->renewal == NULL && lease->lost_ms == LQ_NEVER;
+    return lease->renewal == NULL && lease->lost_ms == LQ_NEVER && !lq_heap_is_linked(&lease->turn);
 }
 
 static uint64_t kill_ms(const struct lq_lease *lease)
@@ -28,7 +28,14 @@ static uint64_t renew_ms(const struct lq_lease *lease)
 /* Returns when the lease must next be renewed or declared lost. */
 static uint64_t due_ms(const struct lq_lease *lease)
 {
-    return lq_earlier(renew_ms(lease), kill_ms(lease));
+    return lq_earlier(lq_earlier(renew_ms(lease), kill_ms(lease)), lease->hold_until_ms);
+}
+
+static void leave_due_leases(struct lq_core *core, struct lq_lease *lease)
+{
+    if (lq_heap_is_linked(&lease->turn)) {
+        lq_heap_remove(&core->due_leases, &lease->turn);
+    }
 }
 
 /* Records any automatic renewal that was sent but not answered. */
@@ -52,7 +59,9 @@ static void stop(struct lq_core *core, struct lq_lease *lease)
 {
     LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
     lq_heap_remove(&core->leases, &lease->timer);
+    leave_due_leases(core, lease);
     if (lease->renewal != NULL) {
+        core->n_renewals--;
         record_stray(lease, &lease->renewal->outcome);
         lq_operation_disown(core, lease->renewal);
         lease->renewal = NULL;
@@ -93,6 +102,7 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
     }
     hint->lease = lease;
     *lease = (struct lq_lease){.timer.place = LQ_HEAP_OUT,
+                               .turn.place = LQ_HEAP_OUT,
                                .hint = hint,
                                .hinted_ms = hinted_ms,
                                .key = lq_malloc(lock->key_len),
@@ -101,6 +111,7 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                .lease_ms = lock->lease_ms,
                                .stray_ms = known->stray_ms,
                                .lost_ms = LQ_NEVER,
+                               .hold_until_ms = LQ_NEVER,
                                .confirmed_ms = known->sent_ms,
                                .state = LQ_LEASE_AUTO_RENEWED};
     memcpy(lease->key, lock->key, lock->key_len);
@@ -114,7 +125,16 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
 {
     if (lease->state == LQ_LEASE_AUTO_RENEWED) {
+        leave_due_leases(core, lease);
         lease->lost_ms = lost_ms;
+        lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
+    }
+}
+
+void lq_core_limit_hold(struct lq_core *core, struct lq_lease *lease, uint64_t until_ms)
+{
+    if (lease->state == LQ_LEASE_AUTO_RENEWED) {
+        lease->hold_until_ms = until_ms;
         lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
     }
 }
@@ -164,6 +184,8 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                                        .deadline_ms = until_ms,
                                        .redial_until_ms = until_ms};
 
+    leave_due_leases(core, lease);
+    core->n_renewals++;
     lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
     lease->renewal->is_capped = lease->is_capped;
@@ -173,12 +195,45 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }
 
-void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
+static void handle_timer(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 {
-    if (now_ms >= kill_ms(lease)) {
+    if (now_ms >= kill_ms(lease) && kill_ms(lease) < lease->hold_until_ms) {
         lose(core, lease, LOQUET_LOSS_POSSIBLE);
-    } else if (now_ms >= renew_ms(lease)) {
-        renew(core, lease, now_ms);
+    } else if (now_ms >= lease->hold_until_ms) {
+        lose(core, lease, LOQUET_LOSS_MAX_HOLD);
+    } else {
+        lq_heap_insert(&core->due_leases, &lease->turn, kill_ms(lease));
+        lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
+    }
+}
+
+/* Returns from when there is room for the first of the due renewals, or LQ_NEVER. */
+static uint64_t room_ms(const struct lq_core *core)
+{
+    if (core->due_leases.count == 0 || core->n_renewals >= 2 * LQ_RENEWALS_MAX) {
+        return LQ_NEVER;
+    }
+    if (core->n_renewals < LQ_RENEWALS_MAX) {
+        return 0;
+    }
+    return lq_later(lq_heap_first_ms(&core->due_leases), LQ_RENEWAL_URGENT_MS) -
+           LQ_RENEWAL_URGENT_MS;
+}
+
+uint64_t lq_lease_due_ms(const struct lq_core *core)
+{
+    /* An overdue timer would mean a stall. */
+    return lq_earlier(lq_heap_first_ms(&core->leases), lq_later(room_ms(core), core->now_ms));
+}
+
+void lq_lease_tick(struct lq_core *core, uint64_t now_ms)
+{
+    while (lq_heap_first_ms(&core->leases) <= now_ms) {
+        handle_timer(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer),
+                     now_ms);
+    }
+    while (room_ms(core) <= now_ms) {
+        renew(core, LQ_CONTAINER(lq_heap_first(&core->due_leases), struct lq_lease, turn), now_ms);
     }
 }
 
@@ -197,6 +252,7 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
     bool is_renewed = outcome->result == LOQUET_RENEWED;
 
     lease->renewal = NULL;
+    core->n_renewals--;
     lease->n_failures = is_renewed ? 0 : lease->n_failures + 1;
     lq_core_notify(core, &(struct lq_notice){.kind = is_renewed ? LOQUET_EVENT_RENEWED
                                                                 : LOQUET_EVENT_RENEW_FAILED,
@@ -232,10 +288,7 @@ struct lq_lease *lq_core_take_lost(struct lq_core *core, uint64_t now_ms,
 {
     struct lq_lease *lease;
 
-    while (lq_heap_first_ms(&core->leases) <= now_ms) { /* lq_core_tick may not have run yet */
-        lq_lease_tick(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer),
-                      now_ms);
-    }
+    lq_lease_tick(core, now_ms); /* lq_core_tick may not have run yet */
     if (lq_list_is_empty(&core->lost)) {
         return NULL;
     }

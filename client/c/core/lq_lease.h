@@ -6,6 +6,10 @@
  * expires (lq_renewal_plan_kill_ms), the lock counts as possibly lost. A lost lock is not renewed
  * again.
  *
+ * A renewal that is due waits in `due_leases` while LQ_RENEWALS_MAX others are in progress. The lease
+ * that is closest to its loss goes first. Without that bound, the renewals of many locks would delay
+ * each other until a healthy server seemed slow.
+ *
  * Each event of the lock's hint (lq_client_watch.h) causes a renewal at once, or after the one in
  * flight, which a server may have executed before the event. */
 #ifndef LQ_LEASE_H
@@ -28,7 +32,8 @@ enum lq_lease_state {
  * estimate of when the lease expires. */
 struct lq_lease {
     struct lq_heap_node timer;
-    struct lq_list link; /* in the core's `lost` list */
+    struct lq_heap_node turn; /* in the core's `due_leases` */
+    struct lq_list link;      /* in the core's `lost` list */
     struct lq_renewal_plan plan;
     struct lq_operation *renewal; /* the renewal in progress, or NULL */
     struct lq_client_watch *hint;
@@ -45,6 +50,7 @@ struct lq_lease {
     /* While a manual renewal is in progress, the lock counts as lost once this time is reached. The
      * value is LQ_NEVER if no manual renewal is in progress. */
     uint64_t lost_ms;
+    uint64_t hold_until_ms; /* the maximum hold time, or LQ_NEVER */
     /* the servers have rejected a renewal because the lease exceeds their current maximum */
     bool is_capped;
     bool left_stray; /* an automatic renewal went unanswered and may still be executed */
@@ -52,8 +58,11 @@ struct lq_lease {
     enum loquet_loss loss; /* valid in the state LQ_LEASE_LOST */
 };
 
-/* Handles the expiry of the lease's timer, by renewing the lock or declaring it lost. */
-void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
+/* Returns when lq_lease_tick has work, or LQ_NEVER. */
+uint64_t lq_lease_due_ms(const struct lq_core *core);
+
+/* Renews the locks that are due, and declares those lost whose time is over. */
+void lq_lease_tick(struct lq_core *core, uint64_t now_ms);
 
 /* Handles an event of the lock's hint. */
 void lq_lease_hint(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);

@@ -106,12 +106,20 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request)
         lq_list_remove(&request->all);
         core->n_requests--;
         core->n_abandons -= request->step == LQ_OP_ABANDON;
+        core->n_cleanups -= request->role == LQ_OPERATION_CLEANUP;
+        core->n_started_releases -= request->is_started_release;
     }
     lq_list_remove(&request->link);
     lq_free(request);
 }
 
 /* ---- Sending. */
+
+bool lq_operation_is_foreign(const struct lq_operation *request, const struct lq_channel *channel)
+{
+    return request->is_started_release && request->outcome.instance != 0 &&
+           request->outcome.instance != channel->instance;
+}
 
 void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
@@ -139,8 +147,8 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
 
 uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms)
 {
-    /* An abandon has a whole lease, but is worth the most at its start. */
-    uint64_t max_ms = request->step == LQ_OP_ABANDON ? LQ_REQUEST_TIMEOUT_MS : LQ_NEVER;
+    /* Cleanup has a whole lease, but is worth the most at its start. */
+    uint64_t max_ms = request->role == LQ_OPERATION_CLEANUP ? LQ_REQUEST_TIMEOUT_MS : LQ_NEVER;
     uint64_t third_ms = lq_earlier(request->step_by_ms - now_ms, max_ms) / 3;
 
     return now_ms + (third_ms < LQ_RESPONSE_MIN_MS ? LQ_RESPONSE_MIN_MS : third_ms);
@@ -154,6 +162,9 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
 
     if (request->op == LQ_OP_CLAIM) {
         lq_attempts_sent(&request->attempts);
+    }
+    if (request->step == LQ_OP_RELEASE && outcome->instance == 0) {
+        outcome->instance = request->channel->instance; /* the best guess for a bare token */
     }
     request->sent_before = outcome->maybe_sent;
     outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;

@@ -66,10 +66,12 @@ struct lq_operation {
     enum lq_phase phase;
     bool is_given_up;
     bool is_campaign;
-    bool is_unsupported; /* the server that would get the queued request cannot execute it */
-    bool has_paused;     /* the current attempt has been PAUSED */
-    bool owes_cancel;    /* the request's CANCEL has yet to fit in the channel's output buffer */
-    bool awaits_lookup;  /* the request has found no server, and was given time for a DNS lookup */
+    bool is_persistent;
+    bool is_started_release; /* the request counts toward LQ_RELEASES_STARTED_MAX */
+    bool is_unsupported;     /* the server that would get the queued request cannot execute it */
+    bool has_paused;         /* the current attempt has been PAUSED */
+    bool owes_cancel;   /* the request's CANCEL has yet to fit in the channel's output buffer */
+    bool awaits_lookup; /* the request has found no server, and was given time for a DNS lookup */
     /* the renewal must set the requested lease even if the current lease ends later */
     bool must_shorten;
     /* The lease must be shortened, which EXTEND_ONLY cannot do. The current frame is therefore a
@@ -100,6 +102,7 @@ struct lq_operation {
     size_t frame_end; /* offset in the channel's output at which this request's frame ends */
     bool is_plain; /* needs only the basic ACQUIRE and RENEW frames, which every server supports */
     uint32_t wait_ms, lease_ms;
+    uint64_t max_hold_ms;
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder;   /* receives the lock's holder; NULL if not wanted */
@@ -158,6 +161,10 @@ void lq_operation_await(struct lq_operation *request, struct lq_operation *relea
 
 /* Ends a pause, and queues the outcome for delivery. */
 void lq_operation_resume(struct lq_core *core, struct lq_operation *request);
+
+/* Returns whether the request is a background release that must not go to the channel's server,
+ * because that may belong to another cluster instance. */
+bool lq_operation_is_foreign(const struct lq_operation *request, const struct lq_channel *channel);
 
 /* Frees a request that is not on a channel. */
 void lq_operation_free(struct lq_core *core, struct lq_operation *request);
@@ -229,7 +236,7 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
 
 /* Completes the outcome of a request that was taken from the `done` list. If the outcome is a grant whose
  * deadline or lease has expired by now, the lock is released instead of delivered. Unknown
- * attempts are abandoned. */
+ * attempts are abandoned, and a persistent release is continued. */
 void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
@@ -269,8 +276,8 @@ bool lq_operation_is_single_attempt(const struct lq_operation *request);
  * false if that limit does not apply. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
-/* Fails a queued request because its server does not support it, or cannot supersede its
- * unknown attempts. */
+/* Fails a queued request because its server does not support it, cannot supersede its
+ * unknown attempts, or did not grant the lock that it releases. */
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Retries or fails a request that was definitely not executed because of `fault`, such as a FAILED

@@ -1,6 +1,7 @@
 /* Applies responses to requests and completes the requests. A grant that arrives too late is not
  * returned to the caller. */
 #include "lq_abandon.h"
+#include "lq_background_release.h"
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
@@ -41,36 +42,16 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
 
 /* ---- Grants. */
 
-struct lq_operation *lq_core_release_grant(struct lq_core *core,
-                                           const struct lq_request_params *acquire, uint64_t token,
-                                           uint64_t now_ms)
-{
-    /* An unreleased long lease could block other clients for hours, so its release is retried for
-     * longer. */
-    bool is_long = acquire->lease_ms > LQ_LEASE_DIRECT_MAX_MS;
-    uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_REQUEST_TIMEOUT_MS;
-    uint64_t until_ms =
-        now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_CLEANUP_RELEASE_MS : max_ms);
-    struct lq_request_params params = {.goal = LQ_GOAL_RELEASE,
-                                       .key = acquire->key,
-                                       .key_len = acquire->key_len,
-                                       .token = token,
-                                       .deadline_ms = until_ms,
-                                       .redial_until_ms = until_ms};
-
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
-        return NULL;
-    }
-    return lq_operation_begin(core, &params, LQ_OPERATION_CLEANUP, now_ms);
-}
-
 static void release_grant(struct lq_core *core, const struct lq_operation *request, uint64_t token,
                           uint64_t now_ms)
 {
-    struct lq_request_params acquire = {
-        .key = request->key, .key_len = request->key_len, .lease_ms = request->lease_ms};
+    const struct lq_request_params lock = {.key = request->key,
+                                           .key_len = request->key_len,
+                                           .token = token,
+                                           .instance = request->outcome.instance,
+                                           .lease_ms = request->lease_ms};
 
-    lq_core_release_grant(core, &acquire, token, now_ms);
+    (void)lq_core_release_grant(core, &lock, now_ms);
 }
 
 void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
@@ -163,10 +144,14 @@ void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, u
         if (!in_time) { /* a grant that is too late for the caller must be released */
             release_grant(core, request, request->outcome.token, now_ms);
             request->outcome.ends_ms = 0;
+        } else if (request->max_hold_ms > 0) {
+            request->outcome.hold_until_ms =
+                now_ms + lq_earlier(request->max_hold_ms, LQ_NEVER - now_ms);
         }
     }
     request->phase = LQ_PHASE_DONE;
     lq_abandon_unknown(core, request, now_ms);
+    lq_background_release_continue(core, request, now_ms);
 }
 
 /* ---- Holder queries. */

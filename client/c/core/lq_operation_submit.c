@@ -77,6 +77,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .index = params->index,
         .is_plain = is_plain(params),
         .is_campaign = params->is_campaign,
+        .is_persistent = params->is_persistent,
+        .max_hold_ms = params->max_hold_ms,
         .must_shorten =
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,
         .key_set = params->key_set,
@@ -87,6 +89,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .key_len = (uint16_t)params->key_len,
         .outcome = {.user = params->user,
                     .token = acquire ? 0 : params->token,
+                    .instance = params->instance,
                     .owner = acquire ? ++core->owner : 0,
                     .address = SIZE_MAX,
                     .interruption = {.address = SIZE_MAX}},
@@ -99,6 +102,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
     lq_list_init(&request->link);
     lq_list_append(&core->all, &request->all);
     core->n_requests++;
+    core->n_cleanups += role == LQ_OPERATION_CLEANUP;
     if (params->goal == LQ_GOAL_PING || params->goal == LQ_GOAL_WATCH) {
         request->nonce = ++core->nonce;
     }
@@ -151,6 +155,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
                                              .lease_ms = request->lease_ms,
                                              .wait_ms = wait_ms,
                                              .limit = request->limit,
+                                             .max_hold_ms = request->max_hold_ms,
                                              .value_len = request->value_len,
                                              .is_campaign = request->is_campaign,
                                              .key_set = request->key_set,

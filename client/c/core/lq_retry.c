@@ -89,7 +89,7 @@ static uint64_t pause_ms(struct lq_core *core, struct lq_operation *request, uin
     enum lq_why why = request->outcome.why;
 
     if (why != LQ_WHY_SUPERSEDED && why != LQ_WHY_SILENT &&
-        (why != LQ_WHY_REFUSED || request->step != LQ_OP_ABANDON)) {
+        (why != LQ_WHY_REFUSED || request->role != LQ_OPERATION_CLEANUP)) {
         return 0;
     }
     if (request->retry_backoff_ms == 0 || now_ms >= request->encoded_ms + LQ_BACKOFF_MAX_MS) {
@@ -176,7 +176,7 @@ static bool is_last_try(const struct lq_core *core, const struct lq_operation *r
     return lq_operation_is_single_attempt(request) || lq_operation_is_querying_holder(request) ||
            lq_why_is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
            now_ms >= request->step_by_ms || request->attempts.claim.attempt == UINT32_MAX ||
-           (request->n_refused >= core->dial.n && request->step != LQ_OP_ABANDON);
+           (request->n_refused >= core->dial.n && request->role != LQ_OPERATION_CLEANUP);
 }
 
 void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,

@@ -98,6 +98,8 @@ enum loquet_loss {
     LOQUET_LOSS_CERTAIN = 1,
     /* The lease is about to expire by the local clock, and no renewal has been confirmed. */
     LOQUET_LOSS_POSSIBLE = 2,
+    /* The lock has been held for its `max_hold_ms`. Release it once its work has stopped. */
+    LOQUET_LOSS_MAX_HOLD = 3,
 };
 
 /* A human-readable error. Functions fill it in if the caller passes a pointer to one. */
@@ -151,6 +153,7 @@ const char *loquet_result_text(enum loquet_result result);
 struct loquet_client *loquet_open(const char *endpoints, struct loquet_why *ret_why);
 
 /* Closes and frees a client. Locks stay held until their leases expire, so release them first.
+ * Releases that continue in the background get up to 2 s more.
  *
  * Calls in progress in other threads finish within 2.5 s. Waiting acquires are canceled. Other
  * calls return LOQUET_CLOSED or LOQUET_INDETERMINATE, unless their response arrives in time. This
@@ -207,9 +210,13 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
  * released, or its lease expired), INDETERMINATE (the request was sent, but no response came within
  * 5 s), or CLOSED (no server was reached within 5 s).
  *
+ * After INDETERMINATE or CLOSED, the release continues in the background, even if the ticket is freed.
+ * It goes only to the cluster instance that granted the lock, and ends with a response, with
+ * loquet_close, or after one lease plus five minutes.
+ *
  * A release is idempotent, so the client retries it on another connection if the first one breaks.
- * In that case NOT_HELD may mean that the first attempt released the lock. The ticket stays valid
- * until it is freed. */
+ * In that case, and in a second call, NOT_HELD may mean that an earlier attempt released the lock.
+ * The ticket stays valid until it is freed. */
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why);
 
 /* Sets the lease to expire `lease_s` seconds from now. The call times out after 5 s.
@@ -358,6 +365,10 @@ struct loquet_lock_request {
      * is not empty needs feature level 3. */
     const void *value;
     size_t value_len;
+    /* The maximum hold time, counted from the grant; 0 for none. When it is reached, the ticket no
+     * longer counts as held, and loquet_keep reports a loss and stops renewing. The library does not
+     * release the lock. */
+    uint64_t max_hold_ms;
 };
 
 /* Acquires an exclusive lock, a semaphore or a read-write lock. The results and the ticket are the
@@ -452,6 +463,9 @@ enum loquet_event_kind {
     LOQUET_EVENT_RENEW_FAILED = 6,
     LOQUET_EVENT_LOST = 7,     /* An automatically renewed lock is lost, or may be lost. */
     LOQUET_EVENT_RELEASED = 8, /* A release has finished. `error` says whether it failed. */
+    /* No server was ready within 3 s of the first attempt to connect. The message has each endpoint's
+     * cause. A client has at most one such event. */
+    LOQUET_EVENT_NEVER_CONNECTED = 9,
 };
 
 /* An event, for logs, metrics and traces. Fields that do not apply are 0 or "". */
@@ -459,7 +473,7 @@ struct loquet_event {
     size_t size; /* sizeof(struct loquet_event) in the library; later versions may add fields */
     enum loquet_event_kind kind;
     /* The syslog priority of `message`: 3 (error) for a loss, 4 (warning) for the first of a lock's
-     * consecutive failed renewals, 6 (info) for a reconnect, and otherwise 7 (debug). */
+     * consecutive failed renewals and for NEVER_CONNECTED, 6 (info) for a reconnect, and otherwise 7 (debug). */
     int priority;
     const char *name;    /* the kind as text, such as "acquire_failed" */
     const char *message; /* one line for a log, without control characters or the token */

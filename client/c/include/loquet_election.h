@@ -43,6 +43,7 @@ struct loquet_election {
     struct loquet_cancel *cancel; /* ends the campaign when fired; may be NULL */
     loquet_lost_fn *on_lost;      /* see loquet_keep; may be NULL */
     void *context;                /* passed to the callbacks */
+    uint64_t max_hold_ms; /* the longest term, as in struct loquet_lock_request; 0 for no limit */
 };
 
 /* Waits until this candidate is elected. The call retries with backoff through outages, limits and

@@ -278,8 +278,10 @@ static void report(const struct loquet_uv_wait *wait)
 
 /* Starts renewing the lock of an elected candidate. If its lease has just expired, the loss is
  * reported as usual. */
-static void keep_elected(const struct loquet_uv_wait *wait, uint64_t ends_ms)
+static void keep_elected(const struct loquet_uv_wait *wait)
 {
+    uint64_t ends_ms = lq_lock_state_ends_ms(&wait->ticket->lock_state);
+
     wait->ticket->on_lost = wait->on_lost;
     wait->ticket->context = wait->context;
     LQ_CHECK(lq_lock_state_start_auto_renew(&wait->ticket->lock_state,
@@ -307,7 +309,7 @@ static void end_granted(struct loquet_uv_wait *wait, const struct lq_held_acquir
         lq_held_acquire_record(acquire, 0, &wait->ticket->lock_state, &wait->ticket->lock_state);
     }
     if (wait->is_campaign) {
-        keep_elected(wait, acquire->outcome->ends_ms);
+        keep_elected(wait);
     }
     report_grants(wait, acquire);
     if (wait->on_set != NULL) {
@@ -402,7 +404,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         break;
     case LQ_GOAL_RELEASE:
         if (wait->ticket != NULL) {
-            lq_lock_state_end_release(&wait->ticket->lock_state, outcome->result);
+            lq_lock_state_end_release(&wait->ticket->lock_state, outcome);
         }
         report(wait);
         break;

@@ -344,7 +344,7 @@ START_TEST(grant_is_released_during_shutdown)
     struct lq_frame frame;
 
     lq_core_shutdown(core, 1000);
-    lq_core_release_grant(core, &acquire_params, TOKEN, 1000);
+    lq_core_release_grant(core, &acquire_params, 1000);
     ck_assert(!lq_core_is_idle(core));
     channel = connect_now(1000);
     frame = written(channel, 1000);

@@ -262,14 +262,14 @@ END_TEST
 
 START_TEST(cleanup_is_awaited_within_its_bound)
 {
-    const struct lq_request_params lock = {.key = "k", .key_len = 1, .lease_ms = 30000};
+    const struct lq_request_params lock = {.key = "k", .key_len = 1, .token = 7, .lease_ms = 30000};
     uint64_t by_ms = lq_time_now_ms() + 50;
     uint8_t bytes[LQ_FRAME_MAX];
     struct lq_frame release;
     size_t len;
 
     ck_assert(lq_driver_finish_cleanup(&driver, 0));
-    (void)lq_core_release_grant(driver.cluster.core, &lock, 7, lq_time_now_ms());
+    (void)lq_core_release_grant(driver.cluster.core, &lock, lq_time_now_ms());
     ck_assert(!lq_driver_finish_cleanup(&driver, by_ms));
     ck_assert_uint_ge(lq_time_now_ms(), by_ms);
     accept_peer();

@@ -255,7 +255,7 @@ START_TEST(expired_grant_is_not_delivered)
 END_TEST
 
 /* The client releases a grant that arrived too late. It retries that release on other connections
- * until the lease has certainly expired. */
+ * for the lease and the grace period. */
 START_TEST(cleanup_release_is_retried)
 {
     struct lq_frame frame;
@@ -269,9 +269,11 @@ START_TEST(cleanup_release_is_retried)
     channel = connect_now(3200);
     ck_assert_int_eq(written(channel, 3200).op, 'R');
     ck_assert(!lq_core_is_idle(core));
-    lq_core_tick(core, 7000); /* the 4 s lease has certainly expired by now */
+    lq_core_tick(core, 7000); /* without a leader, the 4 s lease may still be running */
+    ck_assert(!lq_core_is_idle(core));
+    lq_core_tick(core, 7000 + LQ_RELEASE_GRACE_MS);
     ck_assert(lq_core_is_idle(core));
-    expect_nothing(7000);
+    expect_nothing(7000 + LQ_RELEASE_GRACE_MS);
 }
 END_TEST
 

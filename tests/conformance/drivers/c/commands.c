@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <syslog.h>
 
 #define CALLERS_MAX 256
 
@@ -75,7 +76,12 @@ void lq_command_on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, voi
 
 static void on_event(const struct loquet_event *event, void *context)
 {
-    (void)context;
+    const struct lq_command *open = context;
+
+    if (event->priority <= LOG_WARNING && lq_line_number(&open->line, "log") == 1) {
+        lq_line_write(event->message,
+                      "* warning client=%s text=", lq_line_field(&open->line, "client").value);
+    }
     if (event->kind == LOQUET_EVENT_LOST && n_reported < n_losses) {
         report_loss(losses[n_reported++ % CALLERS_MAX], event->message);
     }
@@ -114,7 +120,7 @@ static void run_open(struct lq_command *command)
     }
     command->client = loquet_open_with(&options, &why);
     if (command->client != NULL) {
-        loquet_on_event(command->client, on_event, NULL);
+        loquet_on_event(command->client, on_event, command);
     }
     lq_line_write(why.text, "%s %s text=", line->number,
                   command->client != NULL ? "ok" : "invalid");
@@ -141,7 +147,8 @@ static struct loquet_lock_request request_of(const struct lq_command *command,
                                         .cancel = command->cancel,
                                         .holder = holder,
                                         .value = value.value,
-                                        .value_len = value.len};
+                                        .value_len = value.len,
+                                        .max_hold_ms = number(command, "max_hold")};
 }
 
 static void run_acquire(struct lq_command *command)

@@ -17,7 +17,8 @@ static struct loquet_election election_of(struct lq_command *command)
                                     .value_len = value.len,
                                     .lease_ms = (uint32_t)lq_line_number(&command->line, "lease"),
                                     .cancel = command->cancel,
-                                    .context = command};
+                                    .context = command,
+                                    .max_hold_ms = lq_line_number(&command->line, "max_hold")};
 }
 
 void lq_command_campaign(struct lq_command *command)

@@ -1,0 +1,82 @@
+#include "lq_background_release.h"
+
+#include "lq_client_planted_faults.h"
+#include "lq_core_impl.h"
+
+static bool may_start(const struct lq_core *core)
+{
+    return core->n_started_releases < LQ_RELEASES_STARTED_MAX &&
+           !lq_list_is_empty(&core->deferred_releases);
+}
+
+uint64_t lq_background_release_due_ms(const struct lq_core *core)
+{
+    return may_start(core) ? core->now_ms : LQ_NEVER;
+}
+
+void lq_background_release_tick(struct lq_core *core)
+{
+    while (may_start(core)) {
+        struct lq_operation *release =
+            LQ_CONTAINER(lq_list_take(&core->deferred_releases), struct lq_operation, link);
+        release->is_started_release = true;
+        core->n_started_releases++;
+        lq_operation_start(core, release, LQ_OP_RELEASE, release->step_by_ms);
+    }
+}
+
+/* Returns the release, or NULL if too many are pending. */
+static struct lq_operation *begin(struct lq_core *core, const struct lq_request_params *lock,
+                                  uint64_t now_ms)
+{
+    uint64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : LQ_LEASE_MAX_MS;
+    uint64_t until_ms =
+        now_ms + (core->is_shut ? LQ_CLEANUP_RELEASE_MS : lease_ms + LQ_RELEASE_GRACE_MS);
+    const struct lq_request_params params = {.goal = LQ_GOAL_RELEASE,
+                                             .key = lock->key,
+                                             .key_len = lock->key_len,
+                                             .token = lock->token,
+                                             .instance = lock->instance,
+                                             .deadline_ms = until_ms,
+                                             .redial_until_ms = until_ms};
+    struct lq_operation *release;
+
+    if (core->n_cleanups - core->n_abandons >= LQ_RELEASES_PENDING_MAX) {
+        return NULL;
+    }
+    release = lq_operation_new(core, &params, LQ_OPERATION_CLEANUP, now_ms);
+    release->step = LQ_OP_RELEASE;
+    release->step_by_ms = until_ms;
+    lq_operation_set_timer(core, release);
+    lq_list_append(&core->deferred_releases, &release->link);
+    lq_background_release_tick(core);
+    return release;
+}
+
+struct lq_operation *lq_core_release_grant(struct lq_core *core,
+                                           const struct lq_request_params *lock, uint64_t now_ms)
+{
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
+        return NULL;
+    }
+    core->linger_ms = lq_later(core->linger_ms, now_ms + LQ_REQUEST_TIMEOUT_MS);
+    return begin(core, lock, now_ms);
+}
+
+void lq_background_release_continue(struct lq_core *core, struct lq_operation *request,
+                                    uint64_t now_ms)
+{
+    struct lq_operation_outcome *outcome = &request->outcome;
+    bool is_unanswered =
+        outcome->result == LOQUET_INDETERMINATE || outcome->result == LOQUET_CLOSED;
+    const struct lq_request_params lock = {.key = request->key,
+                                           .key_len = request->key_len,
+                                           .token = outcome->token,
+                                           .instance = outcome->instance,
+                                           .lease_ms = request->lease_ms};
+
+    if (request->is_persistent && is_unanswered && !lq_why_is_refusal(outcome->why) &&
+        outcome->why != LQ_WHY_CLIENT_CLOSING) {
+        outcome->is_continued = begin(core, &lock, now_ms) != NULL;
+    }
+}
