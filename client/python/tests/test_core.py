@@ -12,8 +12,8 @@ from loquet import _wire as wire
 from loquet._core.acquire import Acquire
 from loquet._core.core import Core
 from loquet._core.lease import Lease
-from loquet._core.operations import Release
 from loquet._core.pool import Config
+from loquet._core.release import Release
 from loquet._core.servers import Endpoint
 from loquet.testing._session import Session, State
 

@@ -9,7 +9,8 @@ from loquet import _limits as limits
 from loquet import _wire as wire
 from loquet._core.campaign import Campaign
 from loquet._core.lease import Lease
-from loquet._core.operations import Close, Release
+from loquet._core.operations import Close
+from loquet._core.release import Release
 from loquet.testing._session import LOST_RESPONSE, Session
 from loquet.testing._table import Acquisition, Table
 from test_core_watches import Watching

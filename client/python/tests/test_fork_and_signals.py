@@ -116,3 +116,55 @@ class Processes(Case):
         self.assertEqual(self.line(program), "held")
         self.await_waiters("k", 1)
         self.finish(program)
+
+    def test_no_thread_of_the_client_takes_a_blocked_signal(self):
+        self.finish(self.start(f"""
+            import os, signal, threading, loquet
+            running = threading.Semaphore(0)
+            def linger(*_):
+                running.release()
+                threading.Event().wait()
+            client = loquet.Client({self.endpoint.replace("127.0.0.1", "localhost")!r})
+            lock = client.lock("k", max_hold=0.2, on_lost=linger)
+            assert not signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+            running.acquire()
+            os.kill(os.getpid(), signal.SIGTERM)
+            client.who("k")
+            assert signal.sigwait([signal.SIGTERM]) == signal.SIGTERM
+        """))
+
+    def test_a_process_that_on_lost_starts_can_get_signals(self):
+        self.finish(self.start("""
+            import queue, signal, loquet
+            masks = queue.SimpleQueue()
+            lock = loquet.Client().lock("k", max_hold=0.01, on_lost=lambda _: masks.put(signal.pthread_sigmask(signal.SIG_BLOCK, [])))
+            assert masks.get() == set()
+        """))
+
+    def test_a_fork_waits_for_other_threads_to_leave_openssl(self):
+        self.finish(self.start("""
+            import os, ssl, threading, time, loquet
+            entered, inside = threading.Semaphore(0), []
+            def slow(original):
+                def method(*arguments):
+                    inside.append(original)
+                    entered.release()
+                    time.sleep(0.2)
+                    inside.pop()
+                    return original(*arguments)
+                return method
+            ssl.SSLContext.load_default_certs = slow(ssl.SSLContext.load_default_certs)
+            ssl.SSLObject.do_handshake = slow(ssl.SSLObject.do_handshake)
+            def connect():
+                try:
+                    loquet.Client(tls=True).who("k")
+                except loquet.LoquetError:
+                    pass
+            threading.Thread(target=connect, daemon=True).start()
+            for _ in range(3):  # Loading the files, and starting and continuing the handshake.
+                entered.acquire()
+                if os.fork() == 0:
+                    os._exit(len(inside))
+                assert os.wait()[1] == 0
+            os._exit(0)
+        """))

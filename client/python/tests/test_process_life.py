@@ -109,7 +109,7 @@ class Environment(Case):
             async def main():
                 renewed = asyncio.Event()
                 async with loquet.AsyncClient(on_event=lambda event: event.kind in ("renewed", "lost") and renewed.set()) as client:
-                    await client.lock("k", lease=4)
+                    lock = await client.lock("k", lease=4)
                     await renewed.wait()
             asyncio.run(main())
         """))

@@ -27,8 +27,10 @@ async def watches_are_capped(s):
     await sleep_until(max(each.ended for each in sets) + 1.3)
     count, watched = len(s.watches()), {each.key for each in s.watches()}
     need(count <= WATCHES_MAX, f"the client watches {count} locks")
-    await client.release(max(sets, key=lambda each: sum(key.encode() in watched for key in each.asked["keys"]))).gives("ok")
-    await until("other locks take the free watches", lambda: len({each.key for each in s.watches()} - watched) >= SET, 3)
+    # The sets were acquired concurrently, so each may be watched only in part.
+    freed, released = max(((sum(key.encode() in watched for key in each.asked["keys"]), each) for each in sets), key=lambda pair: pair[0])
+    await client.release(released).gives("ok")
+    await until("other locks take the free watches", lambda: len({each.key for each in s.watches()} - watched) >= freed, 3)
 
 
 @case("The watches of locks make room for an observer that the server refuses", locks=(6, 12))

@@ -8,6 +8,7 @@ import socket
 import sys
 from collections.abc import Iterable
 from datetime import timedelta
+from math import inf
 from typing import Union
 
 from . import _limits as limits
@@ -70,6 +71,15 @@ def milliseconds(what: str, time: Seconds, minimum: int) -> int:
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not minimum <= seconds <= limits.DAY:
         raise Invalid(f"{what} must be from {minimum} to {limits.DAY} seconds (a number or a timedelta), not {time!r:.80}")
     return round(seconds * 1000)
+
+
+def hold_seconds(time: Seconds | None) -> float:
+    if time is None:
+        return inf
+    seconds = time.total_seconds() if isinstance(time, timedelta) else time
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not 0 < seconds <= limits.HOLD_MAX:
+        raise Invalid(f"max_hold must be None, or above 0 and at most {limits.HOLD_MAX} seconds, not {time!r:.80}")
+    return seconds
 
 
 def checked_int(what: str, number: int, minimum: int, maximum: int) -> int:

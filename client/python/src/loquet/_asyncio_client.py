@@ -10,13 +10,13 @@ import weakref
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import SHARED, Seconds, Value, checked_int, key_of, keys_of, milliseconds, token_of, value_of
+from ._arguments import SHARED, Seconds, Value, checked_int, hold_seconds, key_of, keys_of, milliseconds, token_of, value_of
 from ._asyncio_election import AsyncElection
 from ._asyncio_lock import Acquiring, AsyncLock, AsyncLockSet, check_loop
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
-from ._core.operations import Adopt, Close, Query
+from ._core.operations import Adopt, Close, CloseDropped, Query
 from ._decorator import Key, KeySource, as_current, refuse_generator
 from ._errors import Closed, Held, LoquetError
 from ._holder import Holder, Status
@@ -28,7 +28,7 @@ F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 def _close_dropped(reference: weakref.ref[AsyncDriver]) -> None:
     """Closes the connections of a client that was collected. The loop would keep them open as long as it runs."""
     if (driver := reference()) and not driver.core.closed:
-        driver.post(Close(driver.core).start)
+        driver.post(CloseDropped(driver.core).start)
 
 
 class AsyncClient(BaseClient):
@@ -40,13 +40,13 @@ class AsyncClient(BaseClient):
     _driver: AsyncDriver | None = None
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
-             value: Value | None = None) -> Acquiring[AsyncLock]:
+             value: Value | None = None, max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
         """Like `Client.lock`, for use with `async with` or `await`.
 
         If the call is cancelled, it leaves the server's queue and releases any grant that arrives late.
         """
         async def acquire() -> AsyncLock:
-            lock, operation, began = self._prepare(key, wait, lease, limit, renew, value)
+            lock, operation, began = self._prepare(key, wait, lease, limit, renew, value, max_hold)
             return await lock._obtain(operation, began)
 
         return Acquiring(acquire())
@@ -54,9 +54,9 @@ class AsyncClient(BaseClient):
     acquire = lock
 
     async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
-                       value: Value | None = None) -> AsyncLock | None:
+                       value: Value | None = None, max_hold: Seconds | None = None) -> AsyncLock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, operation, began = self._prepare(key, wait, lease, limit, renew, value)
+        lock, operation, began = self._prepare(key, wait, lease, limit, renew, value, max_hold)
         operation.names_holder = False
         try:
             return await lock._obtain(operation, began)
@@ -66,10 +66,10 @@ class AsyncClient(BaseClient):
     try_acquire = try_lock
 
     def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool,
-                 value: Value | None) -> tuple[AsyncLock, Acquire, float]:
+                 value: Value | None, max_hold: Seconds | None) -> tuple[AsyncLock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            lock = AsyncLock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew)
+            lock = AsyncLock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew, max_hold)
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)
@@ -81,31 +81,32 @@ class AsyncClient(BaseClient):
         return lock, acquire, began
 
     def lock_all(self, keys: Iterable[str], *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
-                 value: Value | None = None) -> Acquiring[AsyncLockSet]:
+                 value: Value | None = None, max_hold: Seconds | None = None) -> Acquiring[AsyncLockSet]:
         """Like `Client.lock_all`, for use with `async with` or `await`."""
         async def acquire() -> AsyncLockSet:
             began, wait_ms, encoded, data = now(), milliseconds("wait", wait, 0), keys_of(keys), value_of(value)
-            locks = AsyncLockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew)
+            locks = AsyncLockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew, max_hold)
             return await locks._obtain(locks._prepare(encoded, wait_ms, began, data), began)
 
         return Acquiring(acquire())
 
-    def election(self, key: str, *, lease: Seconds = 30) -> AsyncElection:
+    def election(self, key: str, *, lease: Seconds = 30, max_hold: Seconds | None = None) -> AsyncElection:
         """Like `Client.election`."""
-        return AsyncElection(self, key, lease)
+        return AsyncElection(self, key, lease, max_hold)
 
-    def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True) -> Acquiring[AsyncLock]:
+    def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True,
+              max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
         """Takes over a lock that was acquired elsewhere, by renewing it. Raises Lost if the token does not hold the key."""
         async def adopt() -> AsyncLock:
             number, began = token_of(token), now()
-            lock = AsyncLock(self, key, lease, SHARED, renew)
+            lock = AsyncLock(self, key, lease, SHARED, renew, max_hold)
             lock._lease.token = number
             return await lock._obtain(Adopt(lock._lease), began)
 
         return Acquiring(adopt())
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int = 1, value: Value | None = None) -> Callable[[F], F]:
+               lease: Seconds = 30, limit: int = 1, value: Value | None = None, max_hold: Seconds | None = None) -> Callable[[F], F]:
         """Like `Client.locked`, for an `async def`."""
         def decorate(function: F) -> F:
             refuse_generator(function)
@@ -115,7 +116,8 @@ class AsyncClient(BaseClient):
 
             @functools.wraps(function)
             async def guarded(*args: Any, **kwargs: Any) -> Any:
-                async with self.lock(key_for(*args, **kwargs), wait=wait, lease=lease, limit=limit, value=value) as lock:
+                name = key_for(*args, **kwargs)
+                async with self.lock(name, wait=wait, lease=lease, limit=limit, value=value, max_hold=max_hold) as lock:
                     with as_current(lock):
                         return await function(*args, **kwargs)
 
@@ -123,6 +125,7 @@ class AsyncClient(BaseClient):
 
         source = KeySource(fixed_key, key, template)
         milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED), value_of(value)
+        hold_seconds(max_hold)
         return decorate
 
     async def who(self, key: str, index: int = 0) -> Holder | None:
@@ -142,7 +145,7 @@ class AsyncClient(BaseClient):
         return query.status
 
     async def aclose(self) -> None:
-        """Aborts pending calls and closes all connections within about 2 s.
+        """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.
 
         Locks that were not released are reported as lost. The servers free them when their leases expire.
         """

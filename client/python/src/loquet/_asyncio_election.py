@@ -75,15 +75,15 @@ class AsyncObserver(BaseObserver):
 class AsyncElection(BaseElection):
     """Like `Election`. To end a campaign, a run or an observer, cancel its task."""
 
-    def __init__(self, client: AsyncClient, key: str, lease: Seconds) -> None:
-        super().__init__(key, lease)
+    def __init__(self, client: AsyncClient, key: str, lease: Seconds, max_hold: Seconds | None = None) -> None:
+        super().__init__(key, lease, max_hold)
         self._client = client
 
     def campaign(self, value: Value = b"") -> Acquiring[AsyncLeadership]:
         """Like `Election.campaign`, for use with `async with` or `await`."""
         async def campaign() -> AsyncLeadership:
             data = value_of(value)
-            leadership = AsyncLeadership(self._client, self.key, self._lease, 1, True)
+            leadership = AsyncLeadership(self._client, self.key, self._lease, 1, True, self._max_hold)
             return await leadership._obtain(Campaign(leadership._lease, data), now())
 
         return Acquiring(campaign())

@@ -28,6 +28,30 @@ def check_loop(driver: AsyncDriver) -> None:
         raise Invalid("this AsyncClient is in use in another event loop: create one client per loop")
 
 
+def _new_event(driver: AsyncDriver) -> asyncio.Event:
+    if sys.version_info < (3, 10) and not driver.is_current():
+        return asyncio.Event(loop=driver.loop)  # It would look for the calling thread's loop.
+    return asyncio.Event()
+
+
+class _LossListener:
+    """Tells the application of a loss. The core refers to this and not to the lock, so that it can notice a dropped lock."""
+
+    __slots__ = ("_client", "event", "entered")
+
+    def __init__(self, client: AsyncClient) -> None:
+        self._client = client  # This reference keeps the client open as long as the lock is in use.
+        self.event: asyncio.Event | None = None  # created on demand, because it is larger than the lock
+        self.entered: AsyncLock | None = None  # the lock, while its `async with` block runs
+
+    def notify(self) -> None:
+        if self.event:
+            self.event.set()
+        if lock := self.entered:
+            # Cancel later, not now: if the `async with` body detected the loss itself, it may exit before its next await.
+            lock._driver.loop.call_soon(lock._cancel)
+
+
 class AsyncLock(BaseLock):
     """An acquired lock, which any task may use.
 
@@ -40,18 +64,19 @@ class AsyncLock(BaseLock):
     _cancelled = False  # Whether losing the lock has cancelled the body of the `async with` block.
     _cancels_before = 0
 
-    def __init__(self, client: AsyncClient, key: str, lease: Seconds, limit: int, renew: bool) -> None:
+    def __init__(self, client: AsyncClient, key: str, lease: Seconds, limit: int, renew: bool, max_hold: Seconds | None) -> None:
         driver = client._running()
-        BaseLock.__init__(self, driver, Lease(driver.core, key_of(key), milliseconds("lease", lease, 1), renew), limit)
-        self._client = client  # This reference keeps the client open as long as the lock is in use.
-        self._lost = asyncio.Event()
+        BaseLock.__init__(self, driver, Lease(driver.core, key_of(key), milliseconds("lease", lease, 1), renew), limit, max_hold)
+        self._listener = self._lease.holder = _LossListener(client)
 
     @property
     def lost(self) -> asyncio.Event:
         """An event that is set when the lock is lost. Releasing the lock does not set it."""
-        if self._lease.loss and self._driver.is_current():
-            self._lost.set()
-        return self._lost
+        listener, is_new = self._listener, self._listener.event is None
+        event = listener.event = listener.event or _new_event(self._driver)
+        if self._lease.loss and (is_new or self._driver.is_current()):
+            event.set()
+        return event
 
     async def renew(self, lease: Seconds | None = None) -> None:
         """Restarts the lease. If `lease` is given, it also applies to later renewals."""
@@ -67,7 +92,8 @@ class AsyncLock(BaseLock):
     async def release(self) -> None:
         """Releases the lock. Raises Lost if the lock was already lost.
 
-        The release continues if the caller is cancelled. It is safe to call this method twice.
+        The release continues in the background if the caller is cancelled, or if no server answers within 5 s. It is safe
+        to call this method twice.
         """
         if self._lease.settled:
             return
@@ -101,6 +127,7 @@ class AsyncLock(BaseLock):
         if self._body:
             raise Invalid("this lock is already in use by an 'async with' block")
         self._body, self._generator = asyncio.current_task(), enclosing_generator(sys._getframe())
+        self._listener.entered = self
         self._enter_block(self._body)
         if sys.version_info >= (3, 11) and self._body:
             self._cancels_before = self._body.cancelling()
@@ -108,7 +135,7 @@ class AsyncLock(BaseLock):
 
     async def __aexit__(self, kind: object, leaving: BaseException | None, traceback: object) -> None:
         body, self._body, self._generator = self._body, None, None
-        only_ours = self._cancelled
+        only_ours, self._listener.entered = self._cancelled, None
         if sys.version_info >= (3, 11) and body and self._cancelled:
             only_ours = body.uncancel() <= self._cancels_before
         if isinstance(leaving, GeneratorExit) and not self._driver.is_current():
@@ -132,11 +159,6 @@ class AsyncLock(BaseLock):
         except BaseException:
             self._driver.run(operation.abandon)
             raise
-
-    def _notify_loss(self) -> None:
-        self._lost.set()
-        # Cancel later, not now: if the `async with` body detected the loss itself, it may exit before its next await.
-        self._driver.loop.call_soon(self._cancel)
 
     def _cancel(self, delay: float = 0.005) -> None:
         body, generator = self._body, self._generator

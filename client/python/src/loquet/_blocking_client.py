@@ -11,13 +11,13 @@ import weakref
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import SHARED, Seconds, Value, checked_int, key_of, keys_of, milliseconds, token_of, value_of
+from ._arguments import SHARED, Seconds, Value, checked_int, hold_seconds, key_of, keys_of, milliseconds, token_of, value_of
 from ._blocking_election import Election
 from ._blocking_lock import Lock, LockSet, OnLost
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
-from ._core.operations import Adopt, Query
+from ._core.operations import Adopt, CloseDropped, Query
 from ._decorator import Key, KeySource, as_current, refuse_generator, refuse_unstarted
 from ._errors import Closed, Held, Invalid, LoquetError
 from ._holder import Holder, Status
@@ -37,14 +37,14 @@ class Client(BaseClient):
     """
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
-             renew: bool = True, on_lost: OnLost = None, value: Value | None = None) -> Lock:
+             renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> Lock:
         """Acquires the key as one of at most `limit` holders. Raises Held if it is still held by others after `wait` seconds.
 
         Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
         `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread. Observers
-        of the key see `value`.
+        of the key see `value`. After `max_hold` seconds, the lock is reported lost and no longer renewed.
         """
-        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value, max_hold)
         try:
             lock._obtain(acquire, began)
             return lock
@@ -57,9 +57,9 @@ class Client(BaseClient):
     acquire = lock
 
     def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
-                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None) -> Lock | None:
+                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> Lock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value, max_hold)
         acquire.names_holder = False
         try:
             lock._obtain(acquire, began)
@@ -75,10 +75,10 @@ class Client(BaseClient):
     try_acquire = try_lock
 
     def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool, on_lost: OnLost,
-                 value: Value | None) -> tuple[Lock, Acquire, float]:
+                 value: Value | None, max_hold: Seconds | None) -> tuple[Lock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            lock = Lock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew, on_lost)
+            lock = Lock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew, on_lost, max_hold)
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)
@@ -90,13 +90,13 @@ class Client(BaseClient):
         return lock, acquire, began
 
     def lock_all(self, keys: Iterable[str], *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
-                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None) -> LockSet:
+                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> LockSet:
         """Like `lock`, for 1 to 64 keys under one deadline. On failure, no key stays held.
 
         The keys are acquired in a fixed order, so callers with overlapping keys cannot deadlock.
         """
         began, wait_ms, encoded, data = now(), milliseconds("wait", wait, 0), keys_of(keys), value_of(value)
-        locks = LockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew, on_lost)
+        locks = LockSet(self, encoded[0].decode(), lease, checked_int("limit", limit, 1, SHARED), renew, on_lost, max_hold)
         acquire = locks._prepare(encoded, wait_ms, began, data)
         try:
             locks._obtain(acquire, began)
@@ -105,14 +105,15 @@ class Client(BaseClient):
             locks._driver.abandon(acquire)
             raise
 
-    def election(self, key: str, *, lease: Seconds = 30) -> Election:
+    def election(self, key: str, *, lease: Seconds = 30, max_hold: Seconds | None = None) -> Election:
         """Returns the election for a key, without contacting a server. A leader that dies is replaced after `lease` seconds."""
-        return Election(self, key, lease)
+        return Election(self, key, lease, max_hold)
 
-    def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True, on_lost: OnLost = None) -> Lock:
+    def adopt(self, key: str, token: int | str, *, lease: Seconds = 30, renew: bool = True, on_lost: OnLost = None,
+              max_hold: Seconds | None = None) -> Lock:
         """Takes over a lock that was acquired elsewhere, by renewing it. Raises Lost if the token does not hold the key."""
         number, began = token_of(token), now()
-        lock = Lock(self, key, lease, SHARED, renew, on_lost)
+        lock = Lock(self, key, lease, SHARED, renew, on_lost, max_hold)
         lock._lease.token = number
         adopt = Adopt(lock._lease)
         try:
@@ -123,7 +124,8 @@ class Client(BaseClient):
             raise
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None, value: Value | None = None) -> Callable[[F], F]:
+               lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None, value: Value | None = None,
+               max_hold: Seconds | None = None) -> Callable[[F], F]:
         """Returns a decorator that runs each call of a function under a lock. `loquet.current_lock()` returns that lock.
 
         A str key is used as it is. To derive the key from the call, pass a `template` such as "users/{user_id}", or as
@@ -138,8 +140,9 @@ class Client(BaseClient):
             @functools.wraps(function)
             def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
-                with self.lock(name, wait=wait, lease=lease, limit=limit, on_lost=on_lost, value=value) as lock, as_current(lock):
-                    result = function(*args, **kwargs)
+                with self.lock(name, wait=wait, lease=lease, limit=limit, on_lost=on_lost, value=value, max_hold=max_hold) as lock:
+                    with as_current(lock):
+                        result = function(*args, **kwargs)
                     refuse_unstarted(function, result)
                     return result
 
@@ -147,6 +150,7 @@ class Client(BaseClient):
 
         source = KeySource(fixed_key, key, template)
         milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED), value_of(value)
+        hold_seconds(max_hold)
         return decorate
 
     def who(self, key: str, index: int = 0) -> Holder | None:
@@ -165,7 +169,7 @@ class Client(BaseClient):
         return query.status
 
     def close(self) -> None:
-        """Aborts pending calls and closes all connections within about 2 s.
+        """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.
 
         Locks that were not released are reported as lost. The servers free them when their leases expire.
         """
@@ -198,7 +202,7 @@ class Client(BaseClient):
             raise Closed()
         new = driver_class()(self._settings, self._reporter, self._network)
         if not sys.is_finalizing():  # finalize() may import a module, which is impossible by then.
-            weakref.finalize(self, new.stop).atexit = False
+            weakref.finalize(self, new.stop, CloseDropped).atexit = False
         new.start()
         driver: BlockingDriver = self._drivers.setdefault(os.getpid(), new)
         if driver is not new or self._closed:

@@ -31,7 +31,7 @@ class Leadership(Lock):
 
     def __init__(self, election: Election, value: Value, on_lost: OnLost) -> None:
         data = value_of(value)
-        Lock.__init__(self, election._client, election.key, election._lease, 1, True, on_lost)
+        Lock.__init__(self, election._client, election.key, election._lease, 1, True, on_lost, election._max_hold)
         self._campaign = Campaign(self._lease, data)
 
     def resign(self) -> None:
@@ -44,7 +44,7 @@ class Leadership(Lock):
         if self._in_run and not self._canceled and not self._lease.released:
             self._canceled = True
             # Setting the event here would deadlock in a signal handler that has interrupted a wait for it.
-            self._driver.post(lambda: self._driver.core.losses.append(self))
+            self._driver.post(lambda: self._driver.core.losses.append((self._listener, self._lease)))
 
     def _why_not_held(self) -> str | None:
         return super()._why_not_held() or (_CANCELED if self._canceled else None)
@@ -107,8 +107,8 @@ class Election(BaseElection):
 
     _canceled = False
 
-    def __init__(self, client: Client, key: str, lease: Seconds) -> None:
-        super().__init__(key, lease)
+    def __init__(self, client: Client, key: str, lease: Seconds, max_hold: Seconds | None = None) -> None:
+        super().__init__(key, lease, max_hold)
         self._client = client
         self._cancelable = Registry()
 

@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING, NoReturn, Optional, TypeVar
 
 from ._arguments import Seconds, key_of, milliseconds
 from ._clock import now
-from ._core.lease import Lease, Renewal
-from ._core.operations import Release
+from ._core.lease import Lease
+from ._core.release import Release
+from ._core.renewal import Renewal
 from ._core.scheduler import Operation
 from ._errors import Closed, Invalid, LoquetError, Lost, Unavailable
 from ._holder import quoted
+from ._io import signals
 from ._io.blocking import BlockingDriver
 from ._lock import AlreadyAcquired, BaseLock
 from ._lock_set import BaseLockSet
@@ -27,20 +29,48 @@ L = TypeVar("L", bound="Lock")
 OnLost = Optional["Callable[[Lost], object]"]
 
 
+class LossListener:
+    """Tells the application of a loss. The core refers to this and not to the lock, so that it can notice a dropped lock."""
+
+    def __init__(self, client: Client, on_lost: OnLost) -> None:
+        self._client = client  # This reference keeps the client open as long as the lock is in use.
+        self._on_lost = on_lost
+        self._blocked = signals.blocked() if on_lost else None
+        self.events: dict[int, threading.Event] = {}  # by process ID, because an inherited event may be locked forever
+
+    def event(self) -> threading.Event:
+        return self.events.get(os.getpid()) or self.events.setdefault(os.getpid(), threading.Event())
+
+    def is_wanted(self) -> bool:
+        return bool(self.events or self._on_lost)
+
+    def notify(self, lease: Lease) -> None:
+        """Runs in a thread or greenlet of its own, or in the background thread if none can be started."""
+        if event := self.events.get(os.getpid()):
+            event.set()
+        on_lost, self._on_lost = self._on_lost, None
+        if on_lost and lease.loss:
+            thread = threading.Thread(target=on_lost, args=(lease.error(lease.loss),), name="loquet-lost", daemon=True)
+            try:
+                signals.call_as_application(thread.start, self._blocked or set())
+            except RuntimeError:  # The process is out of threads.
+                with contextlib.suppress(SystemExit):
+                    thread.run()
+
+
 class Lock(BaseLock):
     """An acquired lock, which any thread may use. `with` releases the lock on exit, and raises Lost if it was lost."""
 
     _driver: BlockingDriver
     _entered = False
 
-    def __init__(self, client: Client, key: str, lease: Seconds, limit: int, renew: bool, on_lost: OnLost) -> None:
+    def __init__(self, client: Client, key: str, lease: Seconds, limit: int, renew: bool, on_lost: OnLost,
+                 max_hold: Seconds | None) -> None:
         if on_lost is not None:
             check_callback("on_lost", on_lost, "error")
         data, lease_ms, driver = key_of(key), milliseconds("lease", lease, 1), client._running(key)
-        BaseLock.__init__(self, driver, Lease(driver.core, data, lease_ms, renew), limit)
-        self._client = client  # This reference keeps the client open as long as the lock is in use.
-        self._on_lost = on_lost
-        self._events: dict[int, threading.Event] = {}  # by process ID, because an inherited event may be locked forever
+        BaseLock.__init__(self, driver, Lease(driver.core, data, lease_ms, renew), limit, max_hold)
+        self._listener = self._lease.holder = LossListener(client, on_lost)
 
     @property
     def lost(self) -> threading.Event:
@@ -48,11 +78,9 @@ class Lock(BaseLock):
 
         `lock.lost.wait(5)` sleeps for 5 s, or until the lock is lost.
         """
-        event = self._events.get(os.getpid())
-        if event is None:
-            if not self._driver.is_disowned():
-                self._driver.relay()
-            event = self._events.setdefault(os.getpid(), threading.Event())
+        if os.getpid() not in self._listener.events and not self._driver.is_disowned():
+            self._driver.relay()
+        event = self._listener.event()
         if self._why_not_held() and self._is_lost() and not event.is_set():
             event.set()
         return event
@@ -74,7 +102,8 @@ class Lock(BaseLock):
     def release(self) -> None:
         """Releases the lock. Raises Lost if the lock was already lost.
 
-        Automatic renewal stops even if the release fails. It is safe to call this method twice.
+        If no server answers within 5 s, this method raises and the release continues in the background. It is safe to call
+        this method twice.
         """
         lease, driver = self._lease, self._driver
         if lease.settled:
@@ -151,6 +180,7 @@ class Lock(BaseLock):
     def _copy_lease(lease: Lease, spare: BlockingDriver) -> Lease:
         copy = Lease(spare.core, lease.key, lease.lease_ms, False)
         copy.token, copy.until, copy.unanswered_ms, copy.capped = lease.token, lease.until, lease.unanswered_ms, lease.capped
+        copy.confirmed_by = lease.confirmed_by
         return copy
 
     def _release_with_spare(self) -> None:
@@ -168,7 +198,7 @@ class Lock(BaseLock):
 
     def _renew_with_spare(self, lease: Lease, lease_ms: int) -> None:
         spare = self._driver.usable()
-        if lease.renewal and lease_ms != lease.lease_ms:
+        if (lease.renewal or lease.attempt) and lease_ms != lease.lease_ms:
             raise Unavailable(f"cannot change the lease of {quoted(lease.key)} in a signal handler that interrupted its renewal")
         copy = self._copy_lease(lease, spare)
         try:
@@ -178,22 +208,6 @@ class Lock(BaseLock):
             lease.unanswered_ms = min(lease.unanswered_ms, copy.unanswered_ms)
             lease.renew_at = min(lease.renew_at, copy.renew_at)
             self._driver.post(lease.fire)
-
-    def _wants_notice(self) -> bool:
-        return bool(self._events or self._on_lost)
-
-    def _notify_loss(self) -> None:
-        """Runs in a thread or greenlet of its own, or in the background thread if none can be started."""
-        if event := self._events.get(os.getpid()):
-            event.set()
-        on_lost, self._on_lost = self._on_lost, None
-        if on_lost and self._lease.loss:
-            thread = threading.Thread(target=on_lost, args=(self._lease.error(self._lease.loss),), name="loquet-lost", daemon=True)
-            try:
-                thread.start()
-            except RuntimeError:  # The process is out of threads.
-                with contextlib.suppress(SystemExit):
-                    thread.run()
 
 
 class LockSet(BaseLockSet, Lock):

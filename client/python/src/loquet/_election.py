@@ -6,7 +6,7 @@ import copy
 import dataclasses
 from typing import NoReturn
 
-from ._arguments import Seconds, key_of, milliseconds
+from ._arguments import Seconds, hold_seconds, key_of, milliseconds
 from ._core.watch import AwaitState, Observation
 from ._errors import Closed, LoquetError, Lost
 from ._holder import ElectionState, quoted
@@ -15,9 +15,9 @@ from ._lock import BaseLock
 
 
 class BaseElection:
-    def __init__(self, key: str, lease: Seconds) -> None:
-        self._key, self._lease = key_of(key), lease
-        milliseconds("lease", lease, 1)
+    def __init__(self, key: str, lease: Seconds, max_hold: Seconds | None) -> None:
+        self._key, self._lease, self._max_hold = key_of(key), lease, max_hold
+        milliseconds("lease", lease, 1), hold_seconds(max_hold)
 
     @property
     def key(self) -> str:

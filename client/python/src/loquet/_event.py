@@ -6,6 +6,9 @@ from dataclasses import dataclass, field
 
 from ._errors import LoquetError
 
+# The kinds of events that are only logged. A hook never gets them.
+NEVER_CONNECTED, LEAKED, NOT_RELEASED = "never_connected", "leaked", "not_released"
+
 
 @dataclass(frozen=True)
 class Event:

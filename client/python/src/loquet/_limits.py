@@ -41,11 +41,19 @@ RECHECK = 0.005  # the polling interval for rare conditions that have no notific
 EPSILON = 1e-6  # A remaining time below this counts as over, so that rounding cannot cause a busy loop.
 EVENTS_MAX = 10_000  # If a hook falls this far behind, the oldest events are dropped.
 ABANDONS_MAX = 4096  # Beyond this many pending abandons, the oldest is dropped, and its key may stay blocked for a lease.
+RENEWALS_MAX = 4096  # automatic renewals in flight; enough for 100,000 leases of 30 s if a response takes a second
+LONG_STALL = 1.0  # After a stall of this length, that limit does not apply.
+MANY_LEASES, BATCHES = 256, 200  # With more leases, renewals are sent in this many batches per interval, to save wakeups.
+NOTICES_MAX = 512  # watches for held locks; a server may allow an identity as few as 1,000 watches
+RELEASES_MAX = 256  # background releases in flight, and thus ahead of a renewal
+RELEASE_GRACE = 3600.0  # how long a background release continues after the lease, which stands still while there is no leader
+FIRST_CONTACT = 3.0  # A client that has reached no ready server by then says why. It exceeds DIAL, to name a timeout.
 CLAIMS_PER_DRAW = 64  # Each draw from the system's generator costs a system call, and releases the GIL.
 
 ENDPOINTS_MAX, ADDRESSES_MAX = 16, 32
 KEYS_MAX = 64  # in one lock set
 DAY = 86400  # maximum wait and lease
+HOLD_MAX = 366 * DAY  # upper limit of max_hold
 # The longest wait or lease that the basic acquire (A) and renew (K) frames can encode. A longer lease is first acquired
 # for FIRST_LEASE_MS and then extended.
 BASIC_MAX_MS = 255_000

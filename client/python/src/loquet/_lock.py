@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import os
+import weakref
 from collections.abc import Callable
 from typing import NoReturn, Optional
 
 from . import _limits as limits
+from ._arguments import Seconds, hold_seconds
 from ._clock import now
-from ._core.lease import Lease, Renewal
-from ._core.operations import Release
+from ._core.lease import Lease
+from ._core.release import Release
+from ._core.renewal import Renewal
 from ._core.scheduler import Operation
 from ._errors import Invalid, LoquetError, Lost
 from ._event import Event
@@ -34,11 +37,13 @@ class BaseLock:
     _new_release: type[Release] = Release
     _new_renewal: Callable[[Lease, Optional[int]], Operation] = Renewal
 
-    def __init__(self, driver: Driver, lease: Lease, limit: int) -> None:
+    def __init__(self, driver: Driver, lease: Lease, limit: int, max_hold: Seconds | None) -> None:
         self._driver = driver
         self._lease = lease
         self._limit = lease.limit = limit
-        lease.holder = self
+        lease.handle = weakref.ref(self)
+        if max_hold is not None:
+            lease.max_hold = hold_seconds(max_hold)
 
     @property
     def key(self) -> str:
@@ -57,7 +62,7 @@ class BaseLock:
     @property
     def remaining(self) -> float:
         """The seconds for which the lock is guaranteed to be held without another renewal."""
-        return max(self._lease.until - now(), 0.0) if self.held else 0.0
+        return max(self._lease.held_until() - now(), 0.0) if self.held else 0.0
 
     def check(self) -> None:
         """Raises Lost unless the lock is guaranteed to be held right now."""
@@ -82,7 +87,7 @@ class BaseLock:
         if driver.pid != os.getpid() or driver.disowned:
             if driver.is_disowned() and not lease.released:
                 lease.loss = lease.loss or driver.disowned
-        elif (time >= lease.until or time > driver.core.scheduler.due + limits.STALL) and lease.monitored and not lease.loss:
+        elif (time >= lease.held_until() or time > driver.core.scheduler.due + limits.STALL) and lease.monitored and not lease.loss:
             # This process was stalled. A renewal may be overdue, or its confirmation may be waiting to be read.
             driver.catch_up()
             time = now()
@@ -139,6 +144,6 @@ class BaseLock:
         with Lost, a process exit or a cancellation. Other errors are only logged.
         """
         if not isinstance(error, Lost):
-            logger.warning("%s may stay locked until its lease expires: %s", self._subject(), error)
+            logger.warning("%s may stay locked: %s", self._subject(), error)
         elif leaving is None or (isinstance(leaving, Exception) and not isinstance(leaving, Lost)):
             raise error from leaving

@@ -11,7 +11,7 @@ from typing import Optional
 
 from ._clock import now
 from ._errors import Invalid
-from ._event import Event
+from ._event import LEAKED, NEVER_CONNECTED, NOT_RELEASED, Event
 from ._holder import quoted
 
 OnEvent = Optional["Callable[[Event], object]"]
@@ -31,9 +31,12 @@ class Reporter:
         check_callback("on_event", hook, "event")
         self.hook = hook
         self._periods: dict[str, tuple[float, Iterator[int]]] = {}  # for each message, the start of its period and its count
-        self._was_disconnected = False
+        self._was_disconnected = self._was_unreachable = False
 
     def report(self, event: Event) -> None:
+        if event.kind in (NEVER_CONNECTED, LEAKED, NOT_RELEASED):
+            self._report_to_log_only(event)
+            return
         if event.kind == "disconnected":
             self._was_disconnected = True
             self._log(logging.INFO, "disconnected: %s", event.error)
@@ -54,6 +57,16 @@ class Reporter:
                 self.warn("the on_event hook failed for %s", event.kind, error=error)
             finally:
                 in_hook.set(False)
+
+    def _report_to_log_only(self, event: Event) -> None:
+        key = quoted((event.key or "").encode())
+        if event.kind == LEAKED:
+            self.warn("lock %s was leaked: the application dropped it without releasing it, and it is still being renewed", key)
+        elif event.kind == NOT_RELEASED:
+            self._log(logging.WARNING, "the background release of %s has failed: %s", key, event.error)
+        elif not self._was_unreachable:  # A client has a new core after a fork, and in each event loop.
+            self._was_unreachable = True
+            self.warn("the client has never connected to a ready server: %s", event.error)
 
     def warn(self, message: str, *arguments: object, error: BaseException | None = None) -> None:
         """Logs a mistake of the application. Unlike the other messages, it reaches stderr if logging is not configured."""

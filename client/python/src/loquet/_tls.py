@@ -9,6 +9,7 @@ import ssl
 
 from ._errors import Invalid
 from ._holder import printable
+from ._io import forks
 
 _PARTIAL_CHAIN = 0x80000  # lets `ca` be an intermediate CA; ssl.VERIFY_X509_PARTIAL_CHAIN since Python 3.10
 _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
@@ -80,7 +81,7 @@ class Tls:
             raise Invalid("key is set without cert")
         self._cert, self._key, self._ca = cert, key, ca
         self._seen = self._file_versions()
-        self.context, self.name = self._load()
+        self.context, self.name = forks.guarded(forks.TLS, self._load)
 
     def refresh(self) -> bool:
         """Reloads the files if they have changed. Returns whether new files are now in use."""
@@ -88,7 +89,7 @@ class Tls:
             versions = self._file_versions()
             if versions == self._seen:
                 return False
-            self.context, self.name = self._load()
+            self.context, self.name = forks.guarded(forks.TLS, self._load)
         except Invalid:
             return False  # The files may be in the middle of being replaced; keep the old context.
         self._seen = versions

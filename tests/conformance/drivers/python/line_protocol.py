@@ -1,5 +1,6 @@
 """The line protocol of docs/writing-a-client.md, shared by both Python drivers."""
 
+import logging
 import sys
 import threading
 from urllib.parse import quote, unquote
@@ -7,6 +8,7 @@ from urllib.parse import quote, unquote
 import loquet
 
 _output = threading.Lock()
+logging.getLogger("loquet").addHandler(logging.NullHandler())  # Many cases provoke warnings.
 
 
 def parse(line):
@@ -25,6 +27,21 @@ def write_error(number, error):
     write(number, words.get(type(error), type(error).__name__.lower()), text=error)
 
 
+class Warnings(logging.Handler):
+    def __init__(self, client):
+        super().__init__(logging.WARNING)
+        self.client = client
+
+    def emit(self, record):
+        write("*", "warning", client=self.client, text=record.getMessage())
+
+
+def open_client(kind, fields):
+    if fields.get("log") == "1":
+        logging.getLogger("loquet").addHandler(Warnings(fields["client"]))
+    return kind(**settings(fields))
+
+
 def settings(fields):
     given = {name: fields[name] for name in ("endpoints", "name", "cert", "key", "ca") if name in fields}
     return {**given, "tls": True} if fields.get("tls") == "1" else given
@@ -34,13 +51,17 @@ def value(fields):
     return bytes.fromhex(fields.get("value", ""))
 
 
+def max_hold(fields):
+    return int(fields.get("max_hold", 0)) / 1000 or None
+
+
 def election(client, fields):
-    return client.election(fields["key"], lease=int(fields.get("lease", 30000)) / 1000)
+    return client.election(fields["key"], lease=int(fields.get("lease", 30000)) / 1000, max_hold=max_hold(fields))
 
 
 def acquire_call(client, word, fields):
     """Returns the client method and its arguments for an acquire, acquire_all, try or adopt command."""
-    common = {"lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1"}
+    common = {"lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1", "max_hold": max_hold(fields)}
     if word == "adopt":
         return client.adopt, {**common, "key": fields["key"], "token": fields["token"]}
     common.update(wait=int(fields.get("wait", 0)) / 1000, limit=int(fields["limit"]), value=value(fields))

@@ -13,11 +13,11 @@ import loquet
 clients, locks, calls, bodies = {}, {}, {}, {}
 
 
-async def work(name, lock, done):
+async def work(name, lock, done, has_max_hold):
     """Holds the lock in an `async with` block, so that a loss is detected as in an application: by cancellation."""
     try:
         async with lock:
-            if isinstance(lock, loquet.AsyncLockSet):
+            if has_max_hold or isinstance(lock, loquet.AsyncLockSet):
                 await outlast_loss(name, lock, done)
             await done.wait()
     except loquet.Lost as error:
@@ -26,7 +26,7 @@ async def work(name, lock, done):
 
 
 async def outlast_loss(name, locks, done):
-    """Stays in the block after a loss, because leaving it would release the other keys before the suite asks for that."""
+    """Stays in the block after a loss, because leaving it would release keys that are still held before the suite asks for that."""
     with contextlib.suppress(asyncio.CancelledError):
         await done.wait()
         return
@@ -46,7 +46,7 @@ async def take(client, word, fields):
         return "none", {"text": "None"}
     if arguments.get("renew", True):
         done = asyncio.Event()
-        bodies[lock] = done, asyncio.create_task(work(fields["lock"], lock, done))
+        bodies[lock] = done, asyncio.create_task(work(fields["lock"], lock, done, line_protocol.max_hold(fields)))
     return "ok", line_protocol.lock_fields(lock, fields)
 
 
@@ -91,7 +91,7 @@ async def do(number, word, fields):
     if word == "pairs":
         return "ok", {"pairs": await pairs(client, fields)}
     if word == "open":
-        clients[fields["client"]] = loquet.AsyncClient(**line_protocol.settings(fields))
+        clients[fields["client"]] = line_protocol.open_client(loquet.AsyncClient, fields)
     elif word == "close":
         await client.aclose()
     elif word == "lead":

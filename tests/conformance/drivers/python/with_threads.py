@@ -69,7 +69,7 @@ def do(number, word, fields):
         elections[fields["call"]].cancel()
         return "ok", {}
     return "ok", {
-        "open": lambda: clients.update({fields["client"]: loquet.Client(**line_protocol.settings(fields))}),
+        "open": lambda: clients.update({fields["client"]: line_protocol.open_client(loquet.Client, fields)}),
         "close": lambda: client.close(),
         "release": lambda: lock.release(),
         "renew": lambda: lock.renew(int(fields["lease"]) / 1000),

@@ -195,7 +195,7 @@ class Acquire(Operation):
         if request and not self._cancelled:
             request.unwanted = True
             if request.response and request.response.op == "A":
-                lease.token = request.response.numbers[0]
+                lease.token, lease.confirmed_by = request.response.numbers[0], request
                 lease.release_in_background()
             elif request.connection and request.is_open:
                 _Withdrawal(lease.core, request).start()

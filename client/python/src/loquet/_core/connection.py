@@ -13,7 +13,7 @@ from .. import _wire as wire
 from .._errors import Invalid, TlsError, Unavailable, Unknown
 from .._holder import printable
 from .claim import Claim
-from .instance_conflict import INSTANCE_CONFLICT, conflict
+from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, are_unrelated, conflict
 from .refusals import CLOSE_REASONS, NOT_READY, REASONS, request_failure
 from .request import Failure, Request, RetryPolicy, WatchRequest
 from .servers import Server
@@ -215,6 +215,8 @@ class Connection:
             request.fail(pool.servers.explain())
         elif request.claim and request.claim.unknown and (obstacle := request.claim.obstacle(self)):
             request.fail(Failure(Invalid, obstacle))
+        elif request.granted_by and are_unrelated(self, request.granted_by):
+            request.fail(OTHER_INSTANCE)
         elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
             self._refuse_as_too_old(request)
         elif pool.may_conflict and request.op in wire.ACQUIRES and conflict(pool.connections):
@@ -390,7 +392,7 @@ class Connection:
             self._handle_failed(request, numbers[1])
         else:
             if request.unwanted and op == "A":
-                self._pool.release_unwanted(key, numbers[0], request.lease_ms)
+                self._pool.release_unwanted(key, numbers[0], request.lease_ms, self)
             self.server.backoff = limits.BACKOFF_MIN
             request.response = response
             request.is_open = False

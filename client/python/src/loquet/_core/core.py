@@ -9,8 +9,11 @@ from typing import Any
 from .. import _limits as limits
 from .claim import Claim
 from .lease import Lease
-from .operations import BackgroundAbandon, BackgroundRelease
+from .notices import Notices
+from .operations import BackgroundAbandon
 from .pool import Config, Pool
+from .release import BackgroundReleases
+from .renewal import Renewer
 from .scheduler import Operation, Scheduler
 
 
@@ -19,22 +22,20 @@ class Core:
         """`trusted_fraction` is the part of a lease that can be relied on, given the error of the driver's clock."""
         self.trusted_fraction = trusted_fraction
         self.scheduler = Scheduler(now)
-        self.pool = Pool(config, self.scheduler, self.release_in_background)
+        self.renewer, self.notices, self.releases = Renewer(self), Notices(self), BackgroundReleases(self)
+        self.pool = Pool(config, self.scheduler, self.releases.add)
         self.owners = itertools.count(config.rng.getrandbits(62))
         self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
-        self.losses: deque[Any] = deque()  # Output for the driver: the `holder` of each lease that was lost.
+        self.losses: deque[tuple[Any, Lease]] = deque()  # Output for the driver: each lease that was lost, after its `holder`.
         self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
         self.abandons: dict[Operation, None] = {}  # the pending abandons, oldest first
         self.notice_after = limits.NOTICE_AFTER  # A driver that must not read between renewals sets infinity.
         self.closed = False
-        self.nobody = Operation()  # stands in for the finished operation of a completed request
-        self.nobody.done = True
+        self.nobody = Operation()  # stands in for the operation of a request that nobody waits for any longer
+        self.nobody.done, self.nobody.scheduler = True, self.scheduler
 
     def all_leases(self) -> list[Lease]:
         return [lease for leases in list(self.leases.values()) for lease in list(leases)]
-
-    def release_in_background(self, key: bytes, token: int, lease_ms: int) -> None:
-        BackgroundRelease(self, key, token, lease_ms).start()
 
     def abandon_in_background(self, key: bytes, claim: Claim, lease_ms: int) -> None:
         BackgroundAbandon(self, key, claim, lease_ms).start()
@@ -49,6 +50,9 @@ class Core:
         for operation in list(self.scheduler.operations):
             operation.recover()
         self.abandons = {each: None for each in self.abandons if not each.done}
+        self.renewer.recover()
+        self.notices.recover()
+        self.releases.recover()
         for lease in self.all_leases():
             if lease.monitored:
                 self.scheduler.set(lease, self.scheduler.now)

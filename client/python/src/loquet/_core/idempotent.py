@@ -4,17 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Generator
 from math import inf
+from typing import TYPE_CHECKING
 
 from .. import _limits as limits
 from .._errors import Unavailable, Unknown
 from .._holder import quoted
 from .._wire import Response
 from .claim import Claim
+from .instance_conflict import OTHER_INSTANCE
 from .pool import Pool
 from .request import Failure, Request, RetryPolicy
 from .scheduler import Operation, Steps
 
+if TYPE_CHECKING:
+    from .connection import Connection
+
 _VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
+
+
+def response_timeout(seconds: float) -> float:
+    """Returns how long one server gets to respond to a request that may take `seconds` in all."""
+    timeout = (seconds if seconds < limits.REQUEST_TIMEOUT else limits.REQUEST_TIMEOUT) / 3  # min() and max() are slow.
+    return timeout if timeout > limits.RESPONSE_MIN else limits.RESPONSE_MIN
 
 
 class IdempotentRequest:
@@ -31,25 +42,28 @@ class IdempotentRequest:
     # renewal that can shorten the lease (L) follows. That renewal is not retried.
     must_shorten = False
     claim: Claim | None = None  # the claim to abandon
+    granted_by: Connection | None = None  # see Request.granted_by
+    # An attempt that the creator has already submitted, and when it did so, by the running clock.
+    first: Request | None = None
+    began = 0.0
 
     def __init__(self, pool: Pool, op: str, number: int, key: bytes, lease_ms: int = 0) -> None:
         self._pool, self._op, self._number, self._key, self._lease_ms = pool, op, number, key, lease_ms
 
     def run(self, operation: Operation, seconds: float) -> Generator[float, None, Response]:
         pool, scheduler, shortens = self._pool, self._pool.scheduler, False
-        self._ends = scheduler.running + seconds
-        timeout = (seconds if seconds < limits.REQUEST_TIMEOUT else limits.REQUEST_TIMEOUT) / 3  # min() and max() are slow.
-        if timeout < limits.RESPONSE_MIN:
-            timeout = limits.RESPONSE_MIN
+        first, timeout = self.first, response_timeout(seconds)
+        self._ends = (self.began if first else scheduler.running) + seconds
         while True:
-            request = Request(operation, self._op, self._number, self._key, self._real_deadline())
-            request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
-            request.claim = self.claim
+            request = first or self._new_attempt(operation)
             try:
-                pool.submit(request)
-                if request.is_open:
-                    slow_at = scheduler.now + timeout
-                    yield slow_at if slow_at < request.deadline else request.deadline
+                if first:
+                    first = None
+                else:
+                    pool.submit(request)
+                    if request.is_open:
+                        slow_at = scheduler.now + timeout
+                        yield slow_at if slow_at < request.deadline else request.deadline
                 if request.is_open:
                     yield from self._wait(request, inf if shortens else timeout)
             finally:
@@ -66,12 +80,20 @@ class IdempotentRequest:
                 self.answered = request
                 return request.response
 
+    def _new_attempt(self, operation: Operation) -> Request:
+        request = Request(operation, self._op, self._number, self._key, self._real_deadline())
+        request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
+        request.claim, request.granted_by = self.claim, self.granted_by
+        return request
+
     def _real_deadline(self) -> float:
         deadline = self._ends + self._pool.scheduler.stalled
         return deadline if deadline < self.deadline else self.deadline
 
     def _check_retry(self, failure: Failure, shortens: bool) -> None:
         """Raises the error for `failure`, unless another attempt should follow."""
+        if failure is OTHER_INSTANCE:
+            raise failure.error(failure.text)
         again = not shortens if failure.error is Unknown else failure.error is Unavailable and self.policy is not RetryPolicy.ONE_ROUND
         if again and self._pool.scheduler.now < self._real_deadline():
             return

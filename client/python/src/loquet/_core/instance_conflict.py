@@ -18,6 +18,13 @@ if TYPE_CHECKING:
 
 # The failure of an acquire that was not sent because the connections report different instance IDs.
 INSTANCE_CONFLICT = Failure(Unavailable, "connected to two different cluster instances")
+# The failure of a background release that was not sent because its token means nothing to the ready server.
+OTHER_INSTANCE = Failure(Unavailable, "the servers now belong to another cluster instance")
+
+
+def are_unrelated(first: Connection, second: Connection) -> bool:
+    """Returns whether two connections are known to lead to different instances. Servers below level 3 may not report theirs."""
+    return first.instance != second.instance and all(each.instance or each.level >= 3 for each in (first, second))
 
 
 def conflict(connections: Iterable[Connection]) -> str | None:

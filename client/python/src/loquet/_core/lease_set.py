@@ -12,8 +12,9 @@ from .. import _limits as limits
 from .._errors import Closed, LoquetError, Lost
 from .._holder import quoted
 from .acquire import Acquire
-from .lease import NOT_HELD, RELEASED, Lease, Renewal
-from .operations import Release
+from .lease import NOT_HELD, RELEASED, Lease
+from .release import Release
+from .renewal import Renewal
 from .scheduler import Operation, Steps
 
 
@@ -27,16 +28,15 @@ class LeaseSet(Lease):
         self._members = [Lease(template.core, key, template.lease_ms, True) for key in sorted(set(keys))]
         self._culprit = self._members[0]  # the member that an error is about
         super().__init__(template.core, self._culprit.key, template.lease_ms, template.renews)
-        self.holder = template.holder
+        self.holder, self.handle, self.max_hold = template.holder, template.handle, template.max_hold
         for member in self._members:
             member.group = self
 
     def parts(self) -> Sequence[Lease]:
         return self._members
 
-    @property
-    def until(self) -> float:  # type: ignore[override]
-        return min(member.until for member in self._members)
+    def held_until(self) -> float:
+        return min(member.held_until() for member in self._members)
 
     def why_not_held(self, now: float) -> str | None:
         for member in () if self.loss or self.released else self._members:
@@ -55,8 +55,13 @@ class LeaseSet(Lease):
 
     def monitor(self) -> None:
         self.monitored = True
-        for member in () if self.renews else self._members:
-            member.stop_renewing()
+        self._members[0].handle = self.handle
+        for member in self._members:
+            if not self.renews:
+                member.stop_renewing()
+            if self.max_hold != inf:
+                member.hold_until = self.scheduler.now + self.max_hold
+                self.scheduler.ready.append(member)
 
     def lose_member(self, member: Lease) -> None:
         self.blame(member)
@@ -68,7 +73,7 @@ class LeaseSet(Lease):
         self.loss = self.loss or why
         if self.monitored:
             self.monitored = False
-            self.core.losses.append(self.holder)
+            self.core.losses.append((self.holder, self))
         self.stop()
 
     def stop(self) -> None:

@@ -1,4 +1,4 @@
-"""The operations other than acquiring and renewing."""
+"""The operations other than acquiring, renewing and releasing."""
 
 from __future__ import annotations
 
@@ -10,59 +10,11 @@ from .._errors import Closed, LoquetError
 from .._holder import ElectionState, Status, parse_state, parse_status
 from .claim import Claim
 from .idempotent import IdempotentRequest
-from .lease import NOT_HELD, Lease, Renewal
+from .renewal import Renewal
 from .scheduler import Operation, Steps
 
 if TYPE_CHECKING:
     from .core import Core
-
-
-class Release(Operation):
-    def __init__(self, lease: Lease) -> None:
-        self.scheduler = lease.core.scheduler
-        self._lease = lease
-
-    def steps(self) -> Steps:
-        lease = self._lease
-        again = lease.released
-        if not again and (why := lease.why_not_held(self.scheduler.now)):
-            lease.lose(why)
-            if why != NOT_HELD and not lease.core.closed:
-                lease.release_in_background()  # Release anyway, because the server may still consider the lock held.
-        if lease.loss:
-            raise lease.error(lease.loss)
-        lease.released = True
-        lease.stop()
-        call = IdempotentRequest(lease.core.pool, "R", lease.token, lease.key)
-        response = yield from call.run(self, limits.REQUEST_TIMEOUT)
-        # NOT_HELD (N) normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
-        # release the lock succeeded.
-        if response.op == "N" and not (again or call.unanswered):
-            lease.loss = NOT_HELD
-            lease.report("lost", error=lease.error(NOT_HELD))
-            raise lease.error(NOT_HELD)
-        lease.settled = True
-
-    def abandon(self) -> None:
-        self.start()
-
-    def repair(self) -> None:
-        self._lease.release_in_background()
-
-
-class BackgroundRelease(Operation):
-    """A release that nobody waits for. If it fails, the lock is freed when its lease expires."""
-
-    def __init__(self, core: Core, key: bytes, token: int, lease_ms: int) -> None:
-        self.scheduler, self._core, self._key, self._token, self._lease_ms = core.scheduler, core, key, token, lease_ms
-
-    def steps(self) -> Steps:
-        is_long = self._lease_ms > limits.BASIC_MAX_MS
-        seconds = limits.FIRST_LEASE_MS / 1000 if is_long else min(self._lease_ms / 1000, limits.REQUEST_TIMEOUT)
-        yield from IdempotentRequest(self._core.pool, "R", self._token, self._key).run(self, seconds)
-
-    def repair(self) -> None:
-        self._core.release_in_background(self._key, self._token, self._lease_ms)
 
 
 class BackgroundAbandon(Operation):
@@ -148,7 +100,7 @@ class Drain(Operation):
 
     def steps(self) -> Steps:
         deadline = self.scheduler.now + limits.CLOSE
-        while self.scheduler.now < deadline and any(each.delays_close for each in self.scheduler.operations):
+        while self.scheduler.now < deadline and (self._core.releases or any(each.delays_close for each in self.scheduler.operations)):
             yield self.scheduler.now + limits.RECHECK
 
 
@@ -172,3 +124,12 @@ class Close(Drain):
         for lease in self._core.all_leases():
             lease.lose("the client was closed")
         self._core.pool.close()
+
+
+class CloseDropped(Close):
+    """Closes a client that the application has dropped. Nobody waits for that, so its background releases get their time."""
+
+    def steps(self) -> Steps:
+        while self._core.releases:
+            yield self.scheduler.now + limits.HEARTBEAT
+        yield from super().steps()

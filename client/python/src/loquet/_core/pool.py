@@ -23,6 +23,8 @@ from .._errors import Closed, Unavailable
 from .._event import Event
 from .._wire import ACQUIRES
 from .connection import Connection
+from .first_contact import FirstContact
+from .instance_conflict import are_unrelated
 from .queue import Queue
 from .request import Failure, Request, RetryPolicy
 from .scheduler import Alarm, Operation, Scheduler
@@ -44,8 +46,8 @@ class Config(NamedTuple):
 
 
 class Pool:
-    def __init__(self, config: Config, scheduler: Scheduler, release_unwanted: Callable[[bytes, int, int], None]) -> None:
-        """`release_unwanted` is called with the key, token and lease of a grant that no caller is waiting for."""
+    def __init__(self, config: Config, scheduler: Scheduler, release_unwanted: Callable[[bytes, int, int, Connection], None]) -> None:
+        """`release_unwanted` is called with the key, token, lease and connection of a grant that no caller is waiting for."""
         self.config, self.scheduler, self.release_unwanted = config, scheduler, release_unwanted
         self.servers = Servers(config.endpoints, config.rng)
         self.connections: list[Connection] = []
@@ -66,11 +68,13 @@ class Pool:
         self._probing_since = inf  # by the running clock
         self._standby = False  # Whether to dial although nothing is queued, so that the next renewal finds a connection.
         self._redial, self._sweeper = Alarm(self.dispatch), Alarm(self._sweep)
+        self._first_contact = FirstContact(scheduler, self.servers, self.events)
         self._waits_not_before = self._share_until = -inf
         self._was_disconnected = self._closed = False
 
     def close(self) -> None:
         self._closed = True
+        self._first_contact.cancel()
         self._fail_queued(_CLOSED, lambda request: True)
         for connection in list(self.connections):
             connection.close()
@@ -185,8 +189,9 @@ class Pool:
 
     def send_releases(self, connection: Connection) -> None:
         for request in [each for each in self.queue.idempotent if each.op == "R"]:
-            connection.send(request)
-            self.queue.remove(request)
+            if not (request.granted_by and are_unrelated(connection, request.granted_by)):
+                connection.send(request)
+                self.queue.remove(request)
 
     def _fail_queued(self, failure: Failure, is_over: Callable[[Request], bool]) -> None:
         for request in list(filter(is_over, self.queue.requests)):
@@ -268,6 +273,7 @@ class Pool:
 
     def _dial(self, server: Server) -> None:
         server.dials += 1
+        self._first_contact.expect()
         if server.address:
             connection = Connection(self, server)
             self.connections.append(connection)
@@ -298,6 +304,7 @@ class Pool:
         """Records that the server of `connection` is ready. Switches to that server if the preferred one is failing or slow."""
         server, first = connection.server, self.servers.rotation[0]
         server.clear_failure()
+        self._first_contact.cancel()
         self.level = connection.level
         if self.level >= 3:
             self.scheduler.ready.extend(self.awaiting_level)

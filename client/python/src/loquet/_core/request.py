@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from .._errors import LoquetError, Unknown
 from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_attempt
 from .claim import Claim
-from .scheduler import Operation
+from .scheduler import Timer
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -43,11 +43,12 @@ class RetryPolicy(enum.Enum):
 
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
-                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim")
+                 "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim",
+                 "granted_by")
     value: bytes  # set only for acquires
     streams = False  # Whether the request has any number of responses.
 
-    def __init__(self, operation: Operation, op: str, number: int, key: bytes, deadline: float) -> None:
+    def __init__(self, operation: Timer, op: str, number: int, key: bytes, deadline: float) -> None:
         """`number` is the owner ID, token, holder index or watch ID. `operation` is resumed at the outcome."""
         self.operation = operation
         self.op = op
@@ -61,6 +62,7 @@ class Request:
         self.extend_ms: int | None = None
         self.waits = False
         self.claim: Claim | None = None  # for Z, and for an acquire once an attempt of its call has been sent as Q
+        self.granted_by: Connection | None = None  # for a release that only the granting cluster instance may get
         self.policy: RetryPolicy | None = None
         # State.
         self.queued_at = self.sent_at = self.sent_running = inf
@@ -109,7 +111,7 @@ class WatchRequest(Request):
     streams = True
     has_event = False
 
-    def __init__(self, operation: Operation, number: int, key: bytes, mode: int, on_event: Callable[[Response, bool], None]) -> None:
+    def __init__(self, operation: Timer, number: int, key: bytes, mode: int, on_event: Callable[[Response, bool], None]) -> None:
         """`on_event` is called with each event, and with whether it is the first."""
         super().__init__(operation, "O", number, key, inf)
         self.mode, self.on_event = mode, on_event

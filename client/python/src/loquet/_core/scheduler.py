@@ -23,6 +23,7 @@ Steps = Generator[float, None, None]
 
 class Timer:
     when = inf  # Assigning infinity cancels the timer.
+    scheduler: Scheduler  # set if a request may resume this timer
 
     def fire(self) -> None:
         raise NotImplementedError
@@ -48,7 +49,6 @@ class Operation(Timer):
     aborts_on_close = False  # Whether closing the client abandons this operation at once.
     restarts = False  # Whether the body starts again after an exception has interrupted it.
     delays_close = True  # Whether closing the client, or exiting, waits briefly for this operation.
-    scheduler: Scheduler
     _steps: Any = None
 
     def steps(self) -> Steps:
@@ -135,10 +135,11 @@ class Scheduler:
     def __init__(self, now: float) -> None:
         self.now = self.running = now
         self.stalled = 0.0  # the total time for which this process is known to have been stalled
+        self.last_stall = 0.0  # the length of the stall that preceded this iteration
         self.due = inf
         self.stopped = False
         self.operations: dict[Operation, None] = {}
-        self.ready: deque[Operation] = deque()
+        self.ready: deque[Timer] = deque()
         self.finished: deque[Operation] = deque()
         self._heap: list[tuple[float, int, Timer]] = []  # An entry is obsolete if its timer now has a different time.
         self._order = itertools.count()
@@ -146,8 +147,10 @@ class Scheduler:
 
     def advance(self, now: float) -> None:
         if now > self.now:
+            self.last_stall = 0.0
             if now > self.due + limits.STALL:
-                self.stalled += now - self.due
+                self.last_stall = now - self.due
+                self.stalled += self.last_stall
                 self.due = now
             self.now, self.running = now, now - self.stalled
 

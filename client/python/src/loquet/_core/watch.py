@@ -1,4 +1,4 @@
-"""Watches: the observers of applications, and the hints that tell a holder of a loss early.
+"""Watches, and the observers of applications.
 
     backoff --> queued --> live --connection lost or replaced, F 4, 5 or 6--> backoff
                              +--any other failure, or stop()--> ended
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from .. import _limits as limits
 from .. import _wire as wire
-from .._errors import Closed, LoquetError, Unavailable, Unknown
+from .._errors import Busy, Closed, LoquetError, Unavailable, Unknown
 from .._holder import ElectionState, parse_state
 from .instance_conflict import check_instances, conflict
 from .request import Failure, RetryPolicy, WatchRequest
@@ -22,7 +22,6 @@ from .scheduler import Backoff, Operation, Steps
 
 if TYPE_CHECKING:
     from .core import Core
-    from .lease import Lease
 
 
 class Watch(Operation):
@@ -74,34 +73,6 @@ class Watch(Operation):
         self.stop(Closed())
 
 
-class LossNotice(Watch):
-    """Has a lease renewed whenever its key may have changed hands (the "notice a loss early" rule)."""
-
-    def __init__(self, lease: Lease) -> None:
-        super().__init__(lease.core, lease.key, wire.WATCH_CHANGES if lease.limit == 1 else wire.WATCH_FORCED)
-        self._lease = lease
-
-    def steps(self) -> Steps:
-        pool = self._core.pool
-        self._core.watches[self] = None
-        while self.is_wanted and self._lease.monitored:
-            if pool.level < 3:
-                pool.awaiting_level[self] = None
-                yield inf
-                continue
-            failure = yield from self._attempt(RetryPolicy.ENDLESS)
-            if failure.error not in (Unavailable, Unknown) and not failure.too_old:
-                return
-            yield from self._backoff.sleep()
-
-    def _on_event(self, event: wire.Response, is_first: bool) -> None:
-        self._lease.renew_soon()
-
-    def finish(self, error: LoquetError | None) -> None:
-        self._core.pool.awaiting_level.pop(self, None)
-        super().finish(error)
-
-
 class Observation(Watch):
     """Follows the state of a key through outages (the "resume watches" rule).
 
@@ -121,7 +92,8 @@ class Observation(Watch):
         while self.is_wanted:
             self._withheld = None
             failure = yield from self._attempt(RetryPolicy.UNLESS_DENIED)
-            if failure.error not in (Unavailable, Unknown):
+            is_crowded_out = failure.error is Busy and self._core.notices.make_room()
+            if failure.error not in (Unavailable, Unknown) and not is_crowded_out:
                 raise failure.error(failure.text)
             yield from self._backoff.sleep()
 

@@ -133,8 +133,8 @@ class AsyncDriver(Driver):
     def _deliver(self) -> None:
         finished, losses = self.core.scheduler.finished, self.core.losses
         while losses:
-            if losses[0]:
-                losses[0]._notify_loss()
+            if listener := losses[0][0]:
+                listener.notify()
             losses.popleft()
         if self.core.pool.events:
             self.loop.call_soon(self.deliver_events, context=self._context)

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import functools
 import os
 import sys
 import threading
@@ -83,7 +84,7 @@ class BlockingDriver(Driver):
             if sys.is_finalizing():
                 self._thread = None
             else:
-                native.start_thread(self._serve, ())
+                native.start_thread(self._serve)
         except RuntimeError as error:
             self._thread = None
             if "shutdown" not in str(error):
@@ -349,8 +350,9 @@ class BlockingDriver(Driver):
     def _notify(self) -> None:
         losses = self.core.losses
         while losses:
-            if losses[0] and losses[0]._wants_notice() and not self._spawn(losses[0]._notify_loss):
-                self._notices.append(losses[0]._notify_loss)
+            listener, lease = losses[0]
+            if listener and listener.is_wanted() and not self._spawn(notify := functools.partial(listener.notify, lease)):
+                self._notices.append(notify)
                 self._wake_thread()
             losses.popleft()
         ticket = object()
@@ -461,12 +463,12 @@ class BlockingDriver(Driver):
             self._close_wakeups()
         self.deliver_events()
 
-    def stop(self) -> None:
+    def stop(self, close: type[Close] = Close) -> None:
         """Closes the driver without waiting."""
         if self._spare:
-            self._spare.stop()
+            self._spare.stop(close)
         if not self.core.scheduler.stopped:
-            self.post(Close(self.core).start)
+            self.post(close(self.core).start)
 
     def disown(self, why: str) -> None:
         if not self.disowned:

@@ -13,6 +13,8 @@ from collections.abc import Callable, Sequence
 from itertools import tee
 from typing import Any, NamedTuple, Protocol
 
+from . import signals
+
 
 def _original(module: str, name: str) -> Any:
     """Returns the unpatched attribute, or None. A patch that comes after this call does not affect the result."""
@@ -24,7 +26,7 @@ def _original(module: str, name: str) -> Any:
     return getattr(source, name, None)
 
 
-start_thread: Callable[[Callable[..., object], tuple[Any, ...]], int] = _original("_thread", "start_new_thread")
+_start_thread = _original("_thread", "start_new_thread")
 thread_id: Callable[[], int] = _original("_thread", "get_ident")
 _allocate_lock = _original("_thread", "allocate_lock")
 _poll, _select = _original("select", "poll"), _original("select", "select")
@@ -32,6 +34,11 @@ _socketpair = getattr(_socket, "socketpair", None) or _original("socket", "socke
 
 READ, WRITE = getattr(select, "POLLIN", 1), getattr(select, "POLLOUT", 4)
 NO_SIGPIPE = getattr(_socket, "MSG_NOSIGNAL", 0)
+
+
+def start_thread(function: Callable[[], object]) -> None:
+    """Starts a daemon thread that takes no signals. Raises RuntimeError if that is impossible."""
+    signals.call_blocking_all(lambda: _start_thread(function, ()))
 
 
 class Gate(Protocol):

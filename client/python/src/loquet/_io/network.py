@@ -14,7 +14,7 @@ from .._core.connection import Connection
 from .._core.pool import Pool
 from .._core.servers import Address, Endpoint
 from .._tls import Tls
-from . import green, native
+from . import forks, green, native
 from .transport import Transport, error_text, host_argument
 
 Post = Callable[[Callable[[], object]], None]  # Has a function called in the driver's next iteration; works from any thread.
@@ -123,7 +123,7 @@ class Network:
     def _look_up(self, endpoint: Endpoint) -> None:
         def resolve() -> None:
             try:
-                addresses, problem = _addresses(getaddrinfo, host, endpoint.port, 0), None
+                addresses, problem = forks.guarded(forks.LOOKUP, _addresses, getaddrinfo, host, endpoint.port, 0), None
             except (OSError, UnicodeError) as error:
                 addresses, problem = [], getattr(error, "strerror", None) or str(error)
             self._post(lambda: self._pool.resolved(endpoint, addresses, problem))
@@ -140,7 +140,7 @@ def start_thread(function: Callable[[], object]) -> bool:
     if sys.is_finalizing():
         return False
     try:
-        native.start_thread(function, ())
+        native.start_thread(function)
     except RuntimeError:
         return False
     return True

@@ -14,7 +14,7 @@ from typing import Any
 
 from .._core.connection import Connection
 from .._tls import Tls, refusal
-from . import native
+from . import forks, native
 
 _READ_SIZE = (16384,)
 # These keepalive settings detect an unreachable host within 15 s.
@@ -70,7 +70,7 @@ class Transport:
             if self._connecting and not self._finish_connecting():
                 return False
             if self._session:
-                is_open = self._read_tls(self._session, interruptible)
+                is_open = forks.guarded(forks.TLS, self._read_tls, self._session, interruptible)
             else:
                 is_open = self._calls[interruptible].receive(connection.input.extend)
         except BlockingIOError:
@@ -99,17 +99,20 @@ class Transport:
         self._connecting = False
         self.connection.connected()
         if self._tls:
-            self._tls.refresh()
-            self._incoming, self._outgoing, self._name = ssl.MemoryBIO(), ssl.MemoryBIO(), self._tls.name
-            host = self.connection.server.endpoint.host.partition("%")[0].rstrip(".")
-            try:
-                self._session = self._tls.context.wrap_bio(self._incoming, self._outgoing, server_hostname=host_argument(host))
-            except ValueError as error:
-                raise ssl.SSLError(str(error)) from None
-            self._continue_handshake(self._session)
+            forks.guarded(forks.TLS, self._start_handshake, self._tls)
         else:
             self.connection.opened(None)
         return True
+
+    def _start_handshake(self, tls: Tls) -> None:
+        tls.refresh()
+        self._incoming, self._outgoing, self._name = ssl.MemoryBIO(), ssl.MemoryBIO(), tls.name
+        host = self.connection.server.endpoint.host.partition("%")[0].rstrip(".")
+        try:
+            self._session = tls.context.wrap_bio(self._incoming, self._outgoing, server_hostname=host_argument(host))
+        except ValueError as error:
+            raise ssl.SSLError(str(error)) from None
+        self._continue_handshake(self._session)
 
     def _continue_handshake(self, session: ssl.SSLObject) -> None:
         with contextlib.suppress(ssl.SSLWantReadError):
@@ -142,7 +145,7 @@ class Transport:
         try:
             if self._session:
                 if output:
-                    any(map(output.__delitem__, map(slice, map(self._session.write, (output,)))))
+                    forks.guarded(forks.TLS, any, map(output.__delitem__, map(slice, map(self._session.write, (output,)))))
                 any(map(unsent.extend, map(self._outgoing.read, (-1,))))
             if unsent:
                 self._calls[interruptible].send(unsent)

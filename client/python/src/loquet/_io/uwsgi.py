@@ -17,6 +17,7 @@ from math import inf
 
 from .. import _limits as limits
 from .._clock import now, timer_delay
+from .._core.operations import Close
 from .._core.scheduler import Operation
 from . import native
 from .blocking import _LINGER, _RETRY, BlockingDriver
@@ -88,8 +89,8 @@ class MasterDriver(BlockingDriver):
         super().abandon(operation)
         self._settle()
 
-    def stop(self) -> None:
-        super().stop()
+    def stop(self, close: type[Close] = Close) -> None:
+        super().stop(close)
         self._settle()
 
     def _settle(self) -> None:
@@ -141,7 +142,7 @@ class MasterDriver(BlockingDriver):
         has_operations = len(scheduler.operations) > len(self.core.watches)
         if self._inbox or self._damaged or (has_operations and not self._active) or not is_master():
             return -inf
-        return min((-inf if lease.renewal else lease.when for lease in self.core.all_leases()), default=inf)
+        return min((-inf if lease.renewal or lease.attempt else lease.when for lease in self.core.all_leases()), default=inf)
 
     def _resume(self) -> None:
         """Wakes the renewer, or starts it if there is work."""

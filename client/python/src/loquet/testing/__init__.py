@@ -16,7 +16,7 @@ from .. import _wire as wire
 from .._arguments import SHARED, Seconds, Value, checked_int, key_of, milliseconds, value_of
 from .._asyncio_client import AsyncClient
 from .._blocking_client import Client
-from .._blocking_lock import Lock
+from .._blocking_lock import LossListener
 from .._client import BaseClient
 from .._clock import now
 from .._core.lease import NOT_HELD, Lease
@@ -168,7 +168,7 @@ class FakeServer:
 
 
 def _announce_loss(driver: Driver, lease: Lease) -> None:
-    lock = (lease.group or lease).holder
+    listener = (lease.group or lease).holder
     if isinstance(driver, AsyncDriver):
         driver.run(lease.fire)
         if driver.is_current():
@@ -177,5 +177,5 @@ def _announce_loss(driver: Driver, lease: Lease) -> None:
         driver.post(lease.fire)
         driver.catch_up()
         driver.deliver_events()
-        if isinstance(lock, Lock):
-            lock.lost.set()
+        if isinstance(listener, LossListener):
+            listener.event().set()

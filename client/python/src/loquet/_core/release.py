@@ -1,0 +1,135 @@
+"""Releases locks. A release that gets no answer in time continues in the background.
+
+    call --no answer in time--+
+    late grant, lost lock ----+--> waiting --> in flight --answer, another instance, or long after the lease--> ended
+
+Only a few background releases are in flight, so that a server that returns is not flooded and renewals are not delayed.
+The pool paces their attempts with the backoff of each server.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from typing import TYPE_CHECKING, NamedTuple
+
+from .. import _limits as limits
+from .._errors import Closed, LoquetError, TlsError, Unavailable, Unknown
+from .._event import NOT_RELEASED, Event
+from .connection import Connection
+from .idempotent import IdempotentRequest
+from .lease import HELD_TOO_LONG, NOT_HELD, Lease
+from .request import RetryPolicy
+from .scheduler import Alarm, Operation, Steps
+
+if TYPE_CHECKING:
+    from .core import Core
+
+Grant = tuple[bytes, int]  # a key and a token
+
+
+class Release(Operation):
+    _was_held = False
+
+    def __init__(self, lease: Lease) -> None:
+        self.scheduler = lease.core.scheduler
+        self._lease = lease
+
+    def steps(self) -> Steps:
+        lease = self._lease
+        again = lease.released
+        if not again and (why := lease.why_not_held(self.scheduler.now)):
+            lease.lose(why)
+            if why == HELD_TOO_LONG and not lease.core.closed:
+                try:
+                    yield from self._send()  # The server still holds the lock, so the caller expects a free key.
+                except LoquetError:
+                    pass
+            elif why != NOT_HELD and not lease.core.closed:
+                lease.release_in_background()  # Release anyway, because the server may still consider the lock held.
+        if lease.loss:
+            raise lease.error(lease.loss)
+        yield from self._send()
+        if not self._was_held and not again:
+            lease.loss = NOT_HELD
+            lease.report("lost", error=lease.error(NOT_HELD))
+            raise lease.error(NOT_HELD)
+        lease.settled = True
+
+    def _send(self) -> Steps:
+        lease = self._lease
+        lease.released = True
+        lease.stop()
+        call = IdempotentRequest(lease.core.pool, "R", lease.token, lease.key)
+        try:
+            response = yield from call.run(self, limits.REQUEST_TIMEOUT)
+        except (Unavailable, Unknown, TlsError) as error:
+            if not lease.core.closed:
+                lease.release_in_background()
+                error.args = (f"{error}; the release continues in the background",)
+            raise
+        # NOT_HELD (N) normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
+        # release the lock succeeded.
+        self._was_held = response.op != "N" or call.unanswered
+
+    def abandon(self) -> None:
+        self.start()
+
+    def repair(self) -> None:
+        self._lease.release_in_background()
+
+
+class _Terms(NamedTuple):
+    deadline: float
+    granted_by: Connection | None
+
+
+class BackgroundReleases:
+    """The releases that nobody waits for. Each stands for a grant, so their number cannot grow during an outage."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._waiting: OrderedDict[Grant, _Terms] = OrderedDict()
+        self._running: dict[Grant, _BackgroundRelease] = {}
+        self._filler = Alarm(self._fill)
+
+    def __bool__(self) -> bool:
+        return bool(self._waiting or self._running)
+
+    def add(self, key: bytes, token: int, lease_ms: int, granted_by: Connection | None) -> None:
+        if (key, token) not in self._running:
+            self._waiting[key, token] = _Terms(self._core.scheduler.now + lease_ms / 1000 + limits.RELEASE_GRACE, granted_by)
+            self._fill()
+
+    def end(self, grant: Grant) -> None:
+        self._running.pop(grant, None)
+        if self._waiting:
+            self._core.scheduler.ready.append(self._filler)
+
+    def _fill(self) -> None:
+        while self._waiting and len(self._running) < limits.RELEASES_MAX:
+            grant, terms = next(iter(self._waiting.items()))
+            self._running.setdefault(grant, _BackgroundRelease(self._core, grant, terms)).start()
+            self._waiting.pop(grant, None)
+
+    def recover(self) -> None:
+        self._running = {grant: each for grant, each in self._running.items() if not each.done and grant not in self._waiting}
+        self._core.scheduler.ready.append(self._filler)
+
+
+class _BackgroundRelease(Operation):
+    restarts = True
+
+    def __init__(self, core: Core, grant: Grant, terms: _Terms) -> None:
+        self.scheduler, self._core, self._grant, self._terms = core.scheduler, core, grant, terms
+
+    def steps(self) -> Steps:
+        key, token = self._grant
+        call = IdempotentRequest(self._core.pool, "R", token, key)
+        call.policy, (call.deadline, call.granted_by) = RetryPolicy.ENDLESS, self._terms
+        yield from call.run(self, call.deadline - self.scheduler.now)
+
+    def finish(self, error: LoquetError | None) -> None:
+        if error and not self.done and not isinstance(error, Closed):
+            self._core.pool.events.append(Event(NOT_RELEASED, self._grant[0].decode(), error=error))
+        super().finish(error)
+        self._core.releases.end(self._grant)
