@@ -337,17 +337,20 @@ static void submit(struct input *input)
         return;
     }
     call = &calls[n_calls];
-    *call = (struct call){.params = {.goal = (enum lq_goal)(kind % 5),
-                                     .key = keys[kind / 5 % 3],
-                                     .key_len = strlen(keys[kind / 5 % 3]),
-                                     .token = 1000 + kind / 16U,
-                                     .lease_ms = leases_ms[durations % 8],
-                                     .wait_ms = durations / 16U * 700,
-                                     .limit = durations / 8 % 4,
-                                     .index = kind / 32,
-                                     .holder = kind % 2 > 0 || kind % 5 == 4 ? &call->holder : NULL,
-                                     .deadline_ms = now_ms + LQ_REQUEST_TIMEOUT_MS,
-                                     .user = call}};
+    *call =
+        (struct call){.params = {.goal = (enum lq_goal)(kind % 5),
+                                 .key = keys[kind / 5 % 3],
+                                 .key_len = strlen(keys[kind / 5 % 3]),
+                                 .token = 1000 + kind / 16U,
+                                 .is_persistent = kind % 5 == LQ_GOAL_RELEASE && durations % 2 > 0,
+                                 .max_hold_ms = durations / 64U * UINT64_C(900),
+                                 .lease_ms = leases_ms[durations % 8],
+                                 .wait_ms = durations / 16U * 700,
+                                 .limit = durations / 8 % 4,
+                                 .index = kind / 32,
+                                 .holder = kind % 2 > 0 || kind % 5 == 4 ? &call->holder : NULL,
+                                 .deadline_ms = now_ms + LQ_REQUEST_TIMEOUT_MS,
+                                 .user = call}};
     if (call->params.goal == LQ_GOAL_PING) {
         call->params.key_len = 0;
     }
@@ -369,6 +372,9 @@ static void enable_auto_renewal(struct call *call)
     lock.token = call->token;
     leases[call - calls] = (struct lq_lease){0};
     lq_core_start_auto_renewal(core, &leases[call - calls], &lock, &known);
+    if (lock.max_hold_ms > 0) {
+        lq_core_limit_hold(core, &leases[call - calls], now_ms + lock.max_hold_ms);
+    }
     call->is_auto_renewed = true;
 }
 

@@ -120,10 +120,10 @@ struct lq_operation {
 
 /* Why a channel was lost or a request was not executed. */
 struct lq_fault {
-    enum lq_why why;
-    uint8_t error_code; /* set for LQ_WHY_ERROR_FRAME */
-    int code;           /* errno or 0 */
     size_t address;
+    enum lq_why why;
+    int code;             /* errno or 0 */
+    uint8_t error_code;   /* set for LQ_WHY_ERROR_FRAME */
     bool is_not_executed; /* unanswered requests were definitely not executed, and never will be */
     /* the fault counts as a failure of the server address, so requests try the next address */
     bool is_counted;
