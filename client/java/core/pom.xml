@@ -21,6 +21,19 @@
       <version>20250517</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <!-- The tests of cancellation use Reactor and Kotlin coroutines. -->
+      <groupId>io.projectreactor</groupId>
+      <artifactId>reactor-core</artifactId>
+      <version>3.9.1</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.jetbrains.kotlinx</groupId>
+      <artifactId>kotlinx-coroutines-core-jvm</artifactId>
+      <version>1.10.2</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -65,6 +65,7 @@ final class Acquisition<T extends Holding, H extends LockHandle> {
         if (failure == null) {
             handle = newHandle.apply(this, operation.result());
             try {
+                driver.leaks().track(handle, operation.result());
                 handle.reportAcquire(began);
             } catch (Error e) { // The hook's exceptions are only logged, but an error keeps the lock from its caller.
                 driver.run(operation::abandon);

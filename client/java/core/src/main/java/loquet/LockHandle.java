@@ -24,7 +24,7 @@ import loquet.internal.wire.Text;
  * An acquired lock on one key or several. It belongs to no thread, and all methods are thread-safe.
  *
  * <p>A lock is lost when a server says so, or when no renewal is confirmed in time. A lost lock stays lost. Automatic renewal continues
- * until the lock is released or lost, even if the application drops this object.
+ * until the lock is released or lost, even if the application drops this object. The client then logs a warning.
  */
 public abstract sealed class LockHandle implements AutoCloseable permits LoquetLock, LockSet {
     final Driver driver;
@@ -143,7 +143,26 @@ public abstract sealed class LockHandle implements AutoCloseable permits LoquetL
         return getClass().getSimpleName() + "[" + keyList() + " " + state + "]";
     }
 
-    final void logUnconfirmed(Throwable error) {
+    /** Like {@link #close}. */
+    final CompletableFuture<Void> closeAsync() {
+        CompletableFuture<Void> future = new CompletableFuture<>();
+        releaseAsync().whenComplete((unused, error) -> {
+            if (error instanceof LoquetException && !(error instanceof LockLostException)) {
+                logUnconfirmed(error);
+            } else if (error != null) {
+                future.completeExceptionally(error);
+            }
+            future.complete(null);
+        });
+        return future;
+    }
+
+    /** Loses the lock because its scope was canceled. */
+    final void cancel() {
+        driver.run(() -> holding.leases().forEach(Lease::cancel));
+    }
+
+    private void logUnconfirmed(Throwable error) {
         driver.reporter().log(Level.WARNING, "no server has confirmed the release of ", keyList() + ": " + error.getMessage(), null);
     }
 

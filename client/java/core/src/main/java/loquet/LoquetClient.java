@@ -5,6 +5,8 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import loquet.internal.core.Acquire;
 import loquet.internal.core.AcquireAll;
 import loquet.internal.core.Adopt;
@@ -84,6 +86,25 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
     /** Like {@link #lock(String, LockOptions)}. */
     public CompletableFuture<LoquetLock> lockAsync(String key, LockOptions options) {
         return acquire(key, options.terms(true)).start();
+    }
+
+    /**
+     * Acquires a lock, starts asynchronous work in a background thread, and releases the lock when the work's stage has completed. Use
+     * this instead of {@link #lockAsync} with Reactor, RxJava and Kotlin coroutines, which may drop a result when they are canceled.
+     *
+     * <p>The future completes after the release. It fails like {@link #lock(String, LockOptions)}, like the work, or like
+     * {@link LockHandle#close}. Canceling it withdraws the acquire. If the work has started, the lock is lost instead: renewal stops, and
+     * {@link LockHandle#onLost} tells the work to end. The key is free when the stage completes, or at the latest when the lease ends.
+     */
+    public <T> CompletableFuture<T> withLockAsync(String key, LockOptions options,
+            Function<? super LoquetLock, ? extends CompletionStage<T>> work) {
+        return Scope.start(() -> acquire(key, options.terms(true)), work);
+    }
+
+    /** Like {@link #withLockAsync}, for the keys of {@link #lockAll}. */
+    public <T> CompletableFuture<T> withLocksAsync(Collection<String> keys, LockOptions options,
+            Function<? super LockSet, ? extends CompletionStage<T>> work) {
+        return Scope.start(() -> acquireAll(keys, options), work);
     }
 
     /** Like {@link #tryLock(String, LockOptions)}, with the default options. */

@@ -49,6 +49,12 @@ public final class Support {
         return new ClientBuilder(Map.of());
     }
 
+    /** Throws a checked exception without declaring it. */
+    @SuppressWarnings("unchecked")
+    static <T, E extends Throwable> T throwUnchecked(Throwable error) throws E {
+        throw (E) error;
+    }
+
     public static void assertContains(String expected, String text) {
         assertTrue(text.contains(expected), () -> "expected \"" + expected + "\" in: " + text);
     }

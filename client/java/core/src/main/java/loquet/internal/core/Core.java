@@ -37,6 +37,8 @@ public final class Core {
     final Scheduler scheduler = new Scheduler();
     final Pool pool;
     final Releases releases = new Releases(this);
+    final Renewals renewals = new Renewals(scheduler);
+    final LossNotices notices = new LossNotices(this);
     final Set<Operation<?>> operations = new LinkedHashSet<>();
     /** The monitored leases, by key. */
     final Map<String, Set<Lease>> leases = new HashMap<>();

@@ -70,7 +70,9 @@ public final class Lease implements Holding {
     /** The scheduler's total of stalls when the last confirmed request was sent. */
     private double stalledBefore;
     private double noticeAt = Limits.NEVER;
-    private Watch notice;
+    /** Whether the lease is waiting for its turn in {@link Renewals}. */
+    private boolean queued;
+    private volatile Object attachment;
     /** An event suggests that the lock may be lost, so a renewal must start as soon as possible. */
     private boolean hinted;
 
@@ -191,7 +193,8 @@ public final class Lease implements Holding {
         if (blocked > Math.min(leaseMs, unansweredMs) / 3000.0) {
             return ", because this process was blocked for at least " + Text.seconds((long) (blocked * 10) * 100);
         }
-        return lastError == null ? "" : " (" + lastError + ")";
+        String error = lastError == null && queued ? core.renewals.lastError : lastError;
+        return error == null ? "" : " (" + error + ")";
     }
 
     private Failure describeLoss(Failure.Kind kind, String why) {
@@ -221,7 +224,7 @@ public final class Lease implements Holding {
         server = request.connection.server.endpoint;
         stalledBefore = request.sentAt - request.sentRunning;
         until = request.sentAt + validSeconds(ms);
-        renewAt = request.sentAt + Math.min(ms / 3000.0, Limits.RENEW_MAX);
+        renewAt = Math.floor((request.sentAt + Math.min(ms / 3000.0, Limits.RENEW_MAX)) / Limits.RENEW_TICK) * Limits.RENEW_TICK;
     }
 
     // Monitoring.
@@ -237,6 +240,15 @@ public final class Lease implements Holding {
         review();
     }
 
+    public boolean isRenewing() {
+        return renews && monitored;
+    }
+
+    /** Keeps an object reachable for as long as this lease is. Any thread may call this. */
+    public void attach(Object object) {
+        attachment = object;
+    }
+
     boolean isMonitored() {
         return monitored;
     }
@@ -248,20 +260,35 @@ public final class Lease implements Holding {
         }
         if (scheduler.now >= noticeAt) {
             noticeAt = Limits.NEVER;
-            notice = new LossNotice(this, exclusive ? Protocol.WATCH_CHANGES : Protocol.WATCH_FORCED);
-            notice.detach();
+            core.notices.add(this);
         }
-        if (renews && renewal == null && (hinted || scheduler.now >= renewAt)) {
+        if (!queued && isDue()) {
+            queued = true;
+            core.renewals.add(this);
+        }
+        reschedule();
+    }
+
+    private boolean isDue() {
+        return renews && renewal == null && (hinted || scheduler.now >= renewAt);
+    }
+
+    /** Starts an automatic renewal. Returns false if that is no longer needed. */
+    boolean takeTurn() {
+        queued = false;
+        boolean starts = checkEnded() == null && isDue();
+        if (starts) {
             hinted = false;
             Renewal.automatic(this).detach();
         }
         reschedule();
+        return starts;
     }
 
     void reschedule() {
         if (monitored) {
             double ends = Math.min(lostAt(), holdEnds);
-            scheduler.set(timer, Math.min(Math.min(ends, noticeAt), renews && renewal == null ? renewAt : Limits.NEVER));
+            scheduler.set(timer, Math.min(Math.min(ends, noticeAt), renews && renewal == null && !queued ? renewAt : Limits.NEVER));
         }
     }
 
@@ -277,9 +304,7 @@ public final class Lease implements Holding {
         }
         renews = false;
         noticeAt = Limits.NEVER;
-        if (notice != null) {
-            notice.abandon();
-        }
+        core.notices.remove(this);
     }
 
     /** Leaves the lease to expire or to be adopted. A later release does nothing. */
@@ -320,6 +345,14 @@ public final class Lease implements Holding {
 
     void lose(String why) {
         lose(describeLoss(Failure.Kind.MAYBE_LOST, why));
+    }
+
+    /** Loses the lock without a report, because the application has canceled the work that it protects. */
+    public void cancel() {
+        if (monitored) {
+            ignoresLoss = true;
+            lose("the call was canceled");
+        }
     }
 
     void loseByClosing(String why) {

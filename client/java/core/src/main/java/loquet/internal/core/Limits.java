@@ -90,6 +90,13 @@ public final class Limits {
     static final double RETRY_MAX = 10;
     /** A renewed lock is watched once it has been held for this long. */
     static final double NOTICE_AFTER = 1;
+    /** The most locks that are watched, far below a server's default limits, and how long a lower limit applies after a refusal. */
+    static final int NOTICES = 1024;
+    static final double NOTICES_LOWERED = 60;
+    /** The most automatic renewals in flight. It allows 100,000 leases of 30 s at a round trip of 0.2 s. */
+    static final int RENEWALS = 2048;
+    /** Renewals are due at multiples of this time, so that many locks share their iterations and writes. */
+    static final double RENEW_TICK = 1.0 / 64;
 
     private Limits() {
     }

@@ -1,13 +1,14 @@
 package loquet.internal.core;
 
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
 
 /** Watches the key of a held lock, and has it renewed on every event (the "notice a loss early" rule). */
 final class LossNotice extends Watch {
     private final Lease lease;
 
-    LossNotice(Lease lease, int mode) {
-        super(lease.core, lease.key, mode);
+    LossNotice(Lease lease) {
+        super(lease.core, lease.key, lease.exclusive ? Protocol.WATCH_CHANGES : Protocol.WATCH_FORCED);
         this.lease = lease;
     }
 
@@ -19,5 +20,11 @@ final class LossNotice extends Watch {
     @Override
     void onEvent(Frame event, boolean isFirst) {
         lease.hint();
+    }
+
+    @Override
+    void cleanUp() {
+        super.cleanUp();
+        core.notices.ended(lease, failure());
     }
 }

@@ -10,6 +10,7 @@ public final class Observe extends Watch {
     private final Consumer<KeyState> onState;
     /** The last state that was reported, with the latest revision at which it was seen. */
     private KeyState last;
+    private long evictionsBefore;
 
     /** {@code onState} is called during an iteration, and must neither block nor call the core. */
     public Observe(Core core, String key, Consumer<KeyState> onState) {
@@ -28,6 +29,12 @@ public final class Observe extends Watch {
     void prepare(Request next) {
         // A TLS failure at the start is a mistake in the configuration. Later it is an outage, such as a late certificate rotation.
         next.retry = last == null ? Request.Retry.UNLESS_DENIED : Request.Retry.ENDLESS;
+        evictionsBefore = core.notices.evictions;
+    }
+
+    @Override
+    boolean findRoom() {
+        return core.notices.evictions > evictionsBefore || core.notices.makeRoom(); // Observers may be refused together.
     }
 
     @Override

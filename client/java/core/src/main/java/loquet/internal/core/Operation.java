@@ -124,6 +124,7 @@ public abstract class Operation<T> {
         done = true;
         if (waiter != null) {
             scheduler.post(waiter);
+            waiter = null; // A lease may refer to this operation, and must not keep the application's handle reachable.
         }
     }
 }

@@ -102,6 +102,9 @@ public final class Renewal extends Operation<Void> {
 
     @Override
     void cleanUp() {
+        if (automatic) {
+            core.renewals.ended(failure());
+        }
         if (lease.renewal != this) {
             lease.successors.remove(this);
             return;

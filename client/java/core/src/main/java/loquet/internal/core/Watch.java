@@ -22,6 +22,11 @@ abstract class Watch extends Operation<Void> {
     /** {@code isFirst} says whether this is the first event since the watch was started or resumed. */
     abstract void onEvent(Frame event, boolean isFirst);
 
+    /** Returns whether to try again after a server has reached its limit on watches. */
+    boolean findRoom() {
+        return false;
+    }
+
     @Override
     final void begin() {
         if (core.closing) {
@@ -45,7 +50,7 @@ abstract class Watch extends Operation<Void> {
     }
 
     @Override
-    final void cleanUp() {
+    void cleanUp() {
         suspend();
     }
 
@@ -69,7 +74,7 @@ abstract class Watch extends Operation<Void> {
             } else {
                 begin();
             }
-        } else if (request.failure != null && (request.failure.isFinal() || request.failure.kind() == Failure.Kind.BUSY)) {
+        } else if (request.failure != null && (request.failure.isFinal() || request.failure.kind() == Failure.Kind.BUSY && !findRoom())) {
             fail(request.failure);
         } else if (request.failure != null) {
             if (scheduler.now - request.sentAt > Limits.BACKOFF_MAX) {

@@ -49,6 +49,7 @@ public final class Driver implements Executor {
     private final Queue<Thread> finished = new ConcurrentLinkedQueue<>();
     private final Supervisor supervisor;
     private final Reporter reporter;
+    private final Leaks leaks;
     private final Core core;
     private final Network network;
     private final Thread selectorThread;
@@ -67,6 +68,7 @@ public final class Driver implements Executor {
         this.supervisor = supervisor;
         workers = new Workers(supervisor.loader);
         reporter = new Reporter(settings.hook(), this);
+        leaks = new Leaks(reporter);
         Core.Config config = new Core.Config(settings.endpoints(), settings.name(), settings.credentials() != null, reporter::submit,
                 reporter::submitWarning);
         core = new Core(config, ThreadLocalRandom.current().nextLong(), Entropy.open());
@@ -96,6 +98,10 @@ public final class Driver implements Executor {
 
     public Reporter reporter() {
         return reporter;
+    }
+
+    public Leaks leaks() {
+        return leaks;
     }
 
     public Supervisor supervisor() {
@@ -321,6 +327,7 @@ public final class Driver implements Executor {
             core.advance(now);
             if (now >= core.due()) {
                 network.select(0); // The process may have been stalled since the last look. Read before judging any timeout.
+                leaks.poll();
             }
             network.serviceSelected();
             core.runTimers();

@@ -1,0 +1,97 @@
+package loquet.internal.core;
+
+import static loquet.Support.assertContains;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import loquet.internal.core.Scene.Sent;
+import loquet.internal.wire.Protocol;
+import org.junit.jupiter.api.Test;
+
+/** Tests the bounds on renewals and watches. */
+class ManyLocksTest {
+    private final Scene scene = new Scene();
+    private final Core core = scene.core;
+
+    private List<Lease> hold(int count, long leaseMs) {
+        return IntStream.range(0, count).mapToObj(unused -> scene.hold(leaseMs, true)).toList();
+    }
+
+    @Test
+    void renewalsAreBoundedAndTheEarliestExpiryGoesFirst() {
+        scene.level = 2;
+        hold(Limits.RENEWALS + 100, 60_000);
+        scene.pass(11);
+        Lease sooner = scene.hold(30_000, true);
+        scene.pass(10.1);
+        assertEquals(Limits.RENEWALS, scene.inbox.size());
+        scene.respond(scene.take('K'), 'K');
+        assertEquals(Limits.RENEWALS, scene.inbox.size());
+        assertEquals(sooner.token, scene.inbox.get(Limits.RENEWALS - 1).number());
+    }
+
+    @Test
+    void aShortLeaseDoesNotWaitForRenewalsThatAreStuck() {
+        scene.level = 2;
+        hold(Limits.RENEWALS + 1, 60_000);
+        scene.pass(20.1);
+        scene.inbox.clear();
+        Lease brief = scene.hold(1000, true);
+        scene.pass(0.34);
+        assertEquals(brief.token, scene.take('K').number());
+        assertEquals("", scene.ops());
+    }
+
+    @Test
+    void everyLossInAnOutageNamesTheCause() {
+        scene.level = 2;
+        hold(3 * Limits.RENEWALS, 30_000);
+        scene.beginOutage();
+        scene.pass(27);
+        assertEquals(3 * Limits.RENEWALS, scene.losses.size());
+        scene.losses.forEach(loss -> assertContains("Connection refused", loss.text()));
+    }
+
+    @Test
+    void aLockBeyondTheLimitIsWatchedWhenAnotherEnds() {
+        List<Lease> leases = hold(Limits.NOTICES + 2, 60_000);
+        scene.pass(2);
+        assertEquals("O".repeat(Limits.NOTICES), scene.ops());
+        scene.inbox.clear();
+        scene.run(leases.get(0)::detach);
+        scene.pass(1);
+        assertEquals("UO", scene.ops());
+    }
+
+    @Test
+    void refusedObserversTakeTheRoomOfLocksForAMinute() {
+        hold(4, 240_000);
+        scene.pass(2);
+        scene.inbox.clear();
+        Observe first = scene.start(new Observe(core, "a", state -> { }));
+        Observe second = scene.start(new Observe(core, "b", state -> { }));
+        List<Sent> watches = List.of(scene.take('O'), scene.take('O'));
+        watches.forEach(watch -> scene.refuse(watch, Protocol.F_MAX_WATCHES));
+        scene.pass(57);
+        assertEquals("UUOO", scene.ops());
+        assertFalse(first.isDone() || second.isDone());
+        scene.inbox.clear();
+        scene.pass(3.1);
+        assertEquals("OO", scene.ops().replace("X", ""));
+    }
+
+    @Test
+    void anObserverFailsOnceNoLockIsWatched() {
+        hold(1, 240_000);
+        scene.pass(2);
+        scene.take('O');
+        Observe observe = scene.start(new Observe(core, "a", state -> { }));
+        scene.refuse(scene.take('O'), Protocol.F_MAX_WATCHES);
+        scene.take('U');
+        scene.pass(1);
+        scene.refuse(scene.take('O'), Protocol.F_MAX_WATCHES);
+        assertEquals(Failure.Kind.BUSY, observe.failure().kind());
+    }
+}
