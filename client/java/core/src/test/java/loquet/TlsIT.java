@@ -11,7 +11,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
@@ -34,7 +39,7 @@ class TlsIT {
     static void start() throws Exception {
         openssl(EC_KEY + " -out ca.key");
         openssl("req -x509 -key ca.key -subj /CN=CA -out ca.pem");
-        issue("node", EC_KEY, " -addext subjectAltName=IP:127.0.0.1");
+        issue("node", EC_KEY, " -addext subjectAltName=IP:127.0.0.1,DNS:shop_loquet_1,DNS:*.locks.test,DNS:*.test");
         Files.writeString(folder.resolve("rights"), "lock * job*\nsee * job*\n");
         server = new RealServer("--cert", folder + "/node.pem", "--key", folder + "/node.key", "--ca", folder + "/ca.pem",
                 "--rights", folder + "/rights");
@@ -126,6 +131,36 @@ class TlsIT {
         try (LoquetClient client = Support.builder().sslContext(context).endpoints(byName).build()) {
             assertContains("not trusted", assertThrows(TlsException.class, () -> client.lock("job", PATIENT)).getMessage());
         }
+    }
+
+    /** Needs a JVM of its own, because the property for a hosts file applies to all threads. */
+    static final class ByName {
+        public static void main(String[] endpoints) throws InterruptedException {
+            Logger.getLogger("").setLevel(Level.OFF);
+            for (String endpoint : endpoints) {
+                try (LoquetClient client = LoquetClient.builder().endpoints(endpoint).build()) {
+                    client.lock("job-name", Duration.ofMinutes(1)).release();
+                    System.out.print("ok ");
+                } catch (TlsException e) {
+                    System.out.print("refused ");
+                }
+            }
+        }
+    }
+
+    @Test
+    void aHostNameWithAnUnderscoreIsVerified() throws Exception {
+        issue("compose", EC_KEY, "");
+        List<String> names = List.of("shop_loquet_1", "a_b.locks.test", "shop_loquet_2", "a_b.c.locks.test", "a_b.test");
+        Files.writeString(folder.resolve("hosts"), "127.0.0.1 " + String.join(" ", names) + "\n");
+        List<String> command = new ArrayList<>(List.of(Support.JAVA, "-XX:TieredStopAtLevel=1", "-Djdk.net.hosts.file=hosts",
+                "-cp", System.getProperty("java.class.path"), ByName.class.getName()));
+        names.forEach(name -> command.add(server.endpoint().replace("127.0.0.1", name)));
+        Map<String, String> files = Map.of("LOQUET_TLS_CA", "ca.pem", "LOQUET_TLS_CERT", "compose.pem", "LOQUET_TLS_KEY", "compose.key");
+        assertEquals("ok ok refused refused refused ", Support.run(folder, files, command.toArray(String[]::new)));
+        String otherCa = Support.run(folder, Map.of("LOQUET_TLS_CA", "compose.pem", "LOQUET_TLS_CERT", "compose.pem",
+                "LOQUET_TLS_KEY", "compose.key"), command.toArray(String[]::new));
+        assertEquals("refused ".repeat(names.size()), otherCa);
     }
 
     @Test

@@ -79,7 +79,7 @@ final class Releases {
 
         @Override
         boolean delaysClose() {
-            return !core.closing || !outOfReach;
+            return !core.pool.isClosed() && !(core.closing && outOfReach);
         }
 
         @Override

@@ -23,6 +23,18 @@ final class CertificateNames {
         return !alternativeNames(certificate, Set.of(DNS)).isEmpty();
     }
 
+    /** Returns whether the JDK can verify a host. It rejects names with an underscore, such as those that Docker Compose assigns. */
+    static boolean isVerifiedByJdk(String host) {
+        return host.indexOf('_') < 0;
+    }
+
+    /** Returns whether a DNS name of the certificate matches the host. A wildcard stands for the first label, before at least two more. */
+    static boolean matches(X509Certificate certificate, String host) {
+        String wildcard = host.matches("[^.]+(\\.[^.]+){2,}") ? "*" + host.substring(host.indexOf('.')) : host;
+        return alternativeNames(certificate, Set.of(DNS)).stream()
+                .anyMatch(name -> name.equalsIgnoreCase(host) || name.equalsIgnoreCase(wildcard));
+    }
+
     /** Returns the identity that servers derive from a certificate: its first URI or DNS name, or else its common name. May be null. */
     static String identity(X509Certificate certificate) {
         // The subject's text lists its parts in reverse order.

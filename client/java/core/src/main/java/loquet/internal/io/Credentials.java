@@ -59,13 +59,18 @@ public final class Credentials {
         return credentials;
     }
 
+    /** Returns the name or address that a certificate must have. */
+    static String hostOf(Endpoint endpoint) {
+        return endpoint.host().replaceFirst("%.*|\\.$", "");
+    }
+
     /** Returns the engine for a new connection, with the latest files that were usable. */
     SSLEngine newEngine(Endpoint endpoint) {
-        String host = endpoint.host().replaceFirst("%.*|\\.$", "");
+        String host = hostOf(endpoint);
         SSLEngine engine = currentContext().createSSLEngine(host, endpoint.port());
         engine.setUseClientMode(true);
         SSLParameters parameters = engine.getSSLParameters();
-        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        parameters.setEndpointIdentificationAlgorithm(CertificateNames.isVerifiedByJdk(host) ? "HTTPS" : ""); // See also TlsSession.
         parameters.setProtocols(Arrays.stream(parameters.getProtocols())
                 .filter(each -> each.matches("TLSv1\\.[23]")).toArray(String[]::new));
         parameters.setCipherSuites(Arrays.stream(parameters.getCipherSuites())

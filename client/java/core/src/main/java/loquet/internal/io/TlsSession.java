@@ -176,9 +176,17 @@ final class TlsSession {
         return result.bytesProduced() > 0 ? Step.DECRYPTED : result.bytesConsumed() > 0 ? Step.PROGRESS : Step.NEEDS_INPUT;
     }
 
-    /** The JDK matches a host name against the common name of a certificate without DNS names, which the protocol forbids. */
+    /**
+     * Completes the verification of a host name, before any request is sent. The JDK cannot verify some names, and it matches the others
+     * against the common name of a certificate without DNS names, which the protocol forbids.
+     */
     private void requireAlternativeName() throws SSLException {
-        if (endpoint.literal() == null && !CertificateNames.hasDnsName((X509Certificate) engine.getSession().getPeerCertificates()[0])) {
+        X509Certificate certificate = (X509Certificate) engine.getSession().getPeerCertificates()[0];
+        String host = Credentials.hostOf(endpoint);
+        if (!CertificateNames.isVerifiedByJdk(host) && !CertificateNames.matches(certificate, host)) {
+            throw new SSLException(new CertificateException("none of its DNS names matches " + host));
+        }
+        if (endpoint.literal() == null && !CertificateNames.hasDnsName(certificate)) {
             throw new SSLException(new CertificateException("it has no DNS name among its subject alternative names"));
         }
     }

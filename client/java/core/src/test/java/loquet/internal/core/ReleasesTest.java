@@ -107,6 +107,16 @@ class ReleasesTest {
     }
 
     @Test
+    void closingIsBoundedAndNeedsNoTimerTheSecondTime() {
+        releaseInOutage(scene.hold(30_000, false));
+        Close close = scene.start(new Close(core));
+        scene.pass(2.01);
+        assertTrue(close.isDone());
+        assertTrue(scene.start(new Close(core)).isDone());
+        assertEquals(1, core.pendingReleases().size());
+    }
+
+    @Test
     void aFailedCoreKeepsItsReleasesForTheNextOne() {
         releaseInOutage(scene.hold(30_000, false));
         scene.run(() -> core.fail("out of memory"));
