@@ -8,6 +8,12 @@
   <!-- The driver's mutex guards the core. Only the volatile fields of a lease are read without it. -->
   <Match>
     <Class name="loquet.internal.core.Lease"/>
-    <Bug pattern="AT_NONATOMIC_64BIT_PRIMITIVE,AT_STALE_THREAD_WRITE_OF_PRIMITIVE"/>
+    <Bug pattern="AT_NONATOMIC_64BIT_PRIMITIVE,AT_NONATOMIC_OPERATIONS_ON_SHARED_VARIABLE,AT_STALE_THREAD_WRITE_OF_PRIMITIVE"/>
+  </Match>
+  <!-- This field only keeps an object reachable. -->
+  <Match>
+    <Class name="loquet.internal.core.Lease"/>
+    <Field name="attachment"/>
+    <Bug pattern="URF_UNREAD_FIELD"/>
   </Match>
 </FindBugsFilter>
