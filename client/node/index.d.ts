@@ -33,7 +33,10 @@ export interface ClientOptions {
    * `LOQUET_TLS_CERT` is set.
    */
   tls?: boolean | TlsOptions | undefined;
-  /** Receives reconnects (info), failed renewals (warn) and losses (error). Default: none, unless `NODE_DEBUG=loquet`. */
+  /**
+   * Receives reconnects (info), failed renewals, leaked locks and why no server was ever reached (warn), and losses
+   * (error). Default: none, unless `NODE_DEBUG=loquet`.
+   */
   logger?: Logger | undefined;
   /** Called for every event, like the subscribers of the diagnostics channel `loquet`. Its errors are only logged. */
   onEvent?: ((event: ClientEvent) => unknown) | undefined;
@@ -72,6 +75,11 @@ export interface AdoptOptions {
   lease?: number | undefined;
   /** Whether the lease is renewed in the background. Default: true. */
   renew?: boolean | undefined;
+  /**
+   * The maximum hold time, up to a year. That long after the grant, the lock is reported lost and no longer renewed. It
+   * stays held until it is released or its lease ends. Default: none.
+   */
+  maxHold?: number | undefined;
 }
 
 /** Up to 1024 bytes. A string is encoded as UTF-8. */
@@ -138,8 +146,8 @@ export interface Lock {
    */
   renew(options?: { lease?: number | undefined }): Promise<void>;
   /**
-   * Releases the lock. Resolves to false if the lock was lost or detached. Automatic renewal stops even if the call
-   * rejects. Safe to call again.
+   * Releases the lock. Resolves to false if the lock was lost or detached. If no server answers within 5 s, the call
+   * rejects and the release continues in the background. Safe to call again.
    */
   release(): Promise<boolean>;
   /**
@@ -169,6 +177,8 @@ export interface LockSet extends Pick<Lock, 'signal' | 'held' | 'remaining' | 'c
 export interface ElectionOptions {
   /** How long a leader that has crashed stays elected, from 1000 ms to the servers' `max_lease`. Default: 30,000. */
   lease?: number | undefined;
+  /** The longest term, like {@link AdoptOptions.maxHold}. Default: none. */
+  maxHold?: number | undefined;
 }
 
 export interface SignalOptions {

@@ -6,12 +6,13 @@
 'use strict';
 
 const { randomBytes } = require('./builtins').builtins().crypto;
-const { abandon, anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy } = require('./idempotent');
+const { abandon, anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent');
 const { BusyError, UnknownError } = require('./errors');
 const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
 const { BACKOFF_MAX_MS, LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS, RESPONSE_MIN_MS } = require('./limits');
-const { Lock, endOfLease } = require('./lock');
+const { Lease } = require('./lease');
+const { endOfLease } = require('./loss');
 const { Request } = require('./request');
 const { Backoff, now, pause, stalledTime } = require('./time');
 const { acquireFrame, renewFrame } = require('./wire');
@@ -75,7 +76,8 @@ class Acquisition {
       this.#throwIfLate(Infinity);
       const since = this.#mustConfirm(response.token, sentAt) ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
-      return new Lock(this.#pool, this.#params, { token: response.token, sentAt: since, mayShorten: this.#mayShorten });
+      return new Lease(this.#pool, this.#params,
+        { token: response.token, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
     } catch (error) {
       this.#releaseInBackground(response.token);
       throw error;
@@ -145,7 +147,7 @@ class Acquisition {
   /** @param {bigint} token */
   #releaseInBackground(token) {
     const { key, lease } = this.#params;
-    release(this.#pool, key, token, now() + Math.min(lease, this.#isLong ? LEASE_FIRST_MS : REQUEST_MS));
+    this.#pool.releases.release({ key, token, lease, grantedBy: this.connection });
   }
 
   /**

@@ -3,7 +3,7 @@
 
 const { buffer: { Buffer }, util: { inspect, types } } = require('./builtins').builtins();
 const { InvalidError, LoquetError } = require('./errors');
-const { DAY_MS, ENDPOINTS_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX } = require('./limits');
+const { DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX } = require('./limits');
 
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
@@ -116,10 +116,17 @@ function checkTime(name, value, min) {
 /** @param {unknown} lease */
 const checkLease = (lease) => checkTime('lease', lease, LEASE_MIN_MS);
 
+/** @param {unknown} ms */
+function checkMaxHold(ms) {
+  if (ms === undefined) return Infinity;
+  if (typeof ms === 'number' && ms > 0 && ms <= HOLD_MAX_MS) return ms;
+  throw invalid('maxHold', `a number of milliseconds above 0 and up to ${HOLD_MAX_MS} (a year)`, ms);
+}
+
 /** @param {string} key @param {import('../index').AcquireOptions} options */
 function checkParams(key, options) {
-  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value']);
-  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value } = options;
+  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold']);
+  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold } = options;
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
@@ -131,6 +138,7 @@ function checkParams(key, options) {
     renew,
     signal: checkSignal(signal),
     value: checkValue(value),
+    maxHold: checkMaxHold(maxHold),
   };
 }
 

@@ -4,6 +4,7 @@
 
 const { randomBytes } = require('./builtins').builtins().crypto;
 const { InvalidError } = require('./errors');
+const { otherInstance } = require('./failures');
 const { CLAIM_BYTES, CLAIMS_PER_DRAW } = require('./limits');
 
 /**
@@ -37,10 +38,10 @@ class Claim {
    * @returns {Failure | undefined}
    */
   obstacle({ instance, level, label }) {
-    const isOther = instance !== this.connection.instance;
-    if (!this.unknown || (!isOther && level >= 4)) return undefined;
-    const text = `${label} ${isOther ? 'belongs to another cluster instance' : 'is below feature level 4'}`;
-    return { type: InvalidError, retry: 'never', unsent: true, text };
+    if (!this.unknown) return undefined;
+    if (instance !== this.connection.instance) return otherInstance(label);
+    if (level >= 4) return undefined;
+    return { type: InvalidError, retry: 'never', unsent: true, text: `${label} is below feature level 4` };
   }
 }
 

@@ -4,15 +4,16 @@
 const { os, path, util: { inspect } } = require('./builtins').builtins();
 const { Acquisition } = require('./acquire');
 const args = require('./arguments');
-const { sendIdempotent, errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
+const { sendIdempotent, errorOf, renew, unansweredRenewalError } = require('./idempotent');
 const { Credentials } = require('./credentials');
 const { Election } = require('./election');
 const { LostError } = require('./errors');
 const { Events } = require('./events');
 const { CLOSED } = require('./failures');
 const { heldError, queryHolder, stateOf } = require('./holder');
+const { Lease, asyncDispose } = require('./lease');
 const { INDEX_MAX, LIMIT_MAX } = require('./limits');
-const { Lock, asyncDispose } = require('./lock');
+const { Lock, guard, watchForLeak } = require('./lock');
 const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
 const { Pool } = require('./pool');
@@ -24,6 +25,9 @@ const { now } = require('./time');
 const SIMULATION = Symbol('simulation');
 
 const { checked } = args;
+
+/** @param {Lease} lease */
+const lockOf = (lease) => watchForLeak(new Lock(lease), lease);
 
 function defaultName() {
   return `${os.hostname().split('.')[0]}/${process.pid} ${path.basename(process.argv[1] ?? 'node')}`;
@@ -53,13 +57,14 @@ class Client {
   }
 
   /** @param {string} key @param {api.AcquireOptions} options */
-  acquire(key, options = {}) {
-    return /** @type {Promise<Lock>} */ (this.#acquire(key, options, true));
+  async acquire(key, options = {}) {
+    return lockOf(/** @type {Lease} */ (await this.#acquire(key, options, true)));
   }
 
   /** @param {string} key @param {api.AcquireOptions} options */
-  tryAcquire(key, options = {}) {
-    return this.#acquire(key, options, false);
+  async tryAcquire(key, options = {}) {
+    const lease = await this.#acquire(key, options, false);
+    return lease && lockOf(lease);
   }
 
   /** @param {Iterable<string>} given @param {api.AcquireOptions} options */
@@ -67,14 +72,15 @@ class Client {
     const keys = args.checkKeys(given);
     const params = args.checkParams(keys[0], options);
     return this.#pool.track(acquireAll(this.#pool, keys, params,
-      (key, each, onStart) => /** @type {Promise<Lock>} */ (this.#acquire(key, each, true, onStart))));
+      (key, each, onStart) => /** @type {Promise<Lease>} */ (this.#acquire(key, each, true, onStart))));
   }
 
   /** @param {string} key @param {api.ElectionOptions} options */
   election(key, options = {}) {
-    checked(key, () => args.checkOptions(options, ['lease']));
+    checked(key, () => args.checkOptions(options, ['lease', 'maxHold']));
     const { lease } = checked(key, () => args.checkParams(key, options));
-    return new Election(this.#pool, key, (campaign) => this.#acquire(key, { ...campaign, lease }, false));
+    const { maxHold } = options;
+    return new Election(this.#pool, key, (campaign) => this.#acquire(key, { ...campaign, lease, maxHold }, false));
   }
 
   /**
@@ -107,7 +113,7 @@ class Client {
   #reportAcquire(key, startedAt, server, lockOrError) {
     const { events } = this.#pool;
     const duration = now() - startedAt;
-    if (lockOrError instanceof Lock) events.emit('acquired', { key, token: lockOrError.token, server, duration });
+    if (lockOrError instanceof Lease) events.emit('acquired', { key, token: lockOrError.token, server, duration });
     else events.emit('acquire_failed', { key, server, duration, error: lockOrError });
   }
 
@@ -122,21 +128,21 @@ class Client {
     if (typeof options === 'function' && work === undefined) return this.using(key, {}, options);
     const run = checked(key, () => args.checkWork(options, work));
     const given = /** @type {api.AcquireOptions | undefined} */ (options);
-    const lock = await this.acquire(key, given);
-    return Lock.guard(lock, trackNesting(this.#pool, given, run), given?.signal);
+    const lease = /** @type {Lease} */ (await this.#acquire(key, given === undefined ? {} : given, true));
+    return guard(lease, trackNesting(this.#pool, lease, given, run), given?.signal);
   }
 
   /** @param {string} key @param {bigint | string} given @param {api.AdoptOptions} options */
   async adopt(key, given, options = {}) {
-    checked(key, () => args.checkOptions(options, ['lease', 'renew']));
+    checked(key, () => args.checkOptions(options, ['lease', 'renew', 'maxHold']));
     const params = checked(key, () => args.checkParams(key, options));
     const token = checked(key, () => args.checkToken(given));
     const startedAt = now();
     const result = await renew(this.#pool, { key, token, lease: params.lease, shorten: true });
     try {
-      const lock = this.#lockOf(params, token, result);
-      this.#reportAcquire(key, startedAt, result.server, lock);
-      return lock;
+      const lease = this.#leaseOf(params, token, result);
+      this.#reportAcquire(key, startedAt, result.server, lease);
+      return lockOf(lease);
     } catch (error) {
       this.#reportAcquire(key, startedAt, result.server, error);
       throw error;
@@ -144,12 +150,12 @@ class Client {
   }
 
   /**
-   * Returns the lock for a token that `adopt` has tried to renew.
+   * Returns the lease for a token that `adopt` has tried to renew.
    * @param {args.AcquireParams} params
    * @param {bigint} token
    * @param {import('./idempotent').Result} result
    */
-  #lockOf(params, token, result) {
+  #leaseOf(params, token, result) {
     const { key } = params;
     if (result.failure) throw errorOf(key, 'renewed', result);
     if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
@@ -158,7 +164,7 @@ class Client {
     // token would not know about that risk.
     if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted');
     // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
-    const lock = new Lock(this.#pool, { ...params, limit: LIMIT_MAX }, { token, ...result });
+    const lock = new Lease(this.#pool, { ...params, limit: LIMIT_MAX }, { token, ...result });
     lock.check();
     return lock;
   }
@@ -167,7 +173,8 @@ class Client {
   async release(key, given) {
     checked(key, () => args.checkKey(key));
     const token = checked(key, () => args.checkToken(given));
-    const result = await release(this.#pool, key, token);
+    // The grant is unknown, so assume that it came from the cluster instance that this client has seen last.
+    const result = await this.#pool.releases.release({ key, token, lease: 0, grantedBy: this.#pool.lastReady });
     if (result.failure) throw errorOf(key, 'released', result);
     return result.response.op === 'R';
   }

@@ -37,6 +37,7 @@ class ConnectionGroup {
   /** @param {Request} request */
   add(request) {
     if (this.queue.size === 0 || request.wantedBy < this.#earliest) this.#earliest = request.wantedBy;
+    if (this.queue.size === 0) this.queue = new Set(); // See PendingRequests.add.
     this.queue.add(request);
   }
 

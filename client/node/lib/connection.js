@@ -18,6 +18,7 @@ const { buffer: { Buffer }, net } = require('./builtins').builtins();
 const { Claim, ClaimSource } = require('./claim');
 const failures = require('./failures');
 const limits = require('./limits');
+const { PendingRequests } = require('./pending-requests');
 const { withRealTicks } = require('./real-timers');
 const { Alarm, now, runningTime } = require('./time');
 const wire = require('./wire');
@@ -61,13 +62,8 @@ class Connection {
   receivedAt = 0;
   writtenAt = 0;
   level = 0;
-  /** @type {Set<Request>} sent requests that a caller is still waiting for */ awaited = new Set();
 
-  /**
-   * All sent requests without a response, including abandoned ones, by ID and oldest first.
-   * @type {Map<bigint | undefined, {frame: wire.Frame, request: Request}[]>}
-   */
-  #unanswered = new Map();
+  #pending = new PendingRequests();
   /** @type {Map<bigint | undefined, Request>} the live watches, by ID */ #watches = new Map();
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
@@ -126,6 +122,11 @@ class Connection {
       ? failures.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
       : failures.ofSocket(error, this.label)));
     return socket;
+  }
+
+  /** The sent requests that a caller is still waiting for. */
+  get awaited() {
+    return this.#pending.awaited;
   }
 
   get usable() {
@@ -188,7 +189,7 @@ class Connection {
     request.connection = this;
     request.sentAt = time;
     request.sentAtRunning = runningTime(time);
-    const failure = request.claim?.obstacle(this) ?? this.#whyNotSend(frame);
+    const failure = request.obstacle(this) ?? this.#whyNotSend(frame);
     if (failure) {
       request.settle({ failure });
       return;
@@ -199,14 +200,8 @@ class Connection {
     if (!this.#isBusy) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
     this.#unwritten.push(wire.encode(frame));
-    if (request.onEvent) {
-      this.#watches.set(frame.id, request);
-      return;
-    }
-    this.awaited.add(request);
-    const same = this.#unanswered.get(frame.id);
-    if (same) same.push({ frame, request });
-    else this.#unanswered.set(frame.id, [{ frame, request }]);
+    if (request.onEvent) this.#watches.set(frame.id, request);
+    else this.#pending.add(frame.id, request);
   }
 
   /** @param {wire.Frame} frame @returns {Failure | undefined} */
@@ -309,9 +304,7 @@ class Connection {
     this.group.connections.delete(this);
     this.#alarm.clear();
     this.#socket.destroy();
-    for (const { request } of [...this.#unanswered.values()].flat()) request.settle({ failure, uncertain });
-    this.#unanswered.clear();
-    this.awaited.clear();
+    for (const request of this.#pending.takeAll()) request.settle({ failure, uncertain });
     this.#endWatches(failure);
   }
 
@@ -452,7 +445,7 @@ class Connection {
     const request = this.#watches.get(response.id);
     if (!request?.frame) {
       // Frames may still arrive for a watch that has ended. A single read, however, is an ordinary request.
-      if (this.#unanswered.get(response.id)?.some(({ frame }) => frame.op === 'O')) this.#match(response);
+      if (this.#pending.has(response.id, 'O')) this.#match(response);
     } else if (response.text !== request.frame.text) {
       this.fail(failures.unreachable(`${this.label} sent a response that matches no request`));
     } else if (response.op === 'O') {
@@ -478,15 +471,12 @@ class Connection {
 
   /** @param {wire.Response} response */
   #match(response) {
-    const same = this.#unanswered.get(response.id) ?? [];
-    const index = same.findIndex(({ frame }) => wire.isResponseTo(response, frame));
-    if (index < 0) {
+    const request = this.#pending.take(response);
+    if (!request?.frame) {
       this.fail(failures.unreachable(`${this.label} sent a response that matches no request`));
       return;
     }
-    const [{ frame, request }] = same.splice(index, 1);
-    if (same.length === 0) this.#unanswered.delete(response.id);
-    this.awaited.delete(request);
+    const { frame } = request;
     const wasSilent = response.op === 'F' && frame.op === 'Q' && response.reason === failures.SILENT_WAITER;
     if (wasSilent && now() >= request.deadline) {
       // No time is left for another attempt, and the key was held for as long as this one waited.

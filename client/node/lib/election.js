@@ -5,14 +5,18 @@ const { inspect } = require('./builtins').builtins().util;
 const args = require('./arguments');
 const { BusyError, InvalidError, UnavailableError, UnknownError } = require('./errors');
 const { errorOf, sendIdempotent } = require('./idempotent');
+const { asyncDispose } = require('./lease');
 const { BASIC_MAX_MS, DAY_MS } = require('./limits');
-const { Lock, asyncDispose } = require('./lock');
+const { watchForLeak } = require('./lock');
 const { Observer } = require('./observer');
 const { ElectionState } = require('./state');
 const { Backoff, pause } = require('./time');
 const { WATCH_ONCE, watchFrame } = require('./wire');
 
-/** @import * as api from '../index' */
+/**
+ * @import * as api from '../index'
+ * @import {Lease} from './lease'
+ */
 
 /** A campaign continues after these errors (the "campaign until canceled" rule in docs/protocol.md). */
 const TRANSIENT = [BusyError, UnavailableError, UnknownError];
@@ -20,12 +24,12 @@ const TRANSIENT = [BusyError, UnavailableError, UnknownError];
 class Leadership {
   #lock;
 
-  /** @param {Lock} lock */
+  /** @param {Lease} lock */
   constructor(lock) {
     this.#lock = lock;
     this.key = lock.key;
     this.token = lock.token;
-    this.check = lock.check;
+    this.check = () => lock.check();
     this.resign = () => lock.release();
   }
 
@@ -51,7 +55,7 @@ class Leadership {
   }
 
   [asyncDispose]() {
-    return this.#lock[asyncDispose]();
+    return this.#lock.dispose();
   }
 }
 
@@ -62,7 +66,7 @@ class Election {
   /**
    * @param {import('./pool').Pool} pool
    * @param {string} key
-   * @param {(options: api.AcquireOptions) => Promise<Lock | null>} tryAcquire acquires the key with the election's lease
+   * @param {(options: api.AcquireOptions) => Promise<Lease | null>} tryAcquire acquires the key with the election's options
    */
   constructor(pool, key, tryAcquire) {
     this.#pool = pool;
@@ -73,7 +77,10 @@ class Election {
   /** @param {api.Value} value @param {api.SignalOptions} options */
   async campaign(value, options = {}) {
     const bytes = args.checked(this.key, () => args.checkValue(value));
-    return new Leadership(await this.#win(bytes, this.#signalOf(options)));
+    const lease = await this.#win(bytes, this.#signalOf(options));
+    const leadership = new Leadership(lease);
+    watchForLeak(leadership.resign, lease); // The application may keep only that function.
+    return leadership;
   }
 
   /**
@@ -146,20 +153,20 @@ class Election {
  * Calls `lead` for one term, and then resigns. Resolves to the outcome of `lead`, or to undefined if the term was lost
  * before `lead` had settled.
  * @template T
- * @param {Lock} lock
+ * @param {Lease} lock
  * @param {api.Lead<T>} lead
  * @param {AbortSignal | undefined} signal forwarded to the leadership's signal
  */
 async function serveTerm(lock, lead, signal) {
-  const forget = Lock.attend(lock, signal);
+  const forget = lock.attend(signal);
   const [outcome] = await Promise.allSettled([(async () => {
     signal?.throwIfAborted();
     lock.check();
     return lead(new Leadership(lock));
   })()]);
-  const wasLost = Lock.isLost(lock);
+  const wasLost = lock.isLost;
   forget?.();
-  await lock[asyncDispose]().catch(() => {});
+  await lock.dispose().catch(() => {});
   return wasLost ? undefined : outcome;
 }
 

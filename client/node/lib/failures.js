@@ -74,6 +74,12 @@ const LIMITS = new Map([
 const INSTANCE_CONFLICT = { ...unreachable('connected to two different cluster instances'), unsent: true };
 
 /** @type {(server: string) => Failure} */
+const otherInstance = (server) => ({
+  ...final(InvalidError, `${server} belongs to another cluster instance`),
+  unsent: true,
+});
+
+/** @type {(server: string) => Failure} */
 const tooOld = (server) => ({
   type: InvalidError,
   retry: 'elsewhere',
@@ -157,5 +163,5 @@ const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} 
 
 module.exports = {
   CLOSED, INSTANCE_CONFLICT, LIMITS, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel3,
-  ofReason, ofError, ofSocket, blocked,
+  otherInstance, ofReason, ofError, ofSocket, blocked,
 };

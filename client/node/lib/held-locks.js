@@ -1,23 +1,38 @@
-// The locks that one client holds. Notifies them when the process has stalled or the client is closed.
+// The leases that one client holds. One timer serves them all, and no event visits more of them than are due.
 'use strict';
 
-const { Lock } = require('./lock');
+const { Heap } = require('./heap');
+const { WAKE_MS } = require('./limits');
 const { immediately } = require('./real-timers');
-const { beatListeners, checkForStall, onAbort } = require('./time');
+const { Alarm, beatListeners, checkForStall, lastStall, now, onAbort } = require('./time');
+
+/**
+ * @import {Entry} from './heap'
+ * @import {Lease} from './lease'
+ */
 
 class HeldLocks {
-  /** @type {Map<string, Set<Lock>>} */ #byKey = new Map();
+  /** @type {Map<string, Lease[]>} */ #byKey = new Map();
+  /** @type {Heap<Lease>} */ #timers = new Heap();
+  /** @type {Set<Lease>} the leases that keep the process alive */ #attended = new Set();
+  #alarm = new Alarm((readAt) => this.#tick(readAt));
+  #alarmAt = Infinity;
   /** @type {(() => void) | undefined} */ #cancelCheck;
 
   /** Stays subscribed between locks, because a Set that changes with every lock burdens the garbage collector. */
   #onBeat = (/** @type {boolean} */ stalled) => {
     if (this.#byKey.size === 0) beatListeners.delete(this.#onBeat);
-    else if (stalled) this.#all().forEach(Lock.onStall);
+    else if (stalled) for (const { item } of this.#timers.upTo(now() + lastStall())) item.renewIfDue();
   };
 
   /** @param {AbortSignal} closing */
   constructor(closing) {
-    onAbort(closing, () => this.#all().forEach(Lock.onClose));
+    onAbort(closing, () => [...this.#byKey.values()].flat().forEach((lease) => lease.onClose()));
+  }
+
+  /** The number of keys. */
+  get size() {
+    return this.#byKey.size;
   }
 
   /** @param {string} key */
@@ -25,13 +40,9 @@ class HeldLocks {
     return [...this.#byKey.get(key) ?? []];
   }
 
-  #all() {
-    return [...this.#byKey.values()].flatMap((locks) => [...locks]);
-  }
-
-  /** @param {Lock} lock */
-  add(lock) {
-    this.#byKey.set(lock.key, (this.#byKey.get(lock.key) ?? new Set()).add(lock));
+  /** @param {Lease} lease */
+  add(lease) {
+    if (!this.#byKey.get(lease.key)?.push(lease)) this.#byKey.set(lease.key, [lease]);
     beatListeners.add(this.#onBeat);
     // Work that blocks right after the grant and then yields with setImmediate would block again before any timer runs.
     this.#cancelCheck ??= immediately(() => {
@@ -40,13 +51,45 @@ class HeldLocks {
     });
   }
 
-  /** @param {Lock} lock */
-  delete(lock) {
-    const locks = this.#byKey.get(lock.key);
-    if (locks?.delete(lock) && locks.size === 0) this.#byKey.delete(lock.key);
+  /** @param {Entry<Lease>} timer @param {number} at when to call the lease's `tick` */
+  schedule(timer, at) {
+    this.#timers.set(timer, at);
+    if (at < this.#alarmAt) this.#setAlarm();
+  }
+
+  /** @param {Lease} lease Keeps the process alive until the lease ends. */
+  attend(lease) {
+    if (this.#attended.add(lease).size === 1) this.#setAlarm();
+  }
+
+  /** @param {Entry<Lease>} timer that of the lease that has ended */
+  delete(timer) {
+    const lease = timer.item;
+    const leases = this.#byKey.get(lease.key) ?? [];
+    const index = leases.indexOf(lease);
+    if (index < 0) return;
+    if (leases.length === 1) this.#byKey.delete(lease.key);
+    else leases.splice(index, 1);
+    this.#timers.delete(timer);
+    if ((this.#attended.delete(lease) && this.#attended.size === 0) || this.#byKey.size === 0) this.#setAlarm();
     if (this.#byKey.size > 0) return;
     this.#cancelCheck?.();
     this.#cancelCheck = undefined;
+  }
+
+  #setAlarm() {
+    const { first } = this.#timers;
+    this.#alarmAt = first ? Math.min(first.at, now() + WAKE_MS) : Infinity;
+    this.#alarm.keepsProcess = this.#attended.size > 0;
+    if (first) this.#alarm.set(this.#alarmAt);
+    else this.#alarm.clear();
+  }
+
+  /** @param {number} readAt */
+  #tick(readAt) {
+    this.#alarmAt = -Infinity;
+    for (const { item } of this.#timers.upTo(now())) item.tick(readAt);
+    this.#setAlarm();
   }
 }
 

@@ -10,6 +10,7 @@ const { renewFrame } = require('./wire');
 
 /**
  * @import {Claim} from './claim'
+ * @import {Connection} from './connection'
  * @import {Failure} from './failures'
  * @import {Pool} from './pool'
  * @import {Outcome} from './request'
@@ -20,7 +21,8 @@ const { renewFrame } = require('./wire');
  * `uncertain` means that an attempt got no response, so it may have been executed, or may be executed later.
  * `mayShorten` means that the unanswered attempt was a renewal that sets the lease outright (a K or L frame). If it is
  * executed late, it may shorten the lease of a later renewal.
- * @typedef {({response: Response, sentAt: number, failure?: undefined} | {response?: undefined, failure: Failure})
+ * @typedef {({response: Response, sentAt: number, connection?: Connection, failure?: undefined}
+ *   | {response?: undefined, failure: Failure})
  *   & {server: string | undefined, uncertain: boolean, mayShorten: boolean}} Result
  */
 
@@ -44,8 +46,9 @@ function retryPolicy(pool) {
 
 /**
  * `deadline` is a real time, by default REQUEST_MS from now. `timeout` is a further limit, in running time.
- * `onFailure` is called for each attempt that fails or cannot be sent in time.
- * @typedef {{deadline?: number, timeout?: number, signals?: AbortSignal[], onFailure?: (failure: Failure) => void}} Limits
+ * `onFailure` is called for each attempt that fails or cannot be sent in time. `first` is already submitted.
+ * @typedef {{deadline?: number, timeout?: number, signals?: AbortSignal[], onFailure?: (failure: Failure) => void,
+ *   first?: FirstAttempt}} Limits
  */
 
 /**
@@ -66,19 +69,22 @@ function isOverdue({ sentAt, sentAtRunning, deadline }, timeout, readAt) {
  * waiting past that timeout for as long as the server responds to pings.
  * @param {Pool} pool
  * @param {Request} request
- * @param {{giveUpAt: number, signals: AbortSignal[], resend: boolean, onFailure: Limits['onFailure']}} options
- *   `giveUpAt` is a running time. If `resend` is false, there is no response timeout.
+ * @param {{giveUpAt: number, signals: AbortSignal[], resend: boolean, onFailure: Limits['onFailure'],
+ *   first: Limits['first']}} options `giveUpAt` is a running time. If `resend` is false, there is no response timeout.
  * @returns {Promise<Outcome>}
  */
-async function attempt(pool, request, { giveUpAt, signals, resend, onFailure }) {
+async function attempt(pool, request, { giveUpAt, signals, resend, onFailure, first }) {
   const { deadline } = request;
   let time = now();
-  const left = Math.min(deadline - time, giveUpAt - runningTime(time));
+  const began = first?.startedAtRunning ?? runningTime(time);
+  const left = Math.min(deadline - (first?.startedAt ?? time), giveUpAt - began);
   const timeout = !resend ? Infinity : Math.max(RESPONSE_MIN_MS, Math.min(left, REQUEST_MS) / 3);
-  let checkAt = runningTime(time) + timeout;
+  let checkAt = began + timeout;
   let pingedAt = 0;
-  request.wantedBy = time + left;
-  pool.submit(request);
+  if (!first) {
+    request.wantedBy = time + left;
+    pool.submit(request);
+  }
   for (;; time = now()) {
     const wakeAt = Math.min(deadline, time + Math.min(checkAt, giveUpAt) - runningTime(time));
     const readAt = await request.until(wakeAt, signals, { keepsProcess: request.purpose !== 'hint' });
@@ -109,31 +115,57 @@ async function attempt(pool, request, { giveUpAt, signals, resend, onFailure }) 
  * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
  * @param {Pool} pool
  * @param {Frame | ((level: number) => Frame)} frame
- * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal' | 'hint', resend?: boolean, claim?: Claim}} options
- *   `resend`: whether to retry after an attempt that may have been executed
+ * @param {Limits & {kind?: 'once' | 'persistent', purpose?: 'renewal' | 'hint', resend?: boolean, claim?: Claim,
+ *   grantedBy?: Connection}} options `resend`: whether to retry after an attempt that may have been executed
  * @returns {Promise<Result>}
  */
 async function sendIdempotent(pool, frame, {
-  deadline = now() + REQUEST_MS, timeout = Infinity, signals = [], onFailure,
-  kind = 'persistent', purpose, resend = true, claim,
+  deadline = now() + REQUEST_MS, timeout = Infinity, signals = [], onFailure, first,
+  kind = 'persistent', purpose, resend = true, claim, grantedBy,
 } = {}) {
   const mayRetry = retryPolicy(pool);
-  const giveUpAt = runningTime() + timeout;
+  const giveUpAt = (first?.startedAtRunning ?? runningTime()) + timeout;
   let uncertain = false;
   let mayShorten = false;
-  for (;;) {
-    const request = new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame),
+  for (;; first = undefined) {
+    const request = first?.request ?? new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame),
       deadline, kind, purpose);
     request.claim = claim;
-    const outcome = await attempt(pool, request, { giveUpAt, signals, resend, onFailure });
-    const server = request.connection?.label;
-    if (outcome.response) return { response: outcome.response, sentAt: request.sentAt, server, uncertain, mayShorten };
+    request.grantedBy = grantedBy;
+    const outcome = await attempt(pool, request, { giveUpAt, signals, resend, onFailure, first });
+    const { connection, sentAt } = request;
+    const server = connection?.label;
+    if (outcome.response) return { response: outcome.response, sentAt, connection, server, uncertain, mayShorten };
     onFailure?.(outcome.failure);
     if (outcome.uncertain) uncertain = true;
     if (outcome.uncertain && request.frame?.lease && request.frame.op !== 'X') mayShorten = true;
     const over = anyAborted(signals) || (uncertain && !resend) || runningTime() >= giveUpAt;
     if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, server, uncertain, mayShorten };
     if (outcome.failure.leaderless) kind = 'persistent'; // Elections are short, so keep trying.
+  }
+}
+
+/** @typedef {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} Terms */
+
+/** @param {Terms} terms @param {number} level */
+function renewalFrame({ key, token, lease, capped }, level) {
+  return level >= 3 ? { op: 'X', text: key, id: token, lease } : renewFrame(key, token, capped ? 0 : lease);
+}
+
+/**
+ * The first attempt of an automatic renewal, without a promise or a timer. Nearly all of them are confirmed at once, and
+ * a process may send 10,000 a second. `renew` continues from the others.
+ *
+ * As an object literal, V8 would allocate this in the old generation, where it keeps its request alive for long.
+ */
+class FirstAttempt {
+  startedAt = now();
+  startedAtRunning = runningTime(this.startedAt);
+
+  /** @param {Terms} terms @param {number} deadline */
+  constructor(terms, deadline) {
+    this.request = new Request((_, level) => renewalFrame(terms, level), deadline, 'persistent', 'renewal');
+    this.request.wantedBy = Math.min(deadline, this.startedAt + REQUEST_MS);
   }
 }
 
@@ -147,15 +179,14 @@ async function sendIdempotent(pool, frame, {
  * If `capped` is set, a server below feature level 3 is asked to reuse the current lease length instead of `lease`.
  * Other servers are not affected.
  * @param {Pool} pool
- * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
+ * @param {Terms} terms
  * @param {Limits} given
  * @returns {Promise<Result>}
  */
-async function renew(pool, { key, token, lease, shorten, capped }, given = {}) {
+async function renew(pool, terms, given = {}) {
+  const { key, token, lease, shorten } = terms;
   const limits = { deadline: now() + REQUEST_MS, ...given, purpose: /** @type {const} */ ('renewal') };
-  const extendOnly = { op: 'X', text: key, id: token, lease };
-  const plain = renewFrame(key, token, capped ? 0 : lease);
-  const first = await sendIdempotent(pool, (level) => (level >= 3 ? extendOnly : plain), limits);
+  const first = await sendIdempotent(pool, (level) => renewalFrame(terms, level), limits);
   if (first.response?.op !== 'X' || !shorten) return first;
   const second = await sendIdempotent(pool, renewFrame(key, token, lease), { ...limits, resend: false });
   return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
@@ -174,11 +205,6 @@ function unansweredRenewalError(key, what) {
 function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain }) {
   if (uncertain) return new UnknownError(`it is unknown whether '${key}' was ${done}: ${text}`, { key, cause });
   return new Type(`'${key}' was not ${done}: ${text}`, { key, cause });
-}
-
-/** @param {Pool} pool @param {string} key @param {bigint} token @param {number} [deadline] */
-function release(pool, key, token, deadline) {
-  return pool.track(sendIdempotent(pool, { op: 'R', text: key, id: token }, { deadline }));
 }
 
 /**
@@ -203,4 +229,6 @@ async function abandon(pool, claim, { key, lease, newOwner }) {
   pool.abandons.delete(controller);
 }
 
-module.exports = { abandon, anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy, unansweredRenewalError };
+module.exports = {
+  FirstAttempt, abandon, anyAborted, sendIdempotent, errorOf, renew, retryPolicy, unansweredRenewalError,
+};

@@ -12,6 +12,16 @@ const { now, sleep } = require('./time');
 const POLL_MS = 5;
 
 /**
+ * Returns whether two connections are known to lead to different instances. Servers below level 3 may not report theirs.
+ * @param {Connection} first
+ * @param {Connection} second
+ */
+function areUnrelated(first, second) {
+  return first.instance !== second.instance
+    && [first, second].every(({ instance, level }) => instance !== 0n || level >= 3);
+}
+
+/**
  * Returns a failure that names two connections with different instance IDs, or undefined if all IDs agree.
  * @param {Connection[]} connections
  */
@@ -44,4 +54,4 @@ async function checkInstances(pool, isOver) {
   }
 }
 
-module.exports = { conflict, checkInstances };
+module.exports = { areUnrelated, conflict, checkInstances };

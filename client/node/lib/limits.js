@@ -12,6 +12,8 @@ module.exports = {
   /** The longest wait or lease of the frames that every server supports. */
   BASIC_MAX_MS: 255_000,
   DAY_MS: 86_400_000,
+  /** Upper limit of maxHold. */
+  HOLD_MAX_MS: 366 * 86_400_000,
 
   /** Timeout of every request that does not wait in a queue: a single attempt, release, renewal or query. */
   REQUEST_MS: 5000,
@@ -112,8 +114,25 @@ module.exports = {
   RENEW_RETRY_MAX_MS: 10_000,
   /** An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule). */
   WATCH_AFTER_MS: 1000,
+  /** Maximum watches for held locks. A server may allow an identity as few as 1,000 watches. */
+  NOTICES_MAX: 512,
+  /** How long a place among them stays free. */
+  NOTICE_REFILL_MS: 250,
+  /** Maximum automatic renewals in flight; enough for 100,000 leases of 30 s if a response takes half a second. */
+  RENEWALS_MAX: 2048,
+  /** After a stall of this length, that limit does not apply. */
+  LONG_STALL_MS: 1000,
+  /** With more than MANY_LOCKS locks, renewals are sent in RENEW_BATCHES batches per interval, to save wakeups. */
+  MANY_LOCKS: 256,
+  RENEW_BATCHES: 200,
+  /** Maximum background releases in flight, and thus ahead of a renewal. */
+  RELEASES_MAX: 256,
+  /** How long a background release continues after the lease, which stands still while the cluster has no leader. */
+  RELEASE_GRACE_MS: 3_600_000,
+  /** A client that has reached no ready server by then says why. It exceeds DIAL_MS, to name a timeout. */
+  FIRST_CONTACT_MS: 3000,
   /** Maximum keys in one call. They are acquired one at a time, and each is renewed separately. */
   KEYS_MAX: 64,
-  /** Timers stop while the machine is suspended, so a lock rechecks the clock at this interval. */
+  /** Timers stop while the machine is suspended, so a client with locks rechecks the clock at this interval. */
   WAKE_MS: 1000,
 };

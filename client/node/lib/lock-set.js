@@ -6,16 +6,18 @@ const { inspect } = require('./builtins').builtins().util;
 const { LostError } = require('./errors');
 const { CLOSED } = require('./failures');
 const { errorOf } = require('./idempotent');
+const { asyncDispose } = require('./lease');
 const { RESPONSE_MIN_MS } = require('./limits');
-const { Lock, asyncDispose } = require('./lock');
+const { watchForLeak } = require('./lock');
 const { now, onAbort, pause } = require('./time');
 
 /**
  * @import {AcquireOptions} from '../index'
  * @import {Acquisition} from './acquire'
+ * @import {Lease} from './lease'
  */
 
-/** @param {Lock} lock @param {() => void} listener */
+/** @param {Lease} lock @param {() => void} listener */
 function onLoss({ signal }, listener) {
   if (signal.aborted) listener();
   return onAbort(signal, listener);
@@ -27,11 +29,26 @@ function unwrap(result) {
   return result.value;
 }
 
+/**
+ * Passes the first loss on. The listeners must not refer to the set, or the application could never drop it.
+ * @param {Lease[]} locks
+ * @param {AbortController} loss
+ */
+function shareLoss(locks, loss) {
+  for (const lock of locks) {
+    onLoss(lock, () => {
+      // The other keys stay held, because the application's work may still be running.
+      for (const each of locks) each.stopRenewing();
+      loss.abort(lock.signal.reason);
+    });
+  }
+}
+
 class LockSet {
   #locks;
   #loss = new AbortController();
 
-  /** @param {Lock[]} locks */
+  /** @param {Lease[]} locks */
   constructor(locks) {
     this.#locks = locks;
     /** @type {ReadonlyMap<string, bigint>} */
@@ -41,13 +58,7 @@ class LockSet {
       this.#loss.signal.throwIfAborted();
       for (const lock of locks) lock.check();
     };
-    for (const lock of locks) {
-      onLoss(lock, () => {
-        // The other keys stay held, because the application's work may still be running.
-        locks.forEach(Lock.stopRenewing);
-        this.#loss.abort(lock.signal.reason);
-      });
-    }
+    shareLoss(locks, this.#loss);
   }
 
   get held() {
@@ -59,7 +70,7 @@ class LockSet {
   }
 
   get signal() {
-    this.#locks.some(Lock.isLost); // Reads the clock, which may reveal a loss.
+    this.#locks.some(({ isLost }) => isLost); // Reads the clock, which may reveal a loss.
     return this.#loss.signal;
   }
 
@@ -77,7 +88,7 @@ class LockSet {
   }
 
   async [asyncDispose]() {
-    await Promise.allSettled(this.#locks.map((lock) => lock[asyncDispose]()));
+    await Promise.allSettled(this.#locks.map((lock) => lock.dispose()));
     this.#loss.signal.throwIfAborted();
   }
 
@@ -92,7 +103,7 @@ class LockSet {
   }
 }
 
-/** @param {Lock[]} locks Releases them all. If that takes long, it continues in the background. */
+/** @param {Lease[]} locks Releases them all. If that takes long, it continues in the background. */
 async function releaseAll(locks) {
   const done = new AbortController();
   Promise.allSettled(locks.map((lock) => lock.release())).then(() => done.abort());
@@ -103,10 +114,10 @@ async function releaseAll(locks) {
  * @param {import('./pool').Pool} pool
  * @param {string[]} keys sorted, without duplicates
  * @param {import('./arguments').AcquireParams} params
- * @param {(key: string, options: AcquireOptions, onStart: (started: Acquisition) => void) => Promise<Lock>} acquire
+ * @param {(key: string, options: AcquireOptions, onStart: (started: Acquisition) => void) => Promise<Lease>} acquire
  */
-async function acquireAll(pool, keys, { wait, lease, limit, value, renew, signal }, acquire) {
-  /** @type {Lock[]} */ const locks = [];
+async function acquireAll(pool, keys, { wait, lease, limit, value, renew, signal, maxHold }, acquire) {
+  /** @type {Lease[]} */ const locks = [];
   /** @type {Acquisition | undefined} */ let current;
   let deadline = now() + wait;
   const stop = new AbortController();
@@ -128,8 +139,11 @@ async function acquireAll(pool, keys, { wait, lease, limit, value, renew, signal
     }
     stop.signal.throwIfAborted();
     for (const lock of locks) lock.check();
-    if (!renew) locks.forEach(Lock.stopRenewing);
-    return new LockSet(locks);
+    for (const lock of locks) {
+      if (!renew) lock.stopRenewing();
+      lock.limitHold(maxHold);
+    }
+    return watchForLeak(new LockSet(locks), locks[0]);
   } catch (error) {
     const wasClosed = error instanceof LostError && pool.closing.aborted;
     await releaseAll(locks);

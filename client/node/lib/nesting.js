@@ -8,33 +8,34 @@ const { AsyncLocalStorage } = require('./builtins').builtins().asyncHooks;
 
 /**
  * @import {AcquireOptions, Lock} from '../index'
+ * @import {Lease} from './lease'
  * @import {Pool} from './pool'
  */
 
-/** @type {import('node:async_hooks').AsyncLocalStorage<{lock: Lock, exclusive: boolean}[]>} the enclosing calls */
+/** @type {import('node:async_hooks').AsyncLocalStorage<{lease: Lease, exclusive: boolean}[]>} the enclosing calls */
 const enclosing = new AsyncLocalStorage();
 
 /**
  * Wraps `work` so that the acquires that it makes know about its lock.
  * @template T
  * @param {Pool} pool
+ * @param {Lease} lease
  * @param {AcquireOptions | undefined} options
  * @param {(lock: Lock) => T} work
  * @returns {(lock: Lock) => T}
  */
-function trackNesting(pool, options, work) {
+function trackNesting(pool, lease, options, work) {
   if (!pool.events.logs) return work;
   const exclusive = !options?.shared && (options?.limit ?? 1) === 1;
-  const outer = enclosing.getStore()?.filter(({ lock }) => lock.held) ?? [];
-  return (lock) => enclosing.run([...outer, { lock, exclusive }], work, lock);
+  const outer = enclosing.getStore()?.filter((call) => call.lease.held) ?? [];
+  return (lock) => enclosing.run([...outer, { lease, exclusive }], work, lock);
 }
 
 /** @param {Pool} pool @param {import('./arguments').AcquireParams} params */
 function warnIfNested({ events, locks }, { key, wait, limit }) {
   if (wait === 0 || !events.logs) return;
-  /** @type {Lock[]} */
   const ours = locks.of(key);
-  if (enclosing.getStore()?.some(({ lock, exclusive }) => ours.includes(lock) && (exclusive || limit === 1))) {
+  if (enclosing.getStore()?.some(({ lease, exclusive }) => ours.includes(lease) && (exclusive || limit === 1))) {
     events.log('warn', `waiting for '${key}', which is held by this client; locks are not reentrant`, 'nesting');
   }
 }

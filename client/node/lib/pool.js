@@ -11,13 +11,17 @@
 
 const { Connection } = require('./connection');
 const { ConnectionGroup } = require('./connection-group');
+const { Dialer } = require('./dialer');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
+const { FirstContact } = require('./first-contact');
 const { HeldLocks } = require('./held-locks');
 const { conflict } = require('./instance-conflict');
 const limits = require('./limits');
-const { race } = require('./race');
+const { Notices } = require('./notices');
 const { after, immediately, soon } = require('./real-timers');
+const { Releases } = require('./releases');
+const { RenewalWindow } = require('./renewal-window');
 const { Servers } = require('./server-selection');
 const { Alarm, now, onAbort } = require('./time');
 const { WaitMonitor } = require('./wait-monitor');
@@ -37,9 +41,6 @@ const { WaitMonitor } = require('./wait-monitor');
  * @property {(key: string, token: bigint) => void} onLockEnd called when the client stops renewing a grant
  */
 
-/** @param {Request} request */
-const isBackground = ({ onEvent, purpose }) => onEvent !== undefined || purpose === 'hint';
-
 class Pool {
   /** When an established connection last received input. */
   receivedAt = -Infinity;
@@ -49,10 +50,12 @@ class Pool {
   readyListeners = new Set();
   monitor = new WaitMonitor(this);
   /** @type {Set<AbortController>} one for each pending abandon, oldest first */ abandons = new Set();
-  /** Whether only watches and hints were waiting for a connection when the last dial failed. */
-  #dialedForWatches = false;
-  /** Until this time, nothing is dialed for hints alone. */
-  #hintsPausedUntil = 0;
+  /** @type {Connection | undefined} the connection that became ready last */ lastReady;
+  renewals = new RenewalWindow();
+  notices = new Notices(this);
+  releases = new Releases(this);
+  #firstContact = new FirstContact(this);
+  #dialer = new Dialer(this, () => this.#onServerChange());
   #immediate = new ConnectionGroup(false);
   #waits = new ConnectionGroup(true);
   #groups = [this.#immediate, this.#waits];
@@ -113,11 +116,8 @@ class Pool {
       request.settle({ failure: failures.CLOSED });
       return;
     }
-    if (this.#dialedForWatches && !isBackground(request)) {
-      // The backoff that a watch has built up during an outage must not delay a call.
-      this.#dialedForWatches = false;
-      this.servers.pausedUntil = 0;
-    }
+    this.#firstContact.expect();
+    this.#dialer.onRequest(request);
     request.since = this.servers.failureCount;
     (request.kind === 'wait' ? this.#waits : this.#immediate).add(request);
     this.dispatchSoon();
@@ -179,11 +179,14 @@ class Pool {
       this.#closed = true;
       this.#alarm.clear();
       this.monitor.stop();
+      this.#firstContact.cancel();
       for (const group of this.#groups) group.refuse(failures.CLOSED);
       for (const connection of this.connections()) connection.close(failures.CLOSED);
     };
     const cancelTimeout = after(end, limits.CLOSE_MS, true);
     this.#closer.abort();
+    this.servers.pausedUntil = 0; // Pending releases have little time left.
+    this.dispatchSoon();
     while (this.#inFlight > 0) await new Promise((resolve) => (this.#onDrained = resolve));
     cancelTimeout();
     end();
@@ -232,7 +235,7 @@ class Pool {
     const { queue } = this.#immediate;
     const time = now();
     for (const request of queue) {
-      if (time >= request.deadline || request.render(time, 0).op !== 'R') continue;
+      if (time >= request.deadline || request.render(time, 0).op !== 'R' || request.obstacle(connection)) continue;
       queue.delete(request);
       connection.put(request, time);
     }
@@ -244,6 +247,8 @@ class Pool {
     const { group, server } = connection;
     const others = [...group.connections].filter((other) => other !== connection);
     this.receivedAt = connection.receivedAt;
+    this.lastReady = connection;
+    this.#firstContact.cancel();
     if (!this.servers.confirmed || (group.queue.size > 0 && others.some(({ slow }) => slow))) this.servers.use(server);
     if (server === this.servers.current) {
       for (const other of others) if (other.isVerifying && other.slow) other.retire();
@@ -283,11 +288,7 @@ class Pool {
       this.dispatchSoon();
       return;
     }
-    if (!connection.established) {
-      if (failure.silent) this.#hintsPausedUntil = now() + limits.STAGGER_MS;
-      const queued = [...this.#immediate.queue];
-      this.#dialedForWatches = this.#waits.queue.size === 0 && queued.length > 0 && queued.every(isBackground);
-    }
+    if (!connection.established) this.#dialer.onFailure(failure, [...this.#waits.queue, ...this.#immediate.queue]);
     if (connection.established && connection.state === 'closed') servers.lookUpAll(); // The name may have moved.
     // If an established connection breaks, the server is not marked as failed, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
@@ -317,7 +318,7 @@ class Pool {
     });
   }
 
-  // ---- Dispatching and dialing.
+  // ---- Dispatching.
 
   /**
    * Stops using the connections to servers other than the current one.
@@ -371,10 +372,8 @@ class Pool {
       if (group.queue.size === 0 && !this.#replacesDoubted(group)) continue;
       if (now() < group.shortUntil && this.connections().some(({ usable }) => usable)) {
         due = Math.min(due, group.shortUntil);
-      } else if (!group.waits && this.#mustAllowExit(group)) {
-        due = Math.min(due, now() + limits.STAGGER_MS);
       } else {
-        due = Math.min(due, this.#dial(group), race(this, group));
+        due = Math.min(due, this.#dialer.dial(group, this.#replacesDoubted(group)));
       }
     }
     if (due < Infinity) this.#alarm.set(due);
@@ -383,17 +382,6 @@ class Pool {
   /** @param {ConnectionGroup} group */
   #replacesDoubted(group) {
     return group.waits && this.monitor.needsConnection;
-  }
-
-  /**
-   * Returns whether to postpone dialing because only hints are queued. A pending connect keeps the process alive, so
-   * their dials do not overlap, and one that times out is followed by a pause in which the process can exit.
-   * @param {ConnectionGroup} group
-   */
-  #mustAllowExit({ queue, connections }) {
-    if (now() >= this.#hintsPausedUntil && ![...connections].some(({ isConnecting }) => isConnecting)) return false;
-    for (const { purpose } of queue) if (purpose !== 'hint') return false;
-    return true;
   }
 
   /** @param {ConnectionGroup} group */
@@ -418,30 +406,6 @@ class Pool {
     const all = servers.allRefuseTls() || (this.simulation !== undefined && !group.waits);
     if (!all && (group.waits || servers.isResolving)) return;
     group.refuse(servers.explain(), ({ kind, since }) => (all || kind === 'once') && servers.allFailedSince(since));
-  }
-
-  /**
-   * Opens the connections to the current server that the queued requests need. Returns when to call this again.
-   * @param {ConnectionGroup} group
-   */
-  #dial(group) {
-    const { servers } = this;
-    const server = servers.current;
-    const time = now();
-    const isUrgent = group.timeLeft(time) < 4 * limits.JITTER_MS;
-    const notBefore = Math.max(servers.pausedUntil, isUrgent ? 0 : group.notBefore);
-    if (time < notBefore) return notBefore;
-    if (!server.address) servers.lookUp(server.endpoint);
-    if (!server.address || time < server.refusedUntil) {
-      servers.nextAfterFailure();
-      this.#onServerChange();
-      return Infinity;
-    }
-    const missing = group.missingConnections(server, servers.confirmed, this.#replacesDoubted(group));
-    for (let count = 0; count < missing; count++) {
-      group.connections.add(new Connection(this, server, group));
-    }
-    return Infinity;
   }
 }
 

@@ -2,6 +2,8 @@
 // then settled with a response or a failure.
 'use strict';
 
+const { otherInstance } = require('./failures');
+const { areUnrelated } = require('./instance-conflict');
 const { Alarm, now, onAbort } = require('./time');
 
 /**
@@ -20,6 +22,8 @@ class Request {
   /** @type {Outcome | undefined} */ outcome;
   /** @type {import('./claim').Claim | undefined} set for a Z, and once an attempt of the call has been sent as Q */
   claim;
+  /** @type {import('./connection').Connection | undefined} set for a release that only its cluster instance may get */
+  grantedBy;
   /** @type {(() => void) | undefined} */ onSettled;
   /** @type {Frame | undefined} the frame that was sent */ frame;
   /** @type {((event: import('./wire').WatchEvent) => void) | undefined} set for a watch; only a failure settles it */
@@ -35,8 +39,8 @@ class Request {
    * @param {number} deadline
    * @param {'wait' | 'once' | 'persistent'} kind A 'once' request fails after every server has been tried. The other
    *   kinds keep trying until the deadline. A 'wait' request is sent on a connection reserved for waiting acquires.
-   * @param {'acquire' | 'renewal' | 'watch' | 'hint' | 'other'} purpose A 'hint' is a watch or abandon that no caller
-   *   awaits, and that must not keep the process alive.
+   * @param {'acquire' | 'renewal' | 'watch' | 'hint' | 'other'} purpose A 'hint' is a watch, abandon or release that
+   *   no caller awaits, and that must not keep the process alive.
    */
   constructor(render, deadline, kind, purpose = 'other') {
     this.render = render;
@@ -45,6 +49,12 @@ class Request {
     this.purpose = purpose;
     /** When the caller expects to give up. It is before `deadline` if a timeout in running time applies too. */
     this.wantedBy = deadline;
+  }
+
+  /** @param {import('./connection').Connection} connection Returns why its server must not get this request, if so. */
+  obstacle(connection) {
+    if (this.grantedBy && areUnrelated(connection, this.grantedBy)) return otherInstance(connection.label);
+    return this.claim?.obstacle(connection);
   }
 
   /** @param {Outcome} outcome */

@@ -2,7 +2,7 @@
 // in this file keeps the process alive.
 'use strict';
 
-const { TlsError, UnavailableError } = require('./errors');
+const { BusyError, TlsError, UnavailableError } = require('./errors');
 const { DAY_MS } = require('./limits');
 const { Request } = require('./request');
 const { Backoff, now, pause } = require('./time');
@@ -63,7 +63,7 @@ async function keepWatching(pool, watch) {
     const failure = await attempt(pool, watch);
     if (!failure || isOver()) break;
     const isTransient = failure.type === UnavailableError || failure.retry === 'again'
-      || (isHint && (failure.type === TlsError || failure.unsent));
+      || (isHint ? failure.type === TlsError || failure.unsent : failure.type === BusyError && pool.notices.makeRoom());
     if (!isTransient) return failure;
     // If no server could take the watch, the next one that becomes ready ends the pause.
     const wakers = failure.unsent || failure.retry === 'never' ? pool.readyListeners : undefined;

@@ -9,7 +9,7 @@ const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises'
 const { inspect } = require('node:util');
 const { InvalidError } = require('..');
 const { Election } = require('../lib/election');
-const { Lock } = require('../lib/lock');
+const { Lease } = require('../lib/lease');
 const { FakeServer } = require('../testing');
 const { open, serve, start, until } = require('./helpers');
 
@@ -190,7 +190,7 @@ test('an adopted read lock ignores other readers, but notices a forced release',
     await sleep(5);
   }
   assert.equal(renewals, 1);
-  t.mock.method(Lock, 'revoke', () => {}); // Only the watch can reveal the loss now.
+  t.mock.method(Lease.prototype, 'revoke', () => {}); // Only the watch can reveal the loss now.
   server.forceRelease('k');
   await until(() => lock.signal.aborted);
 });

@@ -101,6 +101,17 @@ test('leases expire in real time', async (t) => {
   assert.ok((await client.acquire('k', { wait: 60_000 })).held);
 });
 
+test('fake time counts toward the maximum hold time', async (t) => {
+  const advance = fakeTimers(t);
+  const lock = await setUp(t).client.acquire('k', { maxHold: HOUR });
+  advance(HOUR - 1);
+  await turn();
+  assert.ok(lock.held);
+  advance(1);
+  await turn();
+  assert.throws(lock.check, /maximum hold time/);
+});
+
 test('fake time ends waits and leases, but not a lock that is being renewed', async (t) => {
   const advance = fakeTimers(t);
   const { server, client } = setUp(t);

@@ -59,7 +59,8 @@ async def lock_cycle(s, observer, key, wait, traps):
         await call.gives("ok", *(["unknown", "unavailable"] if may_fail else []), *(["lost"] if call.verb == "release" else []))
         if call.word == "unavailable" or (call.verb, call.word) == ("acquire", "unknown"):
             await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # Let any delayed request reach the server.
-        is_true = call.word == "unknown" or was_done(await observer.query(key)) == (call.word != "unavailable")
+        is_open = call.word == "unknown" or (call.word == "unavailable" and call.verb == "release" and "background" in call.text)
+        is_true = is_open or was_done(await observer.query(key)) == (call.word != "unavailable")
         need(is_true, f"{call.verb} of {key} gave {call.word}, which the server contradicts")
         return call
 

@@ -5,7 +5,6 @@ const { buffer: { Buffer }, crypto: { randomBytes } } = require('../builtins').b
 const args = require('../arguments');
 const { Client, SIMULATION } = require('../client');
 const { HeldError } = require('../errors');
-const { Lock } = require('../lock');
 const { Session } = require('./session');
 const { Table } = require('./table');
 const { settledAfterFakeTime } = require('./timers');
@@ -85,7 +84,7 @@ class FakeServer {
     if (available === this.#state.available) return;
     // From now on, fake time counts against the leases that clients have been renewing.
     for (const grant of available ? [] : this.#table.allHolders()) {
-      if (this.#locksOf(grant).some(Lock.renews)) this.#table.renew(grant, grant.lease);
+      if (this.#locksOf(grant).some(({ renews }) => renews)) this.#table.renew(grant, grant.lease);
     }
     this.#state.available = available;
     for (const session of this.#sessions) session.announce();
@@ -138,7 +137,7 @@ class FakeServer {
   /** @param {Grant} grant Clients renew in real time, so a jump in fake time must not expire a lock that they renew. */
   #onLeaseEnd(grant) {
     const { available } = this.#state;
-    const renewing = this.#locksOf(grant).filter(Lock.renews);
+    const renewing = this.#locksOf(grant).filter(({ renews }) => renews);
     if (!available || !renewing.some(({ held }) => held)) this.#revoke(grant, { certain: available });
     else grant.isOverdue = true;
   }
@@ -146,7 +145,7 @@ class FakeServer {
   /** @param {Grant} grant @param {{certain: boolean, isForced?: boolean}} details */
   #revoke(grant, { certain, isForced }) {
     this.#table.remove(grant, { isForced });
-    for (const lock of this.#locksOf(grant)) Lock.revoke(lock, { certain });
+    for (const lock of this.#locksOf(grant)) lock.revoke({ certain });
   }
 }
 

@@ -3,6 +3,9 @@
 
 const { after, immediately, isReal } = require('../real-timers');
 
+/** A longer timer would fire at once. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
 /**
  * Calls `callback` once the test has advanced its fake timers by `ms`. Without fake timers it is never called. Returns a
  * function that cancels the call.
@@ -13,7 +16,7 @@ function afterFakeTime(callback, ms) {
   const { setTimeout, clearTimeout } = globalThis;
   if (isReal(setTimeout) && !('_isMockFunction' in setTimeout)) return () => {};
   let cancelled = false;
-  const timer = setTimeout(() => cancelled || callback(), ms);
+  const timer = setTimeout(() => cancelled || callback(), Math.min(ms, TIMER_MAX_MS));
   timer.unref?.();
   return () => {
     cancelled = true;

@@ -33,12 +33,14 @@ function remember(lock, { lock: name, keep, keys }) {
   return ['ok', tokens ? { tokens: keys.split('\n').map((key) => tokens.get(key)).join() } : { token }];
 }
 
-const leaseOf = ({ lease, keep }) => ({ lease: Number(lease), renew: keep === '1' });
+const holdOf = (fields) => ({ maxHold: Number(fields.max_hold) || undefined });
+const leaseOf = (fields) => ({ lease: Number(fields.lease), renew: fields.keep === '1', ...holdOf(fields) });
 const valueOf = ({ value = '' }) => Buffer.from(value, 'hex');
 const optionsOf = (fields) => ({
   ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit), value: valueOf(fields),
 });
-const electionOf = ({ client, key, lease }) => clients.get(client).election(key, { lease: lease && Number(lease) });
+const electionOf = ({ client, key, lease, ...fields }) => clients.get(client)
+  .election(key, { lease: lease && Number(lease), ...holdOf(fields) });
 const nameOf = ({ identity, name }) => `${identity} ${name}`.trim();
 
 function fieldsOf({ leader, holders, instance, revision }) {
@@ -47,9 +49,11 @@ function fieldsOf({ leader, holders, instance, revision }) {
 
 /** Each command returns a result word and fields, or undefined for a plain "ok". */
 const commands = {
-  open({ client, endpoints, name, tls, cert, key, ca }) {
+  open({ client, endpoints, name, tls, cert, key, ca, log }) {
     const usesTls = tls === '1' || cert || key || ca;
-    clients.set(client, new Client({ endpoints, name, tls: usesTls ? { cert, key, ca } : undefined }));
+    const warn = (text) => writeLine('*', 'warning', { client, text });
+    const logger = log === '1' ? { info() {}, warn, error: warn } : undefined;
+    clients.set(client, new Client({ endpoints, name, logger, tls: usesTls ? { cert, key, ca } : undefined }));
   },
   close: ({ client }) => clients.get(client).close(),
   async acquire(fields, signal) {

@@ -1,0 +1,92 @@
+// Decides when the pool opens connections for its queued requests, and to which server.
+'use strict';
+
+const { Connection } = require('./connection');
+const limits = require('./limits');
+const { race } = require('./race');
+const { now } = require('./time');
+
+/**
+ * @import {ConnectionGroup} from './connection-group'
+ * @import {Request} from './request'
+ */
+
+/** @param {Request} request */
+const isBackground = ({ onEvent, purpose }) => onEvent !== undefined || purpose === 'hint';
+
+class Dialer {
+  #pool;
+  #onServerChange;
+  /** Whether only watches and hints were waiting for a connection when the last dial failed. */
+  #dialedForWatches = false;
+  /** Until this time, nothing is dialed for hints alone. */
+  #hintsPausedUntil = 0;
+
+  /** @param {import('./pool').Pool} pool @param {() => void} onServerChange called after skipping a server */
+  constructor(pool, onServerChange) {
+    this.#pool = pool;
+    this.#onServerChange = onServerChange;
+  }
+
+  /** @param {Request} request The backoff that a watch has built up during an outage must not delay a call. */
+  onRequest(request) {
+    if (!this.#dialedForWatches || isBackground(request)) return;
+    this.#dialedForWatches = false;
+    this.#pool.servers.pausedUntil = 0;
+  }
+
+  /** @param {import('./failures').Failure} failure why a dial has failed @param {Request[]} queued */
+  onFailure(failure, queued) {
+    if (failure.silent) this.#hintsPausedUntil = now() + limits.STAGGER_MS;
+    this.#dialedForWatches = queued.length > 0 && queued.every(isBackground);
+  }
+
+  /**
+   * Starts the dials that are due. Returns when to call this again.
+   * @param {ConnectionGroup} group
+   * @param {boolean} needsOne whether a connection is needed even if nothing is queued
+   */
+  dial(group, needsOne) {
+    if (!group.waits && this.#mustAllowExit(group)) return now() + limits.STAGGER_MS;
+    return Math.min(this.#dialCurrent(group, needsOne), race(this.#pool, group));
+  }
+
+  /**
+   * Returns whether to postpone dialing because only hints are queued. A pending connect keeps the process alive, so
+   * their dials do not overlap, and one that times out is followed by a pause in which the process can exit.
+   * @param {ConnectionGroup} group
+   */
+  #mustAllowExit({ queue, connections }) {
+    if (this.#pool.closing.aborted) return false;
+    if (now() >= this.#hintsPausedUntil && ![...connections].some(({ isConnecting }) => isConnecting)) return false;
+    for (const { purpose } of queue) if (purpose !== 'hint') return false;
+    return true;
+  }
+
+  /**
+   * Opens the connections to the current server that the queued requests need. Returns when to call this again.
+   * @param {ConnectionGroup} group
+   * @param {boolean} needsOne
+   */
+  #dialCurrent(group, needsOne) {
+    const { servers } = this.#pool;
+    const server = servers.current;
+    const time = now();
+    const isUrgent = group.timeLeft(time) < 4 * limits.JITTER_MS;
+    const notBefore = Math.max(servers.pausedUntil, isUrgent ? 0 : group.notBefore);
+    if (time < notBefore) return notBefore;
+    if (!server.address) servers.lookUp(server.endpoint);
+    if (!server.address || time < server.refusedUntil) {
+      servers.nextAfterFailure();
+      this.#onServerChange();
+      return Infinity;
+    }
+    const missing = group.missingConnections(server, servers.confirmed, needsOne);
+    for (let count = 0; count < missing; count++) {
+      group.connections.add(new Connection(this.#pool, server, group));
+    }
+    return Infinity;
+  }
+}
+
+module.exports = { Dialer };

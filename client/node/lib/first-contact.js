@@ -1,0 +1,48 @@
+// Warns once if a client has never reached a ready server. A call that waits would otherwise hide a wrong endpoint.
+'use strict';
+
+const { timedOut } = require('./failures');
+const { FIRST_CONTACT_MS } = require('./limits');
+const { Alarm, now, runningTime } = require('./time');
+
+class FirstContact {
+  #pool;
+  #isSettled = false;
+  #endsAt = 0;
+  #alarm = new Alarm(() => this.#check());
+
+  /** @param {import('./pool').Pool} pool */
+  constructor(pool) {
+    this.#pool = pool;
+  }
+
+  expect() {
+    if (this.#isSettled || !this.#pool.events.logs) return;
+    this.#isSettled = true;
+    this.#endsAt = runningTime() + FIRST_CONTACT_MS;
+    this.#check();
+  }
+
+  cancel() {
+    this.#alarm.clear();
+  }
+
+  #check() {
+    const left = this.#endsAt - runningTime();
+    if (left > 0) {
+      this.#alarm.set(now() + left);
+      return;
+    }
+    const dialed = new Set(this.#pool.connections().map(({ server }) => server));
+    const causes = this.#pool.servers.inOrder().map((server) => {
+      const { failure, address, endpoint: { label } } = server;
+      if (failure) return address ? failure.text : `${label}: ${failure.text}`;
+      if (!address) return `${label} has not been resolved yet`;
+      return dialed.has(server) ? timedOut(label).text : `${label} has not been tried yet`;
+    });
+    const text = `the client has never connected to a ready server: ${[...new Set(causes)].join('; ')}`;
+    this.#pool.events.log('warn', text, 'first contact');
+  }
+}
+
+module.exports = { FirstContact };

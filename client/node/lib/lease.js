@@ -1,0 +1,435 @@
+// The state of an acquired lock. It renews itself, and notifies the application if it is lost.
+//
+// A lease ends exactly once, by being released, detached or lost. It is lost when a server reports so, when it expires, or
+// at its maximum hold time. `held` reads the clock instead of relying on a timer, which a blocked event loop would delay.
+'use strict';
+
+const { checkLease, checkOptions } = require('./arguments');
+const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent');
+const { InvalidError, LostError } = require('./errors');
+const { Entry } = require('./heap');
+const {
+  MANY_LOCKS, RENEW_BATCHES, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, RESPONSE_MIN_MS, WATCH_AFTER_MS,
+} = require('./limits');
+const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError, whyExpired } = require('./loss');
+const { soon } = require('./real-timers');
+const { lastStall, now, onAbort, stalledTime } = require('./time');
+
+/** @import {Result} from './idempotent' */
+
+/** @type {typeof Symbol.asyncDispose} Node.js before 18.18 lacks it, so fall back to the symbol that transpilers use */
+const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
+/** @typedef {{done: Promise<unknown>, stop: AbortController, isAwaited?: boolean}} Renewal */
+
+/** Leaks name different keys, so this many are logged per period. */
+const LEAKS_LOGGED = 10;
+
+class Lease {
+  #pool;
+  #lease;
+  #renews;
+  /** @type {import('./connection').Connection | undefined} the connection of the last confirmation */ #confirmedBy;
+  #endsAt = 0;
+  #renewAt = 0;
+  /** After a stall, the next renewal may be sent as early as this. */
+  #earliestRenewal = 0;
+  #grantedAt = now();
+  #watchAt = this.#grantedAt + WATCH_AFTER_MS;
+  #holdUntil = Infinity;
+  /** @type {(() => void) | undefined} */ #cancelFakeHold;
+  /** The value of stalledTime() when the lease was last confirmed. */
+  #stalledBefore = 0;
+  /** Whether the 'released' or 'lost' event was emitted. */
+  #endReported = false;
+  /** The shortest lease among unanswered renewals. Such a renewal may still arrive and override a later one. */
+  #unansweredLease = Infinity;
+  /**
+   * Whether the servers' max_lease was lowered below this lease. If so, renewals ask to keep the current lease length.
+   */
+  #capped = false;
+  #ended = false;
+  #detached = false;
+  /** Whether an earlier release got no response, so that a retry may find the lock already released. */
+  #unansweredRelease = false;
+  #wasReleasedInBackground = false;
+  /** @type {LostError | undefined} */ #loss;
+  /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ #failure;
+  /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
+  /** @type {Renewal | undefined} */ #renewal;
+  /** @type {FirstAttempt | undefined} an automatic renewal that needs no `#renewal` yet */ #first;
+  /** @type {Promise<Result> | undefined} */ #release;
+  /** Whether a renewal is due, but too many others are in flight. */
+  #awaitsTurn = false;
+  /** Whether the watch has reported an event since the last renewal started. */
+  #isInDoubt = false;
+  /** @type {Entry<Lease>} */ #timer = new Entry(this);
+
+  /**
+   * @param {import('./pool').Pool} pool
+   * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number}} params
+   * @param {{token: bigint, sentAt: number, mayShorten: boolean, connection?: import('./connection').Connection}} grant
+   */
+  constructor(pool, { key, lease, limit, renew: renews, maxHold }, { token, sentAt, mayShorten, connection }) {
+    this.key = key;
+    this.token = token;
+    this.#pool = pool;
+    this.#lease = lease;
+    this.#renews = renews;
+    this.isExclusive = limit === 1;
+    if (mayShorten) this.#unansweredLease = lease;
+    pool.locks.add(this);
+    this.#confirmedBy = connection;
+    this.#countFrom(sentAt);
+    this.#schedule();
+    this.limitHold(maxHold);
+  }
+
+  get held() {
+    if (!this.#ended && now() >= Math.min(this.#endsAt, this.#holdUntil)) {
+      this.#lose(this.#holdUntil <= this.#endsAt ? HELD_TOO_LONG : this.#whyExpired(), { certain: false });
+    }
+    return !this.#ended;
+  }
+
+  get remaining() {
+    return this.held ? Math.max(0, Math.floor(Math.min(this.#endsAt, this.#holdUntil) - now())) : 0;
+  }
+
+  get signal() {
+    this.#work ??= new AbortController();
+    if (!this.held && this.#loss) this.#work.abort(this.#loss);
+    return this.#work.signal;
+  }
+
+  get isLost() {
+    return !this.held && this.#loss !== undefined;
+  }
+
+  get renews() {
+    return this.#renews;
+  }
+
+  /** Whether dropping the lock would be worth a warning. */
+  get canLeak() {
+    return this.#renews && !this.#ended && this.#pool.events.logs;
+  }
+
+  check() {
+    if (this.held) return;
+    throw this.#loss ?? new LostError(`'${this.key}' was released or detached`, { key: this.key, certain: true });
+  }
+
+  toJSON() {
+    return { key: this.key, token: String(this.token), held: this.held, remaining: this.remaining };
+  }
+
+  /** @param {{lease?: number}} options */
+  async renew(options = {}) {
+    checkOptions(options, ['lease']);
+    const lease = options.lease === undefined ? undefined : checkLease(options.lease);
+    for (let pending; (pending = this.#continueRenewal());) await this.#join(pending);
+    this.check();
+    const result = await this.#renewFor(lease ?? this.#lease);
+    this.check();
+    if (result.failure) throw errorOf(this.key, 'renewed', result);
+    if (this.#unansweredLease < this.#lease) {
+      throw unansweredRenewalError(this.key, 'was renewed, but its lease is uncertain');
+    }
+  }
+
+  async release() {
+    if (this.#detached) return false;
+    const result = await this.#releaseOnce();
+    if (this.#loss) return false;
+    if (result.response) return result.response.op === 'R' || this.#wasReleasedInBackground;
+    this.#unansweredRelease = true;
+    this.#release = undefined; // lets the caller retry the release
+    throw errorOf(this.key, 'released', result);
+  }
+
+  async detach() {
+    // Wait for a pending renewal, so that it cannot arrive after a renewal by the process that adopts the lock.
+    for (let pending; (pending = this.#continueRenewal());) await this.#join(pending);
+    this.check();
+    // Do not detach if an unanswered renewal may still shorten the lease. The process that adopts the lock would not
+    // know about that renewal.
+    if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached');
+    this.#end();
+    this.#detached = true;
+    return this.token;
+  }
+
+  /** Ignores a failed release: the work was done under the lock, and the release continues in the background. */
+  async dispose() {
+    // Release the lock if it is held. If the application already called release(), examine that call's result instead,
+    // because the application may have ignored it.
+    if (this.held || (this.#release && !this.#loss)) {
+      const { response, uncertain } = await this.#releaseOnce();
+      if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });
+    } else if (this.#loss?.certain === false) {
+      const released = this.#releaseOnce();
+      if (this.#loss.message.endsWith(HELD_TOO_LONG)) await released; // Otherwise the servers are probably unreachable.
+    }
+    if (this.#loss) throw this.#loss;
+  }
+
+  /**
+   * Keeps the process alive while the lock is held, and forwards `signal` to the lock's. Returns a function that ends the
+   * forwarding.
+   * @param {AbortSignal | undefined} signal
+   */
+  attend(signal) {
+    if (!this.#ended) this.#pool.locks.attend(this);
+    return signal && onAbort(signal, () => (this.#work ??= new AbortController()).abort(signal.reason));
+  }
+
+  /** @param {number} ms the maximum hold time, counted from now */
+  limitHold(ms) {
+    if (ms === Infinity || this.#ended) return;
+    this.#holdUntil = now() + ms;
+    this.#cancelFakeHold = this.#pool.simulation?.afterFakeTime(() => this.#lose(HELD_TOO_LONG, { certain: false }), ms);
+    this.#schedule();
+  }
+
+  /** Ends automatic renewal. The lock stays held until its lease expires. */
+  stopRenewing() {
+    if (!this.#renews || this.#ended) return;
+    this.#renews = false;
+    this.#pool.notices.delete(this);
+    this.#pool.simulation?.onLockEnd(this.key, this.token);
+  }
+
+  /** Has the lease renewed, because a watch has reported that the key may have changed hands. */
+  doubt() {
+    this.#isInDoubt = true;
+    this.#schedule();
+  }
+
+  reportLeak() {
+    if (!this.canLeak) return;
+    this.#pool.events.log('warn', `lock '${this.key}' was leaked: the application dropped it without releasing it, `
+      + 'and it is still being renewed', 'leak', LEAKS_LOGGED);
+  }
+
+  onClose() {
+    if (!this.#ended) this.#lose('the client was closed', { certain: false });
+  }
+
+  /** @param {{certain: boolean}} details Reports a loss before the next renewal. Only a FakeServer can do that. */
+  revoke({ certain }) {
+    if (this.held) this.#lose(certain ? NOT_HELD : this.#whyExpired(), { certain });
+  }
+
+  /** @param {Renewal} renewal Waits for a renewal, and keeps the next automatic one from overtaking the caller. */
+  #join(renewal) {
+    renewal.isAwaited = true;
+    return renewal.done;
+  }
+
+  #releaseOnce() {
+    if (this.held) this.#end();
+    if (!this.#release) {
+      const onReleased = () => (this.#wasReleasedInBackground = true);
+      this.#release = this.#pool.releases.release(
+        { key: this.key, token: this.token, lease: this.#lease, grantedBy: this.#confirmedBy, onReleased });
+      if (this.#pool.events.wanted) this.#release.then((result) => this.#reportRelease(result));
+    }
+    return this.#release;
+  }
+
+  /** @param {Result} result */
+  #reportRelease(result) {
+    const { response, server, uncertain } = result;
+    if (response?.op === 'N' && !uncertain) this.#reportEnd('lost', server, lossError(this.key, NOT_HELD, true));
+    else this.#reportEnd('released', server, result.failure && errorOf(this.key, 'released', result));
+  }
+
+  /** @param {'released' | 'lost'} kind @param {string | undefined} server @param {Error | undefined} error */
+  #reportEnd(kind, server, error) {
+    if (this.#endReported) return;
+    this.#endReported = true;
+    this.#pool.events.emit(kind, { key: this.key, token: this.token, server, duration: now() - this.#grantedAt, error });
+  }
+
+  #end() {
+    this.#ended = true;
+    this.#cancelFakeHold?.();
+    this.#continueRenewal()?.stop.abort();
+    this.#pool.notices.delete(this);
+    this.#pool.locks.delete(this.#timer);
+    this.#pool.simulation?.onLockEnd(this.key, this.token);
+  }
+
+  #whyExpired() {
+    return whyExpired(this.#renews, this.#lease, stalledTime() - this.#stalledBefore, this.#failure);
+  }
+
+  /** @param {string} why @param {{certain: boolean}} details */
+  #lose(why, { certain }) {
+    this.#end();
+    this.#loss = lossError(this.key, why, certain);
+    this.#work?.abort(this.#loss);
+    this.#reportEnd('lost', undefined, this.#loss);
+  }
+
+  /** @param {number} sentAt */
+  #countFrom(sentAt) {
+    const lease = Math.min(this.#lease, this.#unansweredLease);
+    const interval = Math.min(lease / 3, RENEW_MAX_MS);
+    this.#endsAt = endOfLease(sentAt, lease);
+    this.#renewAt = sentAt + interval;
+    if (this.#pool.locks.size > MANY_LOCKS) this.#renewAt -= this.#renewAt % (interval / RENEW_BATCHES);
+    this.#earliestRenewal = sentAt + interval / 2;
+    this.#stalledBefore = stalledTime();
+  }
+
+  get #nextRenewal() {
+    if (!this.#renews || this.#renewal || this.#first || this.#awaitsTurn) return Infinity;
+    return this.#isInDoubt ? 0 : this.#renewAt;
+  }
+
+  #schedule() {
+    if (this.#ended) return;
+    const watchAt = this.#renews ? this.#watchAt : Infinity;
+    const renewalAt = this.#first ? this.#first.startedAt + RESPONSE_MIN_MS : this.#nextRenewal;
+    this.#pool.locks.schedule(this.#timer, Math.min(this.#endsAt, this.#holdUntil, renewalAt, watchAt));
+  }
+
+  /** @param {number} readAt a time after which the sockets were read */
+  tick(readAt) {
+    if (this.#renews && !this.#ended && now() >= this.#watchAt) {
+      this.#watchAt = Infinity;
+      this.#pool.notices.add(this);
+    }
+    // The lease may have ended during a stall after `readAt`. Read the socket again before giving up on a renewal.
+    if (this.#continueRenewal() && readAt < Math.min(this.#endsAt, this.#holdUntil)) this.#schedule();
+    else if (this.held && !this.renewIfDue()) this.#schedule();
+  }
+
+  /** Starts a renewal if it is due, or would be overdue after another stall like the last one. Returns whether it did. */
+  renewIfDue({ hasTurn = false } = {}) {
+    const earliest = this.#isInDoubt ? 0 : this.#earliestRenewal;
+    if (now() < Math.max(earliest, this.#nextRenewal - lastStall()) || !this.held) return false;
+    if (hasTurn || this.#pool.renewals.admits(this.#endsAt)) {
+      this.#startRenewal();
+      return true;
+    }
+    this.#awaitsTurn = true;
+    this.#schedule();
+    this.#pool.renewals.wait(this.#endsAt, () => {
+      this.#awaitsTurn = false;
+      if (!this.renewIfDue({ hasTurn: true })) this.#schedule();
+    });
+    return false;
+  }
+
+  #startRenewal() {
+    const first = new FirstAttempt(this.#termsFor(this.#lease, false), this.#endsAt);
+    first.request.onSettled = () => soon(() => this.#concludeFirst(first));
+    this.#first = first;
+    this.#isInDoubt = false;
+    this.#pool.renewals.enter();
+    this.#pool.submit(first.request);
+    this.#schedule();
+  }
+
+  /** @param {FirstAttempt} first */
+  #concludeFirst(first) {
+    if (first !== this.#first) return;
+    const { outcome, sentAt, connection } = first.request;
+    const response = outcome?.response;
+    if (!response) {
+      this.#continueRenewal();
+      return;
+    }
+    const result = { response, sentAt, connection, server: connection?.label, uncertain: false, mayShorten: false };
+    this.#first = undefined;
+    this.#conclude(this.#lease, result, first.startedAt);
+    if (!this.renewIfDue()) this.#schedule();
+  }
+
+  /** Turns a first attempt into a renewal that retries and can be awaited. Returns the renewal in progress, if any. */
+  #continueRenewal() {
+    const first = this.#first;
+    this.#first = undefined;
+    if (first) this.#renewFor(this.#lease, first);
+    return this.#renewal;
+  }
+
+  /** @param {number} lease @param {boolean} shorten */
+  #termsFor(lease, shorten) {
+    return { key: this.key, token: this.token, lease, shorten, capped: this.#capped && lease === this.#lease };
+  }
+
+  /** @param {number} lease @param {FirstAttempt} [first] present for an automatic renewal */
+  #renewFor(lease, first) {
+    const before = this.#endsAt;
+    const startedAt = first?.startedAt ?? now();
+    if (!first) {
+      this.#isInDoubt = false;
+      this.#endsAt = Math.min(before, endOfLease(startedAt, lease)); // A shorter lease may apply before the response.
+      this.#pool.renewals.enter();
+    }
+    const stop = new AbortController();
+    // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
+    const deadline = Math.min(this.#endsAt, first ? Infinity : startedAt + REQUEST_MS);
+    const limits = { deadline, timeout: REQUEST_MS, signals: [stop.signal], onFailure: this.#onFailure(startedAt), first };
+    const done = renew(this.#pool, this.#termsFor(lease, !first), limits).then((result) => {
+      const isAwaited = !first || this.#renewal?.isAwaited;
+      this.#renewal = undefined;
+      if (result.failure && !result.mayShorten) this.#endsAt = before;
+      this.#conclude(lease, result, startedAt);
+      if (isAwaited || !this.renewIfDue()) this.#schedule();
+      return result;
+    });
+    this.#renewal = { done, stop };
+    this.#schedule();
+    return done;
+  }
+
+  /** @param {number} lease @param {Result} result @param {number} startedAt */
+  #conclude(lease, result, startedAt) {
+    const { events, renewals } = this.#pool;
+    this.#failure = result.failure;
+    // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
+    if (!this.#ended) this.#renewed(lease, result);
+    renewals.leave();
+    if (!this.held || result.failure || !events.wanted) return;
+    events.emit('renewed', { key: this.key, token: this.token, server: result.server, duration: now() - startedAt });
+  }
+
+  /**
+   * Returns a function that records the failed attempts of one renewal, and emits an event for the first of them.
+   * @param {number} startedAt
+   */
+  #onFailure(startedAt) {
+    const { key, token } = this;
+    const { events } = this.#pool;
+    let reported = false;
+    return (/** @type {import('./failures').Failure} */ failure) => {
+      this.#failure = failure;
+      if (reported || this.#ended || !events.wanted) return;
+      reported = true;
+      events.emit('renew_failed', { key, token, duration: now() - startedAt, error: errorOf(key, 'renewed', { failure }) });
+    };
+  }
+
+  /** @param {number} lease @param {Result} result */
+  #renewed(lease, result) {
+    if (result.mayShorten) this.#unansweredLease = Math.min(this.#unansweredLease, lease);
+    if (!result.failure && result.response.op !== 'N') {
+      this.#lease = lease;
+      this.#confirmedBy = result.connection;
+      this.#countFrom(result.sentAt);
+    } else if (result.response) {
+      this.#lose(NOT_HELD, { certain: true });
+    } else if (result.failure.type === InvalidError && lease === this.#lease && !this.#capped) {
+      this.#capped = true;
+    } else {
+      this.#renewAt = this.#earliestRenewal = now() + Math.min(lease / 10, this.#lease / 10, RENEW_RETRY_MAX_MS);
+    }
+  }
+}
+
+module.exports = { Lease, asyncDispose };

@@ -1,0 +1,85 @@
+// The watches that tell a holder of a loss early (the "notice a loss early" rule in docs/protocol.md).
+//
+// Their number is limited, so that observers find room on the server. The other locks rely on their renewals, and take the
+// places that become free in turn. If a server's limit is lower than ours, the locks yield to the observers.
+'use strict';
+
+const { BusyError } = require('./errors');
+const { NOTICES_MAX, NOTICE_REFILL_MS } = require('./limits');
+const { after } = require('./real-timers');
+const { keepWatching } = require('./watch');
+const { WATCH_CHANGES, WATCH_FORCED } = require('./wire');
+
+/** @import {Lease} from './lease' */
+
+class Notices {
+  #pool;
+  /** @type {Map<Lease, AbortController>} */ #active = new Map();
+  /** @type {Set<Lease>} */ #waiting = new Set();
+  #limit = NOTICES_MAX;
+  #isFillPending = false;
+
+  /** @param {import('./pool').Pool} pool */
+  constructor(pool) {
+    this.#pool = pool;
+  }
+
+  /** @param {Lease} lease */
+  add(lease) {
+    if (this.#active.size + this.#waiting.size === 0) this.#limit = NOTICES_MAX;
+    this.#waiting.add(lease);
+    this.#fill();
+  }
+
+  /** @param {Lease} lease */
+  delete(lease) {
+    this.#waiting.delete(lease);
+    this.#active.get(lease)?.abort();
+    if (this.#active.delete(lease)) this.#fillSoon();
+  }
+
+  /** Ends the newer half of the watches for an observer. Returns false if there is none. */
+  makeRoom() {
+    const leases = [...this.#active.keys()];
+    if (leases.length === 0) return false;
+    this.#limit = leases.length >> 1;
+    for (const lease of leases.slice(this.#limit)) {
+      this.delete(lease);
+      this.#waiting.add(lease);
+    }
+    return true;
+  }
+
+  /** An application that releases many locks in a row should not start a watch for each of them. */
+  #fillSoon() {
+    if (this.#isFillPending || this.#waiting.size === 0) return;
+    this.#isFillPending = true;
+    after(() => {
+      this.#isFillPending = false;
+      this.#fill();
+    }, NOTICE_REFILL_MS, false);
+  }
+
+  #fill() {
+    if (this.#active.size >= this.#limit) return;
+    for (const lease of this.#waiting) {
+      this.#waiting.delete(lease);
+      this.#watch(lease);
+      if (this.#active.size >= this.#limit) return;
+    }
+  }
+
+  /** @param {Lease} lease */
+  async #watch(lease) {
+    const stop = new AbortController();
+    const mode = lease.isExclusive ? WATCH_CHANGES : WATCH_FORCED;
+    this.#active.set(lease, stop);
+    const refusal = await keepWatching(this.#pool,
+      { key: lease.key, mode, signal: stop.signal, isHint: true, onEvent: () => lease.doubt() });
+    if (!refusal || stop.signal.aborted) return;
+    this.delete(lease);
+    if (refusal.type === BusyError) this.#limit = Math.min(this.#limit, Math.max(this.#active.size, 1));
+  }
+}
+
+module.exports = { Notices };

@@ -1,0 +1,140 @@
+// Tests background releases, many locks, the maximum hold time and leaks. The conformance suite covers their frames.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const test = require('node:test');
+const { Entry, Heap } = require('../lib/heap');
+const { RENEWALS_MAX } = require('../lib/limits');
+const { RenewalWindow } = require('../lib/renewal-window');
+const { now } = require('../lib/time');
+const { FakeServer } = require('../testing');
+const { open, serve, start, until } = require('./helpers');
+
+function fake(t) {
+  const server = new FakeServer();
+  t.after(() => server.close());
+  return server;
+}
+
+test('more releases than may be in flight outlast an outage, and can be repeated afterward', async (t) => {
+  const server = fake(t);
+  const client = server.client();
+  const locks = await Promise.all(Array.from({ length: 600 }, (_, i) => client.acquire(`k${i}`, { lease: 200_000 })));
+  const token = await (await client.acquire('detached', { lease: 200_000 })).detach();
+  server.setAvailable(false);
+  const calls = [...locks.map((lock) => lock.release()), client.release('detached', token)];
+  await Promise.all(calls.map((call) => assert.rejects(call, /continues in the background/)));
+  assert.equal(server.holders().length, 601);
+  server.setAvailable(true);
+  await until(() => server.holders().length === 0);
+  assert.equal(await locks[0].release(), true);
+});
+
+test('a background release does not keep the process alive', async (t) => {
+  const { endpoints, server } = await serve(t);
+  const child = start(t, process.execPath, ['-e', `const client = new (require('..').Client)('${endpoints}');
+    client.acquire('k', { lease: 200_000 }).then((lock) => {
+      const timer = setTimeout(() => {}, 60_000);
+      process.once('SIGUSR2', () => {
+        clearTimeout(timer);
+        lock.release().catch((error) => console.log(error.message));
+      });
+      console.log('held');
+    });`], { cwd: __dirname });
+  await child.waitForOutput(/held/);
+  server.kill('SIGKILL');
+  child.kill('SIGUSR2');
+  assert.match(await child.succeeds(), /continues in the background/);
+});
+
+test('at its maximum hold time every kind of lock is lost, and stays held until it is released', async (t) => {
+  const server = fake(t);
+  const client = server.client();
+  const options = { maxHold: 30 };
+  for (const take of [
+    () => client.acquire('k', { ...options, shared: true }),
+    () => client.acquire('k', { ...options, renew: false }),
+    () => client.lockAll(['j', 'k'], options),
+    () => client.election('k', options).campaign(''),
+    async () => client.adopt('k', await (await client.acquire('k')).detach(), options),
+  ]) {
+    const lock = await take();
+    const { signal } = lock;
+    assert.ok(lock.remaining <= 30);
+    await until(() => signal.aborted);
+    assert.match(signal.reason.message, /maximum hold time/);
+    assert.equal(server.holders('k').length, 1);
+    assert.equal(await (lock.resign?.() ?? lock.release()), false);
+    assert.deepEqual(server.holders(), []);
+  }
+  await assert.rejects(client.using('k', options, ({ signal }) => once(signal, 'abort')), /maximum hold time/);
+  assert.deepEqual(server.holders(), []);
+  for (const maxHold of [0, -1, '1', NaN, Infinity, null]) {
+    await assert.rejects(client.acquire('k', { maxHold }), { code: 'LOQUET_INVALID' });
+    assert.throws(() => client.election('k', { maxHold }), { code: 'LOQUET_INVALID' });
+  }
+});
+
+test('a dropped lock, set or leadership is logged once and stays held; others are not logged', async (t) => {
+  const child = start(t, process.execPath, ['--expose-gc', '-e', `(async () => {
+    const server = new (require('../testing').FakeServer)();
+    const lines = [];
+    const client = server.client({ logger: { info() {}, warn: (line) => lines.push(line), error() {} } });
+    globalThis.kept = [await client.acquire('kept'), (await client.election('leader').campaign('')).resign];
+    await (async () => {
+      await (await client.acquire('released')).release();
+      await client.acquire('unrenewed', { renew: false });
+      await client.acquire('a');
+      await client.lockAll(['b', 'b2']);
+      await client.election('c').campaign('');
+    })();
+    await client.using('in use', async () => {
+      for (let i = 0; i < 10; i++) await new Promise((resolve) => setTimeout(resolve, 5)).then(() => gc());
+    });
+    console.log(lines.map((line) => /'(.*)' was leaked/.exec(line)[1]).sort().join(), server.holders().length);
+  })()`], { cwd: __dirname });
+  assert.equal(await child.succeeds(), 'a,b,c 7\n');
+});
+
+test('more locks than may be renewed at once are all renewed', async (t) => {
+  const { endpoints } = await serve(t);
+  const renewals = new Map();
+  const onEvent = ({ kind, key }) => kind === 'renewed' && renewals.set(key, true);
+  const client = open(t, { endpoints, onEvent });
+  const locks = await Promise.all(Array.from({ length: 3 * RENEWALS_MAX },
+    (_, i) => client.acquire(`k${i}`, { lease: 12_000 })));
+  await until(() => renewals.size === locks.length);
+  assert.ok(locks.every(({ held }) => held));
+});
+
+test('renewals beyond the window wait, and the earliest expiry goes first', () => {
+  const window = new RenewalWindow();
+  const later = now() + 20_000;
+  const turns = [];
+  for (let i = 0; i < RENEWALS_MAX; i++) window.enter();
+  assert.deepEqual([window.admits(later), window.admits(now() + 1000)], [false, true]);
+  for (const delay of [2, 0, 1]) window.wait(later + delay, () => turns.push(delay) && window.enter());
+  window.leave();
+  window.leave();
+  assert.deepEqual(turns, [0, 1]);
+});
+
+test('the heap agrees with sorting after any moves and removals', (t) => {
+  let seed = Math.floor(Math.random() * 2 ** 30) + 1;
+  t.diagnostic(`seed ${seed}`);
+  const random = (bound) => (seed = seed * 48_271 % 2_147_483_647) % bound;
+  const heap = new Heap();
+  const entries = Array.from({ length: 50 }, (_, i) => new Entry(i));
+  const expected = new Map();
+  for (let step = 0; step < 5000; step++) {
+    const entry = entries[random(50)];
+    const at = random(130);
+    if (at >= 100) heap.delete(entry);
+    else heap.set(entry, at);
+    expected.set(entry.item, at >= 100 ? Infinity : at);
+    assert.equal(heap.first?.at ?? Infinity, Math.min(...expected.values()));
+    assert.deepEqual(heap.upTo(40).map(({ item }) => item).sort(),
+      [...expected.keys()].filter((item) => expected.get(item) <= 40).sort());
+  }
+});
