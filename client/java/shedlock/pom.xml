@@ -36,6 +36,12 @@
       <artifactId>loquet-client</artifactId>
       <type>test-jar</type>
     </dependency>
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <version>1.5.34</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
