@@ -29,9 +29,13 @@ def check_loop(driver: AsyncDriver) -> None:
 
 
 def _new_event(driver: AsyncDriver) -> asyncio.Event:
-    if sys.version_info < (3, 10) and not driver.is_current():
-        return asyncio.Event(loop=driver.loop)  # It would look for the calling thread's loop.
-    return asyncio.Event()
+    """Before Python 3.10, an event binds to the calling thread's loop, and its `loop` argument is deprecated."""
+    running = asyncio._get_running_loop()
+    try:
+        asyncio._set_running_loop(driver.loop)
+        return asyncio.Event()
+    finally:
+        asyncio._set_running_loop(running)
 
 
 class _LossListener:
