@@ -54,7 +54,8 @@ for step; do
     build) step_build ;;
     lint) step_lint ;;
     test) step_test ;;
-    previous) step_test -pl shedlock,spring -Dshedlock.version=6.10.0 -Dspring-integration.version=6.5.10 -Dspring-boot.version=3.5.16 ;;
+    previous) step_test -pl shedlock,spring,starter -Dshedlock.version=6.10.0 -Dspring-integration.version=6.5.10 -Dspring-boot.version=3.5.16 \
+        -Dmaven.test.dependency.excludes=org.springframework.boot:spring-boot-health ;;
     *) give_up "unknown step '$step': expected build, lint, test or previous" ;;
     esac || exit
 done

@@ -14,6 +14,7 @@
     <module>core</module>
     <module>shedlock</module>
     <module>spring</module>
+    <module>starter</module>
   </modules>
 
   <properties>

@@ -55,6 +55,7 @@ nav:
       - node.md
       - go.md
       - java.md
+      - spring-boot.md
       - http-api.md
       - protocol.md
       - locks-api.md

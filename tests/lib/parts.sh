@@ -534,6 +534,15 @@ apps() {
     admin apps "$@"
 }
 
+spring_applications() {
+    LQ_BUILD=$out tests/spring/build.sh
+}
+
+spring() {
+    export LQ_BUILD=$out
+    admin spring "$@"
+}
+
 fencing() {
     LQ_BUILD=$out tests/fencing/test_fencing.py
 }

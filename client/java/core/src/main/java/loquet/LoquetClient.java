@@ -12,6 +12,7 @@ import loquet.internal.core.AcquireAll;
 import loquet.internal.core.Adopt;
 import loquet.internal.core.Lease;
 import loquet.internal.core.LeaseSet;
+import loquet.internal.core.Limits;
 import loquet.internal.core.MaxLease;
 import loquet.internal.core.Query;
 import loquet.internal.core.Terms;
@@ -194,7 +195,12 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
      */
     @Override
     public void close() {
-        supervisor.close();
+        supervisor.close(Limits.CLOSE);
+    }
+
+    /** Like {@link #close()}, but waits up to {@code timeout}, which is at most a day. Use it if releases must outlast an outage. */
+    public void close(Duration timeout) {
+        supervisor.close(Arguments.waitMs(timeout) / 1000.0);
     }
 
     @Override

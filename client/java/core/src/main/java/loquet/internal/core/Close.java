@@ -4,10 +4,17 @@ package loquet.internal.core;
 public final class Close extends Operation<Void> {
     static final String WHY = "the client was closed";
 
+    /** How long to wait, in seconds. */
+    private final double patience;
     private double deadline;
 
     public Close(Core core) {
+        this(core, Limits.CLOSE);
+    }
+
+    public Close(Core core, double patience) {
         super(core, null);
+        this.patience = patience;
     }
 
     @Override
@@ -15,7 +22,7 @@ public final class Close extends Operation<Void> {
         core.closure = Failure.CLOSED;
         core.releases.hurry();
         core.beginClosing(WHY);
-        deadline = scheduler.now + Limits.CLOSE;
+        deadline = scheduler.now + patience;
         await(Limits.NEVER, this::drain);
         wake(); // The operations that were just ended may still start releases.
     }

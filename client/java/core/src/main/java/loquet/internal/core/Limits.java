@@ -23,7 +23,7 @@ public final class Limits {
     /** How long a failed acquire waits to learn the holder, or for the release of its other keys. */
     static final double AFTERMATH = 0.25;
     /** How long closing the client waits for pending releases, cancels and abandons. */
-    static final double CLOSE = 2;
+    public static final double CLOSE = 2;
     /** How long a release is repeated beyond its lease, which does not run while a cluster has no leader. */
     static final double OUTAGE = 3600;
     /** The most background releases in flight to one cluster instance. */

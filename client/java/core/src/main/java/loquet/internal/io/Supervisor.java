@@ -77,7 +77,7 @@ public final class Supervisor {
     }
 
     /** Closes the client, after a brief wait for its pending releases. */
-    public void close() {
+    public void close(double patience) {
         boolean wasClosed;
         mutex.lock();
         try {
@@ -87,7 +87,7 @@ public final class Supervisor {
             mutex.unlock();
         }
         Driver driver = current;
-        driver.awaitUninterruptibly(new Close(driver.core()));
+        driver.awaitUninterruptibly(new Close(driver.core(), patience));
         List<Grant> left = driver.pendingReleases();
         driver.stop();
         driver.reporter().flush();

@@ -1,0 +1,76 @@
+package loquet.spring.boot;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import loquet.DeniedException;
+import loquet.InvalidRequestException;
+import loquet.LoquetClient;
+import loquet.TlsException;
+
+/**
+ * Checks the cluster with a linearizable read, which needs a leader and a quorum but writes nothing. It is thread-safe.
+ *
+ * <p>The client retries a read for 5 s, and only then says why it failed. That is longer than a health check should take. So a read
+ * continues after the timeout, later checks share it, and they report the cause of the last read that failed.
+ */
+final class HealthProbe {
+    record Result(String status, Map<String, String> details) {
+    }
+
+    private static final Result UP = new Result("UP", Map.of());
+
+    private final LoquetClient client;
+    private final String key;
+    private final Duration timeout;
+    private CompletableFuture<Result> read = CompletableFuture.completedFuture(UP);
+    /** The result of a check that times out. */
+    private Result late;
+
+    HealthProbe(LoquetClient client, LoquetProperties.Health settings) {
+        this.client = client;
+        key = Settings.key("loquet.health.key", settings.key());
+        timeout = Settings.duration("loquet.health.timeout", settings.timeout(), Duration.ofMillis(1));
+    }
+
+    Result check() {
+        try {
+            return currentRead().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            return late();
+        } catch (ExecutionException e) {
+            return down(e.getCause().toString());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return new Result("UNKNOWN", Map.of("error", "the check was interrupted"));
+        }
+    }
+
+    private synchronized CompletableFuture<Result> currentRead() {
+        if (read.isDone()) {
+            Result last = read.join();
+            late = last.status.equals(UP.status) ? down("no server was ready within " + timeout.toMillis() + " ms") : last;
+            read = client.statusAsync(key, 0).handle((status, error) -> error == null ? UP : judge(error));
+        }
+        return read;
+    }
+
+    private synchronized Result late() {
+        return late;
+    }
+
+    /** A server that refuses the key, or is too old for reads, has still accepted this client. */
+    private static Result judge(Throwable error) {
+        if (error instanceof InvalidRequestException || error instanceof DeniedException && !(error instanceof TlsException)) {
+            return new Result(UP.status, Map.of("warning", "cannot read loquet.health.key: " + error.getMessage()));
+        }
+        return down(String.valueOf(error.getMessage()));
+    }
+
+    private static Result down(String why) {
+        return new Result("DOWN", Map.of("error", why));
+    }
+}

@@ -1,0 +1,82 @@
+package loquet.spring.boot;
+
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.boot.convert.DurationUnit;
+
+/**
+ * The settings under {@code loquet}. An unknown one is an error, so that a typo cannot select the default server or disable TLS.
+ *
+ * @param enabled Whether to configure Loquet's beans.
+ * @param endpoints Servers, as HOST[:PORT]. At most 16.
+ * @param name Name that other clients see. Defaults to "HOST/PID PROGRAM". An empty name sends none.
+ * @param shutdownTimeout How long a shutdown waits for a server to confirm the releases of finished work.
+ * @param ssl TLS settings.
+ * @param shedlock Settings of the ShedLock provider.
+ * @param registry Settings of the Spring Integration lock registry.
+ * @param health Settings of the health indicator.
+ */
+@ConfigurationProperties(prefix = "loquet", ignoreUnknownFields = false)
+public record LoquetProperties(
+        @DefaultValue("true") boolean enabled,
+        @DefaultValue("127.0.0.1:7311") List<String> endpoints,
+        String name,
+        @DefaultValue("20s") @DurationUnit(ChronoUnit.SECONDS) Duration shutdownTimeout,
+        @DefaultValue Ssl ssl,
+        @DefaultValue Shedlock shedlock,
+        @DefaultValue Registry registry,
+        @DefaultValue Health health) {
+    /** Copies the endpoints. */
+    public LoquetProperties {
+        endpoints = List.copyOf(endpoints);
+    }
+
+    /**
+     * The settings under {@code loquet.ssl}.
+     *
+     * @param enabled Whether to use TLS. By default, it is on if a bundle or one of the LOQUET_TLS variables is set.
+     * @param bundle Name of the SSL bundle with the CAs to trust and, for mTLS, the client's certificate.
+     */
+    public record Ssl(Boolean enabled, String bundle) {
+    }
+
+    /**
+     * The settings under {@code loquet.shedlock}.
+     *
+     * @param enabled Whether to configure a LockProvider if ShedLock is present.
+     * @param prefix Text that precedes a lock's name in its key.
+     * @param outageWait How long a job that is due waits for a server. Zero makes one attempt.
+     */
+    public record Shedlock(
+            @DefaultValue("true") boolean enabled,
+            @DefaultValue("shedlock/") String prefix,
+            @DefaultValue("30s") @DurationUnit(ChronoUnit.SECONDS) Duration outageWait) {
+    }
+
+    /**
+     * The settings under {@code loquet.registry}.
+     *
+     * @param enabled Whether to configure a LockRegistry if Spring Integration is present.
+     * @param prefix Text that precedes a lock's name in its key.
+     * @param lease How long a lock outlives a process that dies.
+     */
+    public record Registry(
+            @DefaultValue("true") boolean enabled,
+            @DefaultValue("spring/") String prefix,
+            @DefaultValue("30s") @DurationUnit(ChronoUnit.SECONDS) Duration lease) {
+    }
+
+    /**
+     * The settings under {@code loquet.health}.
+     *
+     * @param key Key that the health indicator reads. It is never locked.
+     * @param timeout How long the health indicator waits for a server.
+     */
+    public record Health(
+            @DefaultValue("spring/health") String key,
+            @DefaultValue("2s") @DurationUnit(ChronoUnit.SECONDS) Duration timeout) {
+    }
+}

@@ -1,0 +1,128 @@
+package example;
+
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
+import javax.sql.DataSource;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
+import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
+import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
+import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Profile;
+import org.springframework.integration.jdbc.lock.DefaultLockRepository;
+import org.springframework.integration.jdbc.lock.JdbcLockRegistry;
+import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
+import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.stereotype.Component;
+
+/** Runs each input line "TAG JOB SECONDS" in its scheduler. It prints "> TAG began" if the job runs, and always "> TAG over". */
+@SpringBootApplication
+@EnableScheduling
+@EnableSchedulerLock(defaultLockAtMostFor = "1h")
+public class Application {
+    public static void main(String[] args) {
+        ApplicationContext context = SpringApplication.run(Application.class, args);
+        System.out.println("> application began");
+        new BufferedReader(new InputStreamReader(System.in)).lines().map(line -> line.split(" ")).forEach(words ->
+                context.getBean(TaskScheduler.class).schedule(() -> run(context, words), Instant.now()));
+    }
+
+    private static void run(ApplicationContext context, String[] words) {
+        Runnable work = () -> {
+            System.out.println("> " + words[0] + " began");
+            try {
+                Thread.sleep(1000 * Long.parseLong(words[2]));
+            } catch (InterruptedException e) {
+                System.out.println("> " + words[0] + " interrupted");
+            }
+        };
+        try {
+            Jobs.class.getMethod(words[1], Runnable.class).invoke(context.getBean(Jobs.class), work);
+        } catch (ReflectiveOperationException e) {
+            e.printStackTrace();
+        }
+        System.out.println("> " + words[0] + " over");
+    }
+
+    @Bean
+    @Profile("leader")
+    LockRegistryLeaderInitiator initiator(LockRegistry registry) {
+        return new LockRegistryLeaderInitiator(registry);
+    }
+
+    @Bean
+    @Profile("jdbc")
+    JdbcTemplateLockProvider provider(DataSource source) {
+        return new JdbcTemplateLockProvider(source);
+    }
+
+    @Bean
+    @Profile("jdbc")
+    DefaultLockRepository repository(DataSource source) {
+        return new DefaultLockRepository(source);
+    }
+
+    @Bean
+    @Profile("jdbc")
+    JdbcLockRegistry registry(DefaultLockRepository repository) {
+        return new JdbcLockRegistry(repository);
+    }
+
+    @Component
+    public static class Jobs {
+        private final ApplicationContext context;
+
+        Jobs(ApplicationContext context) {
+            this.context = context;
+        }
+
+        @SchedulerLock(name = "first")
+        public void first(Runnable work) {
+            work.run();
+        }
+
+        @SchedulerLock(name = "second")
+        public void second(Runnable work) {
+            work.run();
+        }
+
+        @SchedulerLock(name = "daily", lockAtMostFor = "23h", lockAtLeastFor = "23h")
+        public void daily(Runnable work) {
+            work.run();
+        }
+
+        public void keptAlive(Runnable work) {
+            new KeepAliveLockProvider(context.getBean(ExtensibleLockProvider.class), Executors.newSingleThreadScheduledExecutor())
+                    .lock(new LockConfiguration(Instant.now(), "kept", Duration.ofSeconds(30), Duration.ZERO)).ifPresent(lock -> {
+                        work.run();
+                        lock.unlock();
+                    });
+        }
+
+        public void registered(Runnable work) throws InterruptedException {
+            Lock lock = context.getBean(LockRegistry.class).obtain("account");
+            if (lock.tryLock(30, TimeUnit.SECONDS)) {
+                work.run();
+                lock.unlock();
+            }
+        }
+
+        public void ifLeader(Runnable work) {
+            if (context.getBean(LockRegistryLeaderInitiator.class).getContext().isLeader()) {
+                work.run();
+            }
+        }
+    }
+}

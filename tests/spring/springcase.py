@@ -1,0 +1,145 @@
+"""Instances of the Spring Boot application, and its two backends. Each backend is behind relays, which stand for the network."""
+
+import contextlib
+import glob
+import itertools
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from lqcluster import Cluster, free_port, wait_until
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tests/client"))
+
+from relay import Relay  # noqa: E402
+
+JARS = Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "spring"
+TIMEOUT = 120  # seconds to wait for any expected event
+SCHEMA = """CREATE TABLE shedlock (name text PRIMARY KEY, lock_until timestamp, locked_at timestamp, locked_by text);
+CREATE TABLE int_lock (lock_key char(36), region text, client_id char(36), created_date timestamp, expired_after timestamp,
+                       PRIMARY KEY (lock_key, region))"""
+
+
+class Instance:
+    def __init__(self, backend, *options):
+        self.log = Path(backend.enter_context(tempfile.TemporaryDirectory(prefix="lqspring-"))) / "log"
+        self.tags = itertools.count()
+        command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={self.log.parent}",
+                   "-jar", JARS / f"boot{backend.boot}.jar", *options]
+        with self.log.open("w") as log:
+            self.process = backend.enter_context(subprocess.Popen(command, env={"PATH": os.environ["PATH"]}, text=True,
+                                                                  stdin=subprocess.PIPE, stdout=log, stderr=log))
+        backend.callback(self.process.kill)
+
+    def said(self, text):
+        return f"> {text}\n" in self.log.read_text()
+
+    def expect(self, text):
+        wait_until(text, lambda: time.sleep(0.05) or self.said(text) or self.process.poll() is not None, TIMEOUT)
+        assert self.said(text), self.log.read_text()[-4000:]
+
+    def submit(self, job, seconds=0):
+        tag = next(self.tags)
+        print(tag, job, seconds, file=self.process.stdin, flush=True)
+        return tag
+
+    def begin(self, job, seconds):
+        tag = self.submit(job, seconds)
+        self.expect(f"{tag} began")
+        return tag
+
+    def ran(self, tag):
+        self.expect(f"{tag} over")
+        return self.said(f"{tag} began")
+
+    def runs(self, job, within=0):
+        """Returns whether the job runs now, or in one of the attempts of the next seconds."""
+        deadline = time.monotonic() + within
+        while not (ran := self.ran(self.submit(job))) and time.monotonic() < deadline:
+            time.sleep(0.2)
+        return ran
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait(TIMEOUT)
+
+
+class Backend(contextlib.ExitStack):
+    profiles = ()
+
+    def __init__(self, boot):
+        super().__init__()
+        self.boot = boot
+
+    def relay(self, addresses):
+        self.relays = [self.enter_context(contextlib.closing(Relay(address))) for address in addresses]
+        return ["%s:%d" % relay.address for relay in self.relays]
+
+    def start(self, *options, profiles=(), web=False):
+        instance = Instance(self, *self.options, *options, "--spring.profiles.active=" + ",".join(("default", *self.profiles, *profiles)),
+                            "--spring.main.web-application-type=" + ("servlet" if web else "none"))
+        instance.expect("application began")
+        return instance
+
+    @contextlib.contextmanager
+    def outage(self, seconds):
+        """Breaks all connections, and refuses new ones until the block and then `seconds` have passed."""
+        targets = [relay.target for relay in self.relays]
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            for relay in self.relays:
+                relay.target = closed.getsockname()
+                relay.cut()
+            time.sleep(0.6)  # HikariCP does not check a connection that was used in the last 0.5 s.
+            yield
+            time.sleep(seconds)
+            for relay, target in zip(self.relays, targets):
+                relay.target = target
+
+
+class Loquet(Backend):
+    def open(self):
+        self.cluster = self.enter_context(Cluster())
+        self.options = ["--loquet.endpoints=" + ",".join(self.relay(node.client for node in self.cluster.running()))]
+
+    def crash(self):
+        for node in self.cluster.running():
+            node.kill()
+
+    def restart(self):
+        self.cluster.start()
+
+
+class Jdbc(Backend):
+    profiles = ("jdbc",)
+
+    def open(self):
+        self.tools = Path(shutil.which("initdb") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"))).resolve().parent
+        self.data = self.enter_context(tempfile.TemporaryDirectory(prefix="lqspring-pg-", dir="/tmp"))  # accessible to "nobody"
+        self.how = {"cwd": "/", "env": {"LC_ALL": "C"}, "stdout": subprocess.DEVNULL}
+        if os.geteuid() == 0:  # PostgreSQL refuses to run as root.
+            shutil.chown(self.data, "nobody")
+            self.how["user"] = "nobody"
+        self.port = free_port()
+        subprocess.run([self.tools / "initdb", "--no-sync", "-A", "trust", "-U", "postgres", self.data], check=True, **self.how)
+        self.restart()
+        subprocess.run([self.tools / "psql", "-h", self.data, "-p", str(self.port), "-U", "postgres", "-c", SCHEMA], check=True, **self.how)
+        self.options = [f"--spring.datasource.url=jdbc:postgresql://{self.relay([('127.0.0.1', self.port)])[0]}/postgres"]
+
+    def crash(self):
+        self.server.send_signal(signal.SIGQUIT)
+        self.server.wait(TIMEOUT)
+
+    def restart(self):
+        self.server = self.enter_context(subprocess.Popen([self.tools / "postgres", "-F", "-D", self.data, "-k", self.data, "-h", "127.0.0.1",
+                                                           "-p", str(self.port), "--log_min_messages=panic"], **self.how))
+        self.callback(self.server.send_signal, signal.SIGINT)
+        ready = [self.tools / "pg_isready", "-h", self.data, "-p", str(self.port)]
+        wait_until("PostgreSQL is ready", lambda: subprocess.run(ready, **self.how).returncode == 0, TIMEOUT)
