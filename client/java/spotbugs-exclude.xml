@@ -16,4 +16,9 @@
     <Field name="attachment"/>
     <Bug pattern="URF_UNREAD_FIELD"/>
   </Match>
+  <!-- The adapters are not final, so that Spring can proxy them. Their constructors only check arguments. -->
+  <Match>
+    <Package name="~loquet\.(shedlock|spring)"/>
+    <Bug pattern="CT_CONSTRUCTOR_THROW"/>
+  </Match>
 </FindBugsFilter>
