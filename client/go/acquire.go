@@ -103,7 +103,7 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	// Before waiting, check that the server allows a lease this long. To do so, renew token 0, which holds no lock. The
 	// server validates the lease before the token, so it rejects a lease that is too long.
 	if a.isLong() {
-		got := a.pool.retryIdempotent(ctx, request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
+		got := a.pool.retryIdempotent(ctx, &request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
 			return nil, got.err
 		}
@@ -253,14 +253,14 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	t, why := a.confirm(ctx, r)
 	if why == nil {
 		if !a.isOver(ctx) {
-			if lock := a.hold(ctx, &a.acquireParams, r.response.token, t); lock.Err() == nil {
+			if lock := a.hold(ctx, &a.acquireParams, r.response.token, t, r.origin); lock.checkGrant() == nil {
 				return lock, nil
 			}
 		}
 		why = fail(ErrUnknown, "it was granted too late and is being released")
 	}
 	a.pool.mu.Lock()
-	a.pool.releaseInBackground(a.key, r.response.token, a.lease)
+	a.pool.releaseInBackground(a.key, r.response.token, a.lease, r.origin)
 	a.pool.unlock()
 	return nil, withContextErr(ctx, a.unknown(why))
 }
@@ -277,7 +277,7 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error
 		maximum = deadlineMargin
 	}
 	q := request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: a.deadline, timeout: maximum}
-	got := a.pool.retryIdempotent(ctx, q)
+	got := a.pool.retryIdempotent(ctx, &q)
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "the lock was lost before the grant could be confirmed")
 	}

@@ -39,7 +39,7 @@ func (k *claim) checkServer(c *conn) *Error {
 	case k.unknown == nil:
 		return nil
 	case c.instance != k.instance:
-		return fail(ErrUnavailable, "%s belongs to another cluster instance", c.server)
+		return c.otherInstanceError()
 	case c.level < 4:
 		return fail(ErrUnavailable, "%s is below feature level 4", c.server)
 	}
@@ -78,27 +78,11 @@ func (p *pool) abandonInBackground(k *claim, key string, lease time.Duration, ne
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.spawn(func() {
-		for pauses := (backoff{}); ; r, left = submit(r.tries + 1) {
-			if p.awaitIdempotent(p.lifetime, r, left); !p.shouldResendAbandon(r) {
-				break
-			}
-			if (r.tries > 0 || !r.retry) && !sleep(p.lifetime, pauses.next()) {
-				break
-			}
-		}
+		p.persist(r, left, submit)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.abandons--
 		p.ended()
 	})
 	return true
-}
-
-// shouldResendAbandon reports whether another abandon should follow r. Close does not wait for a failure that is likely
-// to last, such as a server of another cluster instance.
-func (p *pool) shouldResendAbandon(r *request) bool {
-	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || p.lifetime.Err() != nil {
-		return false
-	}
-	return (r.retry || !p.isClosing()) && p.hasTimeLeft(r)
 }

@@ -136,7 +136,7 @@ func TestAWaitLeavesAFrozenServerAndAvoidsItsOtherConnections(t *testing.T) {
 	second.setDown(false)
 	ok(t, receive(t, waits))
 	first.takeWritten()
-	ok(t, c.locks.on("k")[0].Release())
+	ok(t, (&Lock{c.locks.on("k")[0]}).Release())
 	acquire(t, c, "k")
 	if written := first.takeWritten(); strings.ContainsAny(written, "QR") {
 		t.Fatalf("%q was written to the frozen server", written)

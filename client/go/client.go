@@ -28,6 +28,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"loquet/internal/inmemory"
 )
@@ -53,8 +54,9 @@ type Config struct {
 	// $LOQUET_TLS to 1 has the same effect.
 	UseTLS bool
 
-	// Logger receives reconnects at the info level, failed renewals as warnings and losses as errors. Repeated messages
-	// are rate-limited, and tokens are never logged. If Logger is nil, the client logs nothing.
+	// Logger receives reconnects at the info level and losses as errors. It is warned of failed renewals and releases,
+	// of held locks that the application has dropped, and if no server has ever been reached. Repeated messages are
+	// rate-limited, and tokens are never logged. If Logger is nil, the client logs nothing.
 	Logger *slog.Logger
 
 	// Hook receives the client's events, for metrics and tracing. It may be nil.
@@ -88,6 +90,8 @@ type Client struct {
 	fake      inmemory.Server // nil unless package loquettest created the client
 	owner     atomic.Uint64   // owner ID of the most recent acquire or abandon
 	locks     heldLocks
+	scheduler scheduler
+	renewals  renewalQueue
 	isClosing atomic.Bool
 	closed    chan struct{}
 }
@@ -110,7 +114,9 @@ func newClient(config Config, endpoints []endpoint, credentials *credentials) *C
 	name := strings.Join(strings.Fields(config.Name), " ")
 	c := &Client{events: newReporter(config.Hook, config.Logger), closed: make(chan struct{})}
 	c.pool = newPool(endpoints, name[:min(len(name), maxText)], credentials, c.events)
-	c.locks.byKey = map[string]*Lock{}
+	c.locks.byKey = map[string]*lockState{}
+	c.scheduler.clock = func() time.Duration { return c.pool.leaseClock() }
+	c.renewals.clock = c.scheduler.clock
 	c.owner.Store(rand.Uint64())
 	return c
 }
@@ -118,7 +124,8 @@ func newClient(config Config, endpoints []endpoint, credentials *credentials) *C
 func (c *Client) newOwner() uint64 { return c.owner.Add(1) }
 
 // Close stops all calls, observers, connections and goroutines of the client within about two seconds. In that time it
-// also finishes abandoning attempts whose outcome is unknown. It always returns nil.
+// also finishes the releases that were already requested, and abandons attempts whose outcome is unknown. It always
+// returns nil.
 //
 // Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
 // because the work that they protect may need time to stop. They are freed when their leases expire.
@@ -127,11 +134,12 @@ func (c *Client) Close() error {
 		<-c.closed
 		return nil
 	}
+	c.scheduler.close()
 	for _, l := range c.locks.close() {
 		l.end(l.lost("the client was closed").because(ErrClosed))
 		if l.provisional.Load() {
 			c.pool.mu.Lock()
-			c.pool.releaseInBackground(l.key, l.token, callTimeout)
+			c.pool.releaseInBackground(l.key, l.token, 0, l.origin)
 			c.pool.unlock()
 		}
 	}
@@ -156,7 +164,7 @@ func (c *Client) Ping(ctx context.Context) error {
 //
 // If the lock cannot be acquired, Do returns that error. Otherwise it returns the error from work. If the lock was lost
 // before work returned, [ErrLost] is joined to the result. A release that reaches no server is not an error, because
-// the work is complete and the lease will expire.
+// the work is complete and the release continues in the background.
 func (c *Client) Do(ctx context.Context, key string, work func(ctx context.Context, token uint64) error, options ...Option) (err error) {
 	lock, err := c.Acquire(ctx, key, options...)
 	if err != nil {

@@ -204,6 +204,8 @@ func (c *conn) prepare(r *request) *Error {
 		}
 	}
 	switch {
+	case !r.origin.admits(c):
+		return c.otherInstanceError()
 	case r.acquires() && c.pool.hasConflict():
 		return errInstanceConflict
 	case r.acquires() && c.level >= 4:
@@ -213,6 +215,9 @@ func (c *conn) prepare(r *request) *Error {
 	case r.op == opWatch: // A fresh ID keeps late events from matching another watch.
 		c.pool.lastWatchID++
 		r.number = c.pool.lastWatchID
+		if r.watch != nil {
+			r.watch.evictions = c.pool.notice.evictions
+		}
 	}
 	return nil
 }

@@ -1,41 +1,114 @@
 // Notices a forced release without waiting for the next renewal (the "notice a loss early" rule in docs/protocol.md).
 // An event of the watch is only a hint: it starts a renewal, whose response decides.
+//
+// These watches are limited, because the servers count them together with those of observers. A lock beyond the limit
+// waits for one. Unless noted, all methods in this file require pool.mu to be held.
 
 package loquet
 
-import "context"
+import (
+	"container/list"
+	"time"
+)
 
-// startWatching watches the key until automatic renewal ends. w is l.watch. The caller must not hold l.mu.
-func (l *Lock) startWatching(w *watch) {
-	w.pool.mu.Lock()
-	defer w.pool.unlock()
-	if !w.stopped && l.ctx.Err() == nil {
-		w.begin()
-		// Lock.end cannot stop the watch itself, because its callers hold mutexes that come after pool.mu.
-		context.AfterFunc(l.ctx, w.lockAndStop)
+// earlyNotice holds the locks that have a watch or wait for one, oldest first.
+type earlyNotice struct {
+	pool             *pool
+	watched, waiting list.List
+	limit            int         // maxHints, or less for a while after a server has refused a watch
+	restore          *time.Timer // raises the limit again
+	evictions        int         // how often watches were ended to make room for an observer
+}
+
+// add gives l a watch as soon as one is free. The caller must not hold pool.mu.
+func (n *earlyNotice) add(l *lockState) {
+	n.pool.mu.Lock()
+	defer n.pool.unlock()
+	l.mu.Lock()
+	isRenewed := !l.manual && !l.ended.Load()
+	l.mu.Unlock()
+	if isRenewed {
+		l.noticeEntry = n.waiting.PushBack(l)
+		n.fill()
 	}
 }
 
-func (l *Lock) newWatch() *watch {
-	w := &watch{pool: l.client.pool, key: l.key, mode: watchForced, isHint: true, onError: func(*Error) {}}
+// remove ends the watch of l, or its wait for one. The caller must not hold pool.mu.
+func (n *earlyNotice) remove(l *lockState) {
+	n.pool.mu.Lock()
+	defer n.pool.unlock()
+	n.detach(l)
+	n.fill()
+}
+
+func (n *earlyNotice) detach(l *lockState) {
+	if l.watch != nil {
+		n.watched.Remove(l.noticeEntry)
+		l.watch.stop()
+	} else if l.noticeEntry != nil {
+		n.waiting.Remove(l.noticeEntry)
+	}
+	l.watch, l.noticeEntry = nil, nil
+}
+
+func (n *earlyNotice) fill() {
+	for n.watched.Len() < n.limit && n.waiting.Len() > 0 && !n.pool.isClosing() {
+		l := n.waiting.Front().Value.(*lockState)
+		if n.detach(l); !l.ended.Load() {
+			l.watch, l.noticeEntry = n.newWatch(l), n.watched.PushBack(l)
+			l.watch.begin()
+		}
+	}
+}
+
+func (n *earlyNotice) newWatch(l *lockState) *watch {
+	w := &watch{pool: n.pool, key: l.key, mode: watchForced, isHint: true}
 	if l.exclusive {
 		w.mode = watchChanges
 	}
-	w.onEvent = func(*response, bool) {
-		if l.inDoubt.CompareAndSwap(false, true) {
-			go l.tick()
+	w.onEvent = func(*response, bool) { l.renewSoon() }
+	w.onError = func(why *Error) { // The lock continues without a watch.
+		if n.detach(l); why.Kind == ErrBusy {
+			n.lowerLimit(n.watched.Len())
 		}
+		n.fill()
 	}
 	return w
 }
 
-// stopRenewing ends automatic renewal. The lock stays held until its lease expires.
-func (l *Lock) stopRenewing() {
-	l.mu.Lock()
-	w := l.watch
-	l.manual = true
-	l.mu.Unlock()
-	if w != nil {
-		w.lockAndStop()
+func (n *earlyNotice) lowerLimit(limit int) {
+	if n.limit = min(n.limit, limit); n.restore != nil {
+		n.restore.Reset(hintLimitPeriod)
+		return
+	}
+	n.restore = time.AfterFunc(hintLimitPeriod, func() {
+		n.pool.mu.Lock()
+		defer n.pool.unlock()
+		n.limit = maxHints
+		n.fill()
+	})
+}
+
+// makeRoom ends half of the watches, because a server has refused w, the watch of an observer, as one too many. It
+// reports whether w should be started again.
+func (n *earlyNotice) makeRoom(w *watch) bool {
+	if w.evictions != n.evictions { // Room was made after w had been sent.
+		return true
+	}
+	if n.watched.Len() == 0 {
+		return false
+	}
+	n.evictions++
+	for n.lowerLimit(n.watched.Len() / 2); n.watched.Len() > n.limit; {
+		l := n.watched.Back().Value.(*lockState)
+		n.detach(l)
+		l.noticeEntry = n.waiting.PushFront(l)
+	}
+	return true
+}
+
+func (n *earlyNotice) close() {
+	if n.restore != nil {
+		n.restore.Stop()
 	}
 }

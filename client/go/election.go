@@ -15,14 +15,16 @@ type Election struct {
 	client  *Client
 	key     string
 	lease   time.Duration
+	maxHold time.Duration
 	invalid *Error // what every method returns if the key or an option is invalid
 }
 
-// Election returns the election on key, without contacting a server. Only the [Lease] option applies; it sets how long
-// a leader that has crashed stays elected. If an argument is invalid, the methods of the election return [ErrInvalid].
+// Election returns the election on key, without contacting a server. Two options apply: [Lease] sets how long a leader
+// that has crashed stays elected, and [MaxHold] limits each term. If an argument is invalid, the methods of the election
+// return [ErrInvalid].
 func (c *Client) Election(key string, options ...Option) *Election {
 	o, err := newAcquireParams(key, options)
-	return &Election{client: c, key: key, lease: o.lease, invalid: err}
+	return &Election{client: c, key: key, lease: o.lease, maxHold: o.maxHold, invalid: err}
 }
 
 // Campaign blocks until this client is elected, and publishes value, which is up to 1024 arbitrary bytes. It retries
@@ -32,7 +34,7 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, err
 	if e.invalid != nil {
 		return nil, e.invalid.withKey(e.key)
 	}
-	options := []Option{WaitForever(), Lease(e.lease), Value(value)}
+	options := []Option{WaitForever(), Lease(e.lease), MaxHold(e.maxHold), Value(value)}
 	for pauses := (backoff{}); ; {
 		lock, err := (&acquisition{Client: e.client, isCampaign: true}).call(ctx, e.key, options)
 		if err == nil {
@@ -69,7 +71,7 @@ func (e *Election) Run(ctx context.Context, value string, lead func(ctx context.
 
 // serve calls lead, and then resigns. It reports whether the term was lost before lead returned.
 func (l *Leadership) serve(ctx context.Context, lead func(context.Context, *Leadership) error) (wasLost bool, err error) {
-	defer l.Resign() // If it fails, the lease expires.
+	defer l.Resign() // If it fails, it continues in the background.
 	ctx, cancel := context.WithCancelCause(l.lock.mark(ctx))
 	defer cancel(ErrReleased)
 	l.lock.cancelOnEnd(cancel)

@@ -115,7 +115,7 @@ func TestEarlyNoticeLeavesNothingBehind(t *testing.T) {
 func TestAnAdoptedLockWatchesOnlyForForcedReleases(t *testing.T) {
 	c, _ := setUp(t)
 	adopted, err := c.Adopt(background, "k", acquire(t, c, "k", Shared(), NoRenewal()).Token())
-	if ok(t, err); adopted.newWatch().mode != watchForced {
+	if ok(t, err); c.pool.notice.newWatch(adopted.lockState).mode != watchForced {
 		t.Fatal("the lock watches every change")
 	}
 }

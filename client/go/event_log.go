@@ -4,10 +4,13 @@ package loquet
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
 )
+
+const releaseFailedMessage = "loquet: release failed; the lease will expire"
 
 // An eventLog turns events into log records. It limits the rate of each message, because an outage affects all locks
 // and connections at once.
@@ -37,8 +40,10 @@ func (l *eventLog) record(ctx context.Context, event Event) {
 		l.write(ctx, slog.LevelInfo, "loquet: disconnected", event.attrs()...)
 	case event.Kind == EventRenewFailed:
 		l.write(ctx, slog.LevelWarn, "loquet: renewal failed", event.attrs()...)
+	case event.Kind == EventReleased && errors.Is(event.Err, errInBackground):
+		l.write(ctx, slog.LevelWarn, "loquet: release not confirmed yet", event.attrs()...)
 	case event.Kind == EventReleased && event.Err != nil:
-		l.write(ctx, slog.LevelWarn, "loquet: release failed; the lease will expire", event.attrs()...)
+		l.write(ctx, slog.LevelWarn, releaseFailedMessage, event.attrs()...)
 	case event.Kind == EventLost:
 		l.write(ctx, slog.LevelError, "loquet: lock lost", event.attrs()...)
 	}

@@ -30,7 +30,7 @@ const (
 	// EventLost means that a lock was lost. Duration is how long it was held.
 	EventLost EventKind = "lost"
 	// EventReleased means that a lock was released. Duration is how long it was held. Err is set if no server
-	// confirmed the release.
+	// confirmed the release in time.
 	EventReleased EventKind = "released"
 )
 
@@ -97,10 +97,28 @@ func (r *reporter) post(ctx context.Context, event Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// The number of losses is limited by the number of locks, so they are never dropped.
-	if len(r.pending) >= maxPendingEvents && event.Kind != EventLost {
+	if len(r.pending) < maxPendingEvents || event.Kind == EventLost {
+		r.enqueue(func() { r.deliver(ctx, event) })
+	}
+}
+
+func (r *reporter) hasLogger() bool { return r != nil && r.log != nil }
+
+// warn logs a warning that is not an event, if there is a logger. Like post, it never blocks. r may be nil.
+func (r *reporter) warn(ctx context.Context, message string, attrs ...slog.Attr) {
+	if !r.hasLogger() {
 		return
 	}
-	r.pending = append(r.pending, func() { r.deliver(ctx, event) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.pending) < maxPendingEvents {
+		r.enqueue(func() { r.log.write(ctx, slog.LevelWarn, message, attrs...) })
+	}
+}
+
+// enqueue requires r.mu to be held.
+func (r *reporter) enqueue(deliver func()) {
+	r.pending = append(r.pending, deliver)
 	if r.idle == nil {
 		r.idle = make(chan struct{})
 		go r.deliverPending()

@@ -1,10 +1,11 @@
-// Tracks the locks that a client holds, and detects a caller that waits for its own lock.
+// Tracks the locks that a client holds, and detects a caller that waits for its own lock or has dropped one.
 
 package loquet
 
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"sync"
 )
 
@@ -12,11 +13,11 @@ import (
 // lock per key needs no allocation.
 type heldLocks struct {
 	mu    sync.Mutex
-	byKey map[string]*Lock // nil once the client is closed
+	byKey map[string]*lockState // nil once the client is closed
 }
 
 // add registers l. It returns false if the client is already closed.
-func (h *heldLocks) add(l *Lock) bool {
+func (h *heldLocks) add(l *lockState) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.byKey == nil {
@@ -30,7 +31,7 @@ func (h *heldLocks) add(l *Lock) bool {
 }
 
 // remove unregisters l. It must be called only once per lock.
-func (h *heldLocks) remove(l *Lock) {
+func (h *heldLocks) remove(l *lockState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
@@ -55,17 +56,17 @@ func (h *heldLocks) has(key string) bool {
 }
 
 // on returns the locks on key.
-func (h *heldLocks) on(key string) []*Lock {
+func (h *heldLocks) on(key string) []*lockState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return appendLocks(nil, h.byKey[key])
 }
 
 // close returns all locks, and makes add fail from now on.
-func (h *heldLocks) close() []*Lock {
+func (h *heldLocks) close() []*lockState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var all []*Lock
+	var all []*lockState
 	for _, first := range h.byKey {
 		all = appendLocks(all, first)
 	}
@@ -73,7 +74,7 @@ func (h *heldLocks) close() []*Lock {
 	return all
 }
 
-func appendLocks(locks []*Lock, first *Lock) []*Lock {
+func appendLocks(locks []*lockState, first *lockState) []*lockState {
 	for l := first; l != nil; l = l.next {
 		locks = append(locks, l)
 	}
@@ -86,11 +87,9 @@ type holderMark struct {
 	key    string
 }
 
-func (c *Client) hasLogger() bool { return c.events != nil && c.events.log != nil }
-
 // mark returns a context which shows that its work runs under l. Only the logger needs to know.
-func (l *Lock) mark(ctx context.Context) context.Context {
-	if !l.client.hasLogger() {
+func (l *lockState) mark(ctx context.Context) context.Context {
+	if !l.client.events.hasLogger() {
 		return ctx
 	}
 	return context.WithValue(ctx, holderMark{l.client, l.key}, l)
@@ -99,11 +98,36 @@ func (l *Lock) mark(ctx context.Context) context.Context {
 // warnOfSelfWait logs a warning if work that runs under a lock is about to wait for that lock. The wait is still
 // allowed, because another goroutine may release the lock.
 func (c *Client) warnOfSelfWait(ctx context.Context, o *acquireParams) {
-	if !c.hasLogger() || o.wait == 0 {
+	if !c.events.hasLogger() || o.wait == 0 {
 		return
 	}
-	if l, _ := ctx.Value(holderMark{c, o.key}).(*Lock); l != nil && (l.exclusive || o.limit == 1) && l.Err() == nil {
+	if l, _ := ctx.Value(holderMark{c, o.key}).(*lockState); l != nil && (l.exclusive || o.limit == 1) && l.err() == nil {
 		c.events.log.write(ctx, slog.LevelWarn, "loquet: waiting for a lock that the caller holds; locks are not reentrant",
 			slog.String("key", printable(o.key)))
+	}
+}
+
+// newHandle returns the Lock for the application. If there is a logger, it watches for a leak of the Lock. A lock that
+// is not renewed automatically cannot leak, because it expires.
+func (l *lockState) newHandle() *Lock {
+	handle := &Lock{l}
+	if l.client.events.hasLogger() && l.isAutomatic() {
+		runtime.SetFinalizer(handle, func(handle *Lock) { handle.client.scheduler.drop(handle.lockState) })
+	}
+	return handle
+}
+
+func (l *lockState) isAutomatic() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.manual
+}
+
+// warnOfLeak logs a lock that the application can no longer release. Renewal continues, because the work that the lock
+// protects may still be running.
+func (l *lockState) warnOfLeak() {
+	if !l.ended.Load() {
+		l.client.events.warn(l.values, "loquet: a held lock was dropped without Release; it is still being renewed",
+			slog.String("key", printable(l.key)))
 	}
 }

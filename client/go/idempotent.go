@@ -13,6 +13,7 @@ type outcome struct {
 	response
 	err        *Error
 	server     *server       // the server of the last attempt; nil if it reached none
+	origin     origin        // the cluster instance that responded
 	sentAt     time.Duration // when the attempt that got a response was sent
 	unanswered bool          // an attempt got no response, so a server may have executed it or may execute it later
 	// the unanswered attempt was a plain (not extend-only) renewal, so if it arrives late it may shorten the lease
@@ -23,11 +24,11 @@ func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendO
 
 // call sends an idempotent request for an API call, with the default timeout.
 func (p *pool) call(ctx context.Context, q requestFrame) outcome {
-	return p.callWithin(ctx, request{requestFrame: q}, century)
+	return p.callWithin(ctx, &request{requestFrame: q}, century)
 }
 
 // callWithin is like call, but also gives up after maximum in real time.
-func (p *pool) callWithin(ctx context.Context, r request, maximum time.Duration) outcome {
+func (p *pool) callWithin(ctx context.Context, r *request, maximum time.Duration) outcome {
 	if !p.enter() {
 		return outcome{err: closedError()}
 	}
@@ -38,13 +39,13 @@ func (p *pool) callWithin(ctx context.Context, r request, maximum time.Duration)
 
 // retryIdempotent sends copies of q to one server after another until a server responds, the error is permanent, or the
 // deadline passes.
-func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
+func (p *pool) retryIdempotent(ctx context.Context, q *request) outcome {
 	var got outcome
 	if got.err = checkContext(ctx); got.err != nil {
 		return got
 	}
 	for ; ; q.tries++ {
-		r := q
+		r := *q
 		p.awaitIdempotent(ctx, &r, p.submit(&r))
 		q.beganRun = r.beganRun
 		got.response, got.sentAt, got.err, got.server = r.response, r.sentAt, r.err, r.server()
@@ -53,6 +54,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 			continue
 		}
 		if r.err == nil {
+			got.origin = r.origin
 			return got
 		}
 		got.unanswered = got.unanswered || r.sent && q.changes()
@@ -76,17 +78,6 @@ func (p *pool) awaitIdempotent(ctx context.Context, r *request, left time.Durati
 			p.giveUp(r)
 		}
 	}
-}
-
-// releaseInBackground releases a grant that will not be returned to the application. The protocol's "release a late
-// grant" rule requires this release. The caller must hold p.mu, and p.busy must be positive.
-func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration) {
-	deadline := time.Now().Add(min(lease, firstLease))
-	p.busy++
-	p.spawn(func() {
-		defer p.exit()
-		p.retryIdempotent(p.lifetime, request{requestFrame: requestFrame{op: opRelease, number: token, key: key}, deadline: deadline})
-	})
 }
 
 // deadlineOf returns the earlier of two times: the deadline of ctx, and now plus maximum.

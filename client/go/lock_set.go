@@ -6,6 +6,7 @@ package loquet
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -45,10 +46,13 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 		s.rollBack()
 		return nil, err
 	}
-	if o.manual {
-		s.stopRenewing()
+	if stop := s.stopper(); o.manual {
+		stop()
+		for _, l := range s.locks {
+			runtime.SetFinalizer(l, nil) // It now expires, so it cannot leak.
+		}
 	} else {
-		context.AfterFunc(s.ctx, s.stopRenewing)
+		context.AfterFunc(s.ctx, stop)
 	}
 	return s, nil
 }
@@ -58,6 +62,7 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 	waiting, stopWaiting := context.WithCancelCause(ctx)
 	defer stopWaiting(nil)
 	deadline := time.Now().Add(o.wait)
+	cancelSet := s.cancel // The locks must not refer to s; see stopper.
 	o.manual, o.provisional = false, true
 	for _, o.key = range keys {
 		if !o.endless {
@@ -72,7 +77,7 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 		}
 		s.locks = append(s.locks, lock)
 		lock.cancelOnEnd(func(cause error) {
-			s.cancel(cause)
+			cancelSet(cause)
 			stopWaiting(cause)
 		})
 	}
@@ -105,14 +110,22 @@ func (s *LockSet) rollBack() {
 	released, done := context.WithCancel(context.Background())
 	go func() {
 		defer done()
-		_ = s.Release() // The caller gets the original error. A key that is not released expires.
+		_ = s.Release() // The caller gets the original error.
 	}()
 	sleep(released, cancelMargin)
 }
 
-func (s *LockSet) stopRenewing() {
-	for _, l := range s.locks {
-		l.stopRenewing()
+// stopper returns a function that ends the renewal of all keys. It refers neither to s nor to its Lock values, which
+// would keep the client from noticing that the application has dropped them.
+func (s *LockSet) stopper() func() {
+	states := make([]*lockState, len(s.locks))
+	for i, l := range s.locks {
+		states[i] = l.lockState
+	}
+	return func() {
+		for _, l := range states {
+			l.stopRenewing()
+		}
 	}
 }
 

@@ -89,3 +89,10 @@ func TestDoReleasesAfterAPanic(t *testing.T) {
 	}()
 	c.Do(background, "k", func(context.Context, uint64) error { panic(io.EOF) })
 }
+
+func TestAnAcquireSucceedsWithAnyMaxHold(t *testing.T) {
+	c, _ := setUp(t)
+	lock := acquire(t, c, "k", MaxHold(time.Nanosecond))
+	failsWith(t, lock.Release(), "maximum hold time", ErrLost)
+	ok(t, acquire(t, c, "k", MaxHold(1<<63-1)).Release())
+}

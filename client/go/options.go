@@ -32,6 +32,11 @@ func Shared() Option { return Limit(maxHolders) }
 // NoRenewal disables automatic renewal. Unless the caller renews the lock, it is lost shortly before its lease expires.
 func NoRenewal() Option { return func(o *acquireParams) { o.manual = true } }
 
+// MaxHold limits how long the lock is held, counted from its grant. After d, the lock is reported as lost and is no
+// longer renewed. The client does not release it, because the work may still be stopping: the key is freed by
+// [Lock.Release], or when the lease expires. The default is 0, which sets no limit.
+func MaxHold(d time.Duration) Option { return func(o *acquireParams) { o.maxHold = d } }
+
 // Value attaches up to 1024 arbitrary bytes to the grant, which observers of the key see. Unless the value is empty, it
 // needs feature level 3.
 func Value[T ~string | ~[]byte](value T) Option {
@@ -43,6 +48,7 @@ func Value[T ~string | ~[]byte](value T) Option {
 type acquireParams struct {
 	key, value      string
 	wait, lease     time.Duration
+	maxHold         time.Duration
 	limit           int
 	endless, manual bool
 	provisional     bool // see Lock.provisional
@@ -58,6 +64,9 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	}
 	if o.limit < 1 || o.limit > maxHolders {
 		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxHolders, o.limit)
+	}
+	if o.maxHold < 0 {
+		return o, fail(ErrInvalid, "maximum hold time must not be negative, but is %v", o.maxHold)
 	}
 	if len(o.value) > maxValue {
 		return o, fail(ErrInvalid, "value is %d bytes long; the maximum is %d", len(o.value), maxValue)

@@ -43,7 +43,7 @@ type pool struct {
 	goroutines sync.WaitGroup
 
 	mu            sync.Mutex
-	busy          int // number of calls, background releases and abandons that Close must wait for, plus 1 until Close is called
+	busy          int // number of calls, goroutines for background releases, and abandons that Close must wait for, plus 1 until Close is called
 	queues        [numKinds]requestQueue
 	conns         [numClasses][]*conn
 	servers       []*server
@@ -57,11 +57,14 @@ type pool struct {
 	running       runClock
 	inDoubt       []*conn // connections whose waiting claims need another one; see doubt.go
 	abandons      int     // number of pending abandons
+	releases      map[origin]*releaseQueue
+	contact       firstContact
 
 	watches     map[*watch]struct{} // all watches that have not ended
 	parked      map[*watch]struct{} // those that wait for feature level 3
 	level       byte                // the feature level that a ready server reported last
 	lastWatchID uint64
+	notice      earlyNotice
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials, events *reporter) *pool {
@@ -70,8 +73,9 @@ func newPool(endpoints []endpoint, name string, tls *credentials, events *report
 		resolve: net.DefaultResolver.LookupHost, dialSocket: dialTCP, leaseClock: leaseClock,
 		closing: make(chan struct{}), drained: make(chan struct{}),
 		busy: 1, at: rand.Intn(len(endpoints)), lookups: map[endpoint]*lookup{},
-		watches: map[*watch]struct{}{}, parked: map[*watch]struct{}{},
+		watches: map[*watch]struct{}{}, parked: map[*watch]struct{}{}, releases: map[origin]*releaseQueue{},
 	}
+	p.notice.pool, p.notice.limit = p, maxHints
 	p.lifetime, p.end = context.WithCancel(context.Background())
 	for i, e := range endpoints {
 		if slices.Contains(endpoints[:i], e) && e.isName() {
@@ -176,6 +180,8 @@ func (p *pool) close() {
 	for w := range p.watches {
 		w.fail(closedError())
 	}
+	p.notice.close()
+	p.resetBackoff() // Pending releases have little time left.
 	p.ended()
 	p.unlock()
 	timer := time.NewTimer(closeTimeout)
@@ -186,6 +192,7 @@ func (p *pool) close() {
 	}
 	p.mu.Lock()
 	p.end()
+	p.closeContact()
 	for class := immediateClass; class < numClasses; class++ {
 		for len(p.conns[class]) > 0 {
 			p.conns[class][0].closeUnneeded(closedError())

@@ -109,7 +109,7 @@ func (c *conn) handleResponse(a *response) {
 		c.closeFailed(c.mismatchError())
 	case r.givenUp && r.acquires():
 		if a.op == opAcquire {
-			c.pool.releaseInBackground(r.key, a.token, r.lease)
+			c.pool.releaseInBackground(r.key, a.token, r.lease, c.origin())
 		}
 		c.pool.ended()
 	case r.givenUp:
@@ -128,7 +128,7 @@ func (c *conn) handleResponse(a *response) {
 func (c *conn) complete(r *request, a *response) {
 	c.callers--
 	c.answered, c.server.backoff = true, 0
-	r.response = *a
+	r.response, r.origin = *a, c.origin()
 	r.finish(nil)
 }
 
@@ -218,6 +218,10 @@ func (c *conn) tooOld() *Error {
 func (c *conn) belowLevel3() *Error {
 	return fail(ErrInvalid, "values and watches require feature level 3, which %s lacks: upgrade all servers, then raise the level",
 		c.server).because(errors.ErrUnsupported)
+}
+
+func (c *conn) otherInstanceError() *Error {
+	return fail(ErrUnavailable, "%s belongs to another cluster instance", c.server).because(errOtherInstance)
 }
 
 func (c *conn) mismatchError() *Error {

@@ -31,7 +31,9 @@ type request struct {
 	noResend bool
 	watch    *watch // set if the request starts a watch; it is then done only when that watch is interrupted
 	claim    *claim // set for an acquire or abandon
-	tries    int    // number of earlier attempts in the same call
+	// The cluster instance that responded. If it is set beforehand, the request is not sent to any other.
+	origin origin
+	tries  int // number of earlier attempts in the same call
 
 	beganRun time.Duration // when the first attempt was submitted, in running time
 

@@ -64,13 +64,7 @@ func (h *urgencyHeap) Push(r any) {
 	*h = append(*h, r.(*request))
 }
 
-func (h *urgencyHeap) Pop() any {
-	last := len(*h) - 1
-	r := (*h)[last]
-	(*h)[last] = nil
-	*h = (*h)[:last]
-	return r
-}
+func (h *urgencyHeap) Pop() any { return popLast((*[]*request)(h)) }
 
 // A sendQueue holds the requests that are assigned to a connection but not written yet, in FIFO order. Every request
 // passes through one, so it links the requests directly and allocates nothing.

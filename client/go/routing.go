@@ -89,6 +89,12 @@ func (p *pool) findConn(kind requestKind, now time.Time, stagger time.Duration) 
 
 // route returns the connection on which to send r now, or nil if there is none.
 func (p *pool) route(r *request, now time.Time, timeLeft time.Duration) *conn {
+	if r.origin.isKnown { // Failing that, the request is refused by conn.prepare.
+		own := p.conns[immediateClass]
+		if i := slices.IndexFunc(own, func(c *conn) bool { return c.isResponsive() && r.origin.admits(c) }); i >= 0 {
+			return own[i]
+		}
+	}
 	if r.kind() == idempotentKind {
 		return p.idempotentConn(now, r.tries == 0)
 	}

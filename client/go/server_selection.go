@@ -34,6 +34,7 @@ func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int
 // race dials a server for a connection of the given class, unless an earlier dial has not had its stagger yet. It
 // returns the delay until it should be called again.
 func (p *pool) race(class connClass, now time.Time) time.Duration {
+	p.expectContact(now)
 	p.refreshNames(now)
 	if class == waitClass && now.Before(p.waitDialAfter) && p.shortestTimeLeft(now) > 8*reconnectJitter {
 		return p.waitDialAfter.Sub(now)
@@ -96,6 +97,7 @@ func (p *pool) resetBackoff() {
 // reached records that s is ready.
 func (p *pool) reached(s *server) {
 	s.works, s.why = true, nil
+	p.settleContact()
 	if at := slices.Index(p.servers, s); at >= 0 && !p.servers[p.at].works {
 		p.at = at
 	}
@@ -141,6 +143,7 @@ func (p *pool) failed(s *server, why *Error) {
 	if p.hasQueued() && p.lifetime.Err() == nil {
 		p.refreshNames(now)
 	}
+	p.checkContact()
 	p.failHopeless()
 }
 

@@ -21,11 +21,12 @@ type watch struct {
 	onEvent func(event *response, isFirst bool) // isFirst is set for the first event after each start
 	onError func(*Error)                        // called at most once, when the watch ends without being stopped
 
-	request  *request    // nil unless the watch is queued or live
-	timer    *time.Timer // ends the pause
-	backoff  backoff
-	hasEvent bool // the current request has delivered an event
-	stopped  bool
+	request   *request    // nil unless the watch is queued or live
+	timer     *time.Timer // ends the pause
+	backoff   backoff
+	hasEvent  bool // the current request has delivered an event
+	stopped   bool
+	evictions int // earlyNotice.evictions when the current request was sent
 }
 
 // A backoff yields the pauses between the attempts of an endless operation.
@@ -86,6 +87,8 @@ func (w *watch) interrupted(why *Error, retry bool) {
 			defer w.pool.unlock()
 			w.start()
 		})
+	case why.Kind == ErrBusy && !w.isHint && w.pool.notice.makeRoom(w):
+		w.start()
 	default:
 		w.fail(why)
 	}
@@ -107,13 +110,6 @@ func (w *watch) stop() {
 	if r := w.request; r != nil && !w.pool.withdraw(r) {
 		r.conn.unwatch(r, nil)
 	}
-}
-
-// lockAndStop is like stop, but the caller must not hold pool.mu.
-func (w *watch) lockAndStop() {
-	w.pool.mu.Lock()
-	defer w.pool.unlock()
-	w.stop()
 }
 
 // setLevel records the feature level of a ready server, and starts the parked watches if it supports them.

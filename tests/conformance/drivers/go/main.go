@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"net/url"
 	"os"
 	"strconv"
@@ -82,10 +83,35 @@ func (f fields) options() []loquet.Option {
 	if f["limit"] != "" {
 		options = append(options, loquet.Limit(f.int("limit")))
 	}
+	if f["max_hold"] != "" {
+		options = append(options, loquet.MaxHold(f.time("max_hold")))
+	}
 	if f["keep"] == "0" {
 		options = append(options, loquet.NoRenewal())
 	}
 	return options
+}
+
+// warnings writes each log record of the client with this name as a line of the driver protocol.
+type warnings string
+
+func (client warnings) Write(record []byte) (int, error) {
+	out.Printf("* warning client=%s text=%s", url.PathEscape(string(client)), url.PathEscape(string(record)))
+	return len(record), nil
+}
+
+func (f fields) logger() *slog.Logger {
+	if f["log"] != "1" {
+		return nil
+	}
+	// The time is left out, because its name would pass for the cause of a failure.
+	omitTime := func(_ []string, attr slog.Attr) slog.Attr {
+		if attr.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return attr
+	}
+	return slog.New(slog.NewTextHandler(warnings(f["client"]), &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: omitTime}))
 }
 
 func (f fields) hold(lock *loquet.Lock, err error) (string, error) {
@@ -110,7 +136,7 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 	case "open":
 		client, err := loquet.New(loquet.Config{
 			Endpoints: f["endpoints"], Name: f["name"], CertFile: f["cert"], KeyFile: f["key"], CAFile: f["ca"],
-			UseTLS: f["tls"] == "1",
+			UseTLS: f["tls"] == "1", Logger: f.logger(),
 		})
 		clients.Store(f["client"], client)
 		return "ok", err

@@ -1,0 +1,142 @@
+// Finishes releases in the background: those whose call got no response, and those of grants that the application never
+// receives. Unless noted, all methods in this file require pool.mu to be held.
+
+package loquet
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+)
+
+// An origin identifies the cluster instance that granted a lock. Tokens of another instance are unrelated.
+type origin struct {
+	instance uint64 // 0 for a standalone server
+	isKnown  bool   // servers of releases before 0.3.0 do not report their instance
+}
+
+func (c *conn) origin() origin { return origin{c.instance, c.instance != 0 || c.level >= 3} }
+
+// admits reports whether the server of c may belong to the instance.
+func (o origin) admits(c *conn) bool {
+	return !o.isKnown || !c.origin().isKnown || o.instance == c.instance
+}
+
+var errOtherInstance = errors.New("another cluster instance")
+
+// A pendingRelease is a release that the client sends until a server responds.
+type pendingRelease struct {
+	key      string
+	token    uint64
+	deadline time.Time
+	isDone   bool // a server has responded, to this release or to a later call of Release
+}
+
+// A releaseQueue holds the pending releases for one cluster instance, oldest first. Each instance has its own, so that
+// one that is gone does not delay the releases for its successor.
+type releaseQueue struct {
+	waiting []*pendingRelease
+	running int // goroutines, each with one release
+}
+
+// releaseInBackground frees a key whose lease is at most the given one. p.busy must be positive.
+func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration, from origin) *pendingRelease {
+	release := &pendingRelease{key: key, token: token, deadline: time.Now().Add(lease + outageAllowance)}
+	q := p.releases[from]
+	if q == nil {
+		q = &releaseQueue{}
+		p.releases[from] = q
+	}
+	q.waiting = append(q.waiting, release)
+	if q.running < maxReleases {
+		q.running++
+		p.busy++
+		p.spawn(func() {
+			defer p.exit()
+			for next := p.nextRelease(from); next != nil; next = p.nextRelease(from) {
+				p.finishRelease(next, from)
+			}
+		})
+	}
+	return release
+}
+
+// nextRelease returns the oldest release that needs sending, or nil if the calling goroutine must end. The caller must
+// not hold p.mu.
+func (p *pool) nextRelease(from origin) *pendingRelease {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	q := p.releases[from]
+	for len(q.waiting) > 0 && p.lifetime.Err() == nil {
+		release := q.waiting[0]
+		if q.waiting[0], q.waiting = nil, q.waiting[1:]; !release.isDone {
+			return release
+		}
+	}
+	if q.running--; q.running == 0 {
+		delete(p.releases, from)
+	}
+	return nil
+}
+
+// finishRelease sends a release until it has a result or no time is left. The caller must not hold p.mu.
+func (p *pool) finishRelease(release *pendingRelease, from origin) {
+	submit := func(tries int) (*request, time.Duration) {
+		q := requestFrame{op: opRelease, number: release.token, key: release.key}
+		r := &request{requestFrame: q, origin: from, deadline: release.deadline, tries: tries}
+		return r, p.submit(r)
+	}
+	r, left := submit(0)
+	err := p.persist(r, left, submit)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if release.isDone = release.isDone || err == nil; !release.isDone {
+		p.events.warn(context.Background(), releaseFailedMessage, slog.String("key", printable(release.key)),
+			slog.String("error", err.Error()))
+	}
+}
+
+// persist awaits r, which was submitted with the given time left, and submits further attempts with backoff while that
+// is worthwhile. It returns the error of the last one. The caller must not hold p.mu.
+func (p *pool) persist(r *request, left time.Duration, submit func(tries int) (*request, time.Duration)) *Error {
+	for pauses := (backoff{}); ; r, left = submit(r.tries + 1) {
+		if p.awaitIdempotent(p.lifetime, r, left); !p.shouldResend(r) {
+			return r.err
+		}
+		if errors.Is(r.err, errOtherInstance) {
+			p.dialUnconnected()
+		}
+		switch {
+		case r.tries == 0 && r.retry:
+		case !p.isClosing():
+			p.pause(p.lifetime, pauses.next()) // Close cuts this pause short.
+		case !sleep(p.lifetime, closeRetryGap):
+			return r.err
+		}
+	}
+}
+
+// shouldResend reports whether another attempt should follow r, which runs in the background. Close does not wait for a
+// failure that is likely to last, such as a server of another cluster instance. The caller must not hold p.mu.
+func (p *pool) shouldResend(r *request) bool {
+	if r.err == nil || r.err.Kind == ErrDenied || r.err.Kind == ErrInvalid || p.lifetime.Err() != nil {
+		return false
+	}
+	return (r.retry || !p.isClosing()) && p.hasTimeLeft(r)
+}
+
+// dialUnconnected looks for a cluster instance among the servers to which the pool has no connection. The caller must
+// not hold p.mu.
+func (p *pool) dialUnconnected() {
+	p.mu.Lock()
+	defer p.unlock()
+	now := time.Now()
+	for _, s := range p.servers {
+		isConnected := slices.ContainsFunc(p.conns[immediateClass], func(c *conn) bool { return c.server == s })
+		if !isConnected && !now.Before(s.resumeAt) && !p.isClosing() {
+			p.startDials(s, immediateClass, now)
+		}
+	}
+}

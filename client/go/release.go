@@ -1,0 +1,116 @@
+// Releases a lock at the application's request.
+
+package loquet
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// A releaseState combines all calls of Release on one lock.
+type releaseState struct {
+	// These fields serialize the calls. A mutex would stop the clock of testing/synctest while a call waits. The other
+	// fields belong to the call that has set isBusy.
+	isBusy    bool
+	callEnded sync.Cond
+
+	calls      int
+	op         byte // the response; 0 if there is none yet
+	unanswered bool // an attempt without a response may have been executed
+	pending    *pendingRelease
+}
+
+var errInBackground = errors.New("continues in the background")
+
+// Release cancels the lock's context and frees the key, trying for up to five seconds. It takes no context, so it works
+// even after the caller's context is done. Calling it again resends the release only if no server has responded yet.
+//
+// If no server responds in that time, Release returns an error and the client keeps trying in the background, for the
+// lease plus five minutes or until [Client.Close] returns. Release returns [ErrLost] if the lock was already lost, but
+// still frees the key.
+func (l *Lock) Release() error {
+	l.mu.Lock()
+	for l.release.isBusy {
+		l.release.callEnded.Wait()
+	}
+	l.release.isBusy = true
+	now, lease := l.client.pool.leaseClock(), l.longestLease
+	l.remaining(now)
+	l.mu.Unlock()
+
+	l.end(ErrReleased)
+	server, err := l.sendRelease(lease)
+	l.release.calls++
+	isFirst := l.release.calls == 1
+
+	l.mu.Lock()
+	l.release.isBusy = false
+	l.release.callEnded.Signal()
+	l.mu.Unlock()
+
+	if l.client.events != nil && isFirst && context.Cause(l.ctx) == ErrReleased {
+		event := l.event(EventReleased, server, err, now-l.acquiredAt)
+		if err != nil && err.Kind == ErrLost {
+			event.Kind = EventLost
+		}
+		l.client.events.report(l.values, event)
+	}
+	return err.withKey(l.key)
+}
+
+// sendRelease frees the key unless a server has already responded, and returns the result of Release. The lock must
+// have ended, and the caller must have set l.release.isBusy.
+func (l *lockState) sendRelease(lease time.Duration) (*server, *Error) {
+	var got outcome
+	cause := context.Cause(l.ctx)
+	if !errors.Is(cause, ErrNotHeld) && !l.isReleaseDone() {
+		got = l.callRelease(lease)
+	}
+	switch {
+	case cause != ErrReleased:
+		return got.server, cause.(*Error)
+	// If an unanswered attempt already released the lock, the retry gets opNotHeld. So opNotHeld means that the lock
+	// was lost only if every attempt got a response.
+	case l.release.op == opNotHeld && !l.release.unanswered:
+		return got.server, l.notHeldError()
+	}
+	return got.server, got.err
+}
+
+func (l *lockState) isReleaseDone() bool {
+	if l.release.op != 0 || l.release.pending == nil {
+		return l.release.op != 0
+	}
+	l.client.pool.mu.Lock()
+	defer l.client.pool.mu.Unlock()
+	return l.release.pending.isDone
+}
+
+// callRelease sends the release, and leaves it to the background if no server responds in time.
+func (l *lockState) callRelease(lease time.Duration) outcome {
+	p, state := l.client.pool, &l.release
+	if !p.enter() {
+		return outcome{err: closedError()}
+	}
+	r := request{requestFrame: requestFrame{op: opRelease, number: l.token, key: l.key}, deadline: time.Now().Add(century), timeout: callTimeout}
+	got := p.retryIdempotent(context.Background(), &r)
+	state.op, state.unanswered = got.op, state.unanswered || got.unanswered
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer p.ended()
+	switch {
+	case got.err == nil && state.pending != nil && got.origin == l.origin:
+		state.pending.isDone = true
+	case got.err == nil || got.err.Kind == ErrDenied || got.err.Kind == ErrInvalid || p.lifetime.Err() != nil:
+	default:
+		if state.pending == nil || time.Now().After(state.pending.deadline) {
+			state.pending, state.unanswered = p.releaseInBackground(l.key, l.token, lease, l.origin), true
+		}
+		got.err = got.err.because(errInBackground)
+		got.err.text += "; the release continues in the background"
+	}
+	return got
+}
