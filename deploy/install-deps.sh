@@ -3,9 +3,9 @@
 # is already installed, it changes nothing and does not use the network.
 #
 # usage: deploy/install-deps.sh [GROUP]...
-#   build test bench admin clients apps packages site roots tarball smoke   default: all of these
-#   arm64                                                                   for cross-compiling; adds the architecture to dpkg
-#   zookeeper                                                               for tests/bench/measure.sh, which compares with it
+#   build test bench admin clients apps packages site roots tarball smoke past   default: all of these
+#   arm64                                                                        for cross-compiling; adds the architecture to dpkg
+#   zookeeper                                                                    for tests/bench/measure.sh, which compares with it
 #
 # Packages come from the system's configured apt sources. Debian 12 needs backports for libraft and Go; if backports are
 # not configured, the script adds them using the system's Debian mirror. Requires root or sudo. On a system without apt,
@@ -13,7 +13,7 @@
 set -euo pipefail
 
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
-    libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev libgnutls28-dev openssl python3
+    libunistring-dev liblz4-dev libcurl4-openssl-dev libssl-dev libgnutls28-dev openssl python3
     libsystemd-dev liburing-dev 'libraft-dev>=0.22.1')
 # Debian 12 and Ubuntu 24.04 have no llhttp library; see unpack_llhttp.
 has_llhttp_package=yes
@@ -46,6 +46,8 @@ roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-
 tarball=(patchelf)
 # The subset of "test" that the black-box tests of the admin port and TLS need.
 smoke=(python3-cryptography strace)
+# For building releases 0.1.0 to 0.3.0, which the upgrade tests, package tests and benchmarks run.
+past=(libmicrohttpd-dev)
 arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)
 for package in "${build[@]}"; do
     [[ $package != lib* || $package == libllhttp-dev ]] || arm64+=("${package/-dev/-dev:arm64}")
@@ -237,7 +239,7 @@ disable_service() {
 }
 
 groups=("$@")
-[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients apps packages site roots tarball smoke)
+[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients apps packages site roots tarball smoke past)
 wanted=()
 for group in "${groups[@]}"; do
     case $group in
@@ -249,6 +251,7 @@ for group in "${groups[@]}"; do
     clients) wanted+=("${clients[@]}") ;;
     apps) wanted+=("${apps[@]}") ;;
     packages) wanted+=("${packages[@]}") ;;
+    past) wanted+=("${past[@]}") ;;
     site) wanted+=("${site[@]}") ;;
     roots) wanted+=("${roots[@]}") ;;
     tarball) wanted+=("${tarball[@]}") ;;

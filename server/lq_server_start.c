@@ -183,10 +183,10 @@ static struct lq_server *new_server(const struct lq_config *config)
 {
     struct lq_server *server = lq_calloc(1, sizeof *server);
     uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
-    /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and three for
-     * each admin TLS connection. A full port thus never takes descriptors from another port. */
+    /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and for
+     * the admin connections. A full port thus never takes descriptors from another port. */
     if (config->cert[0] != '\0') {
-        reserved += 2 * lq_server_handshakes_max() + 3 * lq_server_admin_conns_max();
+        reserved += 2 * lq_server_handshakes_max() + lq_server_admin_conns_max();
     } else if (config->node_id == 0) {
         reserved += lq_server_admin_conns_max();
     }

@@ -1,8 +1,8 @@
-/* Jobs are admin requests with a deferred response. The connection is suspended until the job has
+/* Jobs are admin requests with a deferred response. The connection waits until the job has
  * produced the response. There are two groups of jobs:
- * - Jobs that read the lock table or the history. Each call of lq_admin_run advances only the
+ * - Jobs that read the lock table or the history. Each event loop iteration advances only the
  *   oldest of them. This keeps event loop iterations short, however many requests are waiting.
- * - Jobs that wait for the cluster. Each call of lq_admin_run polls all of them.
+ * - Jobs that wait for the cluster. Each iteration polls all of them.
  * A bulk release alternates between the two groups.
  *
  * If a job times out or the server stops, the client gets an error response that depends on the
@@ -11,6 +11,8 @@
 #include "lq_clock.h"
 #include "lq_mem.h"
 
+#include <string.h>
+
 struct lq_admin_response lq_admin_defer(const struct lq_admin_job *job)
 {
     struct lq_admin_job *copy = lq_malloc(sizeof *copy);
@@ -18,10 +20,19 @@ struct lq_admin_response lq_admin_defer(const struct lq_admin_job *job)
     return (struct lq_admin_response){.job = copy};
 }
 
+static void stop(struct lq_admin_job *job)
+{
+    if (job->conn != NULL) {
+        job->conn = NULL;
+        lq_list_remove(&job->in_jobs);
+        job->admin->n_jobs--;
+    }
+}
+
 void lq_admin_job_free(struct lq_admin_job *job)
 {
     if (job != NULL) {
-        json_decref(job->response.json);
+        stop(job);
         lq_buffer_done(&job->search.found);
         lq_force_release_drop(job->force);
         lq_admin_scan_free(job->scan);
@@ -33,7 +44,7 @@ void lq_admin_job_free(struct lq_admin_job *job)
 static struct lq_admin_response busy(void)
 {
     return lq_admin_error(
-        MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+        LQ_STATUS_SERVICE_UNAVAILABLE, "busy",
         "too many admin requests are in progress, or the server is stopping: try again");
 }
 
@@ -48,30 +59,48 @@ static struct lq_admin_response give_up(const struct lq_admin_job *job)
     return job->force != NULL ? lq_admin_force_unknown() : busy();
 }
 
-bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
-                        struct MHD_Connection *connection)
+static bool has_same_identity(const char *names, const char *other)
 {
-    if (!lq_admin_has_room(admin)) {
-        job->response = give_up(job);
-        return false;
+    size_t len = names == NULL ? 0 : strcspn(names, " ");
+    return len > 0 && other != NULL && strcspn(other, " ") == len && memcmp(names, other, len) == 0;
+}
+
+/* A client with a certificate gets at most 3/4 of the slots that other clients leave free. */
+bool lq_admin_has_room(const struct lq_admin_conn *conn)
+{
+    const struct lq_admin *admin = conn->admin;
+    size_t n_own = 0;
+    for (struct lq_list *at = admin->jobs.next; at != &admin->jobs; at = at->next) {
+        n_own += has_same_identity(conn->names,
+                                   LQ_CONTAINER(at, struct lq_admin_job, in_jobs)->conn->names);
     }
+    return admin->fd >= 0 && (admin->n_jobs + n_own / 3) * LQ_ADMIN_CONNS_MAX <
+                                 LQ_ADMIN_JOBS_MAX * admin->user.conns_max;
+}
+
+void lq_admin_job_begin(struct lq_admin_conn *conn, struct lq_admin_job *job)
+{
+    struct lq_admin *admin = conn->admin;
+    conn->job = job;
+    if (!lq_admin_has_room(conn)) {
+        lq_admin_http_respond(conn, give_up(job));
+        return;
+    }
+    conn->phase = LQ_ADMIN_DEFERRED;
     job->admin = admin;
-    job->connection = connection;
+    job->conn = conn;
     job->query.number = ++admin->last_job;
     job->started_ms = lq_clock_ms();
     lq_list_append(&admin->jobs, &job->in_jobs);
     admin->n_jobs++;
-    lq_admin_http_suspend(admin, connection);
-    return true;
 }
 
-static void finish(struct lq_admin *admin, struct lq_admin_job *job,
-                   struct lq_admin_response response)
+static void finish(struct lq_admin_job *job, struct lq_admin_response response)
 {
-    job->response = response;
-    lq_list_remove(&job->in_jobs);
-    admin->n_jobs--;
-    lq_admin_http_resume(admin, job->connection);
+    struct lq_admin_conn *conn = job->conn;
+    stop(job);
+    lq_admin_http_respond(conn, response);
+    lq_admin_conn_flush(conn);
 }
 
 void lq_admin_jobs_step(struct lq_admin *admin)
@@ -92,9 +121,9 @@ void lq_admin_jobs_step(struct lq_admin *admin)
             response = job->step(job, view);
         }
         if (response.status != 0) {
-            finish(admin, job, response);
+            finish(job, response);
         } else if (lq_clock_ms() >= job->started_ms + LQ_ADMIN_JOB_MS || admin->fd < 0) {
-            finish(admin, job, give_up(job));
+            finish(job, give_up(job));
         }
     }
 }

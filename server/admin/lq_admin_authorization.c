@@ -34,12 +34,12 @@ static struct lq_admin_response deny(const struct lq_admin_request *request,
     lq_security_denied(request->user->security, request->address, names, need);
     if (need->kind == LQ_NEED_ANY_KEY) {
         return lq_admin_error(
-            MHD_HTTP_FORBIDDEN, "right",
+            LQ_STATUS_FORBIDDEN, "right",
             "%.*s lacks the right 'see' on any key: no ACL rule matches this name", name_len,
             names);
     }
     return lq_admin_error(
-        MHD_HTTP_FORBIDDEN, "right", "%.*s lacks the right '%s' on '%.*s%s%s'%s", name_len, names,
+        LQ_STATUS_FORBIDDEN, "right", "%.*s lacks the right '%s' on '%.*s%s%s'%s", name_len, names,
         lq_right_name(need->right), key_len, (const char *)need->key,
         (size_t)key_len < need->key_len ? "..." : "", is_prefix ? "*" : "",
         is_prefix && need->right == LQ_RIGHT_SEE ? ": request a prefix that it may read" : "");
@@ -97,13 +97,13 @@ struct lq_admin_response lq_admin_check_access(const struct lq_admin_request *re
     if (!request->is_encrypted && !lq_security_allows_plain(security)) {
         lq_security_refused(security, LQ_PORT_ADMIN, request->address, "",
                             "the client did not use TLS");
-        return lq_admin_error(MHD_HTTP_FORBIDDEN, "tls",
+        return lq_admin_error(LQ_STATUS_FORBIDDEN, "tls",
                               "this server requires TLS, except for /livez and /readyz: use https");
     }
     if (request->is_encrypted && request->names == NULL && security->trust->clients.n > 0) {
         lq_security_refused(security, LQ_PORT_ADMIN, request->address, "",
                             "the client presented no certificate");
-        return lq_admin_error(MHD_HTTP_FORBIDDEN, "certificate",
+        return lq_admin_error(LQ_STATUS_FORBIDDEN, "certificate",
                               "a client certificate is required, but none was presented; for "
                               "browsers see docs/security.md");
     }

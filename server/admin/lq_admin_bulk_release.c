@@ -51,8 +51,8 @@ static struct lq_admin_response respond(const struct lq_admin_scan *scan,
                                         const struct lq_grant_cursor *next, const char *problem)
 {
     const struct lq_force_release *force = scan->force;
-    struct lq_admin_response response = lq_admin_success(MHD_HTTP_OK, problem != NULL ? "stopped"
-                                                                      : next != NULL  ? "more"
+    struct lq_admin_response response = lq_admin_success(LQ_STATUS_OK, problem != NULL ? "stopped"
+                                                                       : next != NULL  ? "more"
                                                                                       : "released");
     lq_admin_set_number(response.json, "released", force->counts[LQ_FORCE_RELEASE_RELEASED]);
     lq_admin_set_number(response.json, "not_held", force->counts[LQ_FORCE_RELEASE_NOT_HELD]);

@@ -159,23 +159,23 @@ static struct lq_admin_response read_body(const struct lq_admin_request *request
 static struct lq_admin_response refuse_init(const struct lq_node_view *view)
 {
     if (view->cluster != 0) {
-        return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
+        return lq_admin_error(LQ_STATUS_CONFLICT, "exists",
                               "node %" PRIu32 " already belongs to cluster %016" PRIx64, view->node,
                               view->cluster);
     }
     if (view->creation.existing_cluster != 0) {
-        return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
+        return lq_admin_error(LQ_STATUS_CONFLICT, "exists",
                               "a running node of cluster %016" PRIx64
                               " is contacting node %" PRIu32,
                               view->creation.existing_cluster, view->node);
     }
     if (view->creation.listen_left_ms == 0 && view->creation.holders_left_ms > 0) {
-        return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
+        return lq_admin_error(LQ_STATUS_CONFLICT, "exists",
                               "clients have tried to renew or release locks of an earlier cluster "
                               "at node %" PRIu32 ": restore a backup, or set a quarantine",
                               view->node);
     }
-    return lq_admin_error(MHD_HTTP_CONFLICT, "busy",
+    return lq_admin_error(LQ_STATUS_CONFLICT, "busy",
                           "node %" PRIu32
                           " is still checking whether the cluster already exists: try again",
                           view->node);
@@ -183,7 +183,7 @@ static struct lq_admin_response refuse_init(const struct lq_node_view *view)
 
 static struct lq_admin_response disk_failed(const struct lq_node_view *view)
 {
-    return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
+    return lq_admin_error(LQ_STATUS_INTERNAL_SERVER_ERROR, "disk",
                           "node %" PRIu32 " cannot write to its data directory: see its log",
                           view->node);
 }

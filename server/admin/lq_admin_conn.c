@@ -1,159 +1,189 @@
-/* Connections of the admin port, from the accepted socket until libmicrohttpd closes it:
+/* Socket I/O for a connection of the admin port. It serves one request at a time, and at most one
+ * per event loop iteration.
  *
- *   lq_admin_conn_add -> pending -> started -> closed
- *                           \-> dropped */
+ *    READING --- request ---> WRITING --- keep-alive ---> READING
+ *       |                     ^  |  |
+ *       +--> DEFERRED --------+  |  +-- rejected request --> LINGERING --> closed
+ *                                +---------------------------------------> closed
+ *
+ * A DEFERRED connection is not polled, so its job finishes even if the client leaves. A LINGERING
+ * one discards input, because closing with unread input would reset the connection and could destroy
+ * the response. */
 #include "lq_admin_impl.h"
-#include "lq_admin_input_limits.h"
+#include "lq_check.h"
 #include "lq_clock.h"
+#include "lq_limits.h"
 #include "lq_mem.h"
 
-#include <sys/socket.h>
+#include <errno.h>
+#include <string.h>
 
-#define TLS_HANDSHAKE_RECORD 0x16
+/* ---- Life cycle. */
 
-/* libmicrohttpd needs up to this many runs to start or resume a connection, read a request that has
- * already arrived, and write the response. */
-#define RUNS_BEFORE_EVICTION 3
-
-void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *conn)
+void lq_admin_conn_open(struct lq_admin *admin, struct lq_stream stream)
 {
-    lq_list_remove(&conn->in_conns);
+    const struct lq_identity *identity = lq_tls_identity(&stream);
+    struct lq_admin_conn *conn = lq_calloc(1, sizeof *conn);
+    if (uv_poll_init_socket(admin->loop, &conn->poll, stream.fd) != 0) {
+        stream.ops->close(&stream); /* the kernel cannot poll any more descriptors */
+        lq_free(conn);
+        return;
+    }
+    conn->admin = admin;
+    conn->stream = stream;
+    conn->names = identity == NULL ? NULL : identity->names;
     conn->since_ms = lq_clock_ms();
+    conn->opened_ms =
+        stream.tls != NULL ? conn->since_ms : lq_stream_last_send_ms(&stream, conn->since_ms);
+    lq_stream_address(stream.fd, conn->address);
     lq_list_append(&admin->conns, &conn->in_conns);
+    admin->n_conns++;
+    lq_admin_conn_serve(conn);
 }
 
-void lq_admin_conn_allow_eviction(struct lq_admin *admin, struct lq_admin_conn *conn)
+static void on_closed(uv_handle_t *handle)
 {
-    if (!conn->is_protected && !conn->is_closing && !lq_eviction_is_member(&conn->in_evictable)) {
-        lq_eviction_add(&admin->evictable, &conn->in_evictable, conn->address, conn->opened_ms);
-        conn->evictable_run = admin->n_runs + RUNS_BEFORE_EVICTION;
-    }
+    lq_free(LQ_CONTAINER(handle, struct lq_admin_conn, poll));
 }
 
-void lq_admin_conn_shut_down(struct lq_admin *admin, struct lq_admin_conn *conn)
+void lq_admin_conn_close(struct lq_admin_conn *conn)
 {
-    admin->n_closing += !conn->is_closing;
-    conn->is_closing = true;
+    struct lq_admin *admin = conn->admin;
+    lq_admin_job_free(conn->job);
+    lq_http_parser_free(conn->parser);
+    lq_buffer_done(&conn->in);
+    lq_buffer_done(&conn->out);
+    lq_admin_set_evictable(conn, false);
     lq_list_remove(&conn->in_conns);
-    lq_eviction_remove(&admin->evictable, &conn->in_evictable);
-    (void)shutdown(conn->fd, SHUT_RDWR); /* the client may have closed already */
-    if (conn->tunnel != NULL) {
-        lq_admin_tunnel_flush(conn->tunnel);
-        lq_admin_tunnel_close(conn->tunnel);
-    }
-}
-
-static void free_conn(struct lq_admin *admin, struct lq_admin_conn *conn)
-{
-    if (conn->tunnel != NULL) {
-        lq_admin_tunnel_detach(conn->tunnel);
-    }
-    lq_list_remove(&conn->in_conns);
-    lq_eviction_remove(&admin->evictable, &conn->in_evictable);
-    admin->n_closing -= conn->is_closing;
-    lq_free(conn);
     admin->n_conns--;
+    lq_security_broken(admin->user.security, LQ_PORT_ADMIN, &conn->stream);
+    uv_close((uv_handle_t *)&conn->poll, on_closed);
+    conn->stream.ops->close(&conn->stream);
     lq_admin_listen_resume(admin);
 }
 
-static struct lq_admin_conn *find_pending(struct lq_admin *admin, int fd)
+/* ---- Reading. */
+
+/* Reads once if no input is left. Returns false at the end of the input. */
+static bool fill_input(struct lq_admin_conn *conn)
 {
-    for (struct lq_list *at = admin->pending.next; at != &admin->pending; at = at->next) {
-        struct lq_admin_conn *conn = LQ_CONTAINER(at, struct lq_admin_conn, in_conns);
-        if (conn->fd == fd) {
-            return conn;
+    enum lq_stream_result result = LQ_STREAM_OK;
+    if (conn->in_used == conn->in.len) {
+        conn->in.len = conn->in_used = 0;
+        (void)lq_buffer_extend(&conn->in, LQ_READ_BYTES);
+        conn->in.len = 0;
+        result =
+            conn->stream.ops->read(&conn->stream, conn->in.bytes, LQ_READ_BYTES, &conn->in.len);
+    }
+    return result == LQ_STREAM_OK || result == LQ_STREAM_BLOCKED;
+}
+
+static bool receive(struct lq_admin_conn *conn)
+{
+    if (!fill_input(conn)) {
+        return false;
+    }
+    if (conn->phase == LQ_ADMIN_LINGERING) {
+        conn->in_used = conn->in.len;
+    } else if (conn->in_used < conn->in.len) {
+        conn->in_used +=
+            lq_admin_http_input(conn, conn->in.bytes + conn->in_used, conn->in.len - conn->in_used);
+    }
+    return true;
+}
+
+/* ---- Writing. */
+
+/* Writes once, after fetching the next block of a download. Returns false on failure. */
+static bool write_output(struct lq_admin_conn *conn)
+{
+    enum lq_stream_result result;
+    size_t len = 0;
+    if (conn->out.len == 0 && conn->phase == LQ_ADMIN_WRITING && conn->job != NULL) {
+        int error = lq_admin_snapshot_read(conn->job, &conn->out);
+        conn->awaits_disk = error == EAGAIN;
+        if (error != 0) {
+            return conn->awaits_disk;
         }
+        conn->since_ms = lq_clock_ms();
     }
-    return NULL;
+    if (conn->out.len == 0) {
+        return true;
+    }
+    result = conn->stream.ops->write(
+        &conn->stream,
+        &(struct lq_view){conn->out.bytes + conn->out_sent, conn->out.len - conn->out_sent}, 1,
+        &len);
+    conn->out_sent += len;
+    if (conn->out_sent == conn->out.len) {
+        lq_buffer_done(&conn->out);
+        conn->out_sent = 0;
+    }
+    return result != LQ_STREAM_BROKEN;
 }
 
-/* Called when libmicrohttpd reports a new connection. Finds our record of the connection and starts
- * its timeout. If the record has already been dropped, shuts down the socket and returns NULL,
- * because the client can no longer be identified. */
-static struct lq_admin_conn *start_conn(struct lq_admin *admin, struct MHD_Connection *connection)
+/* Moves on if the whole response was written. Returns false if the connection has to close. */
+static bool end_response(struct lq_admin_conn *conn)
 {
-    int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    struct lq_admin_conn *conn = find_pending(admin, fd);
-    if (conn == NULL) {
-        (void)shutdown(fd, SHUT_RDWR);
-    } else {
-        lq_admin_conn_refresh(admin, conn);
+    if (conn->phase != LQ_ADMIN_WRITING || conn->out.len > 0 ||
+        (conn->job != NULL && lq_admin_snapshot_has_more(conn->job))) {
+        return true;
     }
-    return conn;
+    lq_admin_job_free(conn->job);
+    conn->job = NULL;
+    conn->since_ms = lq_clock_ms();
+    if (conn->keeps_alive) {
+        conn->phase = LQ_ADMIN_READING;
+        return true;
+    }
+    conn->stream.ops->shutdown(&conn->stream);
+    conn->phase = LQ_ADMIN_LINGERING;
+    return conn->is_rejected || conn->in_used < conn->in.len;
 }
 
-void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
-                          enum MHD_ConnectionNotificationCode code)
+/* ---- Events. */
+
+static bool wants_input(const struct lq_admin_conn *conn)
 {
-    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        *socket_context = start_conn(admin, connection);
-    } else if (code == MHD_CONNECTION_NOTIFY_CLOSED && *socket_context != NULL) {
-        free_conn(admin, *socket_context);
-    }
+    return conn->out.len == 0 &&
+           (conn->phase == LQ_ADMIN_READING || conn->phase == LQ_ADMIN_LINGERING);
 }
 
-/* libmicrohttpd 0.9 reports a new connection from inside MHD_add_connection, whereas 1.0 reports it
- * in the next MHD_run. Both versions have the same soname, so either may be loaded. This function
- * therefore creates our record of the connection first. The record stays in `admin->pending` until
- * libmicrohttpd reports the connection. */
-struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
+static void on_event(uv_poll_t *poll, int status, int events)
 {
-    const struct sockaddr_in unused = {.sin_family = AF_INET};
-    struct lq_admin_conn *conn = lq_calloc(1, sizeof *conn);
-    conn->fd = fd;
-    lq_stream_address(fd, conn->address);
-    lq_list_append(&admin->pending, &conn->in_conns);
-    admin->n_conns++;
-    if (MHD_add_connection(admin->daemon, fd, (const struct sockaddr *)&unused, sizeof unused) ==
-        MHD_YES) {
-        return conn;
-    }
-    /* libmicrohttpd may already have started and closed the connection, which frees `conn`. Look it
-     * up again to avoid a double free. */
-    conn = find_pending(admin, fd);
-    if (conn != NULL) {
-        free_conn(admin, conn);
-    }
-    return NULL;
+    struct lq_admin_conn *conn = LQ_CONTAINER(poll, struct lq_admin_conn, poll);
+    (void)status; /* the next read or write reports the error */
+    (void)events;
+    lq_admin_wake(conn->admin);
+    lq_admin_conn_serve(conn);
 }
 
-/* Responds to a TLS handshake with plain HTTP, which shows the client that this port has no TLS.
- * libmicrohttpd 1.0 would close the connection without a response. */
-static void reject_handshake(struct lq_admin_conn *conn)
+/* Buffered input does not make the socket readable, so writability wakes the event loop for it. */
+static void update_interest(struct lq_admin_conn *conn)
 {
-    static const char response[] = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n";
-    uint8_t bytes[4096];
-    if (conn->has_input || recv(conn->fd, bytes, 1, MSG_PEEK) != 1) {
+    bool has_input = conn->in_used < conn->in.len || conn->stream.has_input;
+    int interest = wants_input(conn) ? UV_READABLE | (has_input ? UV_WRITABLE : 0) : 0;
+    if (conn->out.len > 0 || (conn->phase == LQ_ADMIN_WRITING && !conn->awaits_disk)) {
+        interest = UV_WRITABLE;
+    }
+    LQ_CHECK(uv_poll_start(&conn->poll, interest, on_event) == 0);
+}
+
+void lq_admin_conn_flush(struct lq_admin_conn *conn)
+{
+    if (!write_output(conn) || !end_response(conn)) {
+        lq_admin_conn_close(conn);
         return;
     }
-    conn->has_input = true;
-    /* Read the input first, because closing with unread bytes would reset the connection. */
-    if (bytes[0] == TLS_HANDSHAKE_RECORD && recv(conn->fd, bytes, sizeof bytes, 0) > 0) {
-        (void)send(conn->fd, response, sizeof response - 1, MSG_NOSIGNAL);
-        (void)shutdown(conn->fd, SHUT_RDWR);
-    }
+    lq_admin_set_evictable(conn, conn->job == NULL);
+    update_interest(conn);
 }
 
-void lq_admin_conns_run(struct lq_admin *admin)
+void lq_admin_conn_serve(struct lq_admin_conn *conn)
 {
-    struct lq_list *dropped;
-    for (struct lq_list *at = admin->conns.next; at != &admin->conns; at = at->next) {
-        reject_handshake(LQ_CONTAINER(at, struct lq_admin_conn, in_conns));
-    }
-    admin->is_running = true;
-    (void)MHD_run(admin->daemon);
-    admin->is_running = false;
-    admin->n_runs++;
-    admin->may_be_stuck = false;
-    for (struct lq_list *at = admin->conns.next, *next; at != &admin->conns; at = next) {
-        next = at->next;
-        if (lq_admin_limit_stuck(admin, LQ_CONTAINER(at, struct lq_admin_conn, in_conns))) {
-            admin->may_be_stuck = true;
-        }
-    }
-    /* Free the records that are still in `admin->pending`. libmicrohttpd could not start these
-     * connections, and has closed them without notifying us. */
-    while ((dropped = lq_list_take(&admin->pending)) != NULL) {
-        free_conn(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_conns));
+    if (wants_input(conn) && !receive(conn)) {
+        lq_admin_conn_close(conn);
+    } else {
+        lq_admin_conn_flush(conn);
     }
 }

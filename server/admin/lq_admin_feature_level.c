@@ -45,7 +45,7 @@ static struct lq_admin_response refuse(const struct lq_node_view *view)
                                 i == 0 ? "" : ", ", view->unready[i].node,
                                 text_of(view->unready[i].blocker));
     }
-    return lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid",
+    return lq_admin_error(LQ_STATUS_BAD_REQUEST, "invalid",
                           "not all members are ready for level %d: %s", LQ_LEVEL_MAX, text);
 }
 

@@ -14,7 +14,7 @@ struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     uint64_t nonce = lq_admin_query_number(&query, "nonce", 1, UINT64_MAX);
-    struct lq_admin_response response = {.status = MHD_HTTP_OK};
+    struct lq_admin_response response = {.status = LQ_STATUS_OK};
     if (nonce == 0) {
         lq_admin_query_fail(&query, LQ_ADMIN_INVALID("nonce: required parameter is missing"));
     }
@@ -31,13 +31,13 @@ struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request)
 struct lq_admin_response lq_admin_force_unknown(void)
 {
     return lq_admin_error(
-        MHD_HTTP_GATEWAY_TIMEOUT, "unknown",
+        LQ_STATUS_GATEWAY_TIMEOUT, "unknown",
         "the outcome is unknown, and the release may still take effect: check the lock, or retry");
 }
 
 static struct lq_admin_response unavailable(const char *why)
 {
-    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
+    return lq_admin_error(LQ_STATUS_SERVICE_UNAVAILABLE, "unavailable",
                           "nothing was released because this server is unavailable: %s", why);
 }
 
@@ -55,9 +55,9 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
         if (is_still_shown(job, view)) {
             break;
         }
-        return lq_admin_success(MHD_HTTP_OK, "released");
+        return lq_admin_success(LQ_STATUS_OK, "released");
     case LQ_FORCE_RELEASE_NOT_HELD:
-        return lq_admin_error(MHD_HTTP_CONFLICT, "not_held",
+        return lq_admin_error(LQ_STATUS_CONFLICT, "not_held",
                               "nothing was released: that token does not currently hold the key");
     case LQ_FORCE_RELEASE_REFUSED:
         return unavailable("the request did not reach a leader");
@@ -111,7 +111,7 @@ static struct lq_admin_response check_server(const struct lq_admin_request *requ
         return unavailable(obstacle);
     }
     if (request->view->replica.level < 2) {
-        return lq_admin_error(MHD_HTTP_CONFLICT, "level",
+        return lq_admin_error(LQ_STATUS_CONFLICT, "level",
                               "nothing was released: forced release needs feature level 2, but the "
                               "cluster is at level 1. See: loquet cluster raise");
     }

@@ -56,7 +56,7 @@ static void check_table_id(struct lq_admin_query *query)
     char id[TABLE_ID_SIZE];
     format_table_id(query->request->view, id);
     if (given != NULL && (given->len != strlen(id) || memcmp(given->value, id, given->len) != 0)) {
-        lq_admin_query_fail(query, lq_admin_error(MHD_HTTP_CONFLICT, "other_table",
+        lq_admin_query_fail(query, lq_admin_error(LQ_STATUS_CONFLICT, "other_table",
                                                   "the preview came from another server or "
                                                   "cluster, or from before a restart"));
     }
@@ -74,7 +74,7 @@ void lq_admin_scan_parse(struct lq_admin_query *query, struct lq_grant_scan *sca
     check_table_id(query);
     /* A lagging node would miss grants, and a future token would include future grants. */
     if (up_to > last_token) {
-        lq_admin_query_fail(query, lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
+        lq_admin_query_fail(query, lq_admin_error(LQ_STATUS_SERVICE_UNAVAILABLE, "unavailable",
                                                   "token %" PRIu64 " has not been issued, or this "
                                                   "node has not applied it yet",
                                                   up_to));

@@ -2,11 +2,9 @@
  *
  *   lq_admin.c                    start and stop, event loop integration, timeouts
  *   lq_admin_listen.c             accepting and evicting connections
- *   lq_admin_conn.c               tracking connections
- *   lq_admin_tls_tunnel.c         TLS termination in front of libmicrohttpd
+ *   lq_admin_conn.c               socket I/O
+ *   lq_admin_http.c               parsing requests and formatting responses, with server/http
  *   lq_admin_authorization.c      access control
- *   lq_admin_http.c               libmicrohttpd's request and response callbacks
- *   lq_admin_input_limits.c       rejection of oversized requests
  *   lq_admin_route.c              routing by method and path
  *   lq_admin_query_params.c       query parameters
  *   lq_admin_async_job.c          deferred responses
@@ -32,6 +30,8 @@
 #include "lq_eviction.h"
 #include "lq_force_release.h"
 #include "lq_handshaker.h"
+#include "lq_http_head.h"
+#include "lq_http_parser.h"
 #include "lq_link_tiebreak_backoff.h"
 #include "lq_list.h"
 #include "lq_listing.h"
@@ -39,28 +39,24 @@
 #include "lq_web_guard.h"
 
 #include <jansson.h>
-#include <microhttpd.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
 
-/* How long a connection may stay open without completing a request. The timeout keeps a slow or
- * idle client from occupying one of the limited connection slots. LQ_ADMIN_FULL_TIMEOUT_MS applies
- * instead while all slots are in use and none can be evicted. */
-#define LQ_ADMIN_TIMEOUT_MS      10000
-#define LQ_ADMIN_FULL_TIMEOUT_MS 1000
+/* How long a connection may take to complete a request or to read a response. Input does not
+ * restart the timeout, so a client cannot keep its slot by trickling bytes. */
+#define LQ_ADMIN_TIMEOUT_MS 10000
 
 /* Maximum size of a request body. Valid bodies are far shorter. */
 #define LQ_ADMIN_BODY_MAX 4096
 
-/* If a request body is too large, the server still reads and discards up to this many bytes of it,
- * and only then sends the rejection. A response that is sent during the upload could be lost to a
- * TCP reset. */
-#define LQ_ADMIN_DISCARD_MAX 65536
+/* Maximum number of headers and cookies in a request, and likewise of query parameters. */
+#define LQ_ADMIN_FIELDS_MAX 200
 
 /* The maximum number of concurrent jobs (requests with a deferred response), and the time limit of
- * each job. The maximum is below LQ_ADMIN_CONNS_MAX, to leave connections for health probes. It shrinks in proportion to a lower connection limit. */
+ * each job. The maximum is below LQ_ADMIN_CONNS_MAX, to leave connections for health probes. It
+ * shrinks in proportion to a lower connection limit. */
 #define LQ_ADMIN_JOBS_MAX 48
 #define LQ_ADMIN_JOB_MS   8000
 
@@ -68,70 +64,65 @@
  * parameters than this. */
 #define LQ_ADMIN_PARAMETERS_MAX 8
 
-/* One HTTP connection. */
+/* See lq_admin_conn.c. */
+enum lq_admin_phase {
+    LQ_ADMIN_READING,
+    LQ_ADMIN_DEFERRED,
+    LQ_ADMIN_WRITING,
+    LQ_ADMIN_LINGERING,
+};
+
 struct lq_admin_conn {
-    /* Entry in lq_admin.pending, and then in lq_admin.conns, which is sorted by deadline. A
-     * connection that is suspended or has timed out is in neither list. */
-    struct lq_list in_conns;
-    uint64_t since_ms; /* time of the accept or of the latest completed response */
-    int fd;            /* owned by libmicrohttpd */
+    struct lq_admin *admin;
+    struct lq_stream stream;
+    uv_poll_t poll;
     char address[LQ_STREAM_ADDRESS];
-    bool has_input; /* input has arrived, and its first byte was checked for the start of TLS */
-    bool is_encrypted;
-    bool is_unanswered; /* a request line has arrived, and no response has been queued for it */
-    bool is_in_body;    /* the headers of a request have arrived, but not all of its body */
-    unsigned n_stuck_runs;
-    bool is_closing; /* the socket is shut down, and libmicrohttpd has yet to close it */
-    /* The connection is never evicted, because it has a certificate or because its tunnel may hold
-     * the end of a download. */
-    bool is_protected;
+    const char *names; /* in the client certificate, or NULL; owned by `stream` */
+    enum lq_admin_phase phase;
+    struct lq_http_parser *parser; /* NULL between requests */
+    struct lq_admin_job *job;      /* owned; while DEFERRED, and while WRITING a download */
+    bool is_head, is_http_1_0, keeps_alive, is_rejected; /* of the current request */
+    struct lq_buffer in;                                 /* at most one read */
+    struct lq_buffer out; /* at most one response, or one block of a download */
+    size_t in_used, out_sent;
+    bool awaits_disk;   /* the next block of the download is not in memory yet */
+    uint64_t since_ms;  /* the start of the timeout */
+    uint64_t opened_ms; /* the start of the grace period, which requests do not extend */
+    struct lq_list in_conns;
     struct lq_evictable in_evictable;
-    uint64_t opened_ms;     /* the start of the grace period, which requests do not extend */
-    uint64_t evictable_run; /* the earliest value of lq_admin.n_runs that allows eviction */
-    struct lq_admin_tunnel *tunnel;        /* if encrypted; NULL once the tunnel is closed */
-    char names[LQ_CERTIFICATE_NAMES_SIZE]; /* names in the client certificate, or empty */
 };
 
 struct lq_admin {
     struct lq_admin_user user;
     struct lq_address address; /* the listening address, as configured */
     uv_loop_t *loop;
-    struct MHD_Daemon *daemon;
-    uv_poll_t poll;      /* polls libmicrohttpd's epoll descriptor */
     uv_timer_t timer;    /* fires at the earliest deadline of any kind */
-    uv_idle_t idle;      /* active while libmicrohttpd has work that needs no waiting */
+    uv_idle_t idle;      /* active after lq_admin_wake */
     uv_poll_t accepting; /* polls the listening socket */
     int fd;              /* the listening socket; -1 once closed */
     /* the listening socket is polled; false when out of connection slots or descriptors */
     bool is_accepting;
     uint64_t accept_again_ms; /* when to retry without a free slot or descriptor, or LQ_NEVER */
     struct lq_handshaker *handshaker; /* the TLS handshake thread; NULL without TLS */
-    struct lq_list tunnels;
-    size_t n_tunnels;
     struct lq_list conns;
-    /* connections that were handed to libmicrohttpd, which has not reported their start yet */
-    struct lq_list pending;
-    size_t n_conns; /* number of connections, including pending and timed-out ones */
-    size_t n_closing;
-    struct lq_eviction_set evictable; /* unprotected connections without a job or download */
-    struct lq_eviction_log evictions;
-    bool may_be_stuck; /* the latest run left the body of a request unread */
-    uint64_t n_runs;   /* calls of MHD_run */
+    size_t n_conns;
+    /* Connections without a job: those without a certificate by address, the others by identity. */
+    struct lq_eviction_set anonymous, identified;
+    struct lq_eviction_log evictions; /* of anonymous connections */
+    uint64_t next_warn_ms;            /* earliest time to log an eviction of another one */
     uint64_t timeout_ms;
     struct lq_list jobs; /* requests with a deferred response, in order of arrival */
     size_t n_jobs;
     size_t n_downloads; /* snapshot downloads in progress */
     uint64_t last_job;
     struct lq_limiter changes; /* rate-limits the logging of cluster changes */
-    bool is_running;           /* true during MHD_run */
     unsigned n_open;           /* number of libuv handles that are still closing */
 };
 
 /* ---- lq_admin.c */
 
-/* Advances the jobs (deferred requests), lets libmicrohttpd process ready sockets, and arms the
- * timer for the next deadline. */
-void lq_admin_run(struct lq_admin *admin);
+/* Makes the next event loop iteration advance the jobs, admit connections and set the timer. */
+void lq_admin_wake(struct lq_admin *admin);
 
 /* ---- lq_admin_listen.c */
 
@@ -145,67 +136,34 @@ void lq_admin_listen_resume(struct lq_admin *admin);
 /* Starts serving connections whose TLS handshake has completed, and evicts others if they need room. */
 void lq_admin_listen_admit(struct lq_admin *admin);
 
-/* ---- lq_admin_tls_tunnel.c */
+void lq_admin_set_evictable(struct lq_admin_conn *conn, bool is_evictable);
 
-/* Takes ownership of a TLS stream and opens a tunnel for it. A tunnel relays plaintext between the
- * stream and libmicrohttpd. */
-void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
+/* ---- lq_admin_conn.c. Each of these functions may close the connection, which stays readable in
+ * memory until the event loop continues. */
 
-/* Detaches the tunnel from its closed HTTP connection. The tunnel closes once the client has
- * received the remaining output. */
-void lq_admin_tunnel_detach(struct lq_admin_tunnel *tunnel);
+/* Takes ownership of `stream`, and serves a request that has already arrived. */
+void lq_admin_conn_open(struct lq_admin *admin, struct lq_stream stream);
 
-void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
+/* Reads once if no response is due, handles at most one request, and flushes. */
+void lq_admin_conn_serve(struct lq_admin_conn *conn);
 
-/* Sends the client as much pending output as it accepts without blocking. */
-void lq_admin_tunnel_flush(struct lq_admin_tunnel *tunnel);
+/* Writes once, and polls for what the connection needs next. While `awaits_disk` is set, the
+ * caller must flush it again. */
+void lq_admin_conn_flush(struct lq_admin_conn *conn);
 
-/* Evicts the oldest unprotected tunnel that is detached. Returns false if there is none. */
-bool lq_admin_tunnels_evict_detached(struct lq_admin *admin);
-
-/* Closes all tunnels, after sending each client as much pending output as it accepts without
- * blocking. */
-void lq_admin_tunnels_stop(struct lq_admin *admin);
-
-/* ---- lq_admin_conn.c */
-
-/* Hands a socket to libmicrohttpd. On failure, the socket is closed and NULL is returned. */
-struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd);
-
-/* Allows the connection to be evicted, unless it is protected. */
-void lq_admin_conn_allow_eviction(struct lq_admin *admin, struct lq_admin_conn *conn);
-
-/* Shuts down a connection that is not suspended. libmicrohttpd closes it in its next run. */
-void lq_admin_conn_shut_down(struct lq_admin *admin, struct lq_admin_conn *conn);
-
-/* Lets libmicrohttpd read, dispatch and write whatever is ready. */
-void lq_admin_conns_run(struct lq_admin *admin);
-
-/* Restarts the connection's timeout. */
-void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *conn);
-
-/* The callback for MHD_OPTION_NOTIFY_CONNECTION. */
-void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
-                          enum MHD_ConnectionNotificationCode code);
+/* Closes the connection in any phase, and drops its job. */
+void lq_admin_conn_close(struct lq_admin_conn *conn);
 
 /* ---- lq_admin_http.c */
 
-/* Adds the common headers to `response`, queues it and releases it. Returns MHD_NO, which closes
- * the connection, if that fails or `response` is NULL. */
-enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigned status,
-                                      struct MHD_Response *response, const char *type);
+struct lq_admin_response;
 
-/* Starts the libmicrohttpd daemon with the callbacks of lq_admin_http.c. Returns NULL if memory or
- * descriptors run out. */
-struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
+/* Parses input up to the end of one request, and handles it. Returns the number of bytes used. */
+size_t lq_admin_http_input(struct lq_admin_conn *conn, const uint8_t *bytes, size_t len);
 
-/* The first function suspends a connection while its response is deferred. The second resumes the
- * connection, which takes effect in the next MHD_run. A suspended connection does not time out. */
-void lq_admin_http_suspend(struct lq_admin *admin, struct MHD_Connection *connection);
-void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
-
-/* Restarts the connection's timeout after the client has read part of a long response. */
-void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection);
+/* Queues a response and frees what it owns. If it has neither JSON nor text, its body is the
+ * snapshot of the connection's job. Any other job is freed. */
+void lq_admin_http_respond(struct lq_admin_conn *conn, struct lq_admin_response response);
 
 /* ---- lq_admin_route.c */
 
@@ -338,29 +296,23 @@ struct lq_admin_job {
 
     struct lq_admin *admin;
     struct lq_list in_jobs;
-    struct MHD_Connection *connection;
+    struct lq_admin_conn *conn; /* NULL unless the job is running */
     uint64_t started_ms;
-    struct lq_admin_response response; /* set when the job is done */
 };
 
 /* Returns a deferred response, which a copy of `job` will produce. */
 struct lq_admin_response lq_admin_defer(const struct lq_admin_job *job);
 
-static inline bool lq_admin_has_room(const struct lq_admin *admin)
-{
-    return admin->fd >= 0 &&
-           admin->n_jobs * LQ_ADMIN_CONNS_MAX < LQ_ADMIN_JOBS_MAX * admin->user.conns_max;
-}
+/* Returns whether the connection may start a job. */
+bool lq_admin_has_room(const struct lq_admin_conn *conn);
 
-/* Suspends the connection until the job is done. The caller keeps ownership of the job. If no job
- * slot is free, sets the job's response and returns false. */
-bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
-                        struct MHD_Connection *connection);
+/* Gives the job to the connection, which responds when it is done, or at once if there is no room. */
+void lq_admin_job_begin(struct lq_admin_conn *conn, struct lq_admin_job *job);
 
 /* Advances the running jobs. If the admin API is stopping, finishes all of them. */
 void lq_admin_jobs_step(struct lq_admin *admin);
 
-/* Frees a job that is done or was never started. Accepts NULL. */
+/* Frees a job, and stops it if it is running. Accepts NULL. */
 void lq_admin_job_free(struct lq_admin_job *job);
 
 /* ---- Lock and metrics handlers. */
@@ -379,9 +331,11 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
 struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_snapshot_timeout(void);
 
-/* Queues the snapshot file as the response of a finished download job. The job must outlive the
- * request. */
-enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job);
+/* These functions send the file of a finished download job. lq_admin_snapshot_read appends the next
+ * block to `out`. It returns 0, EAGAIN while the disk is being read, or another errno. */
+uint64_t lq_admin_snapshot_len(const struct lq_admin_job *job);
+bool lq_admin_snapshot_has_more(const struct lq_admin_job *job);
+int lq_admin_snapshot_read(struct lq_admin_job *job, struct lq_buffer *out);
 
 /* Frees the job's download, if it has one. */
 void lq_admin_snapshot_drop(struct lq_admin_job *job);
@@ -486,6 +440,6 @@ struct lq_admin_response lq_admin_success(unsigned status, const char *word);
 __attribute__((format(printf, 3, 4))) struct lq_admin_response
 lq_admin_error(unsigned status, const char *error, const char *format, ...);
 
-#define LQ_ADMIN_INVALID(...) lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid", __VA_ARGS__)
+#define LQ_ADMIN_INVALID(...) lq_admin_error(LQ_STATUS_BAD_REQUEST, "invalid", __VA_ARGS__)
 
 #endif

@@ -1,15 +1,19 @@
-/* Accepts admin connections and hands them to libmicrohttpd. Accepting is done here so that it can
- * pause at the connection limit or when descriptors run out. New connections then wait in the
- * listen backlog without keeping the event loop busy.
+/* Accepts admin connections. At the connection limit, or when descriptors run out, new connections
+ * wait in the listen backlog without keeping the event loop busy.
  *
- * A waiting connection replaces one that has no certificate and no running job (lq_eviction.h). */
+ * A waiting connection replaces one without a job (lq_eviction.h). The victim has no certificate,
+ * unless such connections are down to their reserve. Then it belongs to the identity that has the
+ * most connections, so that no client can lock out health probes or other clients. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_limits.h"
 #include "lq_listen_socket.h"
+#include "lq_log.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 
 /* Maximum connections accepted per event loop iteration. */
@@ -18,6 +22,11 @@
 /* How long to stop accepting when there is no free slot or file descriptor. */
 #define RETRY_MS 100
 
+/* One in this many connection slots is reserved for clients without a certificate. */
+#define ANONYMOUS_SHARE 8
+
+#define WARN_MS 10000
+
 /* ---- Eviction. */
 
 uint64_t lq_admin_evictions(const struct lq_admin *admin)
@@ -25,31 +34,65 @@ uint64_t lq_admin_evictions(const struct lq_admin *admin)
     return admin->evictions.count;
 }
 
-/* Evicts connections until `n_waiting` slots are about to become free. Sets the time to try again,
- * in case no connection closes before then. */
-static void make_room(struct lq_admin *admin, size_t n_waiting)
+void lq_admin_set_evictable(struct lq_admin_conn *conn, bool is_evictable)
 {
-    uint64_t now_ms = lq_clock_ms(), retry_ms = now_ms + RETRY_MS;
-    while (admin->n_closing < lq_earlier(n_waiting, ACCEPTS) && admin->evictable.count > 0) {
-        struct lq_evictable *victim = lq_eviction_victim(&admin->evictable);
-        struct lq_admin_conn *conn = LQ_CONTAINER(victim, struct lq_admin_conn, in_evictable);
-        uint64_t due_ms = lq_eviction_due_ms(&admin->evictable, now_ms);
-        if (due_ms > now_ms || admin->n_runs < conn->evictable_run) {
-            retry_ms = lq_earlier(retry_ms, lq_later(due_ms, now_ms + 1));
-            break;
-        }
-        lq_eviction_log_record(&admin->evictions, conn->address);
-        lq_eviction_evict(&admin->evictable, victim, now_ms);
-        lq_admin_conn_shut_down(admin, conn);
+    struct lq_eviction_set *set =
+        conn->names == NULL ? &conn->admin->anonymous : &conn->admin->identified;
+    const char *source = conn->names == NULL ? conn->address : conn->names;
+    if (!is_evictable) {
+        lq_eviction_remove(set, &conn->in_evictable);
+    } else if (!lq_eviction_is_member(&conn->in_evictable)) {
+        char first[LQ_CERTIFICATE_NAMES_SIZE];
+        (void)snprintf(first, sizeof first, "%.*s", (int)strcspn(source, " "), source);
+        lq_eviction_add(set, &conn->in_evictable, first, conn->opened_ms);
     }
-    admin->accept_again_ms = retry_ms;
+}
+
+static void log_eviction(struct lq_admin *admin, const struct lq_admin_conn *conn, uint64_t now_ms)
+{
+    if (conn->names == NULL) {
+        lq_eviction_log_record(&admin->evictions, conn->address);
+    } else if (now_ms >= admin->next_warn_ms) {
+        admin->next_warn_ms = now_ms + WARN_MS;
+        lq_log(LQ_LOG_WARN,
+               "the admin port is full; closed a connection of the client that has the most",
+               LQ_TEXT("identity", lq_eviction_address(&conn->in_evictable)),
+               LQ_TEXT("address", conn->address));
+    }
+}
+
+/* Closes one connection. If none may be evicted yet, sets the time to try again and returns false. */
+static bool evict(struct lq_admin *admin)
+{
+    bool is_reserve = admin->anonymous.count <= admin->user.conns_max / ANONYMOUS_SHARE;
+    struct lq_eviction_set *set = is_reserve && admin->identified.count > admin->anonymous.count
+                                      ? &admin->identified
+                                      : &admin->anonymous;
+    uint64_t now_ms = lq_clock_ms(), due_ms = lq_eviction_due_ms(set, now_ms);
+    size_t n_conns = admin->n_conns;
+    struct lq_admin_conn *conn;
+    if (due_ms > now_ms) {
+        admin->accept_again_ms = lq_earlier(due_ms, now_ms + RETRY_MS);
+        return false;
+    }
+    conn = LQ_CONTAINER(lq_eviction_victim(set), struct lq_admin_conn, in_evictable);
+    lq_admin_conn_serve(conn); /* a request that has already arrived still gets its response */
+    if (lq_eviction_is_member(&conn->in_evictable)) {
+        log_eviction(admin, conn, now_ms);
+        lq_eviction_evict(set, &conn->in_evictable, now_ms);
+        conn->stream.ops->shutdown(&conn->stream);
+        lq_admin_conn_close(conn);
+    } else if (admin->n_conns == n_conns) { /* that request has started a job */
+        admin->accept_again_ms = now_ms + 1;
+    }
+    return admin->n_conns < n_conns;
 }
 
 /* ---- Accepting. */
 
 static bool is_full(const struct lq_admin *admin)
 {
-    return admin->n_conns >= admin->user.conns_max || admin->n_tunnels >= admin->user.conns_max;
+    return admin->n_conns >= admin->user.conns_max;
 }
 
 static bool can_accept(const struct lq_admin *admin)
@@ -63,22 +106,15 @@ static bool can_accept(const struct lq_admin *admin)
 static void wait_for_room(struct lq_admin *admin, size_t n_waiting)
 {
     admin->is_accepting = false;
+    admin->accept_again_ms = lq_clock_ms() + RETRY_MS;
     LQ_CHECK(uv_poll_stop(&admin->accepting) == 0);
-    if (admin->handshaker == NULL) {
-        make_room(admin, n_waiting);
-    } else {
+    if (admin->handshaker != NULL) {
         lq_handshaker_make_room(admin->handshaker, n_waiting);
-        admin->accept_again_ms = lq_clock_ms() + RETRY_MS;
+        return;
     }
-}
-
-static void add_plain(struct lq_admin *admin, struct lq_stream stream)
-{
-    uint64_t opened_ms = lq_stream_last_send_ms(&stream, lq_clock_ms());
-    struct lq_admin_conn *conn = lq_admin_conn_add(admin, stream.fd);
-    if (conn != NULL) {
-        conn->opened_ms = opened_ms;
-        lq_admin_conn_allow_eviction(admin, conn);
+    n_waiting = lq_earlier(n_waiting, ACCEPTS);
+    while (n_waiting > 0 && evict(admin)) {
+        n_waiting--;
     }
 }
 
@@ -100,7 +136,7 @@ static void accept_some(struct lq_admin *admin)
         if (admin->handshaker != NULL) {
             lq_handshaker_add(admin->handshaker, fd);
         } else {
-            add_plain(admin, lq_stream_of(fd));
+            lq_admin_conn_open(admin, lq_stream_tcp(fd));
         }
     }
 }
@@ -108,20 +144,14 @@ static void accept_some(struct lq_admin *admin)
 void lq_admin_listen_admit(struct lq_admin *admin)
 {
     struct lq_stream stream;
-    while (lq_handshaker_ready(admin->handshaker) > 0) {
-        if (admin->n_conns >= admin->user.conns_max ||
-            (is_full(admin) && !lq_admin_tunnels_evict_detached(admin))) {
-            make_room(admin, lq_handshaker_ready(admin->handshaker));
+    for (int i = 0; i < ACCEPTS && lq_handshaker_ready(admin->handshaker) > 0; i++) {
+        if (is_full(admin) && !evict(admin)) {
             return;
         }
         lq_admin_listen_resume(admin);
-        if (!lq_handshaker_take(admin->handshaker, &stream)) {
-            return;
-        }
-        if (stream.tls != NULL) {
-            lq_admin_tunnel_open(admin, stream);
-        } else {
-            add_plain(admin, stream);
+        lq_admin_wake(admin); /* for the connection's timeout, and for those beyond ACCEPTS */
+        if (lq_handshaker_take(admin->handshaker, &stream)) {
+            lq_admin_conn_open(admin, stream);
         }
     }
 }
@@ -129,7 +159,7 @@ void lq_admin_listen_admit(struct lq_admin *admin)
 static void on_handshakes(void *admin)
 {
     lq_admin_listen_resume(admin);
-    lq_admin_run(admin);
+    lq_admin_wake(admin);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
@@ -141,7 +171,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     } else {
         accept_some(admin);
     }
-    lq_admin_run(admin);
+    lq_admin_wake(admin);
 }
 
 void lq_admin_listen_resume(struct lq_admin *admin)

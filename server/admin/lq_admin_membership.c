@@ -117,10 +117,10 @@ static struct lq_admin_response not_leader(const struct lq_node_view *view)
 {
     uint32_t leader = view->replica.leader == view->node ? 0 : view->replica.leader;
     struct lq_admin_response response =
-        leader == 0 ? lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
+        leader == 0 ? lq_admin_error(LQ_STATUS_CONFLICT, "not_leader",
                                      "node %" PRIu32 " is not the leader, and no leader is known",
                                      view->node)
-                    : lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
+                    : lq_admin_error(LQ_STATUS_CONFLICT, "not_leader",
                                      "node %" PRIu32 " is not the leader: use node %" PRIu32
                                      "'s admin address",
                                      view->node, leader);
@@ -140,7 +140,7 @@ static struct lq_admin_response done_elsewhere(const struct lq_node_view *view)
 static struct lq_admin_response busy(const struct lq_node_view *view)
 {
     struct lq_admin_response response =
-        lq_admin_error(MHD_HTTP_CONFLICT, "busy",
+        lq_admin_error(LQ_STATUS_CONFLICT, "busy",
                        "another change is in progress, the node has not caught up yet, or too few "
                        "of the remaining voters are healthy: try again");
     lq_admin_set_node(response.json, "leader", view->replica.leader);
@@ -159,9 +159,9 @@ struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
 {
     switch (result) {
     case LQ_CHANGE_DONE:
-        return result_of("done", MHD_HTTP_OK);
+        return result_of("done", LQ_STATUS_OK);
     case LQ_CHANGE_STARTED:
-        return result_of("started", MHD_HTTP_ACCEPTED);
+        return result_of("started", LQ_STATUS_ACCEPTED);
     case LQ_CHANGE_BUSY:
         return busy(request->user->view(request->user->context));
     case LQ_CHANGE_NOT_LEADER:

@@ -281,7 +281,7 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
         expose_disk(&out, view);
     }
     out.text.bytes[out.text.len - 1] = '\0'; /* the HTTP layer appends the final newline */
-    return (struct lq_admin_response){.status = MHD_HTTP_OK,
+    return (struct lq_admin_response){.status = LQ_STATUS_OK,
                                       .text = (const char *)out.text.bytes,
                                       .memory = out.text.bytes,
                                       .type = "text/plain; version=0.0.4; charset=utf-8"};

@@ -88,7 +88,7 @@ static void allow(struct lq_admin_response *response, const char *method)
 static struct lq_admin_response refuse_method(const struct lq_admin_request *request)
 {
     struct lq_admin_response response =
-        lq_admin_error(MHD_HTTP_METHOD_NOT_ALLOWED, "method",
+        lq_admin_error(LQ_STATUS_METHOD_NOT_ALLOWED, "method",
                        "method %s is not allowed for this path", request->method);
     uint32_t node;
     for (size_t i = 0; i < N_ROUTES; i++) {
@@ -101,7 +101,7 @@ static struct lq_admin_response refuse_method(const struct lq_admin_request *req
 
 static struct lq_admin_response refuse_path(const struct lq_admin_request *request)
 {
-    return lq_admin_error(MHD_HTTP_NOT_FOUND, "not_found",
+    return lq_admin_error(LQ_STATUS_NOT_FOUND, "not_found",
                           "there is no '%s' endpoint. Valid paths include / (the web UI), /livez, "
                           "/readyz, /metrics, /v1/status and /v1/locks; see docs/operations.md",
                           request->path);
@@ -115,15 +115,15 @@ static struct lq_admin_response call(const struct route *route,
         return refusal;
     }
     if (strcmp(route->method, "POST") == 0 && !lq_web_is_json(request->content_type)) {
-        return lq_admin_error(MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "content_type",
+        return lq_admin_error(LQ_STATUS_UNSUPPORTED_MEDIA_TYPE, "content_type",
                               "a POST needs the header Content-Type: application/json");
     }
     if (route->where == CLUSTER && lq_admin_is_standalone(request->view)) {
-        return lq_admin_error(MHD_HTTP_BAD_REQUEST, "single",
+        return lq_admin_error(LQ_STATUS_BAD_REQUEST, "single",
                               "this is a standalone server, not a cluster node");
     }
     if (has_node(route) && request->node == 0) {
-        return lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid",
+        return lq_admin_error(LQ_STATUS_BAD_REQUEST, "invalid",
                               "the node id in the path must be a number from 1 to %" PRIu32,
                               UINT32_MAX);
     }
@@ -133,7 +133,7 @@ static struct lq_admin_response call(const struct route *route,
 struct lq_admin_response lq_admin_response(const struct lq_admin_request *request)
 {
     struct lq_admin_request read = *request;
-    /* HEAD is handled as GET, and libmicrohttpd omits the body. */
+    /* HEAD is handled as GET, and lq_admin_http.c omits the body. */
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
     struct lq_admin_response refusal;
     bool is_path = false;

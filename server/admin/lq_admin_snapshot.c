@@ -2,8 +2,8 @@
  *
  * The request triggers an ordinary snapshot, which the node writes incrementally to its data
  * directory. The response is deferred until that file is finished. The file is then opened, so the
- * node may replace it without disturbing the download. Each call of MHD_run sends one block, and
- * the event loop never waits for the disk. */
+ * node may replace it without disturbing the download. An event loop iteration sends one block,
+ * and never waits for the disk. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_log.h"
@@ -26,6 +26,7 @@ struct lq_admin_download {
     uint64_t index; /* the snapshot must include at least this log index */
     char client[LQ_STREAM_ADDRESS];
     bool is_open;
+    uint64_t offset; /* of the next block */
     struct lq_snapshot_reader file;
 };
 
@@ -33,13 +34,13 @@ struct lq_admin_download {
 
 static struct lq_admin_response unavailable(const struct lq_node_view *view)
 {
-    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
+    return lq_admin_error(LQ_STATUS_SERVICE_UNAVAILABLE, "unavailable",
                           "this node is not ready, so its state may be stale: %s", view->not_ready);
 }
 
 struct lq_admin_response lq_admin_snapshot_timeout(void)
 {
-    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+    return lq_admin_error(LQ_STATUS_SERVICE_UNAVAILABLE, "busy",
                           "the snapshot is not ready yet: it is large, other downloads are in "
                           "progress, or the disk is full. Try again");
 }
@@ -57,14 +58,14 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
         return (struct lq_admin_response){0};
     }
     if (error != 0) {
-        return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
+        return lq_admin_error(LQ_STATUS_INTERNAL_SERVER_ERROR, "disk",
                               "this node cannot open its snapshot: %s", strerror(error));
     }
     download->is_open = true;
     job->admin->n_downloads++;
     lq_log(LQ_LOG_INFO, "hands out a snapshot", LQ_NUMBER("index", download->file.index),
            LQ_NUMBER("bytes", download->file.len), LQ_TEXT("client", download->client));
-    return (struct lq_admin_response){.status = MHD_HTTP_OK};
+    return (struct lq_admin_response){.status = LQ_STATUS_OK};
 }
 
 struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *request)
@@ -86,36 +87,33 @@ struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *reques
 
 /* ---- Sending the snapshot. */
 
-/* Reads the next block of the snapshot. Returns 0 if the data is not available yet, and
- * libmicrohttpd then retries in the next MHD_run. */
-static ssize_t on_block(void *context, uint64_t offset, char *bytes, size_t cap)
+uint64_t lq_admin_snapshot_len(const struct lq_admin_job *job)
 {
-    struct lq_admin_job *job = context;
-    size_t len = 0;
-    int error = lq_snapshot_reader_read(&job->download->file, offset, bytes, cap, &len);
-    if (error == EAGAIN) {
-        return 0;
-    }
-    if (error != 0) {
-        lq_log(LQ_LOG_ERROR, "cannot read the snapshot that is handed out",
-               LQ_NUMBER("index", job->download->file.index), LQ_TEXT("reason", strerror(error)));
-        return MHD_CONTENT_READER_END_WITH_ERROR;
-    }
-    lq_admin_http_progress(job->admin, job->connection);
-    if (offset + len == job->download->file.len && job->admin->user.backed_up != NULL) {
-        job->admin->user.backed_up(job->admin->user.context);
-    }
-    return (ssize_t)len;
+    LQ_CHECK(job->download != NULL && job->download->is_open);
+    return job->download->file.len;
 }
 
-enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job)
+bool lq_admin_snapshot_has_more(const struct lq_admin_job *job)
 {
-    struct MHD_Response *response;
-    LQ_CHECK(job->download != NULL && job->download->is_open);
-    response = MHD_create_response_from_callback(job->download->file.len, BLOCK_BYTES, on_block,
-                                                 job, NULL);
-    return lq_admin_http_respond(job->connection, MHD_HTTP_OK, response,
-                                 "application/octet-stream");
+    return job->download->offset < lq_admin_snapshot_len(job);
+}
+
+int lq_admin_snapshot_read(struct lq_admin_job *job, struct lq_buffer *out)
+{
+    struct lq_admin_download *download = job->download;
+    size_t len = 0;
+    int error = lq_snapshot_reader_read(&download->file, download->offset,
+                                        lq_buffer_extend(out, BLOCK_BYTES), BLOCK_BYTES, &len);
+    out->len -= BLOCK_BYTES - len;
+    download->offset += len;
+    if (error != 0 && error != EAGAIN) {
+        lq_log(LQ_LOG_ERROR, "cannot read the snapshot that is handed out",
+               LQ_NUMBER("index", download->file.index), LQ_TEXT("reason", strerror(error)));
+    }
+    if (!lq_admin_snapshot_has_more(job) && job->admin->user.backed_up != NULL) {
+        job->admin->user.backed_up(job->admin->user.context);
+    }
+    return error;
 }
 
 void lq_admin_snapshot_drop(struct lq_admin_job *job)

@@ -13,7 +13,7 @@
 struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request)
 {
     (void)request;
-    return (struct lq_admin_response){.status = MHD_HTTP_OK,
+    return (struct lq_admin_response){.status = LQ_STATUS_OK,
                                       .text = lq_page_html,
                                       .type = "text/html; charset=utf-8",
                                       .policy = lq_page_policy};
@@ -24,22 +24,22 @@ struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request)
 struct lq_admin_response lq_admin_livez(const struct lq_admin_request *request)
 {
     (void)request;
-    return (struct lq_admin_response){.status = MHD_HTTP_OK, .text = "ok"};
+    return (struct lq_admin_response){.status = LQ_STATUS_OK, .text = "ok"};
 }
 
 struct lq_admin_response lq_admin_readyz(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     if (view->is_stopping) {
-        return (struct lq_admin_response){.status = MHD_HTTP_SERVICE_UNAVAILABLE,
+        return (struct lq_admin_response){.status = LQ_STATUS_SERVICE_UNAVAILABLE,
                                           .text = "stopping"};
     }
     if (!view->is_ready) {
-        return (struct lq_admin_response){.status = MHD_HTTP_SERVICE_UNAVAILABLE,
+        return (struct lq_admin_response){.status = LQ_STATUS_SERVICE_UNAVAILABLE,
                                           .text = view->not_ready == NULL ? "not ready"
                                                                           : view->not_ready};
     }
-    return (struct lq_admin_response){.status = MHD_HTTP_OK, .text = "ready"};
+    return (struct lq_admin_response){.status = LQ_STATUS_OK, .text = "ready"};
 }
 
 /* ---- Members. */
@@ -81,7 +81,7 @@ struct lq_admin_response lq_admin_members(const struct lq_admin_request *request
     lq_admin_set_node(object, "leader", view->replica.leader);
     lq_admin_set_number(object, "term", view->replica.term);
     lq_admin_set(object, "members", members_of(view));
-    return (struct lq_admin_response){.status = MHD_HTTP_OK, .json = object};
+    return (struct lq_admin_response){.status = LQ_STATUS_OK, .json = object};
 }
 
 /* ---- Status. */
@@ -273,7 +273,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
         lq_admin_set_bool(object, "lock_quota_enforced",
                           lq_table_level(view->locks) >= LQ_LOCK_QUOTA_LEVEL);
     }
-    return (struct lq_admin_response){.status = MHD_HTTP_OK, .json = object};
+    return (struct lq_admin_response){.status = LQ_STATUS_OK, .json = object};
 }
 
 /* ---- The "as_of" field, which says how current a response about locks is. */
@@ -289,7 +289,7 @@ struct lq_moment lq_admin_now(const struct lq_node_view *view)
 struct lq_admin_response lq_admin_response_as_of(const struct lq_node_view *view,
                                                  struct lq_moment moment)
 {
-    struct lq_admin_response response = {.status = MHD_HTTP_OK, .json = json_object()};
+    struct lq_admin_response response = {.status = LQ_STATUS_OK, .json = json_object()};
     json_t *as_of = json_object();
     lq_admin_set_number(as_of, "index", moment.index);
     lq_admin_set_number(as_of, "time_ms", moment.time_ms);

@@ -1,4 +1,5 @@
-# The HTTP lock API, without I/O. The token file has its own library, because the trust store loads it.
+# The HTTP lock API and the HTTP code that the admin API shares, without I/O.
+# The token file has its own library, because the trust store loads it.
 add_library(lq_bearer STATIC lq_bearer_tokens.c)
 target_include_directories(lq_bearer PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_bearer PUBLIC lq_session PRIVATE PkgConfig::SODIUM)
@@ -10,7 +11,8 @@ add_custom_command(
     DEPENDS embed.cmake openapi.json
     VERBATIM)
 add_library(lq_http STATIC
-    lq_http_api.c lq_http_call.c lq_http_conn.c lq_http_error.c lq_http_json.c lq_http_outcome.c
-    lq_http_parser.c lq_http_response.c lq_http_route.c lq_http_session.c ${CMAKE_CURRENT_BINARY_DIR}/lq_openapi.c)
+    lq_http_api.c lq_http_call.c lq_http_conn.c lq_http_error.c lq_http_head.c lq_http_json.c lq_http_outcome.c
+    lq_http_parser.c lq_http_response.c lq_http_route.c lq_http_session.c lq_http_target.c
+    ${CMAKE_CURRENT_BINARY_DIR}/lq_openapi.c)
 target_link_libraries(lq_http PUBLIC lq_base lq_bearer PkgConfig::JANSSON PRIVATE lq_llhttp PkgConfig::SODIUM)
 install(FILES openapi.json DESTINATION ${CMAKE_INSTALL_DATADIR}/loquet)

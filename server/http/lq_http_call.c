@@ -1,6 +1,7 @@
 #include "lq_http_call.h"
 
 #include "lq_check.h"
+#include "lq_http_target.h"
 #include "lq_key.h"
 
 #include <inttypes.h>
@@ -336,20 +337,15 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
 /* ---- Queries and headers. */
 
 /* Decodes a parameter as in an HTML form: with percent escapes, and + for a space. */
-static bool decode_key(struct lq_http_call *call, const char *text, size_t text_len,
+static bool decode_key(struct lq_http_call *call, struct lq_http_span text,
                        struct lq_http_error *ret_error)
 {
     uint16_t len = 0;
-    for (size_t i = 0; i < text_len; i++, len++) {
+    for (; text.len > 0; len++) {
         if (len == sizeof call->key) {
             return reject_key(ret_error);
         }
-        if (text[i] != '%') {
-            call->key[len] = text[i] == '+' ? ' ' : (uint8_t)text[i];
-        } else if (text_len - i > 2 &&
-                   sodium_hex2bin(call->key + len, 1, text + i + 1, 2, NULL, NULL, NULL) == 0) {
-            i += 2;
-        } else {
+        if (!lq_http_span_decode(&text, ' ', &call->key[len])) {
             return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key",
                                 "key has an invalid percent escape; write %%25 for %%");
         }
@@ -362,16 +358,15 @@ bool lq_http_call_read_query(struct lq_http_call *call, const char *query,
                              struct lq_http_error *ret_error)
 {
     bool takes_key = call->operation == LQ_HTTP_HOLDERS || call->operation == LQ_HTTP_WATCH;
+    struct lq_http_span given, value;
     call->name_len = 0;
     call->frame = (struct lq_frame){.op = LQ_OP_WATCH,
                                     .mode = call->operation == LQ_HTTP_WATCH ? LQ_WATCH_CHANGES
                                                                              : LQ_WATCH_ONCE,
                                     .key = call->key};
-    for (query += strspn(query, "&"); *query != '\0'; query += strspn(query, "&")) {
-        size_t len = strcspn(query, "&"), name_len = strcspn(query, "=&");
-        size_t value_at = name_len + (name_len < len);
+    while (lq_http_query_next(&query, &given, &value)) {
         char name[LQ_HTTP_FIELD_SIZE];
-        (void)snprintf(name, sizeof name, "%.*s", (int)name_len, query);
+        (void)snprintf(name, sizeof name, "%.*s", (int)given.len, given.text);
         if (!takes_key || strcmp(name, "key") != 0) {
             return lq_http_fail(ret_error, LQ_HTTP_INVALID, name, "unknown parameter '%s'; %s",
                                 name,
@@ -380,10 +375,9 @@ bool lq_http_call_read_query(struct lq_http_call *call, const char *query,
         if (call->frame.key_len > 0) {
             return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key", "key occurs more than once");
         }
-        if (!decode_key(call, query + value_at, len - value_at, ret_error)) {
+        if (!decode_key(call, value, ret_error)) {
             return false;
         }
-        query += len;
     }
     return !takes_key || call->frame.key_len > 0 ||
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "key", "the URL must end with ?key=KEY");

@@ -19,7 +19,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CONTINUE "HTTP/1.1 100 Continue\r\n\r\n"
+static const struct lq_http_rules rules = {.target_max = LQ_HTTP_TARGET_MAX,
+                                           .fields_max = SIZE_MAX,
+                                           .body_max = LQ_HTTP_BODY_MAX,
+                                           .framing_max = LQ_HTTP_FRAMING_MAX,
+                                           .target_advice = "; a key has at most 1024",
+                                           .body_advice =
+                                               "; key, value and name have at most 1024 each"};
 
 /* ---- The timer. */
 
@@ -149,14 +155,14 @@ static size_t parse(struct lq_http_conn *conn, const uint8_t *bytes, size_t len)
         return len;
     }
     if (conn->parser == NULL) {
-        conn->parser = lq_http_parser_new();
+        conn->parser = lq_http_parser_new(&rules);
     }
     switch (lq_http_parser_feed(conn->parser, bytes + skip, len - skip, &used, &error)) {
     case LQ_HTTP_PARSED_REQUEST:
         start_request(conn);
         return skip + used;
     case LQ_HTTP_PARSED_CONTINUE:
-        lq_buffer_add(&conn->out, CONTINUE, strlen(CONTINUE));
+        lq_http_add(&conn->out, LQ_HTTP_CONTINUE);
         break;
     case LQ_HTTP_PARSED_BAD:
         reject_incomplete(conn, &error);

@@ -2,6 +2,8 @@
 #ifndef LQ_HTTP_ERROR_H
 #define LQ_HTTP_ERROR_H
 
+#include "lq_http_head.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,8 +33,7 @@ enum lq_http_code {
 #define LQ_HTTP_CODES 19
 
 struct lq_http_status {
-    unsigned number;
-    const char *phrase;
+    enum lq_status number;
     const char *code; /* the body's `error` field */
 };
 

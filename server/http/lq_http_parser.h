@@ -1,13 +1,14 @@
-/* Parses one HTTP/1.x request incrementally, with llhttp and within the limits of lq_http_limits.h.
- * Anything that a proxy might frame differently is an error. */
+/* Parses one HTTP/1.x request incrementally with llhttp, for the lock API and the admin API. Unless
+ * the rules are lenient, anything that a proxy might frame differently is an error. */
 #ifndef LQ_HTTP_PARSER_H
 #define LQ_HTTP_PARSER_H
 
 #include "lq_http_error.h"
+#include "lq_http_limits.h"
 
 #include <stdint.h>
 
-/* The headers that the API uses. Each may occur only once. */
+/* The headers that the APIs use. Each may occur only once. */
 enum lq_http_header {
     LQ_HEADER_HOST,
     LQ_HEADER_AUTHORIZATION,
@@ -16,12 +17,23 @@ enum lq_http_header {
     LQ_HEADER_TRANSFER_ENCODING,
     LQ_HEADER_EXPECT,
     LQ_HEADER_LAST_EVENT_ID,
+    LQ_HEADER_LOQUET_BY,
     LQ_HEADER_ORIGIN,
     LQ_HEADER_SEC_FETCH_SITE,
     LQ_HEADER_USER_AGENT,
 };
 
-#define LQ_HEADERS 10
+#define LQ_HEADERS 11
+
+/* What a port accepts. On every port, the head has at most LQ_HTTP_HEAD_MAX bytes. */
+struct lq_http_rules {
+    size_t target_max, body_max, framing_max; /* see lq_http_limits.h */
+    size_t fields_max; /* of query parameters, and of headers, cookies and trailers together */
+    const char *target_advice, *body_advice; /* end the messages about these two limits */
+    /* Accepts what handwritten probes and scripts send: lines that end with a bare LF, no Host,
+     * non-ASCII bytes in the target, and repeated headers, of which the first counts. */
+    bool is_lenient;
+};
 
 /* A complete request. Its strings belong to the parser. */
 struct lq_http_request {
@@ -44,11 +56,12 @@ enum lq_http_parsed {
 
 struct lq_http_parser;
 
-struct lq_http_parser *lq_http_parser_new(void);
+/* `rules` must outlive the parser. */
+struct lq_http_parser *lq_http_parser_new(const struct lq_http_rules *rules);
 void lq_http_parser_free(struct lq_http_parser *parser);
 
 /* Parses more input. With REQUEST, `ret_used` is the number of bytes that belong to the request.
- * With BAD, `ret_error` is filled. Call it again only after MORE and CONTINUE. */
+ * With BAD and PROBE, `ret_error` is filled. Call it again only after MORE and CONTINUE. */
 enum lq_http_parsed lq_http_parser_feed(struct lq_http_parser *parser, const uint8_t *bytes,
                                         size_t len, size_t *ret_used,
                                         struct lq_http_error *ret_error);

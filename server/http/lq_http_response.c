@@ -3,44 +3,20 @@
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
 
-#include <string.h>
-
 #define TO_TEXT(x) #x
 #define TEXT_OF(x) TO_TEXT(x)
 
 /* Room for any head, so that a response needs one allocation. */
 #define HEAD_BYTES 320
 
-static void add(struct lq_buffer *out, const char *text)
-{
-    lq_buffer_add(out, text, strlen(text));
-}
-
-/* Appends at least `width` digits. This takes a fraction of the time of snprintf. */
-static void add_number(struct lq_buffer *out, uint64_t number, unsigned base, size_t width)
-{
-    char digits[sizeof "18446744073709551615"];
-    size_t len = 0;
-    do {
-        digits[sizeof digits - ++len] = "0123456789abcdef"[number % base];
-        number /= base;
-    } while (number > 0 || len < width);
-    lq_buffer_add(out, digits + sizeof digits - len, len);
-}
-
 /* Starts a head that `body_len` bytes will follow. */
 static void begin_head(struct lq_http_conn *conn, enum lq_http_code code, size_t body_len)
 {
-    const struct lq_http_status *status = lq_http_status_of(code);
     LQ_CHECK(conn->out.len == 0);
     (void)lq_buffer_extend(&conn->out, HEAD_BYTES + body_len);
     conn->out.len = 0;
     conn->http->counters.responses[code]++;
-    add(&conn->out, "HTTP/1.1 ");
-    add_number(&conn->out, status->number, 10, 1);
-    add(&conn->out, " ");
-    add(&conn->out, status->phrase);
-    add(&conn->out, "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+    lq_http_head_begin(&conn->out, lq_http_status_of(code)->number);
 }
 
 /* ---- Responses with a JSON body. */
@@ -51,21 +27,14 @@ static void send_response(struct lq_http_conn *conn, enum lq_http_code code, con
     bool keeps_alive = conn->exchange.keeps_alive && !conn->is_last;
     struct lq_buffer *out = &conn->out;
     begin_head(conn, code, body->len);
-    add(out, "Content-Type: application/json\r\nContent-Length: ");
-    add_number(out, body->len, 10, 1);
-    add(out, "\r\n");
+    lq_http_head_add_content(out, "application/json", body->len);
     if (code == LQ_HTTP_BUSY || code == LQ_HTTP_UNAVAILABLE) {
-        add(out, "Retry-After: " TEXT_OF(LQ_HTTP_RETRY_S) "\r\n");
+        lq_http_add(out, "Retry-After: " TEXT_OF(LQ_HTTP_RETRY_S) "\r\n");
     } else if (code == LQ_HTTP_UNAUTHENTICATED) {
-        add(out, "WWW-Authenticate: Bearer realm=\"loquet\"\r\n");
-    } else if (allow != NULL) {
-        add(out, "Allow: ");
-        add(out, allow);
-        add(out, "\r\n");
+        lq_http_add(out, "WWW-Authenticate: Bearer realm=\"loquet\"\r\n");
     }
-    add(out, !keeps_alive                 ? "Connection: close\r\n\r\n"
-             : conn->exchange.is_http_1_0 ? "Connection: keep-alive\r\n\r\n"
-                                          : "\r\n");
+    lq_http_head_add(out, "Allow", allow);
+    lq_http_head_end(out, keeps_alive, conn->exchange.is_http_1_0);
     lq_buffer_add(out, body->bytes, conn->exchange.is_head ? 0 : body->len);
     conn->phase = keeps_alive ? LQ_HTTP_READING : LQ_HTTP_CLOSING;
 }
@@ -76,7 +45,7 @@ static void send_json(struct lq_http_conn *conn, enum lq_http_code code, const c
     struct lq_buffer *body = &conn->http->scratch;
     body->len = 0;
     lq_http_json_dump(json, body);
-    add(body, "\n");
+    lq_http_add(body, "\n");
     send_response(conn, code, allow, body);
 }
 
@@ -91,18 +60,18 @@ void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *fram
     struct lq_buffer *body = &conn->http->scratch;
     body->len = 0;
     if (frame->op == LQ_OP_ABANDON) {
-        add(body, "{\"key\":");
+        lq_http_add(body, "{\"key\":");
     } else {
-        add(body, "{\"token\":\"");
-        add_number(body, frame->token, 10, 1);
-        add(body, "\",\"key\":");
+        lq_http_add(body, "{\"token\":\"");
+        lq_http_add_number(body, frame->token, 10, 1);
+        lq_http_add(body, "\",\"key\":");
     }
     lq_http_json_dump(lq_http_json_key(frame), body);
     if (conn->exchange.lease_ms > 0) {
-        add(body, ",\"lease_ms\":");
-        add_number(body, conn->exchange.lease_ms, 10, 1);
+        lq_http_add(body, ",\"lease_ms\":");
+        lq_http_add_number(body, conn->exchange.lease_ms, 10, 1);
     }
-    add(body, "}\n");
+    lq_http_add(body, "}\n");
     send_response(conn, LQ_HTTP_OK, NULL, body);
 }
 
@@ -133,10 +102,10 @@ static struct lq_buffer *begin_chunk(struct lq_http_conn *conn)
     text->len = 0;
     if (conn->phase != LQ_HTTP_STREAMING) {
         begin_head(conn, LQ_HTTP_OK, 0);
-        add(&conn->out, "Content-Type: text/event-stream\r\nX-Accel-Buffering: no\r\n");
-        add(&conn->out, conn->exchange.is_http_1_0 ? "" : "Transfer-Encoding: chunked\r\n");
-        add(&conn->out, "Connection: close\r\n\r\n");
-        add(text, "retry: " TEXT_OF(LQ_HTTP_RETRY_S) "000\n");
+        lq_http_add(&conn->out, "Content-Type: text/event-stream\r\nX-Accel-Buffering: no\r\n");
+        lq_http_add(&conn->out, conn->exchange.is_http_1_0 ? "" : "Transfer-Encoding: chunked\r\n");
+        lq_http_add(&conn->out, "Connection: close\r\n\r\n");
+        lq_http_add(text, "retry: " TEXT_OF(LQ_HTTP_RETRY_S) "000\n");
         conn->phase = LQ_HTTP_STREAMING;
         conn->http->counters.watches++;
     }
@@ -150,27 +119,27 @@ static void end_chunk(struct lq_http_conn *conn)
         return;
     }
     if (!conn->exchange.is_http_1_0) {
-        add_number(&conn->out, text->len, 16, 1);
-        add(&conn->out, "\r\n");
+        lq_http_add_number(&conn->out, text->len, 16, 1);
+        lq_http_add(&conn->out, "\r\n");
     }
     lq_buffer_add(&conn->out, text->bytes, text->len);
-    add(&conn->out, conn->exchange.is_http_1_0 ? "" : "\r\n");
+    lq_http_add(&conn->out, conn->exchange.is_http_1_0 ? "" : "\r\n");
 }
 
 static void add_data(struct lq_buffer *text, json_t *json)
 {
-    add(text, "data: ");
+    lq_http_add(text, "data: ");
     lq_http_json_dump(json, text);
-    add(text, "\n\n");
+    lq_http_add(text, "\n\n");
 }
 
 static void add_id(struct lq_buffer *text, const struct lq_http_event_id *id)
 {
-    add(text, "id: ");
-    add_number(text, id->instance, 16, 16);
-    add(text, "-");
-    add_number(text, id->revision, 10, 1);
-    add(text, "\n");
+    lq_http_add(text, "id: ");
+    lq_http_add_number(text, id->instance, 16, 16);
+    lq_http_add(text, "-");
+    lq_http_add_number(text, id->revision, 10, 1);
+    lq_http_add(text, "\n");
 }
 
 void lq_http_stream_state(struct lq_http_conn *conn, const struct lq_frame *event)
@@ -196,7 +165,7 @@ void lq_http_stream_state(struct lq_http_conn *conn, const struct lq_frame *even
  * forget the last one. */
 void lq_http_stream_heartbeat(struct lq_http_conn *conn)
 {
-    add(begin_chunk(conn), ": heartbeat\n");
+    lq_http_add(begin_chunk(conn), ": heartbeat\n");
     end_chunk(conn);
 }
 
@@ -204,12 +173,13 @@ void lq_http_stream_end(struct lq_http_conn *conn, const struct lq_http_error *e
 {
     struct lq_buffer *text = begin_chunk(conn);
     if (error != NULL) {
-        add(text, "event: error\n");
+        lq_http_add(text, "event: error\n");
         add_id(text, &conn->exchange.last_event);
         add_data(text, lq_http_error_json(error));
     }
     end_chunk(conn);
-    add(&conn->out, conn->exchange.is_http_1_0 || conn->exchange.is_head ? "" : "0\r\n\r\n");
+    lq_http_add(&conn->out,
+                conn->exchange.is_http_1_0 || conn->exchange.is_head ? "" : "0\r\n\r\n");
     conn->http->counters.watches--;
     conn->phase = LQ_HTTP_CLOSING;
 }

@@ -1,8 +1,8 @@
 /* Decides whether a request may be served and what it asks for, and submits it to the session. */
 #include "lq_http_impl.h"
+#include "lq_http_target.h"
 #include "lq_web_guard.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -21,11 +21,9 @@ static const struct route routes[] = {
     {"/v1/openapi.json", LQ_HTTP_OPENAPI, false}, {"/readyz", LQ_HTTP_READY, false},
 };
 
-/* The parts of a request target. */
 struct target {
-    const struct route *route; /* NULL if the path is unknown */
-    const char *query;
-    char authority[LQ_HOST_MAX + sizeof "[]:65535"]; /* empty unless the target is a whole URL */
+    struct lq_http_target parts;
+    const struct route *route;
 };
 
 /* Who sent a request. `name` is NULL unless a bearer token identifies the client. */
@@ -34,24 +32,16 @@ struct credentials {
     struct lq_bearer_digest digest;
 };
 
-static void split_target(const char *text, struct target *ret_target)
+/* Returns NULL if the path is unknown. */
+static const struct route *route_of(struct lq_http_span path)
 {
-    size_t len;
-    ret_target->route = NULL;
-    ret_target->authority[0] = '\0';
-    if (text[0] != '/' && strstr(text, "://") != NULL) {
-        text = strstr(text, "://") + strlen("://");
-        len = strcspn(text, "/?");
-        (void)snprintf(ret_target->authority, sizeof ret_target->authority, "%.*s", (int)len, text);
-        text += len;
-    }
-    len = strcspn(text, "?");
-    ret_target->query = text + len + (text[len] == '?');
     for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
-        if (strlen(routes[i].path) == len && memcmp(routes[i].path, text, len) == 0) {
-            ret_target->route = &routes[i];
+        if (strlen(routes[i].path) == path.len &&
+            memcmp(routes[i].path, path.text, path.len) == 0) {
+            return &routes[i];
         }
     }
+    return NULL;
 }
 
 /* ---- Access. */
@@ -124,8 +114,8 @@ static bool check_access(struct lq_http_conn *conn, const struct lq_http_request
                          const struct target *target, struct credentials *ret_credentials,
                          struct lq_http_error *ret_error)
 {
-    const char *host =
-        target->authority[0] != '\0' ? target->authority : request->headers[LQ_HEADER_HOST];
+    const char *host = target->parts.authority[0] != '\0' ? target->parts.authority
+                                                          : request->headers[LQ_HEADER_HOST];
     if (conn->is_last) {
         return lq_http_fail_for(conn, LQ_REASON_STOPPING, ret_error);
     }
@@ -189,7 +179,7 @@ static bool read_call(struct lq_http_conn *conn, const struct lq_http_request *r
     call->operation = target->route->operation;
     call->level = conn->http->backend->level;
     call->max_lease_ms = conn->http->options.max_lease_ms;
-    if (!lq_http_call_read_query(call, target->query, ret_error)) {
+    if (!lq_http_call_read_query(call, target->parts.query, ret_error)) {
         return false;
     }
     if (target->route->is_post) {
@@ -250,7 +240,8 @@ static bool serve(struct lq_http_conn *conn, const struct lq_http_request *reque
     struct credentials credentials = {0};
     struct lq_http_call call;
     struct target target;
-    split_target(request->target, &target);
+    lq_http_target_split(request->target, &target.parts);
+    target.route = route_of(target.parts.path);
     if (!check_access(conn, request, &target, &credentials, ret_error) ||
         !check_route(target.route, request->method, ret_error)) {
         return false;

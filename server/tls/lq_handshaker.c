@@ -93,9 +93,11 @@ bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_
 {
     bool is_taken = false;
     while (!is_taken && handshaker->n_ready > 0) {
-        struct lq_pending_conn *conn = pop_conn(&handshaker->authenticated);
-        if (conn == NULL) {
-            conn = pop_conn(&handshaker->anonymous);
+        struct lq_pending_conn *conn = NULL;
+        for (int i = 0; i < 2 && conn == NULL; i++) {
+            handshaker->took_authenticated = !handshaker->took_authenticated;
+            conn = pop_conn(handshaker->took_authenticated ? &handshaker->authenticated
+                                                           : &handshaker->anonymous);
         }
         LQ_CHECK(conn != NULL);
         handshaker->n_ready--;

@@ -58,6 +58,7 @@ struct lq_handshaker {
     pthread_t thread;
     struct lq_eviction_log *evictions;
     struct lq_list authenticated, anonymous; /* ready connections with and without a certificate */
+    bool took_authenticated;                 /* in the latest lq_handshaker_take */
     size_t n_owned, n_ready;
 
     /* Used only by the handshaker thread. */

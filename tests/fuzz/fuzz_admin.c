@@ -1,6 +1,6 @@
 /* Fuzzes the admin API. Any method, path, content type and body must produce one valid response,
- * and only valid membership changes may reach the node. HTTP parsing is left to libmicrohttpd and
- * is not covered.
+ * and only valid membership changes may reach the node. HTTP parsing is left to
+ * fuzz_http_parser.c.
  *
  * Input format: one byte selects the node's result for membership changes, and one byte selects the
  * node's state. Four lines follow: method, path with query parameters, content type and host. The

@@ -102,7 +102,7 @@ class AdminHttp(LoquetCase):
         self.assertEqual([self.receive()[2][:1] for _ in range(300)], [b"{", b"o"] * 150)
 
     def test_a_half_closed_client_gets_its_response(self):
-        for target in (b"/livez", b"/v1/status"):
+        for target in (b"/livez", b"/v1/locks"):
             self.send(get(target))
             socket.socket.shutdown(self.sock, socket.SHUT_WR)
             self.assertEqual(self.receive()[0], "200 OK")

@@ -1,4 +1,4 @@
-"""Tests that the admin port rejects every oversized request with a response, whichever libmicrohttpd is loaded."""
+"""Tests that the admin port rejects every oversized request with a response."""
 import contextlib
 import socket
 
@@ -7,7 +7,7 @@ import lqtls
 from lqcase import LoquetCase
 
 CHUNKED = b"Transfer-Encoding: chunked\r\n"
-# Sizes and counts past the limits, including those at which libmicrohttpd's 64 KiB run out.
+# Sizes and counts past the limits.
 SIZES = [16400, 33000, *range(64400, 65700, 100), 200000]
 COUNTS = [201, *range(880, 1040, 8), 2000, 40000]
 

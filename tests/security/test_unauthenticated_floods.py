@@ -65,11 +65,11 @@ class FloodCase(SecureCase):
                 socks[-1].sendall(data)
         return socks
 
-    def keep_alive(self, server):
+    def keep_alive(self, server, tls=None):
         if server.tls is None:
             connection = http.client.HTTPConnection(*server.admin, timeout=lqadmin.PATIENCE)
         else:
-            connection = http.client.HTTPSConnection(*server.admin, timeout=lqadmin.PATIENCE, context=server.tls)
+            connection = http.client.HTTPSConnection(*server.admin, timeout=lqadmin.PATIENCE, context=tls or server.tls)
         return self.enterContext(contextlib.closing(connection))
 
     def assertLive(self, connection):
@@ -149,6 +149,32 @@ class AdminPort(FloodCase):
             self.enterContext(anonymous.wrap_socket(sock, server_hostname="127.0.0.1")).sendall(LIVEZ)
             self.assertLive(operator)
         self.assertEvicted(server, "admin")
+
+    def test_one_identity_cannot_lock_out_probes_or_other_identities(self):
+        server = self.limited(128, *self.flags)  # 17 admin connections
+        operator, context = self.keep_alive(server), self.worker.context()
+        self.assertLive(operator)
+        for _ in range(40):
+            sock = socket.create_connection(server.admin, lqadmin.PATIENCE)
+            sock = self.enterContext(context.wrap_socket(sock, server_hostname="127.0.0.1"))
+            sock.sendall(LIVEZ)
+            self.assertIn(b" 200 ", sock.recv(4096))
+        self.assertEqual(self.ask(server, None, "GET", "/livez")[0], 200)
+        self.assertLive(operator)
+        server.logged("the admin port is full; closed a connection of the client that has the most", identity="worker")
+        self.assertEqual(server.samples()['loquet_evicted_connections_total{port="admin"}'], 0)
+
+    def test_one_identity_cannot_take_all_lock_requests(self):
+        server = self.single()
+        connections = [self.keep_alive(server, tls) for tls in [self.worker.context()] * 49 + [server.tls]]
+        for connection in connections:
+            self.assertLive(connection)
+        server.freeze()  # so that all requests arrive in one iteration
+        for connection in connections:
+            connection.request("GET", "/v1/locks")
+        server.thaw()
+        *workers, operator = (connection.getresponse().status for connection in connections)
+        self.assertEqual((sorted(workers), operator), ([200] * 36 + [503] * 13, 200))
 
     def test_a_download_is_not_evicted(self):
         node = self.node(tls=False)

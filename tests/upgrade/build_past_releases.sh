@@ -68,6 +68,10 @@ if [ "${1:-}" = --optimised ]; then
     shift
 fi
 [[ $# -eq 1 && $1 != -* ]] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
+if ! pkg-config --exists libmicrohttpd; then
+    echo "released: earlier releases need libmicrohttpd: run deploy/install-deps.sh past" >&2
+    exit 1
+fi
 if pkg-config --atleast-version=1.0 libmicrohttpd; then
     echo "released: needs Debian 12: 0.1.0 and 0.2.0 abort on the first admin request with libmicrohttpd 1.0 or later," \
         "and this system has $(pkg-config --modversion libmicrohttpd)" >&2

@@ -131,7 +131,7 @@ START_TEST(bodies_are_bounded)
     rig_open(&rig);
     ck_assert_int_eq(post_long(&rig, &client, LQ_ADMIN_BODY_MAX + 1, false), 413);
     ck_assert_ptr_nonnull(strstr(client.bytes, "\"too_large\""));
-    ck_assert_int_eq(post_long(&rig, &client, LQ_ADMIN_DISCARD_MAX, false), 413);
+    ck_assert_int_eq(post_long(&rig, &client, 65536, false), 413);
     ck_assert_int_eq(post_long(&rig, &client, 5000, true), 413);
     ck_assert_int_eq(post_long(&rig, &client, 60000, true), 413);
     ck_assert_uint_eq(rig.n_changes, 0);
@@ -277,8 +277,6 @@ START_TEST(slow_client_times_out)
     client_await_end(&rig, &client);
     ck_assert_int_eq(status_of(client.bytes), 200);
     client_close(&client);
-    rig_iterate(
-        &rig); /* libuv 1.45 runs timers after polling, so the shutdown is noticed only now */
     ck_assert_uint_eq(rig.admin->n_conns, 0);
     rig_close(&rig);
 }
