@@ -87,6 +87,7 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     uv_close((uv_handle_t *)&conn->poll, on_closed);
     conn->stream.ops->close(&conn->stream);
     lq_eviction_remove(&server->unproven, &conn->in_unproven);
+    lq_strangers_update(conn, 0);
     lq_listeners_resume(server);
 }
 
@@ -133,7 +134,7 @@ static void linger(struct lq_client_conn *conn)
         lq_client_conn_close(conn);
         return;
     }
-    if (!conn->is_excess) {
+    if (lq_list_is_empty(&conn->in_lingering)) {
         conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
         lq_list_append(&conn->server->lingering, &conn->in_lingering);
     }
@@ -226,7 +227,8 @@ static bool read_once(struct lq_client_conn *conn)
 
 /* Reads until no input is left, but at most `n_reads` times. If the client has closed or
  * half-closed the connection, its last requests and its EOF are thus handled in the same event loop
- * iteration. */
+ * iteration. No response is written between the first two reads, so that a grant does not go to a
+ * client whose EOF directly follows its request. */
 static void read_up_to(struct lq_client_conn *conn, int n_reads)
 {
     for (int i = 0; i < n_reads && conn->protocol != NULL && conn->protocol->wants_input(conn);
@@ -234,7 +236,9 @@ static void read_up_to(struct lq_client_conn *conn, int n_reads)
         if (!read_once(conn)) {
             break;
         }
-        lq_server_flush_if_full(conn->server);
+        if (i > 0) {
+            lq_server_flush_if_full(conn->server);
+        }
     }
 }
 

@@ -219,6 +219,9 @@ void lq_listeners_init(struct lq_server *server)
         listener->evictions.port = lq_port_name(listener->protocol->port);
     }
     lq_eviction_init(&server->unproven, LQ_GRACE_MS, lq_clock_wall_us());
+    for (size_t i = 0; i < LQ_STRANGER_KINDS; i++) {
+        lq_eviction_init(&server->strangers[i], LQ_GRACE_MS, lq_clock_wall_us());
+    }
 }
 
 bool lq_listener_start(struct lq_listener *listener, const char *address)

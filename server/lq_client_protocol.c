@@ -133,6 +133,7 @@ static void http_after_parsing(struct lq_client_conn *conn)
     server->n_calls += lq_http_take_work(server->http) / LQ_ITERATION_CALL_COST;
     if (lq_http_conn_is_proven(conn->http)) {
         lq_eviction_authenticated(&server->unproven, &conn->in_unproven);
+        lq_list_remove(&conn->in_lingering); /* an excess connection may await a slow renewal */
     } else if (!lq_eviction_is_member(&conn->in_unproven) &&
                lq_tls_identity(&conn->stream) == NULL) {
         char address[LQ_STREAM_ADDRESS];
@@ -140,6 +141,7 @@ static void http_after_parsing(struct lq_client_conn *conn)
         lq_eviction_add(&server->unproven, &conn->in_unproven, address, lq_clock_ms());
         lq_listeners_resume(server);
     }
+    lq_strangers_update(conn, lq_http_conn_buffered(conn->http));
 }
 
 static void http_input(struct lq_client_conn *conn, const uint8_t *bytes, size_t len)

@@ -121,6 +121,7 @@ static void run_iteration(struct lq_server *server)
     server->n_calls = 0;
     lq_server_check_quota_level(server);
     close_lingering(server, now_ms);
+    lq_strangers_evict(server);
     lq_server_advance_shutdown(server, now_ms);
     server->n_calls = 0;
     if (!uv_is_closing((uv_handle_t *)&server->check)) {

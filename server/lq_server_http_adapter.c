@@ -38,6 +38,15 @@ static void on_refused(void *context, const char *address, const char *why)
     lq_security_refused(server->security, LQ_PORT_HTTP, address, "", why);
 }
 
+static enum lq_http_delivery delivery(void *link)
+{
+    const struct lq_client_conn *conn = link;
+    if (lq_stream_is_dead(&conn->stream)) {
+        return LQ_HTTP_RESET;
+    }
+    return lq_stream_is_all_acknowledged(&conn->stream) ? LQ_HTTP_ACKNOWLEDGED : LQ_HTTP_IN_FLIGHT;
+}
+
 bool lq_server_start_http(struct lq_server *server)
 {
     const struct lq_config *config = server->config;
@@ -48,7 +57,8 @@ bool lq_server_start_http(struct lq_server *server)
                                       .context = server,
                                       .is_ready = is_ready,
                                       .is_known_host = is_known_host,
-                                      .on_refused = on_refused};
+                                      .on_refused = on_refused,
+                                      .delivery = delivery};
     if (config->http[0] == '\0') {
         return true;
     }

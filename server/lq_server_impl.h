@@ -60,6 +60,13 @@ enum {
     LQ_LISTENERS,
 };
 
+/* HTTP connections in `unproven` that take more than a little memory; see lq_client_strangers.c. */
+enum lq_stranger_kind {
+    LQ_STRANGER_ENCRYPTED,
+    LQ_STRANGER_BUFFERING,
+    LQ_STRANGER_KINDS,
+};
+
 struct lq_listener {
     struct lq_server *server;
     const struct lq_client_protocol *protocol;
@@ -105,6 +112,7 @@ struct lq_server {
     struct lq_listener listeners[LQ_LISTENERS];
     /* client connections without a certificate that have not sent a valid request yet */
     struct lq_eviction_set unproven;
+    struct lq_eviction_set strangers[LQ_STRANGER_KINDS];
     uv_check_t check; /* processes input and timers after each poll of the event loop */
     uv_idle_t idle;   /* active while work is pending, so that polling does not block */
     uv_timer_t timer; /* fires at the next deadline */
@@ -158,6 +166,8 @@ struct lq_client_conn {
     struct lq_list in_lingering;
     struct lq_list in_watched;
     struct lq_evictable in_unproven;
+    struct lq_evictable in_strangers;
+    struct lq_eviction_set *strangers; /* the set that has `in_strangers`, or NULL */
     struct lq_buffer first_frame; /* while in `unproven`: the input so far, if it is incomplete */
     bool is_blocked;              /* output is pending because the client is not reading */
     bool is_unacked;              /* output was written, and no data or TCP ACK has arrived since */
@@ -191,6 +201,14 @@ void lq_client_conn_serve(struct lq_client_conn *conn);
 
 /* Closes the connection immediately, in any state. */
 void lq_client_conn_close(struct lq_client_conn *conn);
+
+/* ---- lq_client_strangers.c */
+
+/* Puts an HTTP connection into the set that fits its state and its `buffered` bytes, or into none. */
+void lq_strangers_update(struct lq_client_conn *conn, size_t buffered);
+
+/* Closes connections of the sets that are too large. */
+void lq_strangers_evict(struct lq_server *server);
 
 /* ---- lq_server_quota.c */
 

@@ -172,6 +172,9 @@ static void free_server(struct lq_server *server)
     }
     lq_free(server->reload);
     lq_eviction_done(&server->unproven);
+    for (size_t i = 0; i < LQ_STRANGER_KINDS; i++) {
+        lq_eviction_done(&server->strangers[i]);
+    }
     lq_monitor_done(&server->monitor);
     lq_free(server);
 #else

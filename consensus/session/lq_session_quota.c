@@ -28,15 +28,23 @@ void lq_session_uncount_connection(struct lq_session *session)
     }
 }
 
-bool lq_session_check_quota(struct lq_session *session)
+bool lq_session_uncount_if_over_quota(struct lq_session *session)
 {
     const struct lq_client_identity *identity = session->identity;
     if (session->state != LQ_SESSION_OPEN ||
         !lq_quota_is_reached(&session->hub->options.connection_quota, identity->name, identity->len,
                              identity->connections.count - 1)) {
-        return true;
+        return false;
     }
     lq_session_uncount_connection(session);
+    return true;
+}
+
+bool lq_session_check_quota(struct lq_session *session)
+{
+    if (!lq_session_uncount_if_over_quota(session)) {
+        return true;
+    }
     session->is_excess = true;
     report_refusal(session, LQ_QUOTA_CONNECTIONS);
     return false;

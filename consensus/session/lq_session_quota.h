@@ -12,6 +12,10 @@
  * after its first input. If that input never comes, the I/O layer must close the connection. */
 bool lq_session_check_quota(struct lq_session *session);
 
+/* An alternative to lq_session_check_quota that lets the session work even if it is over the quota.
+ * It then returns true, and the caller must limit the session's life. */
+bool lq_session_uncount_if_over_quota(struct lq_session *session);
+
 /* Stores the identities with the most open connections in `ret_top`, as lq_ranking_top does, and
  * returns their number. Excess sessions do not count. The records are valid until a session is
  * created or closed. */

@@ -11,6 +11,13 @@
 #include "lq_http_error.h"
 #include "lq_session_hub.h"
 
+/* What has become of the bytes that were written to a connection. */
+enum lq_http_delivery {
+    LQ_HTTP_IN_FLIGHT,
+    LQ_HTTP_ACKNOWLEDGED, /* by the client's TCP stack */
+    LQ_HTTP_RESET,
+};
+
 struct lq_http_options {
     bool requires_tls;
     bool requires_identity; /* over TLS, a request needs a certificate or a bearer token */
@@ -23,6 +30,7 @@ struct lq_http_options {
     bool (*is_known_host)(void *context, const char *host);
     /* Reports a request without the required TLS or credentials. `why` contains no secret. */
     void (*on_refused)(void *context, const char *address, const char *why);
+    enum lq_http_delivery (*delivery)(void *link);
 };
 
 struct lq_http_counters {
@@ -73,13 +81,16 @@ struct lq_http_counters lq_http_counters(const struct lq_http *http);
 struct lq_http_conn *lq_http_conn_new(struct lq_http *http, void *link,
                                       const struct lq_http_peer *peer, uint64_t now_ms);
 
-/* Returns true if the connection is over the quota of its address or certificate. It then responds
- * to its first request with 429, and closes. */
+/* Returns true if the connection is over the quota of its address or certificate. It then closes
+ * after its first request, which gets 429 unless it renews or gives up a lock. */
 bool lq_http_conn_is_excess(const struct lq_http_conn *conn);
 
 /* Returns true if the connection has carried a valid, authenticated request for a key, unless the
- * bearer token of the latest one was removed since. */
+ * bearer token of the latest one was removed since or is over its quota. */
 bool lq_http_conn_is_proven(const struct lq_http_conn *conn);
+
+/* Returns the memory that incomplete and pipelined requests take. */
+size_t lq_http_conn_buffered(const struct lq_http_conn *conn);
 
 /* Returns the names that the ACL applies to the current request, or NULL. */
 const char *lq_http_conn_names(const struct lq_http_conn *conn);
@@ -89,8 +100,9 @@ void lq_http_conn_input(struct lq_http_conn *conn, const uint8_t *bytes, size_t 
 bool lq_http_conn_wants_input(const struct lq_http_conn *conn);
 
 /* Reports that the client has closed its sending side, which ends waits and watches. If its
- * acquire has been pending for LQ_HTTP_HALF_CLOSE_MS, a grant is released instead of sent. Input may
- * still follow, until lq_http_conn_eof. */
+ * acquire has been pending for LQ_HTTP_HALF_CLOSE_MS, a grant is released instead of sent. Otherwise
+ * it is sent only if the client still reads (lq_http_grant.c). Input may still follow, until
+ * lq_http_conn_eof. */
 void lq_http_conn_hangup(struct lq_http_conn *conn, uint64_t now_ms);
 void lq_http_conn_eof(struct lq_http_conn *conn, uint64_t now_ms);
 
@@ -110,7 +122,7 @@ struct lq_view lq_http_conn_output(const struct lq_http_conn *conn);
 void lq_http_conn_wrote(struct lq_http_conn *conn, size_t len);
 enum lq_session_action lq_http_conn_action(const struct lq_http_conn *conn);
 
-/* Frees the connection. A grant is released unless a byte of its response was written. */
+/* Frees the connection. A grant is released if the client cannot have seen it. */
 void lq_http_conn_closed(struct lq_http_conn *conn);
 
 #endif

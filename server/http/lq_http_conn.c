@@ -32,7 +32,7 @@ static const struct lq_http_rules rules = {.target_max = LQ_HTTP_TARGET_MAX,
 static enum lq_http_timer timer_of(const struct lq_http_conn *conn)
 {
     if (conn->out.len > 0 && conn->phase != LQ_HTTP_ABORTED) {
-        return LQ_HTTP_TIMER_WRITE;
+        return lq_http_grant_awaits_ack(conn) ? LQ_HTTP_TIMER_ACK : LQ_HTTP_TIMER_WRITE;
     }
     switch (conn->phase) {
     case LQ_HTTP_READING:
@@ -57,7 +57,8 @@ static void update_timer(struct lq_http_conn *conn)
                                      [LQ_HTTP_TIMER_REQUEST] = LQ_HTTP_REQUEST_MS,
                                      [LQ_HTTP_TIMER_DESCRIBE] = LQ_HTTP_DESCRIBE_MS,
                                      [LQ_HTTP_TIMER_HEARTBEAT] = LQ_HTTP_HEARTBEAT_MS,
-                                     [LQ_HTTP_TIMER_WRITE] = http->options.unread_timeout_ms};
+                                     [LQ_HTTP_TIMER_WRITE] = http->options.unread_timeout_ms,
+                                     [LQ_HTTP_TIMER_ACK] = conn->ack_wait_ms};
     enum lq_http_timer timer = timer_of(conn);
     if (timer == conn->timer) {
         return;
@@ -101,6 +102,10 @@ static void on_timeout(struct lq_http_conn *conn)
     case LQ_HTTP_TIMER_WRITE:
         conn->http->counters.watches -= conn->phase == LQ_HTTP_STREAMING;
         conn->phase = LQ_HTTP_ABORTED;
+        break;
+    case LQ_HTTP_TIMER_ACK:
+        conn->ack_wait_ms *= 2;
+        conn->timer = LQ_HTTP_TIMER_NONE; /* so that it starts again */
         break;
     case LQ_HTTP_TIMER_NONE:
         break;
@@ -280,6 +285,9 @@ void lq_http_conn_advance(struct lq_http_conn *conn, uint64_t now_ms)
 {
     conn->http->now_ms = now_ms;
     lq_http_take_outcome(conn);
+    if (lq_http_grant_awaits_ack(conn)) {
+        lq_http_grant_check(conn);
+    }
     update_timer(conn);
     if (conn->is_due) {
         on_timeout(conn);
@@ -295,18 +303,17 @@ void lq_http_conn_advance(struct lq_http_conn *conn, uint64_t now_ms)
 
 struct lq_view lq_http_conn_output(const struct lq_http_conn *conn)
 {
-    return conn->out.len == 0
-               ? (struct lq_view){0}
-               : (struct lq_view){conn->out.bytes + conn->out_sent, conn->out.len - conn->out_sent};
+    return conn->out.len == 0 ? (struct lq_view){0}
+                              : (struct lq_view){conn->out.bytes + conn->out_sent,
+                                                 lq_http_grant_writable(conn) - conn->out_sent};
 }
 
 void lq_http_conn_wrote(struct lq_http_conn *conn, size_t len)
 {
     struct lq_frame frame;
     LQ_CHECK(len <= conn->out.len - conn->out_sent);
-    if (len > 0 && conn->grant_len > 0) {
-        lq_session_wrote(conn->session, conn->grant_len);
-        conn->grant_len = 0;
+    if (len > 0) {
+        lq_http_grant_wrote(conn);
     }
     conn->out_sent += len;
     if (conn->out_sent < conn->out.len) {
@@ -324,9 +331,9 @@ void lq_http_conn_wrote(struct lq_http_conn *conn, size_t len)
 
 enum lq_session_action lq_http_conn_action(const struct lq_http_conn *conn)
 {
-    return conn->phase == LQ_HTTP_ABORTED   ? LQ_SESSION_ACTION_ABORT
-           : conn->phase == LQ_HTTP_CLOSING ? LQ_SESSION_ACTION_CLOSE
-                                            : LQ_SESSION_ACTION_SERVE;
+    return conn->phase == LQ_HTTP_ABORTED                             ? LQ_SESSION_ACTION_ABORT
+           : conn->phase == LQ_HTTP_CLOSING && conn->ack_wait_ms == 0 ? LQ_SESSION_ACTION_CLOSE
+                                                                      : LQ_SESSION_ACTION_SERVE;
 }
 
 /* ---- Life cycle. */
@@ -360,6 +367,11 @@ bool lq_http_conn_is_excess(const struct lq_http_conn *conn)
 bool lq_http_conn_is_proven(const struct lq_http_conn *conn)
 {
     return conn->is_proven;
+}
+
+size_t lq_http_conn_buffered(const struct lq_http_conn *conn)
+{
+    return conn->pipelined.cap + (conn->parser == NULL ? 0 : lq_http_parser_buffered(conn->parser));
 }
 
 void lq_http_conn_closed(struct lq_http_conn *conn)

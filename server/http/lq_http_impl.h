@@ -46,6 +46,7 @@ enum lq_http_timer {
     LQ_HTTP_TIMER_DESCRIBE,
     LQ_HTTP_TIMER_HEARTBEAT,
     LQ_HTTP_TIMER_WRITE,
+    LQ_HTTP_TIMER_ACK,
 };
 
 /* What is kept of the current request until its response is complete. */
@@ -74,6 +75,7 @@ struct lq_http_conn {
     char address[LQ_HTTP_ADDRESS_SIZE];
     bool is_encrypted, is_excess, is_proven;
     bool is_half_closed, is_eof;
+    bool is_over_quota;     /* its last request is served although its identity is over the quota */
     bool is_last;           /* the connection closes after the current response */
     bool is_revoked;        /* its certificate or token is no longer accepted */
     bool is_session_ending; /* its token was removed between two requests */
@@ -93,6 +95,7 @@ struct lq_http_conn {
     /* The size of the grant's frame, while `out` has its response and no byte was written. Until
      * then the frame stays in the session, which releases the lock if the connection closes. */
     size_t grant_len;
+    uint64_t ack_wait_ms; /* the next polling interval while a grant is withheld, otherwise 0 */
 };
 
 /* ---- lq_http_api.c */
@@ -107,7 +110,7 @@ void lq_http_touch(struct lq_http_conn *conn);
 
 /* Gives the connection a session for the bearer token `digest` with its `name`, or for its own
  * identity if `name` is NULL. Keeps the current session if it has that identity. Returns false if
- * the identity is over its connection quota. */
+ * the identity is over its connection quota, unless the request renews or gives up a lock. */
 bool lq_http_session_bind(struct lq_http_conn *conn, const char *name,
                           const struct lq_bearer_digest *digest);
 
@@ -136,6 +139,22 @@ void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *hold
 /* Fills in the error for a FAILED frame with this reason. Always returns false. */
 bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                       struct lq_http_error *ret_error);
+
+/* ---- lq_http_grant.c */
+
+/* Keeps the grant's frame of `len` bytes in the session, after its response was queued. */
+void lq_http_grant_queued(struct lq_http_conn *conn, size_t len);
+
+/* Returns how many bytes of `conn->out`, from its start, may be written. */
+size_t lq_http_grant_writable(const struct lq_http_conn *conn);
+
+/* Reports that at least one more byte of `conn->out` was written. */
+void lq_http_grant_wrote(struct lq_http_conn *conn);
+
+bool lq_http_grant_awaits_ack(const struct lq_http_conn *conn);
+
+/* Lets a withheld grant proceed, aborts the connection, or continues to wait. */
+void lq_http_grant_check(struct lq_http_conn *conn);
 
 /* ---- lq_http_response.c. These functions need an empty `conn->out`. */
 

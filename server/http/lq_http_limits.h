@@ -25,6 +25,14 @@
  * sooner, so they do not send a request just as the server closes. */
 #define LQ_HTTP_IDLE_MS 120000
 
+/* Limits on connections without a valid, authenticated request. With a CA, this many may have
+ * finished TLS; each takes up to 32 KB. A port takes about a second for as many handshakes. */
+#define LQ_HTTP_STRANGERS_MAX 1024
+
+/* In addition, this many may buffer more than LQ_HTTP_STRANGER_BYTES; each takes up to 100 KB. */
+#define LQ_HTTP_BUFFERING_STRANGERS_MAX 128
+#define LQ_HTTP_STRANGER_BYTES          4096
+
 /* A client that half-closes to mark the end of its request does so at once. One that closes this
  * long after its request has given up, and will not read the response. */
 #define LQ_HTTP_HALF_CLOSE_MS 100

@@ -240,7 +240,7 @@ void lq_http_take_outcome(struct lq_http_conn *conn)
             on_frame(conn, &frame);
         }
         if (frame.op == LQ_OP_ACQUIRE) {
-            conn->grant_len = len;
+            lq_http_grant_queued(conn, len);
         } else {
             lq_session_wrote(conn->session, len);
         }

@@ -443,6 +443,11 @@ struct lq_http_request lq_http_parser_request(const struct lq_http_parser *parse
     return request;
 }
 
+size_t lq_http_parser_buffered(const struct lq_http_parser *parser)
+{
+    return parser->text.cap;
+}
+
 bool lq_http_parser_is_head(const struct lq_http_parser *parser)
 {
     return parser->has_method && strcmp(parser->method, "HEAD") == 0;

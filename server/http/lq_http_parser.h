@@ -69,6 +69,9 @@ enum lq_http_parsed lq_http_parser_feed(struct lq_http_parser *parser, const uin
 /* Returns the request after LQ_HTTP_PARSED_REQUEST. */
 struct lq_http_request lq_http_parser_request(const struct lq_http_parser *parser);
 
+/* Returns the memory that the request takes so far. */
+size_t lq_http_parser_buffered(const struct lq_http_parser *parser);
+
 /* Returns true if the request, even an incomplete one, has the method HEAD. */
 bool lq_http_parser_is_head(const struct lq_http_parser *parser);
 

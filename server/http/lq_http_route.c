@@ -196,7 +196,7 @@ static bool read_call(struct lq_http_conn *conn, const struct lq_http_request *r
 static bool bind_session(struct lq_http_conn *conn, const struct credentials *credentials,
                          struct lq_http_error *ret_error)
 {
-    if (!conn->is_excess && lq_http_session_bind(conn, credentials->name, &credentials->digest)) {
+    if (lq_http_session_bind(conn, credentials->name, &credentials->digest)) {
         return true;
     }
     conn->is_last = true;
@@ -219,7 +219,7 @@ static void submit(struct lq_http_conn *conn, const struct lq_http_call *call)
     conn->exchange.may_shorten = call->frame.op == LQ_OP_EXTEND;
     conn->exchange.has_claim = call->frame.op == LQ_OP_CLAIM;
     conn->phase = LQ_HTTP_PENDING;
-    conn->is_proven = true;
+    conn->is_proven = !conn->is_over_quota || conn->certificate_names != NULL;
     lq_http_session_send(conn, &call->frame);
 }
 

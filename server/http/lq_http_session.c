@@ -33,6 +33,15 @@ static bool has_identity(const struct lq_http_conn *conn, const char *name)
     return name == NULL || strcmp(conn->bearer->name, name) == 0;
 }
 
+/* Most HTTP clients connect for each request, so a holder must get through while waiters or idle
+ * connections use up the quota. These requests add no lock, and never wait for another client. */
+static bool may_exceed_quota(const struct lq_http_conn *conn)
+{
+    enum lq_http_operation operation = conn->exchange.operation;
+    return operation == LQ_HTTP_RENEW || operation == LQ_HTTP_RELEASE ||
+           operation == LQ_HTTP_ABANDON;
+}
+
 static bool open_session(struct lq_http_conn *conn, const char *name)
 {
     if (name != NULL) {
@@ -46,7 +55,10 @@ static bool open_session(struct lq_http_conn *conn, const char *name)
     } else {
         lq_session_set_client(conn->session, conn->address);
     }
-    if (!lq_session_check_quota(conn->session)) {
+    if (may_exceed_quota(conn)) {
+        conn->is_over_quota = lq_session_uncount_if_over_quota(conn->session);
+        conn->is_last = conn->is_over_quota || conn->is_excess;
+    } else if (!lq_session_check_quota(conn->session)) {
         lq_http_session_close(conn);
         return false;
     }
@@ -59,6 +71,9 @@ bool lq_http_session_bind(struct lq_http_conn *conn, const char *name,
                           const struct lq_bearer_digest *digest)
 {
     LQ_CHECK(conn->phase == LQ_HTTP_READING && conn->grant_len == 0);
+    if (conn->is_excess && !may_exceed_quota(conn)) {
+        return false;
+    }
     if (!has_identity(conn, name)) {
         lq_http_session_close(conn);
         if (!open_session(conn, name)) {

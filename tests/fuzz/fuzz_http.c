@@ -46,6 +46,12 @@ static void on_refused(void *context, const char *address, const char *why)
     LQ_CHECK(address != NULL && why != NULL);
 }
 
+static enum lq_http_delivery delivery(void *link)
+{
+    (void)link;
+    return is_reading ? LQ_HTTP_ACKNOWLEDGED : LQ_HTTP_IN_FLIGHT;
+}
+
 static void serve(void)
 {
     struct lq_view view;
@@ -151,7 +157,8 @@ static void start(bool is_encrypted)
                                                  .unread_timeout_ms = 30000,
                                                  .is_ready = is_ready,
                                                  .is_known_host = is_known_host,
-                                                 .on_refused = on_refused},
+                                                 .on_refused = on_refused,
+                                                 .delivery = delivery},
                        hub, backend);
     conn = lq_http_conn_new(http, &conn, &peer, now_ms);
 }

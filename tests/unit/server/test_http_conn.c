@@ -31,6 +31,7 @@ static struct lq_hub *hub;
 static struct lq_http *http;
 static struct client clients[2], *const a = &clients[0], *const b = &clients[1];
 static uint64_t now_ms;
+static enum lq_http_delivery delivery;
 
 static bool is_ready(void *context)
 {
@@ -42,6 +43,12 @@ static void on_refused(void *context, const char *address, const char *why)
 {
     (void)context;
     ck_assert(address != NULL && why != NULL);
+}
+
+static enum lq_http_delivery get_delivery(void *link)
+{
+    ck_assert_ptr_nonnull(link);
+    return delivery;
 }
 
 static void setup(void)
@@ -61,12 +68,14 @@ static void setup(void)
                                      .watches_max = 10,
                                      .watches_per_connection_max = 1};
     now_ms = 1;
+    delivery = LQ_HTTP_ACKNOWLEDGED;
     backend = lq_local_new(&local, now_ms);
     hub = lq_hub_new(&options, backend);
     http = lq_http_new(&(struct lq_http_options){.max_lease_ms = LQ_LEASE_MAX_MS,
                                                  .unread_timeout_ms = UNREAD_MS,
                                                  .is_ready = is_ready,
-                                                 .on_refused = on_refused},
+                                                 .on_refused = on_refused,
+                                                 .delivery = get_delivery},
                        hub, backend);
     for (struct client *client = a; client <= b; client++) {
         struct lq_http_peer peer = {.address = "10.0.0.1", .is_encrypted = true};
@@ -171,10 +180,37 @@ START_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close)
     now_ms += 1000;
     lq_http_conn_eof(a->conn, now_ms);
     run_for(0);
+    ck_assert_str_eq(receive(a), is_late ? "" : "HTTP/1.1 ");
     ck_assert_int_eq(strstr(receive(a), "200 OK") == NULL, is_late);
     ck_assert_int_eq(lq_http_conn_action(a->conn), LQ_SESSION_ACTION_CLOSE);
     disconnect(a);
     ck_assert_uint_eq(n_keys(), !is_late);
+}
+END_TEST
+
+START_TEST(a_grant_after_the_end_of_input_waits_for_an_acknowledgment)
+{
+    static const char text[] =
+        "POST /v1/acquire" HEADERS "Connection: close\r\nContent-Length: 29\r\n\r\n" LOCK;
+    bool is_reading = _i == LQ_HTTP_ACKNOWLEDGED;
+    delivery = LQ_HTTP_IN_FLIGHT;
+    lq_http_conn_input(a->conn, (const uint8_t *)text, strlen(text), now_ms);
+    lq_http_conn_eof(a->conn, now_ms);
+    run_for(0);
+    ck_assert_str_eq(receive(a), "HTTP/1.1 ");
+    run_for(100);
+    ck_assert_str_eq(receive(a), "");
+    ck_assert_int_eq(lq_http_conn_action(a->conn), LQ_SESSION_ACTION_SERVE);
+    delivery = (enum lq_http_delivery)_i;
+    run_for(100);
+    ck_assert_int_eq(strstr(receive(a), "200 OK") != NULL, is_reading);
+    for (unsigned ms = 0; delivery == LQ_HTTP_IN_FLIGHT && ms < UNREAD_MS + 5000; ms += 100) {
+        run_for(100);
+    }
+    ck_assert_int_eq(lq_http_conn_action(a->conn),
+                     is_reading ? LQ_SESSION_ACTION_CLOSE : LQ_SESSION_ACTION_ABORT);
+    disconnect(a);
+    ck_assert_uint_eq(n_keys(), is_reading);
 }
 END_TEST
 
@@ -393,6 +429,8 @@ static Suite *http_conn_suite(void)
     tcase_add_loop_test(tcase, a_grant_is_released_unless_a_byte_of_its_response_was_written, 0, 2);
     tcase_add_loop_test(tcase, a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0,
                         2);
+    tcase_add_loop_test(tcase, a_grant_after_the_end_of_input_waits_for_an_acknowledgment, 0,
+                        LQ_HTTP_RESET + 1);
     tcase_add_test(tcase, an_unwritten_100_continue_delays_the_request);
     tcase_add_test(tcase, a_request_may_arrive_byte_by_byte);
     tcase_add_test(tcase, level_2_serves_all_but_values_and_watches);
