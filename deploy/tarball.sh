@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds a tarball of loquetd, loquet and all their shared libraries except glibc, and prints its path. The binaries run
-# on any system of this architecture whose glibc is at least as new as the build host's, so build on Debian 12.
+# Builds a tarball of loquetd, loquet, their shared libraries except glibc, the setup tools and the systemd units, and
+# prints its path. Build on Debian 12: the binaries then run on any system of this architecture with glibc 2.34 or later.
 #
 # usage: deploy/tarball.sh [FOLDER]         (default: build/)
 #
@@ -33,20 +33,50 @@ bundle() {
     dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
 }
 
+# add_tool NAME SCRIPT: adds a command that runs a script with the programs of this tarball, whatever the caller's PATH.
+add_tool() {
+    cat >"bin/$1" <<EOF
+#!/bin/sh
+bin=\$(dirname "\$(realpath "\$0")")
+PATH=\$bin:\$PATH exec "\$bin/../lib/loquet-tools/$2" "\$@"
+EOF
+    chmod 755 "bin/$1"
+}
+
+# systemd also reads units and users from /usr/local/lib, so copying bin and lib there installs everything.
+add_tools() {
+    local file
+    mkdir -p lib/loquet-tools/{setup,prometheus} lib/sysusers.d
+    for file in "$top"/deploy/{certificates.sh,restart.sh,setup/*.sh}; do
+        install "$file" "lib/loquet-tools/${file#"$top/deploy/"}"
+    done
+    sed -i 's/usage: certificates.sh/usage: loquet-certificates/' lib/loquet-tools/certificates.sh
+    install -m 644 -t lib/loquet-tools/prometheus "$top"/deploy/prometheus/{alerts.yml,dashboard.json}
+    add_tool loquet-setup setup/setup.sh
+    add_tool loquet-install-node setup/install-node.sh
+    add_tool loquet-certificates certificates.sh
+    add_tool loquet-restart restart.sh
+    install -D -m 644 -t lib/systemd/system "$top"/deploy/*.{service,timer}
+    cat "$top"/deploy/debian/*.sysusers >lib/sysusers.d/loquet.conf
+}
+
 write_readme() {
     local glibc
-    glibc=$(objdump -p bin/* lib/loquet/* | sed -n 's/.* GLIBC_\([0-9.]*\)$/\1/p' | sort -V | tail -1)
+    glibc=$(objdump -p bin/loquet{,d} lib/loquet/* | sed -n 's/.* GLIBC_\([0-9.]*\)$/\1/p' | sort -V | tail -1)
     cat >README.txt <<EOF
 Loquet $version, a distributed lock service, for Linux on $(uname -m) with glibc $glibc or later.
 
     bin/loquetd &
     bin/loquet run --wait 10 nightly-report -- echo "one at a time"
 
-The web UI is at http://127.0.0.1:7313/. Both programs have --help.
+The web UI is at http://127.0.0.1:7313/. All programs have --help.
 
-The programs load their libraries from ../lib/loquet. To install them, symlink the programs or copy both directories:
+The programs need the files in ../lib. To install or upgrade them, symlink the programs or copy both directories:
 
-    cp -r bin lib /usr/local/
+    cp -r --remove-destination bin lib /usr/local/
+
+For a secure cluster, copy them on every node, run systemd-sysusers and systemctl daemon-reload there, and start with
+loquet-setup --help. The setup tools need bash, hostname, jq and openssl.
 
 System updates do not update the bundled libraries. licenses/versions.tsv lists the Debian source package and version of each.
 EOF
@@ -80,6 +110,7 @@ cp -r /usr/share/common-licenses licenses/
 # Unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified.
 # shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN
 patchelf --force-rpath --set-rpath '$ORIGIN/../lib/loquet' bin/*
+add_tools
 write_readme
 tar -C "$work" --sort=name --owner=0 --group=0 -czf "$work/archive" "$name"
 mv "$work/archive" "$out/$name.tar.gz"

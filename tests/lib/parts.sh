@@ -583,6 +583,10 @@ without_apt() {
     tests/platforms/test_install_deps.py
 }
 
+portability() {
+    LQ_BUILD=$out tests/platforms/test_portability.py
+}
+
 tarball() {
     LQ_BUILD=$out tests/platforms/test_tarball.py
 }

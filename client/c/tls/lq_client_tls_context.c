@@ -7,6 +7,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -153,6 +154,37 @@ static int verify(int is_good, X509_STORE_CTX *store)
     return is_good;
 }
 
+static bool has_default_trust_store(void)
+{
+    return secure_getenv(X509_get_default_cert_file_env()) != NULL ||
+           secure_getenv(X509_get_default_cert_dir_env()) != NULL ||
+           access(X509_get_default_cert_file(), F_OK) == 0 ||
+           access(X509_get_default_cert_dir(), F_OK) == 0;
+}
+
+/* OpenSSL knows only the paths of the distribution that built it. A bundled copy, as in the
+ * tarball, may run on another. As with OpenSSL's own paths, an unusable file trusts nobody. */
+static bool trust_system_cas(SSL_CTX *context)
+{
+    static const char bundles[][40] = {
+        "/etc/ssl/certs/ca-certificates.crt", /* Debian, Ubuntu, Arch */
+        "/etc/pki/tls/certs/ca-bundle.crt",   /* Red Hat, Amazon Linux */
+        "/etc/ssl/ca-bundle.pem",             /* SUSE */
+        "/etc/ssl/cert.pem",
+    };
+
+    if (has_default_trust_store()) {
+        return SSL_CTX_set_default_verify_paths(context) == 1;
+    }
+    for (size_t i = 0; i < sizeof bundles / sizeof bundles[0]; i++) {
+        if (SSL_CTX_load_verify_locations(context, bundles[i], NULL) == 1) {
+            break;
+        }
+    }
+    ERR_clear_error();
+    return true;
+}
+
 static bool configure(SSL_CTX *context, const struct lq_client_tls_client *client)
 {
     X509_VERIFY_PARAM *checks = SSL_CTX_get0_param(context);
@@ -170,8 +202,7 @@ static bool configure(SSL_CTX *context, const struct lq_client_tls_client *clien
     return SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
            SSL_CTX_set_cipher_list(context, LQ_CLIENT_TLS_CIPHERS) == 1 &&
            X509_VERIFY_PARAM_set_flags(checks, X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
-           (client->paths[LQ_CLIENT_TLS_CA] != NULL ||
-            SSL_CTX_set_default_verify_paths(context) == 1);
+           (client->paths[LQ_CLIENT_TLS_CA] != NULL || trust_system_cas(context));
 }
 
 SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client)

@@ -10,7 +10,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 struct process {
@@ -89,10 +89,11 @@ static void mark_descendants(struct table *table)
     }
 }
 
-/* Returns true if the process has received the signal. */
+/* Returns true if the process has received the signal. Makes the system calls directly, because
+ * their wrappers need glibc 2.36, and the tarball must run on 2.34. */
 static bool send_signal(const struct lq_process *process, int number)
 {
-    int fd = pidfd_open(process->pid, 0);
+    int fd = (int)syscall(SYS_pidfd_open, process->pid, 0);
     struct lq_process now;
     bool is_sent;
 
@@ -100,7 +101,7 @@ static bool send_signal(const struct lq_process *process, int number)
         return false;
     }
     is_sent = lq_process_read(process->pid, &now) && now.started == process->started &&
-              pidfd_send_signal(fd, number, NULL, 0) == 0;
+              syscall(SYS_pidfd_send_signal, fd, number, NULL, 0) == 0;
     (void)close(fd);
     return is_sent;
 }
