@@ -13,7 +13,8 @@
  *   members   magic "LQNM" | the sender's member list (lq_members.h); only on TLS links to peers that
  *             support feature level 3 (server/peers/lq_peer_authorization.c)
  *   summary   magic "LQNS" | acl_digest u64 | backup_wall_ms u64 | wants_probe u8; only to peers
- *             that support feature level 3 (server/peers/lq_peer_summary.c)
+ *             that support feature level 3 (server/peers/lq_peer_summary.c). From level 4, it
+ *             continues with failed_backup_wall_ms u64 | one u64 per further setting
  *   message   kind u8 | reserved u8[3] = 0 | time_ms u64 | ping_ms u64 | echo_ms u64 | by kind:
  *     VOTE           term u64, last_index u64, last_term u64, flags u8 (1: pre-vote, 2: disrupts)
  *     VOTE_RESULT    term u64, flags u8 (1: pre-vote, 2: granted)

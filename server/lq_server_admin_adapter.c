@@ -45,7 +45,8 @@ static void fill_ports(const struct lq_server *server, struct lq_node_view *view
     if (links != NULL) {
         view->evictions[LQ_PORT_PEER] = lq_links_evictions(links);
         view->is_public[LQ_PORT_PEER] = lq_links_is_public(links);
-        view->backup_wall_ms = lq_links_backup_wall_ms(links);
+        view->backups = lq_links_backups(links);
+        view->settings = lq_links_settings(links);
     }
     if (server->admin != NULL) {
         view->evictions[LQ_PORT_ADMIN] = lq_admin_evictions(server->admin);
@@ -119,7 +120,8 @@ static enum lq_init_result rejoin(void *context, uint64_t cluster, uint32_t id, 
 {
     struct lq_server *server = context;
     enum lq_init_result result = lq_node_rejoin(server->node, cluster, id, replaces);
-    if (result == LQ_INIT_DONE && id != get_view(server)->node) {
+    const struct lq_node_view *view = get_view(server);
+    if (result == LQ_INIT_DONE && (id != view->node || cluster != view->cluster)) {
         lq_server_restart(server);
     }
     return result;
@@ -135,11 +137,11 @@ static int snapshot(void *context, uint64_t index, struct lq_snapshot_reader *re
     return lq_node_snapshot(((struct lq_server *)context)->node, index, ret_file);
 }
 
-static void backed_up(void *context)
+static void backed_up(void *context, enum lq_backup_result result)
 {
     struct lq_links *links = links_of(context);
     if (links != NULL) {
-        lq_links_record_backup(links);
+        lq_links_record_backup(links, result);
     }
 }
 

@@ -16,6 +16,7 @@ add_executable(loquet
     lq_server_addresses.c lq_signals.c lq_single_request.c lq_wait_display.c lq_wait_notes.c main.c
     admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_fetch.c admin/lq_member_change.c
     admin/lq_member_rejoin.c admin/lq_status_poll.c backup/lq_atomic_file.c backup/lq_snapshot_download.c
+    admin/lq_cluster_join.c backup/lq_backup_result.c
     backup/lq_snapshot_retention.c backup/lq_snapshot_stream.c commands/cmd_acquire.c commands/cmd_bench.c
     commands/cmd_cluster.c commands/cmd_cluster_init.c commands/cmd_completion.c commands/cmd_fence.c
     commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_leader.c commands/cmd_locks.c

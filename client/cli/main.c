@@ -253,6 +253,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "                  fails if a node already belongs to a cluster. Run it once, by\n"
                 "                  hand. A unit or job would run it again after the loss of all\n"
                 "                  disks, while clients still hold locks\n"
+                "  join            make voters of the empty nodes, as after a restore. They keep\n"
+                "                  their IDs. Standbys among the given nodes become voters too\n"
                 "  end-quarantine  let a new or restored cluster grant locks now. Safe only if no\n"
                 "                  client can still hold a lock from the earlier cluster\n"
                 "  raise           raise the feature level after all nodes have been upgraded, so\n"

@@ -159,6 +159,43 @@ groups:
             The features of the new release are still disabled. Upgrade the members that `loquet status` lists, then run
             `loquet cluster raise`. After that, you cannot downgrade to the previous release.
 
+      - alert: LoquetSettingsDiffer
+        expr: max by (cluster, setting) (loquet_setting_differs) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.setting }} differs between the nodes of {{ $labels.cluster }}'
+          description: >-
+            Limits or access depend on which node leads or which one a client reaches. `loquet status` names the node that
+            differs. Usually it was down during a change, or was added later. See "Keep settings the same" in
+            docs/operations.md.
+
+      - alert: LoquetBackupFailed
+        # The second part notices one failing job among several that succeed.
+        expr: >-
+          max by (cluster) (loquet_backup_failed) == 1
+          or sum by (cluster) (increase(loquet_backup_failures_total[4h])) > 2.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Backups of {{ $labels.cluster }} are failing'
+          description: >-
+            The nodes log "a backup failed" with the address of the machine. There, `journalctl -u loquet-backup` or the
+            output of `loquet snapshot save` gives the cause, usually a full disk. See "Monitor backups" in docs/backup.md.
+
+      - alert: LoquetNoBackup
+        # The nodes forget the time if they are all down at once, but Prometheus remembers it.
+        expr: >-
+          time() - max by (cluster) (max_over_time(loquet_backup_time_seconds[26h])) > 26 * 3600
+          and on (cluster) loquet_backup_time_seconds
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.cluster }} has no backup from the last 26 hours'
+          description: >-
+            After a loss of all disks, all locks and revocations would be gone. Check that the backup job runs, reaches the
+            nodes and has a valid certificate. See "Schedule backups" in docs/backup.md.
+
   - name: loquet-machine
     rules:
       - alert: LoquetDiskFull
@@ -328,16 +365,18 @@ groups:
   - name: loquet-security
     rules:
       - alert: LoquetCertificateEnds
+        # Connections routinely last until a short-lived certificate expires, although the client has a renewed one.
         expr: >-
           loquet_certificate_end_time_seconds - time() < 14 * 86400
           unless loquet_certificate_warning_time_seconds > time()
+          unless loquet_certificate_end_time_seconds{which="client_connection"} - loquet_certificate_warning_time_seconds < 86400
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: 'A certificate ({{ $labels.which }}) at {{ $labels.instance }} expires soon and has no successor'
           description: >-
-            After it expires, the connections that depend on it fail. For `peer` and `admin`, the node's log names the
-            certificate. See "Rotate certificates and reload the ACL" in docs/security.md.
+            After it expires, the connections that depend on it fail. The node's log names the certificate, and
+            `loquet status` names the clients. See "Expiry warnings" in docs/security.md.
 
       - alert: LoquetReloadFailed
         expr: loquet_reload_failed == 1
@@ -350,11 +389,11 @@ groups:
             and the cause.
 
       - alert: LoquetReloadPending
-        expr: loquet_pending_reload{file="rights"} == 1
+        expr: loquet_pending_reload{file=~"rights|http-tokens"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} does not enforce its changed ACL file yet'
+          summary: '{{ $labels.instance }} does not enforce its changed {{ $labels.file }} file yet'
           description: >-
             Check that the file is complete, and run `systemctl reload loquetd` or send SIGUSR1.
 

@@ -14,6 +14,8 @@
  *                                    now, otherwise 503 and the reason
  *   GET  /v1/status                  the node's role, log indexes, peers, members, table, counters
  *   GET  /v1/snapshot                the cluster's state as a file (docs/backup.md)
+ *   POST /v1/snapshot/saved, /v1/snapshot/failed
+ *                                    report how a backup ended
  *   GET  /v1/members                 each member's id, address and role, and the leader
  *   POST /v1/members                 {"node": 4, "address": "HOST:PORT"}: add a standby
  *   POST /v1/members/N/promote       make N a voter
@@ -24,6 +26,8 @@
  *   POST /v1/leader/transfer         {"node": N}, or {} for the most up-to-date voter
  *   POST /v1/cluster/init            {"cluster_id": HEX, "quarantine_ms": N}, sent to every
  *                                    initial member
+ *   POST /v1/cluster/join            {"cluster_id": HEX}, sent to a node with an empty data
+ *                                    directory: restart it as if with --cluster-id
  *   POST /v1/cluster/rejoin          {"cluster_id": HEX, "node": 5, "replaces": N}, sent to a node
  *                                    with an empty data directory: restart it as node 5
  *   POST /v1/cluster/end-quarantine  {} or {"force": true}
@@ -133,9 +137,10 @@ struct lq_node_view {
     bool is_public[LQ_PORTS];     /* the port listens on an address other than loopback */
     const char *http_address;     /* of the HTTP lock API, or NULL if it is disabled */
     struct lq_http_counters http;
-    uint64_t backup_wall_ms;               /* Unix time of the latest known backup, or 0 */
-    const struct lq_security *security;    /* NULL without TLS */
-    const struct lq_reload_status *reload; /* may be NULL */
+    struct lq_backups backups;
+    const struct lq_shared_settings *settings; /* NULL on a standalone server */
+    const struct lq_security *security;        /* NULL without TLS */
+    const struct lq_reload_status *reload;     /* may be NULL */
     struct lq_disk_counters disk;
     struct lq_node_stats record;
     struct lq_loop_stats turns;
@@ -151,7 +156,7 @@ const char *lq_admin_role(const struct lq_node_view *view);
 
 #define LQ_OTHER_INSTANCE_ADVICE                                                                   \
     "stop the node at that address. Restore a backup on one machine only; empty the data "         \
-    "directories of the others and add them with loquet member add. If the two clusters "          \
+    "directories of the others and add them with loquet cluster join. If the two clusters "        \
     "share no clients, run loquet cluster end-quarantine --force"
 
 enum lq_init_result {
@@ -176,8 +181,8 @@ struct lq_admin_user {
     enum lq_change_result (*end_quarantine)(void *context, enum lq_quarantine_action action);
     /* Opens a snapshot for download. See lq_node_snapshot. */
     int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);
-    /* Called when the last block of a snapshot has been passed to the connection. May be NULL. */
-    void (*backed_up)(void *context);
+    /* Called when a backup has ended. May be NULL. */
+    void (*backed_up)(void *context, enum lq_backup_result result);
 };
 
 struct lq_admin;

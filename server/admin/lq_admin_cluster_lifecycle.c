@@ -244,6 +244,33 @@ struct lq_admin_response lq_admin_rejoin(const struct lq_admin_request *request)
     return disk_failed(view);
 }
 
+struct lq_admin_response lq_admin_join(const struct lq_admin_request *request)
+{
+    const struct lq_admin_user *user = request->user;
+    const struct lq_node_view *view = request->view;
+    struct body body;
+    struct lq_admin_response fault = read_body(request, parse_init_field, &body);
+    if (fault.status != 0) {
+        return fault;
+    }
+    if (body.cluster == 0 || body.quarantine_ms != 0) {
+        return LQ_ADMIN_INVALID("expected only cluster_id (16 hexadecimal digits)");
+    }
+    switch (user->rejoin(user->context, body.cluster, view->node, 0)) {
+    case LQ_INIT_DONE:
+        return lq_admin_result(request, LQ_CHANGE_DONE);
+    case LQ_INIT_REFUSED:
+        return LQ_ADMIN_INVALID(
+            "node %" PRIu32 " cannot join: %s", view->node,
+            view->is_empty ? "it belongs to another cluster. Remove cluster_id and bootstrap from "
+                             "its configuration, and empty its data directory"
+                           : "its data directory is not empty");
+    case LQ_INIT_DISK_FAILED:
+        break;
+    }
+    return disk_failed(view);
+}
+
 /* ---- Ending the quarantine. */
 
 struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request)

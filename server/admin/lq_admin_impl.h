@@ -21,6 +21,8 @@
  *   lq_admin_force_release.c      forced release (in bulk: see lq_admin_grants.h)
  *   lq_admin_limits.c             usage of the limits and quotas, for the status and metrics
  *   lq_admin_snapshot.c           snapshot download
+ *   lq_admin_backups.c            the results of backups
+ *   lq_admin_drift.c              settings that differ between nodes
  *   lq_admin_metrics.c            Prometheus metrics */
 #ifndef LQ_ADMIN_IMPL_H
 #define LQ_ADMIN_IMPL_H
@@ -386,6 +388,7 @@ struct lq_admin_response lq_admin_result(const struct lq_admin_request *request,
 void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
 struct lq_admin_response lq_admin_init(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_rejoin(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_join(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *request);
 
 /* ---- lq_admin_feature_level.c */

@@ -1,4 +1,6 @@
 /* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
+#include "lq_admin_backups.h"
+#include "lq_admin_drift.h"
 #include "lq_admin_http_api_stats.h"
 #include "lq_admin_limits.h"
 #include "lq_admin_reload_status.h"
@@ -279,6 +281,8 @@ struct lq_admin_response lq_admin_metrics(const struct lq_admin_request *request
         expose_log(&out, &view->replica);
         expose_peers(&out, view);
         expose_disk(&out, view);
+        lq_admin_expose_drift(&out, view);
+        lq_admin_expose_backups(&out, view);
     }
     out.text.bytes[out.text.len - 1] = '\0'; /* the HTTP layer appends the final newline */
     return (struct lq_admin_response){.status = LQ_STATUS_OK,

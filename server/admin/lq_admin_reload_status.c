@@ -1,16 +1,34 @@
 #include "lq_admin_reload_status.h"
 
-#define EXPIRIES_MAX 4
+#include <string.h>
+
+#define EXPIRIES_MAX  6
+#define CLIENTS_SHOWN 10
 
 struct named_expiry {
     const char *which;
     struct lq_expiry expiry;
 };
 
-/* Lists this server's certificate, its CAs, and the first lapsing certificate of each other port. */
+static const struct lq_client_expiry *first_client(const struct lq_security *security,
+                                                   enum lq_client_use use)
+{
+    const struct lq_client_expiry *records[LQ_CLIENT_EXPIRIES];
+    int64_t now_s = lq_trust_store_now_s();
+    for (size_t i = 0, n = lq_client_expiry_list(&security->clients, now_s, records); i < n; i++) {
+        if (lq_client_expiry_use(records[i], now_s) == use) {
+            return records[i];
+        }
+    }
+    return NULL;
+}
+
+/* Lists this server's certificate, its CAs, and the first lapsing certificate of each other kind. */
 static size_t list_expiries(const struct lq_security *security,
                             struct named_expiry ret_items[EXPIRIES_MAX])
 {
+    const struct lq_client_expiry *presented = first_client(security, LQ_CLIENT_USE_PRESENTED);
+    const struct lq_client_expiry *open = first_client(security, LQ_CLIENT_USE_OPEN);
     size_t n = 0;
     ret_items[n++] = (struct named_expiry){"cert", security->trust->expiry};
     if (security->trust->clients.n > 0) {
@@ -22,7 +40,43 @@ static size_t list_expiries(const struct lq_security *security,
             ret_items[n++] = (struct named_expiry){lq_port_name(port), first->expiry};
         }
     }
+    if (presented != NULL) {
+        ret_items[n++] = (struct named_expiry){"client", presented->expiry};
+    }
+    if (open != NULL) {
+        ret_items[n++] = (struct named_expiry){"client_connection", open->expiry};
+    }
     return n;
+}
+
+void lq_admin_set_expiring_clients(json_t *object, const struct lq_admin_request *request)
+{
+    const struct lq_security *security = request->view->security;
+    const struct lq_need all_keys = {
+        .right = LQ_RIGHT_SEE, .kind = LQ_NEED_PREFIX, .key = (const uint8_t *)""};
+    const struct lq_client_expiry *records[LQ_CLIENT_EXPIRIES];
+    int64_t now_s = lq_trust_store_now_s();
+    bool may_see_names;
+    json_t *list;
+    size_t n;
+    if (security == NULL) {
+        return;
+    }
+    may_see_names = lq_admin_allows(security, request->names, &all_keys);
+    n = lq_client_expiry_list(&security->clients, now_s, records);
+    list = json_array();
+    for (size_t i = 0; i < n && i < CLIENTS_SHOWN; i++) {
+        const struct lq_client_expiry *record = records[i];
+        json_t *item = json_object();
+        lq_admin_set_bytes(item, "identity", (const uint8_t *)record->name,
+                           may_see_names ? strlen(record->name) : 0);
+        lq_admin_set_text(item, "port", lq_port_name(record->port));
+        lq_admin_set(item, "left_s", json_integer(record->expiry.ends_s - now_s));
+        lq_admin_set_bool(item, "presented",
+                          lq_client_expiry_use(record, now_s) == LQ_CLIENT_USE_PRESENTED);
+        (void)json_array_append_new(list, item);
+    }
+    lq_admin_set(object, "expiring_clients", list);
 }
 
 void lq_admin_set_pending_restart(json_t *status, const struct lq_node_view *view)
@@ -62,9 +116,10 @@ static void expose_tls_files(struct lq_prometheus_text *out, const struct lq_sec
 {
     struct named_expiry items[EXPIRIES_MAX];
     size_t n = list_expiries(security, items);
-    lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
-              "Expiry of this server's certificate, of its CAs, and of lapsing peer and admin "
-              "certificates, in seconds since the Unix epoch.");
+    lq_expose(
+        out, "gauge", "loquet_certificate_end_time_seconds",
+        "Expiry of this server's certificate, of its CAs, and of lapsing peer, admin and client "
+        "certificates, in seconds since the Unix epoch.");
     for (size_t i = 0; i < n; i++) {
         lq_expose_sample(out, (uint64_t)items[i].expiry.ends_s, "which=\"%s\"", items[i].which);
     }

@@ -13,4 +13,7 @@ void lq_admin_set_tls_files(json_t *object, const struct lq_security *security);
 
 void lq_admin_expose_reload(struct lq_prometheus_text *out, const struct lq_node_view *view);
 
+/* Sets "expiring_clients" in the "security" object, unless the server has no TLS. */
+void lq_admin_set_expiring_clients(json_t *object, const struct lq_admin_request *request);
+
 #endif

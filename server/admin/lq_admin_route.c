@@ -1,4 +1,5 @@
 /* Routes admin requests to their handlers by method and path. */
+#include "lq_admin_backups.h"
 #include "lq_admin_grants.h"
 
 #include <inttypes.h>
@@ -27,6 +28,8 @@ static const struct route {
     {"GET", "/v1/grants", lq_admin_grant_summary, ANY, LQ_ACCESS_SEE_PREFIX},
     {"POST", "/v1/grants/release", lq_admin_bulk_release, ANY, LQ_ACCESS_ADMIN_PREFIX},
     {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER, LQ_ACCESS_BACKUP},
+    {"POST", "/v1/snapshot/saved", lq_admin_backup_saved, CLUSTER, LQ_ACCESS_BACKUP},
+    {"POST", "/v1/snapshot/failed", lq_admin_backup_failed, CLUSTER, LQ_ACCESS_BACKUP},
     {"GET", "/v1/members", lq_admin_members, CLUSTER, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/members", lq_admin_add, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
@@ -37,6 +40,7 @@ static const struct route {
     {"DELETE", "/v1/members/#", lq_admin_remove, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/leader/transfer", lq_admin_transfer, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/init", lq_admin_init, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/cluster/join", lq_admin_join, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/rejoin", lq_admin_rejoin, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/end-quarantine", lq_admin_end_quarantine, CLUSTER, LQ_ACCESS_ADMIN_ALL},
     {"POST", "/v1/cluster/raise", lq_admin_raise, CLUSTER, LQ_ACCESS_ADMIN_ALL},

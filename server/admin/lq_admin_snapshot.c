@@ -26,7 +26,8 @@ struct lq_admin_download {
     uint64_t index; /* the snapshot must include at least this log index */
     char client[LQ_STREAM_ADDRESS];
     bool is_open;
-    uint64_t offset; /* of the next block */
+    bool awaits_result; /* the client reports whether it has stored the file */
+    uint64_t offset;    /* of the next block */
     struct lq_snapshot_reader file;
 };
 
@@ -73,6 +74,7 @@ struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *reques
     struct lq_admin_query query = {.request = request};
     struct lq_admin_job job = {.step = await};
     uint64_t index = lq_admin_query_number(&query, "index", 1, INT64_MAX);
+    bool awaits_result = lq_admin_query_is(&query, "counts", "when_sent", "when_saved");
     if (!lq_admin_query_end(&query)) {
         return query.fault;
     }
@@ -80,6 +82,7 @@ struct lq_admin_response lq_admin_snapshot(const struct lq_admin_request *reques
         return unavailable(request->view);
     }
     job.download = lq_calloc(1, sizeof *job.download);
+    job.download->awaits_result = awaits_result;
     job.download->index = index != 0 ? index : request->view->replica.commit_index;
     (void)snprintf(job.download->client, sizeof job.download->client, "%s", request->address);
     return lq_admin_defer(&job);
@@ -110,8 +113,9 @@ int lq_admin_snapshot_read(struct lq_admin_job *job, struct lq_buffer *out)
         lq_log(LQ_LOG_ERROR, "cannot read the snapshot that is handed out",
                LQ_NUMBER("index", download->file.index), LQ_TEXT("reason", strerror(error)));
     }
-    if (!lq_admin_snapshot_has_more(job) && job->admin->user.backed_up != NULL) {
-        job->admin->user.backed_up(job->admin->user.context);
+    if (!lq_admin_snapshot_has_more(job) && !download->awaits_result &&
+        job->admin->user.backed_up != NULL) {
+        job->admin->user.backed_up(job->admin->user.context, LQ_BACKUP_SAVED);
     }
     return error;
 }

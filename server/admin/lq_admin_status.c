@@ -1,5 +1,7 @@
 /* Read-only handlers: the web UI, health probes, members and status. docs/operations.md lists every
  * field. */
+#include "lq_admin_backups.h"
+#include "lq_admin_drift.h"
 #include "lq_admin_http_api_stats.h"
 #include "lq_admin_limits.h"
 #include "lq_admin_reload_status.h"
@@ -242,8 +244,8 @@ static void set_node(json_t *object, const struct lq_node_view *view)
     lq_admin_set(object, "log", log_of(view));
     lq_admin_set(object, "queues", queues_of(view));
     lq_admin_set(object, "disk", disk_of(view));
-    lq_admin_set_since(object, "backup_ago_ms",
-                       view->backup_wall_ms == 0 ? LQ_NEVER : view->backup_wall_ms, view->wall_ms);
+    lq_admin_set(object, "drift", lq_admin_drift(view));
+    lq_admin_set_backups(object, view);
 }
 
 struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
@@ -262,6 +264,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     }
     lq_admin_set(object, "level", lq_admin_level(view));
     lq_admin_set(object, "security", lq_admin_security(view));
+    lq_admin_set_expiring_clients(json_object_get(object, "security"), request);
     lq_admin_set_pending_restart(object, view);
     lq_admin_set(object, "warnings", lq_admin_warnings(view));
     lq_admin_set(object, "table", table_of(view));

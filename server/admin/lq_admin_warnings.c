@@ -1,7 +1,6 @@
 #include "lq_admin_warnings.h"
 
-#include "lq_acl.h"
-#include "lq_admin_impl.h"
+#include "lq_admin_drift.h"
 #include "lq_sync_times.h"
 
 #include <inttypes.h>
@@ -50,17 +49,6 @@ __attribute__((format(printf, 3, 4))) static void warn(json_t *warnings, const c
     lq_admin_set_text(warning, "code", code);
     lq_admin_set_text(warning, "message", message);
     (void)json_array_append_new(warnings, warning);
-}
-
-static const struct lq_link_status *link_to(const struct lq_node_view *view, uint32_t node)
-{
-    static const struct lq_link_status down;
-    for (size_t i = 0; i < view->n_peers; i++) {
-        if (view->peers[i].node == node) {
-            return &view->peers[i].link;
-        }
-    }
-    return &down;
 }
 
 /* ---- Warnings about this server. */
@@ -162,44 +150,40 @@ static void check_voters(json_t *warnings, const struct lq_node_view *view)
     }
 }
 
-/* Names the members whose ACL differs from that of the first member that has reported one. */
-static void check_acls(json_t *warnings, const struct lq_node_view *view)
+static void check_setting(json_t *warnings, const struct lq_node_view *view, size_t setting)
 {
+    struct lq_drift drift = lq_admin_drift_of(view, setting);
     struct list different = {0};
-    uint32_t first_node = 0;
-    uint64_t first_digest = 0;
-    for (size_t i = 0; view->security != NULL && i < view->members->n; i++) {
-        uint32_t node = view->members->items[i].node;
-        const struct lq_link_status *link = link_to(view, node);
-        uint64_t digest =
-            node == view->node ? lq_acl_digest(view->security->trust->rights) : link->acl_digest;
-        if (node != view->node && !link->has_acl_digest) {
-            continue;
-        }
-        if (first_node == 0) {
-            first_node = node;
-            first_digest = digest;
-        } else if (digest != first_digest) {
-            add_node(&different, node);
-        }
+    for (size_t i = 0; i < drift.n_nodes; i++) {
+        add_node(&different, drift.nodes[i]);
     }
-    if (different.n > 0) {
+    if (different.n > 0 && setting == LQ_SHARED_ACL) {
         warn(warnings, "acl_mismatch",
              "the ACL of node%s %s differs from that of node %" PRIu32
              ", so access depends on the node that a client reaches. Install the same file on all "
              "nodes and reload",
-             plural(different.n), different.text, first_node);
+             plural(different.n), different.text, drift.reference);
+    } else if (different.n > 0) {
+        warn(warnings, "settings_mismatch",
+             "%s differs between node%s %s and node %" PRIu32
+             ", so results depend on which node leads or is reached. Use the same on all nodes",
+             lq_shared_setting_name(setting), plural(different.n), different.text, drift.reference);
     }
 }
 
 static void check_backup(json_t *warnings, const struct lq_node_view *view)
 {
     const char *advice = "run loquet snapshot save, or enable loquet-backup.timer";
-    if (view->backup_wall_ms == 0) {
+    if (view->backups.failed_wall_ms > view->backups.saved_wall_ms) {
+        warn(warnings, "backup_failed",
+             "the latest backup failed: see the output of loquet snapshot save, or journalctl -u "
+             "loquet-backup");
+    }
+    if (view->backups.saved_wall_ms == 0) {
         warn(warnings, "no_recent_backup", "no backup since the cluster was started: %s", advice);
-    } else if (view->wall_ms > view->backup_wall_ms + BACKUP_AGE_MAX_MS) {
+    } else if (view->wall_ms > view->backups.saved_wall_ms + BACKUP_AGE_MAX_MS) {
         warn(warnings, "no_recent_backup", "the latest backup is %" PRIu64 " hours old: %s",
-             (view->wall_ms - view->backup_wall_ms) / HOUR_MS, advice);
+             (view->wall_ms - view->backups.saved_wall_ms) / HOUR_MS, advice);
     }
 }
 
@@ -223,7 +207,9 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
         return warnings; /* a node that is not ready knows too little about the cluster */
     }
     check_voters(warnings, view);
-    check_acls(warnings, view);
+    for (size_t setting = 0; setting < LQ_SHARED_SETTINGS; setting++) {
+        check_setting(warnings, view, setting);
+    }
     check_backup(warnings, view);
     if (view->has_bootstrap) {
         warn(warnings, "bootstrap",

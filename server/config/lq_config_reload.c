@@ -74,7 +74,8 @@ void lq_config_adopt(struct lq_config *running, const struct lq_config *read,
     for (const struct lq_option *option = options; option < options + n; option++) {
         char *field = (char *)running + option->offset;
         const char *value = (const char *)read + option->offset;
-        if (is_same(option, field, value)) {
+        /* Once a node runs, its data directory has the cluster ID, so the option may be removed. */
+        if (is_same(option, field, value) || (field == running->cluster_id && value[0] == '\0')) {
             continue;
         }
         if (option->kind == LQ_OPTION_LEVEL ||

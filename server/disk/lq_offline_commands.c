@@ -116,8 +116,8 @@ static void print_next_steps(const struct lq_offline_options *options,
         " with the data directory %s, which must be owned by the user that loquetd runs as, and "
         "the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
         "3. Do not repeat this on the other machines: each would become a separate cluster. Start "
-        "them with an empty data directory, the new cluster id and without bootstrap, and add them "
-        "with loquet member add.\n"
+        "them with an empty data directory and without cluster_id and bootstrap, and add them "
+        "with loquet cluster join.\n"
         "4. Wait for the quarantine to end; loquet status shows the time left. If no client can "
         "still hold a lock, end it early with loquet cluster end-quarantine.\n",
         options->is_drill

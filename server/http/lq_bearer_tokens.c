@@ -25,6 +25,7 @@ struct entry {
 struct lq_bearer_tokens {
     struct lq_bearer_digest salt;
     struct lq_buffer entries;
+    uint64_t digest;
 };
 
 struct word {
@@ -99,6 +100,16 @@ static bool is_of_nothing(const struct lq_bearer_digest *digest)
     return compare(digest, &empty) == 0 || compare(digest, &line) == 0;
 }
 
+/* Returns a line's share of the digest of the set. It has no salt, so that nodes can compare it. */
+static uint64_t digest_of_line(struct word name, const struct lq_bearer_digest *digest)
+{
+    const struct lq_bearer_digest both[] = {lq_bearer_digest_of(name.text, name.len), *digest};
+    struct lq_bearer_digest hash = lq_bearer_digest_of((const char *)both, sizeof both);
+    uint64_t share;
+    memcpy(&share, hash.bytes, sizeof share);
+    return share;
+}
+
 /* Returns NULL, or why the line is invalid. */
 static const char *add_line(struct lq_bearer_tokens *tokens, struct word line, size_t number)
 {
@@ -121,6 +132,7 @@ static const char *add_line(struct lq_bearer_tokens *tokens, struct word line, s
     if (is_of_nothing(&digest)) {
         return "this is the hash of an empty token";
     }
+    tokens->digest += digest_of_line(name, &digest);
     entry.salted = salted(tokens, &digest);
     memcpy(entry.name, name.text, name.len);
     lq_buffer_add(&tokens->entries, &entry, sizeof entry);
@@ -175,6 +187,7 @@ struct lq_bearer_tokens *lq_bearer_tokens_copy(const struct lq_bearer_tokens *to
 {
     struct lq_bearer_tokens *copy = lq_calloc(1, sizeof *copy);
     copy->salt = tokens->salt;
+    copy->digest = tokens->digest;
     lq_buffer_add(&copy->entries, tokens->entries.bytes, tokens->entries.len);
     return copy;
 }
@@ -190,6 +203,11 @@ void lq_bearer_tokens_free(struct lq_bearer_tokens *tokens)
 size_t lq_bearer_tokens_count(const struct lq_bearer_tokens *tokens)
 {
     return tokens->entries.len / sizeof(struct entry);
+}
+
+uint64_t lq_bearer_tokens_digest(const struct lq_bearer_tokens *tokens)
+{
+    return tokens == NULL ? 0 : tokens->digest;
 }
 
 const char *lq_bearer_tokens_find(const struct lq_bearer_tokens *tokens,

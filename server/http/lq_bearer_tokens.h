@@ -23,6 +23,9 @@ void lq_bearer_tokens_free(struct lq_bearer_tokens *tokens);
 
 size_t lq_bearer_tokens_count(const struct lq_bearer_tokens *tokens);
 
+/* Returns a digest of the names and tokens, in any order. It is 0 for NULL and for an empty set. */
+uint64_t lq_bearer_tokens_digest(const struct lq_bearer_tokens *tokens);
+
 struct lq_bearer_digest lq_bearer_digest_of(const char *token, size_t len);
 
 /* Returns the name of a token, which lives as long as the set, or NULL if the token is unknown. The

@@ -158,8 +158,8 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
                LQ_TEXT("its_cluster", id),
                LQ_TEXT("advice",
                        lq_hello_is_probe(hello)
-                           ? "the cluster was restored from a backup: start this node with the new "
-                             "cluster_id and without bootstrap, then run loquet member add"
+                           ? "the cluster was restored from a backup: start this node without "
+                             "bootstrap, then run loquet cluster join"
                            : "if this node's disk was lost or emptied, give the node a new ID with "
                              "loquet member replace"));
     }
@@ -178,7 +178,7 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t reporter)
             "advice",
             reporter == LQ_PROBE_NODE
                 ? "the cluster was restored from a backup: empty this data directory, start this "
-                  "node with the new cluster_id and without bootstrap, then run loquet member add"
+                  "node without bootstrap, then run loquet cluster join"
                 : "give this node a new ID with loquet member replace. If the cluster has no "
                   "quorum, run loquetd --recover on a surviving node. To start over, stop all "
                   "nodes and empty all data directories"));

@@ -1,12 +1,35 @@
 /* Lets a node that lost its disk rejoin under a new id, without a change to its configuration.
  *
  * The old id is never used again, because the node has forgotten that id's votes and log. Only a
- * data directory without Raft state changes its id, which is as safe as emptying it by hand. */
+ * data directory without Raft state changes its id, which is as safe as emptying it by hand.
+ *
+ * An empty node can also join a restored cluster in this way, and then keeps its id. */
 #include "lq_check.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
 
 #include <sys/random.h>
+
+/* Does what a start with --cluster-id does. The caller knows that this cluster has no voter with the
+ * node's ID, as after a restore. */
+static enum lq_init_result join(struct lq_node *node, uint64_t cluster, uint32_t id)
+{
+    if (id != node->id || !lq_replica_hello(lq_node_replica(node), 0).is_blank ||
+        (node->cluster != 0 && node->cluster != cluster)) {
+        return LQ_INIT_REFUSED;
+    }
+    if (node->cluster == cluster || node->has_new_id) {
+        return node->cluster == cluster ? LQ_INIT_DONE : LQ_INIT_REFUSED;
+    }
+    if (!lq_datadir_write_creation(&node->dir, &(struct lq_datadir_creation){0}) ||
+        !lq_datadir_write_identity(&node->dir, cluster, id)) {
+        lq_log(LQ_LOG_ERROR, node->dir.text, LQ_TEXT("data_dir", node->dir.path));
+        return LQ_INIT_DISK_FAILED;
+    }
+    node->has_new_id = true;
+    lq_log(LQ_LOG_INFO, "restarting to join a cluster", LQ_NUMBER("node", id));
+    return LQ_INIT_DONE;
+}
 
 enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint32_t id,
                                    uint32_t replaces)
@@ -17,6 +40,9 @@ enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint3
                                              .replaces = replaces,
                                              .cluster = cluster};
     uint64_t wanted = lq_config_cluster_id(config);
+    if (replaces == 0) {
+        return join(node, cluster, id);
+    }
     if (id == node->id) {
         return node->rejoin.node == id && cluster == node->cluster ? LQ_INIT_DONE : LQ_INIT_REFUSED;
     }

@@ -203,6 +203,7 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
     options.node = node->id;
     options.cluster = node->cluster;
     options.security = security;
+    options.config = config;
     node->links = lq_links_new(loop, &options, &user);
     if (lq_replica_creation(node->replica).state != LQ_CREATION_FORBIDDEN) {
         lq_links_set_members(node->links, lq_replica_members(node->replica));

@@ -60,6 +60,7 @@ struct lq_links *lq_links_new(uv_loop_t *loop, const struct lq_links_options *op
     links->evictions.port = lq_port_name(LQ_PORT_PEER);
     LQ_CHECK(uv_timer_init(loop, &links->timer) == 0);
     links->n_open = 1;
+    lq_peer_summary_update_settings(links);
     return links;
 }
 
@@ -415,8 +416,7 @@ struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t nod
     } else {
         status.is_full = link->is_full;
         status.wants_probe = link->wants_probe;
-        status.has_acl_digest = link->has_summary;
-        status.acl_digest = link->acl_digest;
+        status.settings = &link->settings;
         status.queued_bytes = link->out.len;
         status.sent_bytes = link->sent_bytes;
         status.received_bytes = link->received_bytes;

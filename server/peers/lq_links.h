@@ -27,6 +27,7 @@
 #include "lq_members.h"
 #include "lq_peer_message.h"
 #include "lq_replica.h"
+#include "lq_shared_settings.h"
 #include "lq_tls_shared_state.h"
 
 #include <stdbool.h>
@@ -93,6 +94,7 @@ struct lq_links_options {
     uint64_t full_bytes;                 /* queue size at which a peer is reported as full */
     uint64_t queue_max_bytes;            /* queue size beyond which the link is closed */
     struct lq_security *security;        /* NULL without TLS */
+    const struct lq_config *config;      /* for the comparison of settings; may be NULL */
 };
 
 /* Sets the defaults for all options except `node` and `cluster`. */
@@ -135,11 +137,23 @@ void lq_links_check_certificates(struct lq_links *links);
  */
 void lq_links_flush(struct lq_links *links);
 
-/* Records that this node has just served a complete backup, and informs the peers. */
-void lq_links_record_backup(struct lq_links *links);
+enum lq_backup_result {
+    LQ_BACKUP_SAVED,
+    LQ_BACKUP_FAILED,
+};
 
-/* Returns the Unix time of the latest backup that any node is known to have served, or 0. */
-uint64_t lq_links_backup_wall_ms(const struct lq_links *links);
+struct lq_backups {
+    uint64_t saved_wall_ms, failed_wall_ms; /* the latest that any node knows of, or 0 */
+    uint64_t n_failures;                    /* reported to this node */
+};
+
+/* Records that a backup has just ended, and informs the peers. */
+void lq_links_record_backup(struct lq_links *links, enum lq_backup_result result);
+
+struct lq_backups lq_links_backups(const struct lq_links *links);
+
+/* Returns the digests that this node sends to its peers. */
+const struct lq_shared_settings *lq_links_settings(const struct lq_links *links);
 
 /* Sets whether the peers should probe this node's member address (`wants_probe`). */
 void lq_links_request_probes(struct lq_links *links, bool is_wanted);
@@ -151,9 +165,9 @@ bool lq_links_is_public(const struct lq_links *links);
 struct lq_link_status {
     bool is_up;
     bool is_full;
-    bool wants_probe;    /* the peer does not know whether its member address leads to it */
-    bool has_acl_digest; /* the peer has reported `acl_digest` (lq_acl_digest) */
-    uint64_t acl_digest;
+    bool wants_probe; /* the peer does not know whether its member address leads to it */
+    /* what the peer has reported, or NULL; valid until the next event loop iteration */
+    const struct lq_shared_settings *settings;
     uint64_t queued_bytes;
     uint64_t sent_bytes, received_bytes; /* on the current connection */
     uint64_t since_ms;                   /* lq_clock_ms when the link last came up or went down */

@@ -10,7 +10,7 @@
  *   lq_peer_listener.c        accepting connections
  *   lq_links_tls.c            TLS handshakes and certificate changes
  *   lq_peer_authorization.c   which certificate may act as which node
- *   lq_peer_summary.c         the ACL digest and backup time that nodes exchange
+ *   lq_peer_summary.c         the digests of settings and the backup times that nodes exchange
  *
  * Version 1 of the HELLO is the only one that release 0.1.0 understands (lq_peer_message.h).
  *
@@ -106,14 +106,13 @@ struct lq_conn {
     bool is_full;
     /* the peer's certificate has named the host of its address in this node's member list */
     bool is_verified;
-    bool has_summary; /* the peer has sent `acl_digest` */
     bool wants_probe; /* see lq_link_status */
     bool is_summary_sent;
-    uint64_t acl_digest;
-    struct lq_expiry own_expiry; /* of the certificate that this node has presented */
-    uint64_t renew_ms;           /* when to reconnect with a newer certificate, or LQ_NEVER */
-    bool handshake_wants_read;   /* in CONNECTING: the TLS handshake is waiting for input */
-    bool sent_v2_hello;          /* this node sent version 2 of the HELLO */
+    struct lq_shared_settings settings; /* of the peer */
+    struct lq_expiry own_expiry;        /* of the certificate that this node has presented */
+    uint64_t renew_ms;         /* when to reconnect with a newer certificate, or LQ_NEVER */
+    bool handshake_wants_read; /* in CONNECTING: the TLS handshake is waiting for input */
+    bool sent_v2_hello;        /* this node sent version 2 of the HELLO */
     /* this node dialed with a version 1 HELLO, because the peer seems not to support version 2 */
     bool fell_back;
     /* the peer's id if this connection only probes the peer's HELLO version; otherwise 0 */
@@ -229,8 +228,9 @@ struct lq_links {
     struct lq_links_user user;
     struct lq_members members; /* as last set, including this node */
     uint64_t created_ms;
-    uint64_t backup_wall_ms; /* Unix time of the latest known backup, or 0 */
-    bool wants_probe;        /* see lq_links_request_probes */
+    struct lq_backups backups;
+    struct lq_shared_settings settings;
+    bool wants_probe; /* see lq_links_request_probes */
     struct lq_list peers;
     struct lq_list conns; /* all open connections, oldest first */
     uv_timer_t timer;
@@ -412,6 +412,9 @@ bool lq_peer_authorization_receive(struct lq_conn *conn, const uint8_t *body, si
 /* Queue this node's summary on one link or on all links, if the peer supports summaries. */
 void lq_peer_summary_send(struct lq_conn *conn);
 void lq_peer_summary_broadcast(struct lq_links *links);
+
+/* Computes the digests of this node's settings, and sends them to the peers. */
+void lq_peer_summary_update_settings(struct lq_links *links);
 
 /* Consumes a frame if it is a summary, and returns whether it was. */
 bool lq_peer_summary_receive(struct lq_conn *conn, const uint8_t *body, size_t len);

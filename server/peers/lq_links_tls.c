@@ -138,5 +138,5 @@ void lq_links_check_certificates(struct lq_links *links)
         /* restart from the head, because ending one connection may close others */
         at = why == NULL ? at->next : links->conns.next;
     }
-    lq_peer_summary_broadcast(links); /* the ACL may have changed too */
+    lq_peer_summary_update_settings(links); /* the other files may have changed too */
 }

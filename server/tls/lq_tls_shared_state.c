@@ -86,6 +86,13 @@ static const char *recheck(struct lq_security *security, enum lq_port_kind port,
         }
         if (port == LQ_PORT_PEER || port == LQ_PORT_ADMIN) {
             recheck_after(security, lq_expiry_record(&security->holders, port, identity));
+        } else if (ret_has_expired == NULL) {
+            recheck_after(security,
+                          lq_client_expiry_on_handshake(&security->clients, port, identity,
+                                                        lq_trust_store_now_s()));
+        } else {
+            recheck_after(security, lq_client_expiry_on_open(&security->clients, port, identity,
+                                                             lq_trust_store_now_s()));
         }
         return NULL;
     }
@@ -131,6 +138,19 @@ static bool is_news(struct lq_expiry expiry, int64_t since_s, int64_t now_s)
            (since_s <= expiry.ends_s && expiry.ends_s < now_s);
 }
 
+static void warn_of_clients(struct lq_security *security, bool repeats)
+{
+    int64_t now_s = lq_trust_store_now_s();
+    for (size_t i = 0; i < LQ_CLIENT_EXPIRIES; i++) {
+        struct lq_client_expiry *record = &security->clients.items[i];
+        if (lq_client_expiry_use(record, now_s) != LQ_CLIENT_USE_NONE &&
+            (repeats || !record->is_logged)) {
+            record->is_logged = true;
+            log_expiry(lq_port_name(record->port), record->name, record->expiry.ends_s);
+        }
+    }
+}
+
 /* Logs the warnings that have become due, or all current ones if `repeats` is set. */
 static void warn_of_expiry(struct lq_security *security, bool repeats)
 {
@@ -151,6 +171,7 @@ static void warn_of_expiry(struct lq_security *security, bool repeats)
             log_expiry(lq_port_name(holder->port), holder->name, holder->expiry.ends_s);
         }
     }
+    warn_of_clients(security, repeats);
 }
 
 static void warn(struct lq_security *security)
@@ -167,6 +188,7 @@ static void warn(struct lq_security *security)
 static void recheck_all(struct lq_security *security)
 {
     security->recheck_after_s = INT64_MAX;
+    lq_client_expiry_forget_open(&security->clients);
     security->on_change(security->context);
 }
 

@@ -4,6 +4,7 @@
 #ifndef LQ_TLS_SHARED_STATE_H
 #define LQ_TLS_SHARED_STATE_H
 
+#include "lq_client_expiry.h"
 #include "lq_expiry.h"
 #include "lq_log_rate_limit.h"
 #include "lq_tls.h"
@@ -37,6 +38,7 @@ struct lq_security {
     struct lq_config_error reload_error; /* empty if the latest reload succeeded */
     bool is_pending[LQ_TLS_FILES];       /* the file has a change that needs an explicit reload */
     struct lq_expiry_holders holders;
+    struct lq_client_expiries clients;
 
     uv_timer_t timer;
     int64_t recheck_after_s; /* no open connection needs a recheck until this time has passed */

@@ -59,7 +59,7 @@ class Completion(CliCase):
             ),
             (
                 self.commands(), {"member"}, {"release", "renew"}, ACTIONS, {"remove", "replace"},
-                {"init", "end-quarantine", "raise"},
+                {"init", "join", "end-quarantine", "raise"},
                 set(), set(), set(), set(), set(),
             ),
         ):  # fmt: skip

@@ -1,14 +1,12 @@
 """Runs one platform's procedures from docs/disaster-recovery.md, and checks the cluster after each procedure."""
 
 import json
-import re
 import time
 
 import doc_blocks
 from lqshell import until
 
 PAGE = "docs/disaster-recovery.md"
-EXAMPLE_ID = "0123456789abcdef"
 CREATE_DELAY_S = 2
 
 
@@ -49,7 +47,7 @@ class Drill:
         self.case.assertEqual([node["creation"]["state"] for node in self.nodes()], 3 * ["awaits_init"])
 
     def rebuild(self, step):
-        self.shell.filled[EXAMPLE_ID] = re.search(r"new cluster is (\w{16})", self.follow(step))[1]
+        self.follow(step)
         self.follow("add the other nodes")
         self.check_new_cluster()
 

@@ -235,6 +235,35 @@ LoquetCertificateEnds:
     # A short-lived certificate whose warning period has not begun.
     2 loquet_certificate_end_time_seconds{which="cert"}: 3600x40
     2 loquet_certificate_warning_time_seconds{which="cert"}: 2880x40
+    # A connection that outlasts the warning period of a short-lived certificate.
+    2 loquet_certificate_end_time_seconds{which="client_connection"}: 3600x40
+    2 loquet_certificate_warning_time_seconds{which="client_connection"}: 0+0x40
+
+LoquetSettingsDiffer:
+  fires:
+    1 loquet_setting_differs{setting="max_lease"}: 0 1x39
+  silent:
+    # Two rolling changes, one after the other.
+    1 loquet_setting_differs{setting="max_lease"}: 1x19 0x20
+    1 loquet_setting_differs{setting="rights"}: 0x19 1x20
+
+LoquetBackupFailed:
+  step_s: 600
+  fires:
+    # One of three hourly jobs always fails, and another succeeds soon afterward.
+    1 loquet_backup_failed: 0x5 1 0x4 1 0x4 1 0x22
+    1 loquet_backup_failures_total: 0x5 1x5 2x5 3x22
+  silent:
+    1 loquet_backup_failed: 0x5 1 0x33
+    1 loquet_backup_failures_total: 0x5 1x34
+
+LoquetNoBackup:
+  step_s: 3600
+  fires:
+    1 loquet_backup_time_seconds: 3600x40
+  silent:
+    # A daily backup, and a restart of all nodes that makes them forget the second one.
+    1 loquet_backup_time_seconds: 0x23 86400x5 0x10
 
 LoquetReloadFailed:
   fires:

@@ -20,7 +20,8 @@ ROUTES += [(method, f"/v1/{path}?prefix={prefix[:-1]}", right, prefix) for prefi
            for method, path, right in (("GET", "grants", "see"), ("POST", "grants/release", "admin"))]
 ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote", "demote", "replace", "update", "remove")]
 ROUTES += [("POST", path, "admin", "*") for path in ("/v1/members", "/v1/leader/transfer", "/v1/cluster/raise")]
-ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "rejoin", "end-quarantine")]
+ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "join", "rejoin", "end-quarantine")]
+ROUTES += [("POST", "/v1/snapshot/" + result, "admin", "*") for result in ("saved", "failed")]
 ROUTES += [("DELETE", "/v1/members/9", "admin", "*"), ("HEAD", "/v1/snapshot", "admin", "*")]
 
 
@@ -103,7 +104,7 @@ class Routes(SecureCase):
         node, files = self.cluster().start().followers()[0], self.ca.client("archive")
         for method, path, right, _ in ROUTES:
             status = self.ask(node, files, method, path, {"token": "1"} if method == "POST" else None)[0]
-            self.assertEqual(status == 403, right != "see" and path != "/v1/snapshot", path)
+            self.assertEqual(status == 403, right != "see" and not path.startswith("/v1/snapshot"), path)
 
     def test_unauthorized_keys_are_hidden(self):
         self.write(rights=RULES)

@@ -62,6 +62,15 @@ class Options(SecureCase):
                 self.assertReload(server, 0, "reloaded")
                 self.assertEqual(server.see("status")["pending_restart"], [])
 
+    def test_the_cluster_id_may_be_removed_but_not_changed(self):
+        node = self.cluster(0).add_node(1)
+        self.configure(cluster_id="0123456789abcdef")
+        self.watch(node.configure("--config", str(self.folder / "conf"))).start()
+        self.configure(cluster_id="fedcba9876543210")
+        self.assertReload(node, 1, "need a restart: cluster_id")
+        self.configure()
+        self.assertReload(node, 0, "reloaded")
+
     def test_an_invalid_configuration_is_reported_and_the_files_still_reload(self):
         server = self.serve("cert", "key", "ca", "rights")
         worker = self.probed(server, self.worker)

@@ -1,7 +1,5 @@
 """Runs the general part of docs/disaster-recovery.md. tests/containers and tests/packages run the platform-specific parts."""
 
-import re
-
 import doc_blocks
 from doc_blocks import covers
 from lqshell import Case, Shell, isolated
@@ -29,14 +27,14 @@ class Recovery(Case):
     @isolated
     def test_restore(self):
         self.lose_cluster()
-        restore, add = doc_blocks.commands_under(PAGE, "Restore a backup")
-        cluster_id = re.search(r"new cluster is (\w{16})", self.shell.type(restore))[1]
-        self.machines.start(1, 1)
-        self.machines.start(2, 2, f'node_id = 2; peer = "10.0.0.2:7312"; cluster_id = "{cluster_id}";')
+        restore, join = doc_blocks.commands_under(PAGE, "Restore a backup")
+        self.shell.type(restore)
+        for node in (1, 2, 3):
+            self.machines.start(node, node)
         self.wait_for_quarantine()
-        self.assertIn("node 2 is a voter", self.shell.type(add))
+        self.assertIn("all nodes are voters", self.shell.type(join))
         self.shell.section("Quarantine")
-        self.machines.wait(1, 2)
+        self.machines.wait(1, 2, 3)
         self.shell.type("loquet release --endpoints 10.0.0.2 kept $token")
 
     @covers(PAGE, "Recover from a surviving disk")
@@ -69,6 +67,7 @@ class Recovery(Case):
         restore, start, look = doc_blocks.commands_under(PAGE, "Drills")
         self.shell.type(restore)
         self.shell.type(start)
+        self.shell.type("echo 'tls = true;' >secure.conf")
         self.shell.until(look)
-        self.assertIn("kept", self.shell.type(look))
+        self.assertIn("kept", self.shell.type("LOQUET_CONFIG=secure.conf " + look))
         self.shell.type("loquet status")

@@ -119,14 +119,15 @@ static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, s
     }
 }
 
-static bool contains(const json_t *array, const json_t *value)
+void lq_health_add_once(json_t *lines, json_t *line)
 {
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        if (json_equal(json_array_get(array, i), value)) {
-            return true;
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        if (json_equal(json_array_get(lines, i), line)) {
+            json_decref(line);
+            return;
         }
     }
-    return false;
+    (void)json_array_append_new(lines, line);
 }
 
 /* Adds the nodes' own warnings, each message once. Skips two that other checks report. */
@@ -137,13 +138,10 @@ static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size
         for (size_t at = 0; at < json_array_size(warnings); at++) {
             const json_t *warning = json_array_get(warnings, at);
             const char *message = json_string_value(json_object_get(warning, "message"));
-            json_t *note = message == NULL ? NULL : json_sprintf("warning: %s", message);
-            if (note != NULL && !lq_locks_json_field_is(warning, "code", "bootstrap") &&
-                !lq_locks_json_field_is(warning, "code", "address_mismatch") &&
-                !contains(notes, note)) {
-                (void)json_array_append(notes, note);
+            if (message != NULL && !lq_locks_json_field_is(warning, "code", "bootstrap") &&
+                !lq_locks_json_field_is(warning, "code", "address_mismatch")) {
+                lq_health_add_once(notes, json_sprintf("warning: %s", message));
             }
-            json_decref(note);
         }
     }
 }
@@ -170,7 +168,7 @@ static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, 
     if (sees_other) {
         add(notes, "another cluster responds at the address of a former member: stop that cluster. "
                    "Restore a backup on one machine only; on the others, empty the data directory "
-                   "and add them with loquet member add");
+                   "and add them with loquet cluster join");
     } else if (is_active) {
         add(notes, "if no client can still hold a lock from the earlier cluster, end the "
                    "quarantine now: loquet cluster end-quarantine");

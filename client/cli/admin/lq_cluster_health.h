@@ -35,4 +35,7 @@ struct lq_health {
 
 struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n);
 
+/* Adds `line` to the problems or notes, unless it is already there. Takes ownership of it. */
+void lq_health_add_once(json_t *lines, json_t *line);
+
 #endif

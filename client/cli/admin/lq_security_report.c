@@ -81,6 +81,24 @@ static void add_expiring(const struct lq_health *health, const json_t *expiring,
     }
 }
 
+/* Adds each warning once, although several nodes may have seen the certificate. */
+static void add_expiring_clients(const struct lq_health *health, const json_t *clients)
+{
+    for (size_t i = 0; i < json_array_size(clients); i++) {
+        const json_t *client = json_array_get(clients, i);
+        const char *name = json_string_value(json_object_get(client, "identity"));
+        json_int_t left_s = json_integer_value(json_object_get(client, "left_s"));
+        lq_health_add_once(
+            health->notes,
+            json_sprintf("warning: the certificate of %s%.200s %s: %s",
+                         name == NULL ? "a client" : "the client ", name == NULL ? "" : name,
+                         expiry_text(left_s / DAY_S).text,
+                         is_true(client, "presented")
+                             ? "it still connects with it, so give it a new one"
+                             : "an open connection uses it, so check that it has a new one"));
+    }
+}
+
 static void check_reload(const struct lq_health *health, const struct lq_health_node *node,
                          const char *who)
 {
@@ -115,6 +133,7 @@ static void check_node(const struct lq_health *health, const json_t *security, c
     }
     if (json_is_object(json_object_get(security, "expiring"))) {
         add_expiring(health, json_object_get(security, "expiring"), who);
+        add_expiring_clients(health, json_object_get(security, "expiring_clients"));
     } else { /* release 0.2.0 reports only the days */
         lq_security_report_add_expiry(health, "the certificate of", who,
                                       days_of(security, "certificate_days", NO_END));

@@ -114,7 +114,12 @@ static void download(struct run *run, size_t at)
     char *admin = run->fetched->admin, path[64];
 
     lq_endpoints_text(run->admins, at, admin, sizeof run->fetched->admin);
-    (void)snprintf(path, sizeof path, "/v1/snapshot?index=%" PRIu64, run->index);
+    run->fetched->at = at;
+    /* Earlier releases lack this field, and would reject the parameter. */
+    run->fetched->awaits_result =
+        json_object_get(run->calls[at].json, "backup_failed_ago_ms") != NULL;
+    (void)snprintf(path, sizeof path, "/v1/snapshot?index=%" PRIu64 "%s", run->index,
+                   run->fetched->awaits_result ? "&counts=when_saved" : "");
     run->len = 0;
     run->error = lq_atomic_file_clear(run->temp);
     if (run->error == 0) {

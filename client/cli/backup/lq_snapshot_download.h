@@ -12,6 +12,8 @@
 
 struct lq_fetched {
     char admin[LQ_ENDPOINT_TEXT_MAX]; /* admin address of the source node */
+    size_t at;                        /* its index in the list of addresses */
+    bool awaits_result;               /* it counts the backup only when told that it was saved */
     struct lq_backup backup;
 };
 

@@ -1,5 +1,6 @@
 /* `loquet cluster ACTION`: operations on the cluster as a whole. */
 #include "lq_cli_tls.h"
+#include "lq_cluster_join.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
@@ -29,6 +30,12 @@ static const struct action end_quarantine = {
     .done = "the cluster is not in quarantine",
     .not_done = "the quarantine was not ended",
     .unconfirmed = "the quarantine may have ended, but this is not confirmed"};
+
+static const struct action join = {.name = "join",
+                                   .done = "all nodes are voters",
+                                   .not_done = "not all nodes are voters",
+                                   .unconfirmed =
+                                       "the nodes may have joined, but this is not confirmed"};
 
 static enum lq_exit print_success(const struct lq_cli *cli, const struct action *action,
                                   const struct lq_member_outcome *outcome)
@@ -114,13 +121,17 @@ static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action
     if (action == &raise_level && has_older_leader(&admins)) {
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: " OLDER_LEADER, action->not_done);
     }
-    lq_member_change_run(&change, &outcome);
+    if (action == &join) {
+        lq_cluster_join(&admins, change.wait_ms, &outcome);
+    } else {
+        lq_member_change_run(&change, &outcome);
+    }
     return print_outcome(cli, action, &outcome);
 }
 
 const char *lq_cmd_cluster_action(size_t i)
 {
-    const char *names[] = {"init", end_quarantine.name, raise_level.name};
+    const char *names[] = {"init", join.name, end_quarantine.name, raise_level.name};
     return i < sizeof names / sizeof *names ? names[i] : NULL;
 }
 
@@ -128,7 +139,8 @@ enum lq_exit lq_cmd_cluster(const struct lq_cli *cli)
 {
     const char *name = cli->arguments[0];
     bool is_init = strcmp(name, "init") == 0, is_end = strcmp(name, end_quarantine.name) == 0;
-    if (!is_init && !is_end && strcmp(name, raise_level.name) != 0) {
+    bool is_join = strcmp(name, join.name) == 0;
+    if (!is_init && !is_end && !is_join && strcmp(name, raise_level.name) != 0) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                            "unknown action '%.100s'. Try: loquet cluster --help", name);
     }
@@ -138,6 +150,12 @@ enum lq_exit lq_cmd_cluster(const struct lq_cli *cli)
     if (!is_end && cli->is_forced) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--force applies only to end-quarantine");
     }
+    if (is_join && lq_member_wait_ms(cli) == 0) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "join takes several steps, so it must wait");
+    }
     return is_init ? lq_cmd_cluster_init(cli)
-                   : send_to_leader(cli, is_end ? &end_quarantine : &raise_level);
+                   : send_to_leader(cli, is_join  ? &join
+                                         : is_end ? &end_quarantine
+                                                  : &raise_level);
 }

@@ -1,4 +1,5 @@
 /* `loquet snapshot save|inspect` creates and verifies cluster backups (docs/backup.md). */
+#include "lq_backup_result.h"
 #include "lq_format.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
@@ -244,11 +245,10 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
         return LQ_EXIT_USAGE;
     }
     error = cli->keep == 0 ? 0 : lq_retention_name(given, named);
-    if (error != 0) {
-        return fail_file(cli, "cannot create the directory", given, error);
-    }
-    code = strcmp(path, "-") == 0 ? write_stream(cli, &admins, &fetched)
-                                  : write_file(cli, &admins, path, &fetched);
+    code = error != 0               ? fail_file(cli, "cannot create the directory", given, error)
+           : strcmp(path, "-") == 0 ? write_stream(cli, &admins, &fetched)
+                                    : write_file(cli, &admins, path, &fetched);
+    lq_backup_result_report(&admins, &fetched, code);
     if (code != LQ_EXIT_OK) {
         return code;
     }

@@ -158,7 +158,8 @@ START_TEST(status_reports_every_field)
         "'health': 'full_disk', 'election_ms': 56, "
         "'boot': 11, 'incarnation': '18446744073709551615', 'connections': 38, "
         "'security': null, 'pending_restart': [], 'instance_id': null, 'replaced_by': null, "
-        "'drill': false, 'warnings': [], 'backup_ago_ms': null, "
+        "'drill': false, 'warnings': [], 'drift': [], 'backup_ago_ms': null, "
+        "'backup_failed_ago_ms': null, "
         "'bootstrap': false, 'creation': null, "
         "'peer': '', 'address_mismatch': false, 'empty': false, 'replaces': null, "
         "'next_node': null, "
@@ -200,9 +201,9 @@ START_TEST(a_backup_is_recent_for_26_hours)
     struct client client;
     rig_open(&rig);
     rig.view.is_ready = true;
-    rig.view.backup_wall_ms = 1000;
+    rig.view.backups.saved_wall_ms = 1000;
     for (uint64_t hours = 26; hours <= 27; hours++) {
-        rig.view.wall_ms = rig.view.backup_wall_ms + hours * hour_ms;
+        rig.view.wall_ms = rig.view.backups.saved_wall_ms + hours * hour_ms;
         ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
         ck_assert((strstr(client.bytes, "no_recent_backup") != NULL) == (hours == 27));
     }
@@ -234,7 +235,7 @@ START_TEST(warnings_name_the_unhealthy_member)
     json_t *json, *warnings;
     rig_open(&rig);
     ck_assert(lq_members_set_role(&rig.members, 3, LQ_ROLE_VOTER));
-    rig.view.wall_ms = rig.view.backup_wall_ms = 1000;
+    rig.view.wall_ms = rig.view.backups.saved_wall_ms = 1000;
     rig.view.replica.health = health_rows[_i].own;
     rig.view.replica.usual_sync_ms = health_rows[_i].sync_ms;
     rig.view.is_ready = lq_health_is_good(health_rows[_i].own);

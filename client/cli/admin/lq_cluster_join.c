@@ -1,0 +1,187 @@
+/* Each round reads the status of all nodes, and takes the next step for the first node that needs one:
+ *
+ *   empty --add--> standby --POST /v1/cluster/join--> has the cluster ID --promote--> voter
+ *
+ * The leader's consent comes first, so a node whose ID it refuses stays as it was. */
+#include "lq_cluster_join.h"
+
+#include "lq_member_report.h"
+#include "lq_status_poll.h"
+#include "lq_time.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PAUSE_MS 200
+
+struct round {
+    const struct lq_endpoints *admins;
+    uint32_t left_ms;
+    struct lq_status_poll poll;
+    const struct lq_health_node *leader;
+    struct lq_reply_members members;
+    struct lq_member_outcome *outcome;
+};
+
+enum step { STEP_NONE_NEEDED, STEP_TAKEN, STEP_LATER, STEP_FAILED };
+
+__attribute__((format(printf, 3, 4))) static enum step
+explain(struct round *round, enum lq_member_end end, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    round->outcome->end = end;
+    (void)vsnprintf(round->outcome->message, sizeof round->outcome->message, format, arguments);
+    va_end(arguments);
+    return end == LQ_MEMBER_REFUSED || end == LQ_MEMBER_DENIED ? STEP_FAILED : STEP_LATER;
+}
+
+static enum step change(struct round *round, const char *path, const char *body)
+{
+    const struct lq_member_change request = {
+        .admins = round->admins, .path = path, .body = body, .wait_ms = round->left_ms};
+    lq_member_change_run(&request, round->outcome);
+    if (round->outcome->end != LQ_MEMBER_IN_EFFECT) {
+        return STEP_FAILED;
+    }
+    *round->outcome = (struct lq_member_outcome){.end = LQ_MEMBER_UNKNOWN};
+    return STEP_TAKEN;
+}
+
+static enum step add(struct round *round, const struct lq_health_node *node)
+{
+    json_t *json = json_pack("{s:I, s:s}", "node", (json_int_t)node->status.node, "address",
+                             lq_member_report_peer(node));
+    char *body = json_dumps(json, JSON_COMPACT);
+    enum step step = change(round, "/v1/members", body);
+    free(body);
+    json_decref(json);
+    return step;
+}
+
+static enum step promote(struct round *round, const struct lq_health_node *node)
+{
+    char path[64];
+    (void)snprintf(path, sizeof path, "/v1/members/%" PRIu32 "/promote", node->status.node);
+    return change(round, path, "{}");
+}
+
+static enum step send_cluster_id(struct round *round, size_t at)
+{
+    char body[64];
+    struct lq_fetch_call call = {.body = body};
+    enum step step;
+    (void)snprintf(body, sizeof body, "{\"cluster_id\":\"%.16s\"}",
+                   round->leader->status.cluster_id);
+    lq_fetch_perform(round->admins, at, "/v1/cluster/join", &call, 1);
+    step = explain(round,
+                   call.is_denied                           ? LQ_MEMBER_DENIED
+                   : call.status == 0 || call.status == 200 ? LQ_MEMBER_UNKNOWN
+                                                            : LQ_MEMBER_REFUSED,
+                   "%s: %s", round->poll.admins[at],
+                   call.status == 200 ? "the node is restarting" : lq_fetch_why(&call));
+    lq_fetch_done(&call);
+    return step;
+}
+
+static enum step advance(struct round *round, size_t at)
+{
+    const struct lq_health_node *node = &round->poll.nodes[at];
+    const struct lq_reply_member *member =
+        lq_member_report_find(&round->members, node->status.node);
+    const struct lq_reply_member *place = lq_member_report_place_of(node, &round->members);
+    bool is_empty = json_is_true(json_object_get(node->json, "empty"));
+    bool has_id = strcmp(node->status.cluster_id, round->leader->status.cluster_id) == 0;
+    if (place != NULL && (strcmp(place->role, "voter") == 0 || place != member ||
+                          strcmp(place->address, lq_member_report_peer(node)) != 0)) {
+        /* That ID may have voted, so it must never start on an empty disk. */
+        return explain(round, LQ_MEMBER_REFUSED,
+                       "%s is empty, but has the ID or the address of a member: if it lost its "
+                       "disk, run loquet member replace %" PRIu32,
+                       node->admin, place->node);
+    }
+    if (member == NULL) {
+        return is_empty
+                   ? add(round, node)
+                   : explain(round, LQ_MEMBER_REFUSED,
+                             "%s was removed from the cluster: leave out its address", node->admin);
+    }
+    if (!has_id) {
+        return send_cluster_id(round, at);
+    }
+    return strcmp(member->role, "voter") == 0 ? STEP_NONE_NEEDED : promote(round, node);
+}
+
+static bool find_leader(struct round *round)
+{
+    for (size_t i = 0; i < round->poll.n; i++) {
+        round->leader = &round->poll.nodes[i];
+        if (round->leader->json != NULL && lq_reply_is_leader(&round->leader->status) &&
+            round->leader->status.node == round->poll.health.leader &&
+            lq_reply_members(round->leader->json, &round->members)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Nothing changes while a node is silent, because it may still belong to the old cluster. */
+static enum step run_round(struct round *round)
+{
+    const struct lq_status_poll *poll = &round->poll;
+    enum step step = STEP_NONE_NEEDED;
+    for (size_t i = 0; i < poll->n; i++) {
+        if (poll->nodes[i].json == NULL) {
+            return explain(round,
+                           poll->calls[i].is_denied       ? LQ_MEMBER_DENIED
+                           : poll->health.n_answered == 0 ? LQ_MEMBER_UNREACHABLE
+                                                          : LQ_MEMBER_NO_LEADER,
+                           "%s returned no status: %s", poll->admins[i], poll->nodes[i].reason);
+        }
+    }
+    if (poll->health.n_standalone > 0) {
+        return explain(round, LQ_MEMBER_REFUSED, "a standalone server has no members");
+    }
+    if (!find_leader(round)) {
+        return explain(round, LQ_MEMBER_NO_LEADER,
+                       "none of the nodes is a leader. Start the restored node, and pass its admin "
+                       "address too");
+    }
+    if (poll->health.cluster_id == NULL) {
+        return explain(
+            round, LQ_MEMBER_REFUSED,
+            "the nodes belong to different clusters: see loquet status. Empty the data directories "
+            "of the old nodes, and start them without cluster_id and bootstrap");
+    }
+    for (size_t i = 0; i < poll->n && step == STEP_NONE_NEEDED; i++) {
+        step = advance(round, i);
+    }
+    return step;
+}
+
+void lq_cluster_join(const struct lq_endpoints *admins, uint32_t wait_ms,
+                     struct lq_member_outcome *ret_outcome)
+{
+    static struct round round;
+    uint64_t until_ms = lq_time_now_ms() + wait_ms;
+    enum step step;
+    *ret_outcome = (struct lq_member_outcome){0};
+    round = (struct round){.admins = admins, .left_ms = wait_ms, .outcome = ret_outcome};
+    do {
+        uint64_t now_ms;
+        lq_status_poll_run(&round.poll, admins);
+        step = run_round(&round);
+        ret_outcome->leader = round.poll.health.leader;
+        lq_status_poll_done(&round.poll);
+        if (step == STEP_LATER) {
+            lq_member_pause(PAUSE_MS);
+        }
+        now_ms = lq_time_now_ms();
+        round.left_ms = now_ms < until_ms ? (uint32_t)(until_ms - now_ms) : 0;
+    } while ((step == STEP_TAKEN || step == STEP_LATER) && round.left_ms > 0);
+    if (step == STEP_NONE_NEEDED) {
+        ret_outcome->end = LQ_MEMBER_IN_EFFECT;
+    }
+}

@@ -1,0 +1,48 @@
+"""Tests `loquet cluster join`, which adds the empty nodes to a restored cluster."""
+
+import shutil
+
+from lqcluster import wait_until
+from operatorcase import OperatorCase
+
+
+class Join(OperatorCase):
+    options = ("--election-ms=1000",)  # a busy machine is to cause no elections
+
+    def start_empty(self, node):
+        node.kill()
+        shutil.rmtree(node.data_dir)
+        node.options = [option for option in node.options if option != "--bootstrap"]
+        node.start()
+
+    def test_empty_nodes_keep_their_ids_and_configurations(self):
+        nodes = first, second, third = list(self.cluster.nodes.values())
+        saved = self.save(*nodes)
+        first.kill()
+        third.kill()
+        shutil.rmtree(third.data_dir)
+        status, said = self.run_offline("--restore", saved["file"], "--to", third.data_dir, "--node-id=3", "--peer=" + third.peer_text)
+        self.assertEqual(status, 0, said)
+        self.wait_for_quarantine(third.start())
+        self.assertIn("returned no status", self.loquet(nodes, "cluster", "join", "--wait=0.3", code=69)["message"])
+        self.start_empty(first)
+        self.assertIn("different clusters", self.loquet(nodes, "cluster", "join", code=78)["message"])
+        self.assertEqual(len(third.status()["members"]), 1)
+        self.assertEqual(second.ask("POST", "/v1/cluster/join", {"cluster_id": third.status()["cluster_id"]})[0], 400)
+
+        self.start_empty(second)
+        self.loquet([third], "member", "add", "2", second.peer_text)  # as if an earlier command had been interrupted
+        for _ in range(2):
+            self.loquet(nodes, "cluster", "join", "--wait=60")
+        self.assertEqual({member["node"]: member["role"] for member in third.status()["members"]}, dict.fromkeys((1, 2, 3), "voter"))
+        first.stop()
+        first.start()
+        self.loquet(nodes, "cluster", "end-quarantine", "--force")
+        self.cluster.wait_ready()
+
+    def test_a_voter_that_lost_its_disk_is_refused(self):
+        node = self.cluster.followers()[0]
+        self.start_empty(node)
+        wait_until("it responds", node.status)
+        self.assertIn(f"member replace {node.id}", self.loquet(self.cluster.running(), "cluster", "join", code=78)["message"])
+        self.assertIsNone(node.status()["cluster_id"])
