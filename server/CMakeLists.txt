@@ -23,7 +23,7 @@ add_subdirectory(node)
 add_library(lq_server STATIC
     lq_client_conn.c lq_client_listener.c lq_client_protocol.c lq_client_strangers.c lq_reload_request.c lq_sd_notify.c
     lq_server.c lq_server_reload.c lq_server_admin_adapter.c lq_server_http_adapter.c lq_server_quota.c
-    lq_server_start.c lq_server_stop.c lq_server_tls_config.c lq_token_reserve.c)
+    lq_server_revocations.c lq_server_start.c lq_server_stop.c lq_server_tls_config.c lq_token_reserve.c)
 target_link_libraries(lq_server PUBLIC lq_node PRIVATE PkgConfig::SYSTEMD)
 
 add_executable(loquetd main.c)

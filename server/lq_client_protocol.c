@@ -81,7 +81,7 @@ static bool binary_drain(struct lq_client_conn *conn)
 
 static void binary_revoke(struct lq_client_conn *conn)
 {
-    lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
+    lq_session_revoke(conn->session);
 }
 
 static const char *binary_names(const struct lq_client_conn *conn)

@@ -95,6 +95,7 @@ static void work(struct lq_server *server, uint64_t now_ms)
     if (server->node != NULL) {
         lq_node_begin(server->node, now_ms);
     }
+    lq_server_sync_revocations(server);
     lq_hub_iterate(server->hub, now_ms);
     if (server->node != NULL) {
         lq_node_end(server->node);

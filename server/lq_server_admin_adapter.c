@@ -77,6 +77,7 @@ static const struct lq_node_view *get_view(void *context)
     view->connections = server->n_conns;
     view->plain_connections = server->n_plain_conns;
     view->security = server->security;
+    view->revocations = lq_server_revocations(server);
     view->reload = &server->reload_status;
     view->max_connections = server->max_conns;
     fill_ports(server, view);
@@ -169,6 +170,7 @@ bool lq_server_start_admin(struct lq_server *server)
                                  .init = init,
                                  .rejoin = rejoin,
                                  .end_quarantine = end_quarantine,
+                                 .change_revocation = lq_server_change_revocation,
                                  .raise = raise_level};
     int fd;
     if (address[0] == '\0') {

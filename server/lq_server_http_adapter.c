@@ -47,6 +47,12 @@ static enum lq_http_delivery delivery(void *link)
     return lq_stream_is_all_acknowledged(&conn->stream) ? LQ_HTTP_ACKNOWLEDGED : LQ_HTTP_IN_FLIGHT;
 }
 
+void lq_server_set_http_credentials(struct lq_server *server)
+{
+    lq_http_set_tokens(server->http, server->security->trust->http_tokens);
+    lq_http_set_revocations(server->http, lq_revoked_subjects_set(server->security->revoked));
+}
+
 bool lq_server_start_http(struct lq_server *server)
 {
     const struct lq_config *config = server->config;
@@ -64,7 +70,7 @@ bool lq_server_start_http(struct lq_server *server)
     }
     server->http = lq_http_new(&options, server->hub, server->backend);
     if (server->security != NULL) {
-        lq_http_set_tokens(server->http, server->security->trust->http_tokens);
+        lq_server_set_http_credentials(server);
     }
     return lq_listener_start(&server->listeners[LQ_LISTENER_HTTP], config->http);
 }

@@ -96,6 +96,16 @@ enum lq_stop_step {
     LQ_STOP_LEAVING,
 };
 
+/* See lq_server_revocations.c. */
+struct lq_server_revocations {
+    uint64_t enforced_version;
+    /* Only on a standalone server. While `is_writing`, a thread owns `next` and `write_error`. */
+    struct lq_revocations stored, next;
+    uint64_t stored_version;
+    bool is_writing;
+    int write_error; /* of the latest write, until a request has reported it */
+};
+
 struct lq_server {
     uv_loop_t loop;
     const struct lq_config *config; /* as it was at startup */
@@ -109,6 +119,7 @@ struct lq_server {
     struct lq_hub *hub;
     struct lq_security *security; /* NULL without TLS */
     struct lq_http *http;         /* NULL if the HTTP lock API is disabled */
+    struct lq_server_revocations revocations;
     struct lq_listener listeners[LQ_LISTENERS];
     /* client connections without a certificate that have not sent a valid request yet */
     struct lq_eviction_set unproven;
@@ -275,6 +286,9 @@ void lq_server_start_notify(struct lq_server *server);
 /* Starts the HTTP lock API if it is configured. Logs an error and returns false on failure. */
 bool lq_server_start_http(struct lq_server *server);
 
+/* Passes the current bearer tokens and revocations to the HTTP lock API. */
+void lq_server_set_http_credentials(struct lq_server *server);
+
 /* ---- lq_server.c */
 
 /* Returns the lock table, in either cluster or standalone mode. */
@@ -304,5 +318,20 @@ void lq_server_flush_if_full(struct lq_server *server);
  * - The event loop is not polling the socket for any event.
  * - Some output has not been acknowledged. */
 void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn);
+
+/* ---- lq_server_revocations.c */
+
+/* Enforces the stored revocations. Logs an error and returns false if they cannot be read. */
+bool lq_server_start_revocations(struct lq_server *server);
+
+const struct lq_revocations *lq_server_revocations(const struct lq_server *server);
+
+/* Logs and enforces any change of the revocations. Call it before the hub submits requests. */
+void lq_server_sync_revocations(struct lq_server *server);
+
+/* The `change_revocation` callback of the admin API. */
+enum lq_change_result lq_server_change_revocation(void *context,
+                                                  const struct lq_revocation_change *wanted,
+                                                  char ret_why[LQ_ADMIN_WHY_SIZE]);
 
 #endif

@@ -143,7 +143,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
         lq_hub_set_acl(server->hub, server->security->trust->rights);
         lq_security_record_revocations(server->security);
     }
-    return true;
+    return lq_server_start_revocations(server);
 }
 
 static void persist_last_token(struct lq_server *server)
@@ -170,6 +170,7 @@ static void free_server(struct lq_server *server)
         lq_security_done(server->security);
         lq_free(server->security);
     }
+    lq_revocations_done(&server->revocations.stored);
     lq_free(server->reload);
     lq_eviction_done(&server->unproven);
     for (size_t i = 0; i < LQ_STRANGER_KINDS; i++) {

@@ -25,7 +25,7 @@ static void on_change(void *context)
     struct lq_server *server = context;
     lq_hub_set_acl(server->hub, server->security->trust->rights);
     if (server->http != NULL) {
-        lq_http_set_tokens(server->http, server->security->trust->http_tokens);
+        lq_server_set_http_credentials(server);
     }
     for (struct lq_list *at = server->conns.next; at != &server->conns; at = at->next) {
         struct lq_client_conn *conn = LQ_CONTAINER(at, struct lq_client_conn, in_conns);

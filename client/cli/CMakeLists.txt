@@ -16,13 +16,13 @@ add_executable(loquet
     lq_server_addresses.c lq_signals.c lq_single_request.c lq_wait_display.c lq_wait_notes.c main.c
     admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_fetch.c admin/lq_member_change.c
     admin/lq_member_rejoin.c admin/lq_status_poll.c backup/lq_atomic_file.c backup/lq_snapshot_download.c
-    admin/lq_cluster_join.c backup/lq_backup_result.c
+    admin/lq_change_failure.c admin/lq_cluster_join.c backup/lq_backup_result.c
     backup/lq_snapshot_retention.c backup/lq_snapshot_stream.c commands/cmd_acquire.c commands/cmd_bench.c
     commands/cmd_cluster.c commands/cmd_cluster_init.c commands/cmd_completion.c commands/cmd_fence.c
     commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_leader.c commands/cmd_locks.c
     commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_run.c
     commands/cmd_show.c commands/cmd_snapshot.c commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c
-    commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c commands/cmd_why.c output/lq_error_exit.c
+    commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c commands/cmd_why.c output/lq_error_exit.c
     output/lq_lock_query_output.c output/lq_output.c output/lq_screen.c run/lq_descendants.c run/lq_process_group.c
     run/lq_process.c run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
     run/lq_supervisor_release.c run/lq_supervisor_signals.c run/lq_tty.c run/lq_witness.c)

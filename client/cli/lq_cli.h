@@ -93,9 +93,10 @@ struct lq_cli {
     const char *after, *reason;   /* NULL if not given */
     uint32_t rows, offset, count; /* numeric options; each is 0 if its option was not given */
     uint32_t interval_ms;
-    uint32_t keep;     /* --keep of `snapshot`, or 0 if not given */
-    const char *state; /* --state of `fence`, or NULL if not given */
-    unsigned used;     /* bitmask of the lq_cli_option_set groups that were given */
+    uint32_t keep;           /* --keep of `snapshot`, or 0 if not given */
+    const char *state;       /* --state of `fence`, or NULL if not given */
+    const char *certificate; /* --certificate of `revoke`, or NULL if not given */
+    unsigned used;           /* bitmask of the lq_cli_option_set groups that were given */
     int n_arguments;
     char **arguments; /* positional arguments, NULL-terminated */
     char *title;      /* the original argv memory, which ps(1) shows as the process title */
@@ -137,7 +138,7 @@ enum lq_cli_option_set {
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
     LQ_CLI_TOP = 16384,   /* --interval, --count */
-    LQ_CLI_FORCE = 32768, /* --reason, --yes, --dry-run, --prefix, --all-keys, --up-to */
+    LQ_CLI_FORCE = 32768, /* --yes, --dry-run, --prefix, --all-keys, --up-to */
     LQ_CLI_SHARED = 65536,
     LQ_CLI_KEEP = 131072,
     LQ_CLI_STATE = 262144,
@@ -145,6 +146,8 @@ enum lq_cli_option_set {
     LQ_CLI_END_QUARANTINE = 1048576, /* --force */
     LQ_CLI_HOLDER = 2097152,
     LQ_CLI_VALUE = 4194304,
+    LQ_CLI_REASON = 1 << 28,
+    LQ_CLI_CERTIFICATE = 1 << 29,
 };
 
 struct lq_cli_command {
@@ -190,6 +193,9 @@ enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli);
 enum lq_exit lq_cmd_fence(const struct lq_cli *cli);
 enum lq_exit lq_cmd_bench(const struct lq_cli *cli);
 enum lq_exit lq_cmd_transfer(const struct lq_cli *cli);
+enum lq_exit lq_cmd_revoke(const struct lq_cli *cli);
+enum lq_exit lq_cmd_unrevoke(const struct lq_cli *cli);
+enum lq_exit lq_cmd_revocations(const struct lq_cli *cli);
 enum lq_exit lq_cmd_token(const struct lq_cli *cli);
 enum lq_exit lq_cmd_version(const struct lq_cli *cli);
 enum lq_exit lq_cmd_completion(const struct lq_cli *cli);

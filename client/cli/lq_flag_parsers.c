@@ -183,6 +183,11 @@ const char *lq_flag_ca(struct lq_cli *cli, const char *value)
     return parse_path(value, &cli->ca);
 }
 
+const char *lq_flag_certificate(struct lq_cli *cli, const char *value)
+{
+    return parse_path(value, &cli->certificate);
+}
+
 const char *lq_flag_state(struct lq_cli *cli, const char *value)
 {
     return parse_path(value, &cli->state);

@@ -29,6 +29,7 @@ lq_flag_parser lq_flag_limit;
 lq_flag_parser lq_flag_name;
 lq_flag_parser lq_flag_offset;
 lq_flag_parser lq_flag_on_lost;
+lq_flag_parser lq_flag_certificate;
 lq_flag_parser lq_flag_command;
 lq_flag_parser lq_flag_conflict_exit_code;
 lq_flag_parser lq_flag_forward_to;

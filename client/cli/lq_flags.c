@@ -72,8 +72,10 @@ const struct lq_cli_option lq_cli_options[] = {
     {"up-to", "TOKEN", "keep grants with a higher token (default: the last one at the preview)",
      LQ_CLI_FORCE, lq_flag_up_to},
     {"dry-run", NULL, "only show what would be released", LQ_CLI_FORCE, lq_flag_dry_run},
-    {"reason", "TEXT", "reason for the forced release, recorded in the log and history",
-     LQ_CLI_FORCE, lq_flag_reason},
+    {"reason", "TEXT", "reason for the forced release or revocation, which the servers record",
+     LQ_CLI_REASON, lq_flag_reason},
+    {"certificate", "FILE", "select the key of the first certificate in this PEM file",
+     LQ_CLI_CERTIFICATE, lq_flag_certificate},
     {"yes", NULL, "do not prompt for confirmation", LQ_CLI_FORCE, lq_flag_yes},
     {"quarantine", "TIME",
      "init: grant no locks for this long, because clients may still hold locks of an earlier "

@@ -205,7 +205,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "\n"
                 "The command refuses if the server at the admin address is not one of the\n"
                 "endpoints.\n",
-     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_HOLDER,
+     .options = INSPECTOR | LQ_CLI_FORCE | LQ_CLI_REASON | LQ_CLI_HOLDER,
      .n_arguments = 1,
      .n_optional = 1,
      .has_key = true,
@@ -295,6 +295,35 @@ const struct lq_cli_command lq_cli_commands[] = {
      .options = LQ_CLI_COMMON,
      .n_arguments = 1,
      .run = lq_cmd_token},
+    {.name = "revoke",
+     .usage = "[SUBJECT]",
+     .summary = "Refuse a client's name, certificate or bearer token",
+     .details = "SUBJECT is a name, which covers all present and future certificates and bearer\n"
+                "tokens that carry it. It can also be the sha256:HEX of one bearer token, from\n"
+                "its line in http_tokens. --certificate selects one certificate's key instead.\n"
+                "\n"
+                "Open connections close, and a node that is down learns of the revocation before\n"
+                "it serves again. Locks stay until their leases end: see force-release --holder.\n"
+                "You cannot revoke a member or your own certificate.\n"
+                "\n"
+                "Pass the admin addresses of all nodes. The command is idempotent.\n",
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CERTIFICATE,
+     .n_optional = 1,
+     .run = lq_cmd_revoke},
+    {.name = "unrevoke",
+     .usage = "[SUBJECT]",
+     .summary = "Lift a revocation",
+     .details = "SUBJECT is a name or sha256:HEX, as loquet revocations lists it. Certificates in\n"
+                "the servers' revocation files stay revoked. The command is idempotent.\n",
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CERTIFICATE,
+     .n_optional = 1,
+     .run = lq_cmd_unrevoke},
+    {.name = "revocations",
+     .usage = "",
+     .summary = "List what loquet revoke has revoked",
+     .details = "The servers' revocation files are not included.\n",
+     .options = INSPECTOR,
+     .run = lq_cmd_revocations},
     {.name = "bench",
      .usage = "",
      .summary = "Measure acquire and release throughput and latency",

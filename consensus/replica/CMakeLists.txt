@@ -7,7 +7,7 @@ add_library(lq_replica STATIC
     lq_libraft_fields.c lq_libraft_heap.c lq_libraft_probe.c lq_send_window.c lq_snapshot_sender.c lq_member_replacement.c
     lq_membership_change.c lq_peer_dispatch.c lq_peer_rtt.c lq_peers.c lq_proposer.c lq_proposer_readiness.c
     lq_proposer_requests.c lq_quarantine.c lq_raftlog.c lq_replica.c lq_replica_disk_events.c lq_replica_start.c
-    lq_replica_status.c lq_rollback_detection.c lq_snapfile.c lq_snapshot_load.c lq_snapshot_transfer.c
+    lq_replica_status.c lq_revocation_log.c lq_rollback_detection.c lq_snapfile.c lq_snapshot_load.c lq_snapshot_transfer.c
     lq_snapshotter.c lq_startup_recovery.c
     lq_health.c lq_peer_reports.c lq_sync_times.c lq_timeouts.c lq_token_floor.c)
 target_include_directories(lq_replica PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -177,6 +177,7 @@ void lq_apply_install(struct lq_replica *replica)
     bool was_member = lq_members_find(&replica->replay.members, replica->options.node) != NULL;
     remember_members(replica);
     lq_apply_begin(replica);
+    lq_revocation_log_rebuild(replica);
     attach_monitor(replica, (struct lq_gap){.kind = LQ_GAP_SNAPSHOT,
                                             .index = replica->applied,
                                             .time_ms = lq_table_counts(replica->table).time_ms});

@@ -127,6 +127,20 @@ static enum lq_replay_fault apply_level(struct lq_replay *replay,
     return LQ_REPLAY_OK;
 }
 
+static enum lq_replay_fault apply_revocation(struct lq_replay *replay,
+                                             const struct lq_raftlog_entry *entry)
+{
+    struct lq_revocation_change change;
+    if (lq_table_level(replay->table) < LQ_REVOCATION_LEVEL) {
+        return LQ_REPLAY_LEVEL;
+    }
+    if (!lq_revocation_change_decode(entry->bytes, entry->len, &change)) {
+        return LQ_REPLAY_COMMANDS;
+    }
+    lq_table_change_revocation(replay->table, &change);
+    return LQ_REPLAY_OK;
+}
+
 enum lq_replay_fault lq_replay_entry(struct lq_replay *replay, uint64_t index,
                                      const struct lq_raftlog_entry *entry)
 {
@@ -142,6 +156,8 @@ enum lq_replay_fault lq_replay_entry(struct lq_replay *replay, uint64_t index,
         return apply_members(replay, index, entry);
     case LQ_ENTRY_LEVEL:
         return apply_level(replay, entry);
+    case LQ_ENTRY_REVOCATION:
+        return apply_revocation(replay, entry);
     case LQ_ENTRY_BARRIER:
         return LQ_REPLAY_OK;
     }

@@ -114,7 +114,11 @@ static void submit_held(struct lq_replica *replica)
          i < ITERATION_REQUESTS && !lq_list_is_empty(&proposer->held) && can_number(replica); i++) {
         struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         unhold(replica, request);
-        lq_proposer_submit_request(replica, request);
+        if (lq_request_is_revoked(request)) { /* as this node has learned by catching up */
+            lq_proposer_answer(replica, request, lq_request_revoked_answer(request), 0);
+        } else {
+            lq_proposer_submit_request(replica, request);
+        }
     }
 }
 

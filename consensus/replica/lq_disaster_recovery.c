@@ -254,6 +254,7 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
     lq_table_forget_origins(
         old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
     result->keys = lq_table_counts(old->table).keys;
+    result->revocations = lq_table_revocations(old->table)->n;
     result->last_token = lq_table_counts(old->table).last_token;
     write_snapshot(result, old->table, options);
     write_segment(result, boot, options);

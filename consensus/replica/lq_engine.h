@@ -26,9 +26,10 @@ enum lq_entry_type {
     /* raises the feature level (lq_feature_level.h); releases that support only feature level 1 do
      * not know this type */
     LQ_ENTRY_LEVEL = 4,
+    LQ_ENTRY_REVOCATION = 5, /* adds or lifts a revocation (lq_revocation.h) */
 };
 
-#define LQ_ENTRY_LAST LQ_ENTRY_LEVEL
+#define LQ_ENTRY_LAST LQ_ENTRY_REVOCATION
 
 /* The result of validating a log entry from any source. */
 enum lq_entry_verdict {

@@ -1,12 +1,14 @@
 /* Entry validation, accessors for libraft's state, and support for fast elections. */
 #include "lq_engine.h"
 #include "lq_engine_impl.h"
+#include "lq_revocation.h"
 
 enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, size_t len,
                                             uint8_t level_max)
 {
     struct lq_members members;
     struct lq_level_entry level;
+    struct lq_revocation_change change;
     switch ((enum lq_entry_type)type) {
     case LQ_ENTRY_COMMANDS:
     case LQ_ENTRY_BARRIER:
@@ -18,6 +20,11 @@ enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, 
             return LQ_ENTRY_INVALID;
         }
         return level.level > level_max ? LQ_ENTRY_TOO_NEW : LQ_ENTRY_VALID;
+    case LQ_ENTRY_REVOCATION:
+        if (level_max < LQ_REVOCATION_LEVEL) {
+            return LQ_ENTRY_TOO_NEW;
+        }
+        return lq_revocation_change_decode(bytes, len, &change) ? LQ_ENTRY_VALID : LQ_ENTRY_INVALID;
     }
     return type > LQ_ENTRY_LAST ? LQ_ENTRY_TOO_NEW : LQ_ENTRY_INVALID;
 }

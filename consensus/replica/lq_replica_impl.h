@@ -248,6 +248,13 @@ void lq_levels_iterate(struct lq_replica *replica);
  * false if this leader cannot append an entry now. */
 bool lq_levels_advance_tokens(struct lq_replica *replica, uint64_t token);
 
+/* ---- lq_revocation_log.c */
+
+/* Call the first after the table was replaced, and the second after entries were written from index
+ * `first` on. */
+void lq_revocation_log_rebuild(struct lq_replica *replica);
+void lq_revocation_log_logged(struct lq_replica *replica, uint64_t first);
+
 /* ---- lq_token_floor.c */
 
 /* Gets the latest time, in microseconds, that the wall clocks of a quorum of voters have reached,

@@ -143,6 +143,7 @@ static void on_entries(void *context, uint64_t first)
         (void)lq_store_put(&replica->store, &record);
     }
     lq_levels_logged(replica, first);
+    lq_revocation_log_logged(replica, first);
     lq_rollback_logged(replica, first);
     observe_stamps(replica);
 }
@@ -236,6 +237,7 @@ static void adopt_journal(struct lq_replica *replica, struct lq_recovery *recove
     lq_raftlog_done(&replica->log);
     replica->log = recovery->log;
     lq_levels_logged(replica, replica->applied + 1);
+    lq_revocation_log_rebuild(replica);
     lq_raftlog_init(&recovery->log, (struct lq_raftlog_point){0, 0});
 }
 
@@ -374,6 +376,7 @@ void lq_replica_free(struct lq_replica *replica)
     lq_proposer_done(replica);
     lq_lead_done(replica);
     lq_peers_free(replica);
+    lq_revocations_done(&replica->revocations.set);
     lq_free(replica->rollback.at);
     lq_engine_free(replica->engine);
     lq_store_done(&replica->store);

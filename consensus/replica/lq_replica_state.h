@@ -147,6 +147,16 @@ struct lq_levels {
     bool is_settled;
 };
 
+/* ---- The revocations in force (lq_revocation_log.h). */
+
+struct lq_revocation_log {
+    struct lq_revocations set; /* those of the table, with the changes that are not applied yet */
+    uint64_t changed_at;       /* no entry after this index changes them */
+    uint64_t version;
+    /* On the leader: the change that it awaits the other nodes for, and until which `loop_ms`. */
+    uint64_t awaited_index, awaited_term, overdue_loop;
+};
+
 /* ---- The token floor (lq_token_floor.c). */
 
 struct lq_token_floor {
@@ -447,6 +457,7 @@ struct lq_replica {
     bool has_had_leader; /* `leader` has been nonzero since this process started */
     struct lq_fast_election fast_election;
     struct lq_levels levels;
+    struct lq_revocation_log revocations;
     struct lq_token_floor token_floor;
     struct lq_creation creation;
     struct lq_quarantine quarantine;

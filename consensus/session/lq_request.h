@@ -151,6 +151,11 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
 /* Returns true if a response to `request` can still be sent. */
 bool lq_request_can_respond(const struct lq_request *request);
 
+/* Returns true if a request that has not been submitted must not be (see lq_session_revoke). It
+ * then gets the answer that lq_request_revoked_answer returns. */
+bool lq_request_is_revoked(const struct lq_request *request);
+uint8_t lq_request_revoked_answer(const struct lq_request *request);
+
 /* Returns true if the request's client understands FAILED frames, which carry a reason. */
 bool lq_request_supports_failed(const struct lq_request *request);
 

@@ -362,6 +362,11 @@ void lq_requests_execute(struct lq_hub *hub, struct lq_request *request)
         on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
         return;
     }
+    if (lq_request_is_revoked(request)) {
+        on_answer(hub, &(struct lq_answer){.request = request,
+                                           .kind = lq_request_revoked_answer(request)});
+        return;
+    }
     hub->backend->ops->submit(hub->backend, request);
     lq_requests_take_answers(hub);
 }

@@ -80,6 +80,10 @@ void lq_session_eof(struct lq_session *session);
  * `error` is 0. Does nothing if the session is already ending. */
 void lq_session_end(struct lq_session *session, uint8_t error);
 
+/* Ends the session of a client whose credentials are no longer accepted. Its requests that have not
+ * been submitted yet are refused, even if the client had already ended the session. */
+void lq_session_revoke(struct lq_session *session);
+
 /* Lets the pending requests of a client whose certificate has expired run to their end. The session
  * then ends with LQ_WIRE_CERTIFICATE, or as soon as the client sends another request than a ping, a
  * name, a cancel or a watch. Its watches end at once. A client of feature level 3 is notified, so that it can avoid that. Returns

@@ -99,3 +99,34 @@ bool lq_session_reauthorize_wait(struct lq_session *session, struct lq_request *
     }
     return false;
 }
+
+/* ---- Revoked credentials. */
+
+void lq_session_revoke(struct lq_session *session)
+{
+    session->is_revoked = true;
+    lq_session_end(session, LQ_WIRE_CERTIFICATE);
+}
+
+void lq_hub_revoke_disconnected(struct lq_hub *hub)
+{
+    if (hub->is_ready) {
+        return;
+    }
+    for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
+        struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
+        session->is_revoked = session->is_revoked || session->state == LQ_SESSION_GONE;
+    }
+}
+
+bool lq_request_is_revoked(const struct lq_request *request)
+{
+    return request->session != NULL && request->session->is_revoked;
+}
+
+/* A refusal must not overtake the response to an earlier release or renewal. */
+uint8_t lq_request_revoked_answer(const struct lq_request *request)
+{
+    return lq_request_is_change(request) && request->session->n_changes > 1 ? LQ_ANSWER_LOST
+                                                                            : LQ_ANSWER_REFUSED;
+}

@@ -115,4 +115,8 @@ bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce);
 
 struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub);
 
+/* Call this when a revocation comes into force. A server that was not ready may hold requests of
+ * clients that have disconnected, whose credentials cannot be checked any more. It drops them. */
+void lq_hub_revoke_disconnected(struct lq_hub *hub);
+
 #endif

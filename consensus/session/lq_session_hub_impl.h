@@ -51,6 +51,7 @@ struct lq_session {
     bool is_held_back;
     bool is_broken;     /* see lq_session_broken */
     bool is_draining;   /* see lq_session_drain */
+    bool is_revoked;    /* see lq_session_revoke */
     bool is_counted;    /* the session counts as a connection of its identity */
     bool is_excess;     /* the session is over the connection quota */
     uint32_t turn_work; /* `input_work` of this turn's frames that were handled without queueing */

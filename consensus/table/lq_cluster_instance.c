@@ -1,4 +1,5 @@
-/* The replicated state of a cluster instance: its id, the leader's max_lease and its quarantine.
+/* The replicated state of a cluster instance: its id, the leader's max_lease, its revocations and
+ * its quarantine.
  *
  *   created or restored ---> QUARANTINED --- EXPIRE, END, FORCE_END ---> SERVING
  *                              ^    |                                       |
@@ -44,6 +45,20 @@ void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms)
     if (table->level >= 3 && max_lease_ms != 0) {
         table->instance.max_lease_ms = lq_earlier(max_lease_ms, LQ_LEASE_MAX_MS);
     }
+}
+
+/* ---- Revocations. */
+
+const struct lq_revocations *lq_table_revocations(const struct lq_table *table)
+{
+    return &table->revocations;
+}
+
+void lq_table_change_revocation(struct lq_table *table, const struct lq_revocation_change *change)
+{
+    LQ_CHECK(table->level >= LQ_REVOCATION_LEVEL);
+    lq_revocations_apply(&table->revocations, change);
+    table->revocations_digest = lq_digest_revocations(&table->revocations);
 }
 
 /* ---- Quarantine. */

@@ -163,6 +163,19 @@ uint64_t lq_digest_record(const struct lq_claim_record *record)
     return end(bytes, &writer);
 }
 
+uint64_t lq_digest_revocations(const struct lq_revocations *set)
+{
+    struct lq_buffer bytes = {0};
+    uint64_t digest;
+    if (set->n == 0) {
+        return 0;
+    }
+    lq_revocations_put(&bytes, set);
+    digest = XXH3_64bits(bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    return digest;
+}
+
 static uint64_t hash_origin(const struct lq_origin *origin)
 {
     uint8_t bytes[FIELDS_MAX];
@@ -187,8 +200,8 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     return end(bytes, &writer);
 }
 
-/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock, waiter and record
- * hashes), the table's global values, and the state of each origin (a node that submits commands).
+/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock, waiter, record
+ * and revocation hashes), the table's global values, and the state of each origin (a node that submits commands).
  */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
@@ -218,8 +231,9 @@ static uint64_t finish(const struct lq_table *table, uint64_t sum)
 
 uint64_t lq_table_digest(const struct lq_table *table)
 {
-    return table->is_standalone ? lq_table_digest_recomputed(table)
-                                : finish(table, table->digest + table->records.digest);
+    return table->is_standalone
+               ? lq_table_digest_recomputed(table)
+               : finish(table, table->digest + table->records.digest + table->revocations_digest);
 }
 
 /* Accumulator for recomputing the digest from the whole state. */
@@ -251,7 +265,7 @@ static void add_waiter(struct lq_map_node *node, void *argument)
 
 uint64_t lq_table_digest_recomputed(const struct lq_table *table)
 {
-    struct sum sum = {.table = table};
+    struct sum sum = {.table = table, .digest = lq_digest_revocations(&table->revocations)};
     lq_map_each(&table->locks, add_lock, &sum);
     lq_map_each(&table->by_token, add_sharer, &sum);
     lq_map_each(&table->waiters, add_waiter, &sum);

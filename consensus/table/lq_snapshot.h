@@ -46,7 +46,9 @@
  *
  * A holder with a claim has `marker u8 = 254 | claim | immune u8` before its value and name. A waiter
  * with an arrival number has `marker u8 = 254 | claim | arrival u64` there, with a claim of zeros if
- * it has none. */
+ * it has none.
+ *
+ * From level 4 on, the set of revocations (lq_revocation.h) follows the records of claims. */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 

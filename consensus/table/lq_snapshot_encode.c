@@ -177,6 +177,9 @@ void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *ou
     if (table->level >= LQ_CLAIM_LEVEL) {
         lq_snapshot_encode_records(table, out);
     }
+    if (table->level >= LQ_REVOCATION_LEVEL) {
+        lq_revocations_put(out, &table->revocations);
+    }
 }
 
 void lq_snapshot_encode_lock(const struct lq_table *table, uint8_t level,

@@ -366,6 +366,13 @@ static bool read_instance(struct restore *restore)
     return true;
 }
 
+static bool read_revocations(struct lq_table *table, struct lq_reader *reader)
+{
+    bool is_read = lq_revocations_read(reader, &table->revocations);
+    table->revocations_digest = lq_digest_revocations(&table->revocations);
+    return is_read;
+}
+
 static bool read_parts(struct restore *restore)
 {
     struct lq_reader *reader = &restore->reader;
@@ -387,6 +394,9 @@ static bool read_parts(struct restore *restore)
     }
     if (restore->table->level >= LQ_CLAIM_LEVEL &&
         !lq_snapshot_read_records(restore->table, reader)) {
+        return false;
+    }
+    if (restore->table->level >= LQ_REVOCATION_LEVEL && !read_revocations(restore->table, reader)) {
         return false;
     }
     if (header.n_locks > reader->left / LQ_SNAPSHOT_LOCK) {

@@ -6,6 +6,7 @@
  * The state consists of:
  * - the held keys, each with its grants and a FIFO queue of waiters;
  * - the records of recent claims (lq_claims.h);
+ * - the revocations (lq_revocation.h), which the table only stores;
  * - the last fencing token and the cluster time;
  * - for each node, the latest incarnation that was allowed to submit commands (its "origin").
  *
@@ -19,6 +20,7 @@
 
 #include "lq_command.h"
 #include "lq_feature_level.h"
+#include "lq_revocation.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -435,6 +437,13 @@ void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms);
 
 /* Returns the longest lease of any holder or waiter, or 0 if there is none. Visits every waiter. */
 uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
+
+/* ---- Revocations, from feature level 4. */
+
+/* Returns the revocations, which are valid until the table next changes. */
+const struct lq_revocations *lq_table_revocations(const struct lq_table *table);
+
+void lq_table_change_revocation(struct lq_table *table, const struct lq_revocation_change *change);
 
 /* ---- Disaster recovery: forced recovery and restoring from a backup. */
 

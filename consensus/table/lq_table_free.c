@@ -69,6 +69,7 @@ static void free_remainder(struct lq_table *table)
     lq_map_done(&table->locks);
     lq_deadlines_done(&table->leases);
     lq_heap_done(&table->contended);
+    lq_revocations_done(&table->revocations);
     lq_free(table->former_members);
     lq_free(table->searches);
     lq_free(table->lister);

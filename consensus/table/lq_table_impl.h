@@ -429,6 +429,7 @@ uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *gr
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);
 uint64_t lq_digest_record(const struct lq_claim_record *record);
+uint64_t lq_digest_revocations(const struct lq_revocations *set); /* 0 if it is empty */
 
 /* Returns a hash of `bytes` that is the same on every replica, unlike lq_key_hash. */
 uint64_t lq_digest_bytes(const uint8_t *bytes, size_t len);

@@ -210,7 +210,9 @@ struct lq_table {
     uint64_t state_bytes;
     uint64_t n_ended; /* number of ended shared holders that await removal */
     struct lq_instance instance;
-    uint8_t *former_members; /* owned storage for instance.former_members */
+    struct lq_revocations revocations;
+    uint64_t revocations_digest; /* see lq_digest_revocations */
+    uint8_t *former_members;     /* owned storage for instance.former_members */
     uint8_t level;
     bool is_standalone;           /* the table belongs to a standalone (unreplicated) server */
     struct lq_snapshot *snapshot; /* the snapshot in progress, or NULL */

@@ -32,6 +32,9 @@
  *                                    with an empty data directory: restart it as node 5
  *   POST /v1/cluster/end-quarantine  {} or {"force": true}
  *   POST /v1/cluster/raise           raise the feature level to the highest that all support
+ *   GET  /v1/revocations             the revoked names, keys and bearer tokens
+ *   POST /v1/revocations             {"subject": NAME or "sha256:HEX", "reason": TEXT}: revoke
+ *   POST /v1/revocations/lift        the same body: lift that revocation
  *
  * Only the leader makes cluster changes. It returns 200 {"result": "done"} or 202 {"result":
  * "started"}; after a 202, repeat the request or poll the members. A conflict returns 409 {"error":
@@ -141,6 +144,7 @@ struct lq_node_view {
     const struct lq_shared_settings *settings; /* NULL on a standalone server */
     const struct lq_security *security;        /* NULL without TLS */
     const struct lq_reload_status *reload;     /* may be NULL */
+    const struct lq_revocations *revocations;  /* may be NULL */
     struct lq_disk_counters disk;
     struct lq_node_stats record;
     struct lq_loop_stats turns;
@@ -165,6 +169,8 @@ enum lq_init_result {
     LQ_INIT_DISK_FAILED,
 };
 
+#define LQ_ADMIN_WHY_SIZE 200
+
 struct lq_admin_user {
     void *context;
     struct lq_security *security; /* NULL without TLS */
@@ -179,6 +185,10 @@ struct lq_admin_user {
     enum lq_init_result (*rejoin)(void *context, uint64_t cluster, uint32_t node,
                                   uint32_t replaces);
     enum lq_change_result (*end_quarantine)(void *context, enum lq_quarantine_action action);
+    /* Called only with TLS. Decides `covers_peers`, and explains LQ_CHANGE_INVALID in `ret_why`. */
+    enum lq_change_result (*change_revocation)(void *context,
+                                               const struct lq_revocation_change *change,
+                                               char ret_why[LQ_ADMIN_WHY_SIZE]);
     /* Opens a snapshot for download. See lq_node_snapshot. */
     int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);
     /* Called when a backup has ended. May be NULL. */

@@ -64,6 +64,8 @@ static struct lq_admin_response check_permission(const struct lq_admin_request *
     case LQ_ACCESS_ADMIN_ALL:
         need.right = LQ_RIGHT_ADMIN;
         break;
+    case LQ_ACCESS_SEE_ALL:
+        break;
     case LQ_ACCESS_ADMIN_KEY:
     case LQ_ACCESS_SEE_KEY:
         need.right = access == LQ_ACCESS_SEE_KEY ? LQ_RIGHT_SEE : LQ_RIGHT_ADMIN;
@@ -91,6 +93,7 @@ struct lq_admin_response lq_admin_check_access(const struct lq_admin_request *re
                                                enum lq_admin_access access)
 {
     struct lq_security *security = request->user->security;
+    const char *why;
     if (security == NULL || access == LQ_ACCESS_OPEN) {
         return (struct lq_admin_response){0};
     }
@@ -106,6 +109,11 @@ struct lq_admin_response lq_admin_check_access(const struct lq_admin_request *re
         return lq_admin_error(LQ_STATUS_FORBIDDEN, "certificate",
                               "a client certificate is required, but none was presented; for "
                               "browsers see docs/security.md");
+    }
+    /* The connection closes only in the server's next iteration. */
+    why = lq_revoked_subjects_check(request->view->revocations, LQ_PORT_ADMIN, request->identity);
+    if (why != NULL) {
+        return lq_admin_error(LQ_STATUS_FORBIDDEN, "certificate", "%s", why);
     }
     return check_permission(request, access);
 }

@@ -169,6 +169,7 @@ static void serve(struct lq_admin_conn *conn, struct lq_http_request http)
                                        .address = conn->address,
                                        .by = by == NULL ? "" : by,
                                        .names = conn->names,
+                                       .identity = lq_tls_identity(&conn->stream),
                                        .is_encrypted = conn->stream.tls != NULL,
                                        .has_room = lq_admin_has_room(conn)};
     struct lq_admin_response response;

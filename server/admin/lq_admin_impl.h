@@ -16,6 +16,7 @@
  *   lq_admin_membership.c         membership changes and leadership transfer
  *   lq_admin_cluster_lifecycle.c  cluster creation and quarantine
  *   lq_admin_feature_level.c      reporting and raising the feature level
+ *   lq_admin_revocations.c        listing, adding and lifting revocations
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_live_stats.c
  *                                 lock inspection
  *   lq_admin_force_release.c      forced release (in bulk: see lq_admin_grants.h)
@@ -189,6 +190,7 @@ struct lq_admin_request {
     const char *address, *by; /* the client's address and self-reported name; may be empty */
     /* names in the client certificate, or NULL; valid while the connection is open */
     const char *names;
+    const struct lq_identity *identity; /* of that certificate, or NULL */
     bool is_encrypted;
     bool has_room; /* another deferred request (job) can be started */
 };
@@ -218,6 +220,7 @@ enum lq_admin_access {
     LQ_ACCESS_BACKUP,    /* a backup rule, or admin permission on all keys */
     LQ_ACCESS_ADMIN_KEY, /* admin permission on the `key` parameter */
     LQ_ACCESS_ADMIN_PREFIX,
+    LQ_ACCESS_SEE_ALL,
     LQ_ACCESS_SEE_KEY,
     LQ_ACCESS_SEE_PREFIX,  /* read permission on the `prefix` parameter */
     LQ_ACCESS_SEE_ANY_KEY, /* read permission on at least one key, for routes that reveal no keys */
@@ -395,6 +398,12 @@ struct lq_admin_response lq_admin_end_quarantine(const struct lq_admin_request *
 
 json_t *lq_admin_level(const struct lq_node_view *view);
 struct lq_admin_response lq_admin_raise(const struct lq_admin_request *request);
+
+/* ---- lq_admin_revocations.c */
+
+struct lq_admin_response lq_admin_revocations(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_revoke(const struct lq_admin_request *request);
+struct lq_admin_response lq_admin_lift(const struct lq_admin_request *request);
 
 /* ---- lq_admin_json.c */
 

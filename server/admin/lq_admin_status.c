@@ -265,6 +265,8 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set(object, "level", lq_admin_level(view));
     lq_admin_set(object, "security", lq_admin_security(view));
     lq_admin_set_expiring_clients(json_object_get(object, "security"), request);
+    lq_admin_set_number(object, "revocations",
+                        view->revocations == NULL ? 0 : view->revocations->n);
     lq_admin_set_pending_restart(object, view);
     lq_admin_set(object, "warnings", lq_admin_warnings(view));
     lq_admin_set(object, "table", table_of(view));

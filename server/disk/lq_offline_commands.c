@@ -85,6 +85,22 @@ static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE 
     }
 }
 
+static void print_revocations(const struct lq_disaster_recovery *recovered, FILE *out)
+{
+    if (recovered->old_level >= LQ_REVOCATION_LEVEL) {
+        (void)fprintf(
+            out,
+            "Revocations in the recovered state: %" PRIu64
+            ". WARNING: any later revocation is gone. Check loquet revocations, and repeat "
+            "loquet revoke before the quarantine ends.\n",
+            recovered->revocations);
+    } else {
+        (void)fputs("The recovered state has no revocations. If loquet revoke was used later, "
+                    "repeat it before the quarantine ends.\n",
+                    out);
+    }
+}
+
 static void print_probes(const struct lq_offline_options *options,
                          const struct lq_disaster_recovery *recovered, FILE *out)
 {
@@ -107,6 +123,7 @@ static void print_next_steps(const struct lq_offline_options *options,
                              FILE *out)
 {
     print_quarantine(recovered, out);
+    print_revocations(recovered, out);
     print_probes(options, recovered, out);
     (void)fprintf(
         out,

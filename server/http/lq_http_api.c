@@ -47,16 +47,26 @@ void lq_http_free(struct lq_http *http)
     lq_free(http);
 }
 
-static bool is_accepted(const struct lq_bearer_tokens *tokens, const struct lq_http_bearer *bearer)
+bool lq_http_is_token_revoked(const struct lq_http *http, const char *name,
+                              const struct lq_bearer_digest *digest)
 {
-    const char *name = tokens == NULL ? NULL : lq_bearer_tokens_find(tokens, &bearer->digest);
-    return name != NULL && strcmp(name, bearer->name) == 0;
+    char subject[LQ_SUBJECT_DIGEST_SIZE];
+    lq_subject_of_digest(digest->bytes, subject);
+    return lq_revocations_find(http->revocations, name, strlen(name)) != NULL ||
+           lq_revocations_find(http->revocations, subject, sizeof subject - 1) != NULL;
 }
 
-void lq_http_set_tokens(struct lq_http *http, const struct lq_bearer_tokens *tokens)
+static bool is_accepted(const struct lq_http *http, const struct lq_http_bearer *bearer)
+{
+    const char *name =
+        http->tokens == NULL ? NULL : lq_bearer_tokens_find(http->tokens, &bearer->digest);
+    return name != NULL && strcmp(name, bearer->name) == 0 &&
+           !lq_http_is_token_revoked(http, name, &bearer->digest);
+}
+
+static void recheck_bearers(struct lq_http *http)
 {
     const struct lq_http_bearer *accepted = NULL; /* many connections have the same token */
-    http->tokens = tokens;
     for (struct lq_list *at = http->conns.next; at != &http->conns; at = at->next) {
         struct lq_http_conn *conn = LQ_CONTAINER(at, struct lq_http_conn, in_conns);
         const struct lq_http_bearer *bearer = conn->bearer;
@@ -65,7 +75,7 @@ void lq_http_set_tokens(struct lq_http *http, const struct lq_bearer_tokens *tok
              memcmp(&bearer->digest, &accepted->digest, sizeof bearer->digest) == 0)) {
             continue;
         }
-        if (is_accepted(tokens, bearer)) {
+        if (is_accepted(http, bearer)) {
             accepted = bearer;
         } else if (conn->phase == LQ_HTTP_READING) {
             /* The next request may have another token. The session ends when its output is gone. */
@@ -76,6 +86,18 @@ void lq_http_set_tokens(struct lq_http *http, const struct lq_bearer_tokens *tok
             lq_http_conn_revoke(conn);
         }
     }
+}
+
+void lq_http_set_tokens(struct lq_http *http, const struct lq_bearer_tokens *tokens)
+{
+    http->tokens = tokens;
+    recheck_bearers(http);
+}
+
+void lq_http_set_revocations(struct lq_http *http, const struct lq_revocations *revocations)
+{
+    http->revocations = revocations;
+    recheck_bearers(http);
 }
 
 void lq_http_stop(struct lq_http *http)

@@ -9,6 +9,7 @@
 
 #include "lq_bearer_tokens.h"
 #include "lq_http_error.h"
+#include "lq_revocation.h"
 #include "lq_session_hub.h"
 
 /* What has become of the bytes that were written to a connection. */
@@ -60,6 +61,10 @@ void lq_http_free(struct lq_http *http);
 /* Replaces the bearer tokens, which the caller continues to own. NULL accepts none. The waits and
  * watches of tokens that were removed or renamed end with 401. */
 void lq_http_set_tokens(struct lq_http *http, const struct lq_bearer_tokens *tokens);
+
+/* Replaces the revocations, which the caller continues to own. The tokens that they name are treated
+ * as if they had been removed. */
+void lq_http_set_revocations(struct lq_http *http, const struct lq_revocations *revocations);
 
 /* Starts the shutdown, together with lq_hub_stop. Each connection closes after its next response. */
 void lq_http_stop(struct lq_http *http);

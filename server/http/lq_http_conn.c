@@ -255,7 +255,7 @@ void lq_http_conn_revoke(struct lq_http_conn *conn)
 {
     conn->is_revoked = conn->is_last = true;
     if (conn->session != NULL) {
-        lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
+        lq_session_revoke(conn->session);
     }
     lq_http_touch(conn);
 }

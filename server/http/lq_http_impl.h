@@ -17,8 +17,9 @@ struct lq_http {
     struct lq_http_options options;
     struct lq_hub *hub;
     const struct lq_backend *backend;
-    const struct lq_bearer_tokens *tokens; /* NULL if there is no token file */
-    uint64_t now_ms;                       /* the latest time that a caller has passed */
+    const struct lq_bearer_tokens *tokens;    /* NULL if there is no token file */
+    const struct lq_revocations *revocations; /* may be NULL */
+    uint64_t now_ms;                          /* the latest time that a caller has passed */
     uint64_t work;
     bool is_stopping;
     struct lq_list conns, touched;
@@ -102,6 +103,10 @@ struct lq_http_conn {
 
 /* Returns the OpenAPI description with this server's version and max_lease. */
 const struct lq_buffer *lq_http_description(struct lq_http *http);
+
+/* Returns whether a revocation names the token with this name and digest. */
+bool lq_http_is_token_revoked(const struct lq_http *http, const char *name,
+                              const struct lq_bearer_digest *digest);
 
 /* Makes lq_http_take_touched return the connection. */
 void lq_http_touch(struct lq_http_conn *conn);

@@ -83,6 +83,17 @@ static const char *bearer_token_of(const char *header)
     return header + len + strspn(header + len, " \t");
 }
 
+static bool check_revocation(const struct lq_http_conn *conn, const struct credentials *credentials,
+                             struct lq_http_error *ret_error)
+{
+    if (!lq_http_is_token_revoked(conn->http, credentials->name, &credentials->digest)) {
+        return true;
+    }
+    (void)lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "Authorization",
+                       "the bearer token is revoked");
+    return refuse(conn, "the bearer token is revoked");
+}
+
 /* A bearer token takes precedence over a certificate, which may be that of a proxy. */
 static bool authenticate(const struct lq_http_conn *conn, const char *header,
                          struct credentials *ret_credentials, struct lq_http_error *ret_error)
@@ -93,7 +104,7 @@ static bool authenticate(const struct lq_http_conn *conn, const char *header,
         ret_credentials->digest = lq_bearer_digest_of(token, strlen(token));
         ret_credentials->name = lq_bearer_tokens_find(http->tokens, &ret_credentials->digest);
         if (ret_credentials->name != NULL) {
-            return true;
+            return check_revocation(conn, ret_credentials, ret_error);
         }
         (void)lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "Authorization",
                            "the bearer token is %s",

@@ -177,6 +177,10 @@ struct lq_link_status {
 /* Returns the status of the link to `node`. An unknown node is reported as down. */
 struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t node);
 
+/* Returns the identity that `node` has presented on its link, or NULL if the link is down or has no
+ * certificate. It is valid until the next event. */
+const struct lq_identity *lq_links_identity(const struct lq_links *links, uint32_t node);
+
 /* Returns the number of unauthenticated connections that the peer port has evicted. */
 uint64_t lq_links_evictions(const struct lq_links *links);
 

@@ -84,6 +84,12 @@ const char *lq_links_tls_refusal(uint8_t reason)
                : NULL;
 }
 
+const struct lq_identity *lq_links_identity(const struct lq_links *links, uint32_t node)
+{
+    const struct lq_links_peer *peer = lq_links_find(links, node);
+    return peer == NULL || peer->link == NULL ? NULL : lq_tls_identity(&peer->link->stream);
+}
+
 /* ---- After a trust store change. */
 
 /* The peer closes a link when the certificate that this node presented on it expires. If all nodes

@@ -22,6 +22,7 @@ static void free_conn(struct lq_handshaker *handshaker, struct lq_pending_conn *
         conn->stream.ops->close(&conn->stream);
     }
     lq_trust_store_drop(conn->trust);
+    lq_revoked_subjects_drop(conn->revoked);
     lq_buffer_done(&conn->alert);
     lq_free(conn);
     handshaker->n_owned--;
@@ -38,6 +39,7 @@ void lq_handshaker_add(struct lq_handshaker *handshaker, int fd)
     struct lq_pending_conn *conn = lq_calloc(1, sizeof *conn);
     conn->stream = lq_stream_of(fd);
     conn->trust = lq_trust_store_hold(handshaker->security->trust);
+    conn->revoked = lq_revoked_subjects_hold(handshaker->security->revoked);
     conn->epoll_fd = -1;
     lq_buffer_init(&conn->alert);
     handshaker->n_owned++;

@@ -28,6 +28,7 @@ struct lq_pending_conn {
     struct lq_list in_list;
     struct lq_stream stream;
     struct lq_trust_store *trust;
+    struct lq_revoked_subjects *revoked; /* may be NULL */
     enum lq_pending_state state;
     uint64_t deadline_ms;
     struct lq_scheduled scheduled; /* in state HANDSHAKING */

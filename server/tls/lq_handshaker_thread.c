@@ -165,6 +165,7 @@ static void start(struct lq_handshaker *handshaker, struct lq_pending_conn *conn
         return;
     }
     lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
+    lq_tls_set_revocations(&conn->stream, lq_revoked_subjects_set(conn->revoked));
     advance(handshaker, conn);
 }
 

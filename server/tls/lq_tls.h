@@ -4,6 +4,7 @@
 #define LQ_TLS_H
 
 #include "lq_buffer.h"
+#include "lq_revocation.h"
 #include "lq_stream.h"
 #include "lq_trust_store.h"
 
@@ -23,6 +24,10 @@ enum lq_handshake_result {
  * Closing the stream frees the TLS state. lq_tls_dial expects a node certificate for `host`. */
 void lq_tls_accept(struct lq_stream *stream, struct lq_trust_store *trust, enum lq_port_kind port);
 void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const char *host);
+
+/* Makes the handshake also refuse the subjects of `set`, which may be NULL and must stay valid until
+ * the handshake has ended. */
+void lq_tls_set_revocations(struct lq_stream *stream, const struct lq_revocations *set);
 
 /* Advances the handshake. The stream may be read or written only after this has returned DONE. */
 enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream);

@@ -1,6 +1,7 @@
 /* The TLS handshake, and the error messages that say what the remote side did wrong or rejected. */
 #include "lq_check.h"
 #include "lq_mem.h"
+#include "lq_revoked_subjects.h"
 #include "lq_tls_impl.h"
 
 #include <errno.h>
@@ -105,8 +106,13 @@ static bool read_chain(gnutls_session_t session, struct lq_pem *chain)
 static bool verify_peer(struct lq_tls *tls, const struct lq_pem *chain,
                         struct lq_tls_fault *ret_fault)
 {
+    const char *why;
     lq_free(tls->identity);
     tls->identity = lq_trust_store_verify(tls->trust, tls->port, chain, ret_fault);
+    why = lq_revoked_subjects_check(tls->revocations, tls->port, tls->identity);
+    if (why != NULL) {
+        return lq_tls_fail(ret_fault, GNUTLS_A_CERTIFICATE_REVOKED, "%s", why);
+    }
     return tls->identity != NULL &&
            (tls->host == NULL || lq_certificate_matches_host(chain->certs[0], tls->host) ||
             lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
@@ -178,6 +184,11 @@ void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const c
     tls->host = memcpy(lq_malloc(strlen(host) + 1), host, strlen(host) + 1);
 }
 
+void lq_tls_set_revocations(struct lq_stream *stream, const struct lq_revocations *set)
+{
+    stream->tls->revocations = set;
+}
+
 bool lq_tls_has_responded(const struct lq_stream *stream)
 {
     return (int)gnutls_handshake_get_last_out(stream->tls->session) != -1;
@@ -211,5 +222,6 @@ enum lq_handshake_result lq_tls_handshake_step(struct lq_stream *stream)
         tls->session); /* so that a long-lived connection does not pin an old trust store */
     lq_trust_store_drop(tls->trust);
     tls->trust = NULL;
+    tls->revocations = NULL;
     return LQ_HANDSHAKE_DONE;
 }

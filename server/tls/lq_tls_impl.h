@@ -20,6 +20,7 @@ struct lq_tls {
     struct lq_buffer out;         /* encrypted bytes that the kernel has not accepted yet */
     size_t out_plain_len;         /* plaintext length of the record in `out` */
     struct lq_trust_store *trust; /* held until the handshake is done */
+    const struct lq_revocations *revocations; /* for the handshake; may be NULL */
     enum lq_port_kind port;
     char *host; /* the dialed host; NULL for an incoming connection */
     struct lq_identity *identity;

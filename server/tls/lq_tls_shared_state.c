@@ -80,6 +80,9 @@ static const char *recheck(struct lq_security *security, enum lq_port_kind port,
         return NULL;
     }
     why = lq_trust_store_recheck(security->trust, port, identity);
+    if (why == NULL) {
+        why = lq_revoked_subjects_check(lq_revoked_subjects_set(security->revoked), port, identity);
+    }
     if (why == NULL && lq_trust_store_now_s() <= identity->ends_s) {
         if (identity->ends_s < security->recheck_after_s) {
             security->recheck_after_s = identity->ends_s;
@@ -232,6 +235,14 @@ void lq_security_install(struct lq_security *security, struct lq_trust_store *tr
     log_loaded(security, msg);
 }
 
+void lq_security_set_revocations(struct lq_security *security, const struct lq_revocations *set)
+{
+    struct lq_revoked_subjects *before = security->revoked;
+    security->revoked = lq_revoked_subjects_new(set);
+    recheck_all(security);
+    lq_revoked_subjects_drop(before);
+}
+
 void lq_security_log_record_error(const struct lq_security *security, int error)
 {
     if (error != 0) {
@@ -287,5 +298,6 @@ void lq_security_close(struct lq_security *security)
 
 void lq_security_done(struct lq_security *security)
 {
+    lq_revoked_subjects_drop(security->revoked);
     lq_trust_store_drop(security->trust);
 }

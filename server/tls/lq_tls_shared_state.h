@@ -7,6 +7,7 @@
 #include "lq_client_expiry.h"
 #include "lq_expiry.h"
 #include "lq_log_rate_limit.h"
+#include "lq_revoked_subjects.h"
 #include "lq_tls.h"
 
 #include <uv.h>
@@ -25,8 +26,8 @@ struct lq_security {
     /* Maximum number of pending handshakes. It applies separately to the peer port and to the admin
      * port. */
     size_t handshakes_max;
-    /* Called when the trust store has changed or a certificate in use has expired. The owner must
-     * then check every connection with lq_security_recheck. */
+    /* Called when the trust store or the revocations have changed, or a certificate in use has
+     * expired. The owner must then check every connection with lq_security_recheck. */
     void (*on_change)(void *context);
     /* Called when an explicit reload has ended. */
     void (*on_reloaded)(void *context, bool is_applied);
@@ -34,6 +35,7 @@ struct lq_security {
 
     /* Other modules may read these fields. */
     struct lq_trust_store *trust;
+    struct lq_revoked_subjects *revoked; /* NULL until lq_security_set_revocations */
     uint64_t n_refused[LQ_PORTS], n_denied[LQ_RIGHTS];
     struct lq_config_error reload_error; /* empty if the latest reload succeeded */
     bool is_pending[LQ_TLS_FILES];       /* the file has a change that needs an explicit reload */
@@ -59,6 +61,9 @@ void lq_security_done(struct lq_security *security);
 
 /* Records the revocations in the data directory. Call this once the directory is open. */
 void lq_security_record_revocations(struct lq_security *security);
+
+/* Enforces a copy of `set`, in addition to the revocation file, and applies it to all connections. */
+void lq_security_set_revocations(struct lq_security *security, const struct lq_revocations *set);
 
 /* Reloads all files that `config` names, on another thread. If any file is invalid, nothing changes.
  * `config` must stay valid, and no other reload may be requested, until `on_reloaded` is called. */

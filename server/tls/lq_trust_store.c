@@ -162,6 +162,7 @@ void lq_trust_store_drop(struct lq_trust_store *trust)
     free_anchors(&trust->clients);
     free_anchors(&trust->peers);
     lq_free(trust->revoked);
+    lq_free(trust->own);
     lq_acl_free(trust->rights);
     lq_free(trust->rights_text.data);
     lq_bearer_tokens_free(trust->http_tokens);

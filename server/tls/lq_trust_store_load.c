@@ -386,7 +386,7 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     if (identity == NULL) {
         return false;
     }
-    lq_free(identity);
+    loading->trust->own = identity;
     return !lq_address_parse(loading->config->peer, &peer) ||
            lq_certificate_matches_host(cert, peer.host) ||
            lq_tls_fail(ret_fault, 0, "the certificate does not name the host of --peer, %s",

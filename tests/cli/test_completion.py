@@ -58,7 +58,7 @@ class Completion(CliCase):
                 "loquet member add ", "loquet acquire ", "loquet release a:b ", "loquet frob ", "loquet --wait ",
             ),
             (
-                self.commands(), {"member"}, {"release", "renew"}, ACTIONS, {"remove", "replace"},
+                self.commands(), {"member"}, {"release", "renew", "revoke", "revocations"}, ACTIONS, {"remove", "replace"},
                 {"init", "join", "end-quarantine", "raise"},
                 set(), set(), set(), set(), set(),
             ),

@@ -8,7 +8,7 @@ from clicase import CliCase
 
 COMMANDS = ("acquire", "release", "renew", "run", "who", "ping", "status", "member", "transfer", "cluster",
             "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence", "leader",
-            "watch")  # fmt: skip
+            "watch", "revoke", "unrevoke", "revocations")  # fmt: skip
 
 
 class Usage(CliCase):
@@ -23,13 +23,14 @@ class Usage(CliCase):
         self.assertEqual(codes, "0 64 65 69 70 71 73 74 75 76 77 78 79 126 127 128+n".split())
 
     def test_help_of_each_command(self):
+        waiting = ("acquire", "run", "member", "transfer", "cluster", "snapshot", "fence", "revoke", "unrevoke")
         for command in COMMANDS:
             with self.subTest(command):
                 for words in ((command, "--help"), ("--help", command), (command, "-h")):
                     status, out, err = self.loquet(*words)
                     self.assertEqual((status, err), (0, ""))
                 self.assertIn("--json", out)
-                self.assertEqual("--wait TIME" in out, command in ("acquire", "run", "member", "transfer", "cluster", "snapshot", "fence"))
+                self.assertEqual("--wait TIME" in out, command in waiting)
                 self.assertEqual("--shared" in out, command in ("acquire", "run", "fence"))
                 self.assertEqual("--keep-at-least TIME" in out, command == "run")
                 self.assertLess(max(map(len, out.splitlines())), 84, "it fits a terminal")

@@ -48,11 +48,11 @@ class CommandLine(Case):
     @isolated
     def test_synopsis(self):
         self.begin()
-        values = dict(TIME="10m", COMMAND="true", PREFIX="key", NAME="worker", NODE=2, S=1, N=2, DIR="folder")
+        values = dict(TIME="10m", COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2, S=1, N=2, DIR="folder")
         for number, line in enumerate(doc_blocks.commands_under(PAGE, "Command line")):
             if line.split()[1] not in ("acquire", "run"):
                 values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key{number}"))
-            status = 78 if line.startswith("loquet cluster init") else 0  # the cluster exists already
+            status = 78 if line.startswith(("loquet cluster init", "loquet revoke")) else 0  # the cluster exists already, and has no CA
             self.synopsis(line, status, KEY=f"key{number}", FILE=f"file{number}", **values)
 
     @covers(PAGE, "loquet member")

@@ -98,6 +98,10 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
             set_state(source, LQ_SOURCE_UNSUPPORTED,
                       "runs a release before 0.3.0, which does not support --prefix, --holder or "
                       "--all-keys");
+        } else if (query->route == LQ_LOCKS_JSON_REVOCATIONS &&
+                   source->state == LQ_SOURCE_UNSUPPORTED) {
+            set_state(source, LQ_SOURCE_UNSUPPORTED,
+                      "runs a release before 0.4.0, which has only revocation files");
         }
         return false;
     }

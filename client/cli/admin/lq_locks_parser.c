@@ -371,6 +371,19 @@ bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *r
 
 /* ---- Validating the response of any of these API routes. */
 
+static void check_revocations(bool *ok, const json_t *list)
+{
+    need(ok, json_is_array(list));
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *item = json_array_get(list, i);
+        need(ok, json_is_string(json_object_get(item, "subject")) &&
+                     json_is_string(json_object_get(item, "by")) &&
+                     json_is_string(json_object_get(item, "reason")));
+        (void)number(ok, item, "at_ms");
+        (void)flag(ok, item, "covers_peers");
+    }
+}
+
 bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
                          struct lq_locks_json_as_of *ret_as_of)
 {
@@ -395,6 +408,9 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
         return lq_locks_json_activity(json, &any.activity);
     case LQ_LOCKS_JSON_GRANTS:
         return lq_locks_json_grants(json, &any.grants);
+    case LQ_LOCKS_JSON_REVOCATIONS:
+        check_revocations(&ok, json_object_get(json, "revocations"));
+        return ok;
     }
     return false;
 }

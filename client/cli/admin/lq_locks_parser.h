@@ -207,6 +207,7 @@ enum lq_locks_json_route {
     LQ_LOCKS_JSON_HISTORY,
     LQ_LOCKS_JSON_ACTIVITY,
     LQ_LOCKS_JSON_GRANTS,
+    LQ_LOCKS_JSON_REVOCATIONS,
 };
 
 /* Validates a whole response for `route`, and returns only its "as_of" field. */

@@ -108,6 +108,9 @@ static void handle_reply(struct run *run, struct round *round, size_t at,
         return;
     }
     run->at = at;
+    if (reply.kind == LQ_REPLY_DONE && run->change->on_committed != NULL) {
+        run->change->on_committed(run->change->context, call->json);
+    }
     if (reply.message != NULL) {
         set_message(run, "%s", reply.message);
     }
@@ -220,6 +223,9 @@ static bool handle_accepted(struct run *run, const struct round *round)
     bool is_in_effect;
     run->is_begun = true;
     run->lost_ms = 0;
+    if (round->kind == LQ_REPLY_DONE && run->change->on_committed != NULL) {
+        return end(run, LQ_MEMBER_IN_EFFECT);
+    }
     if (round->kind == LQ_REPLY_DONE && run->change->transfer_to != 0) {
         run->outcome->leader = run->change->transfer_to;
         return end(run, LQ_MEMBER_IN_EFFECT);

@@ -6,6 +6,7 @@
 #include "lq_cli.h"
 #include "lq_endpoints.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -21,6 +22,8 @@ struct lq_member_change {
     void (*on_begun)(void *context, const char *cluster_id);
     /* Called after each response that shows the change in progress. May be NULL. */
     void (*on_pending)(void *context);
+    /* Set this only if the server says "done" once the change is committed. It gets that response. */
+    void (*on_committed)(void *context, const json_t *response);
     void *context;
 };
 

@@ -1,15 +1,12 @@
 /* `loquet cluster ACTION`: operations on the cluster as a whole. */
-#include "lq_cli_tls.h"
+#include "lq_change_failure.h"
 #include "lq_cluster_join.h"
-#include "lq_member_change.h"
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 #include "lq_status_poll.h"
 
 #include <stdio.h>
 #include <string.h>
-
-#define OLDER_LEADER "the leader runs an earlier release: finish the upgrade, then try again"
 
 /* A cluster-wide change that the leader performs. */
 struct action {
@@ -22,20 +19,21 @@ static const struct action raise_level = {
     .path = "/v1/cluster/raise",
     .done = "the cluster is at the highest feature level that its leader supports",
     .not_done = "the feature level was not raised",
-    .unconfirmed = "the feature level may have been raised, but this is not confirmed"};
+    .unconfirmed =
+        "the feature level may have been raised, but this is not confirmed: see loquet status"};
 
 static const struct action end_quarantine = {
     .name = "end-quarantine",
     .path = "/v1/cluster/end-quarantine",
     .done = "the cluster is not in quarantine",
     .not_done = "the quarantine was not ended",
-    .unconfirmed = "the quarantine may have ended, but this is not confirmed"};
+    .unconfirmed = "the quarantine may have ended, but this is not confirmed: see loquet status"};
 
-static const struct action join = {.name = "join",
-                                   .done = "all nodes are voters",
-                                   .not_done = "not all nodes are voters",
-                                   .unconfirmed =
-                                       "the nodes may have joined, but this is not confirmed"};
+static const struct action join = {
+    .name = "join",
+    .done = "all nodes are voters",
+    .not_done = "not all nodes are voters",
+    .unconfirmed = "the nodes may have joined, but this is not confirmed: see loquet status"};
 
 static enum lq_exit print_success(const struct lq_cli *cli, const struct action *action,
                                   const struct lq_member_outcome *outcome)
@@ -54,45 +52,6 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
         lq_out_set_number(object, "leader", outcome->leader);
     }
     return lq_out_end_json(object);
-}
-
-/* Returns why the change was refused. A leader with an older release only responds that the URL
- * path does not exist, so that message is replaced with a clearer one. */
-static const char *why_refused(const struct lq_member_outcome *outcome)
-{
-    return strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0
-               ? OLDER_LEADER
-               : outcome->message;
-}
-
-static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action *action,
-                                  const struct lq_member_outcome *outcome)
-{
-    switch (outcome->end) {
-    case LQ_MEMBER_IN_EFFECT:
-    case LQ_MEMBER_BEGUN:
-        return print_success(cli, action, outcome);
-    case LQ_MEMBER_BUSY:
-        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", action->not_done,
-                           outcome->message);
-    case LQ_MEMBER_REFUSED:
-        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: %s", action->not_done,
-                           why_refused(outcome));
-    case LQ_MEMBER_DENIED:
-        return lq_cli_tls_deny(cli, action->not_done, outcome->message);
-    case LQ_MEMBER_NO_LEADER:
-        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s", action->not_done,
-                           outcome->message);
-    case LQ_MEMBER_UNREACHABLE:
-        return lq_out_fail(cli, "unreachable", LQ_EXIT_UNAVAILABLE,
-                           "%s: no node responded. Check --admin or LOQUET_ADMIN. Last error: %s",
-                           action->not_done, outcome->message);
-    case LQ_MEMBER_UNKNOWN:
-        break;
-    }
-    return lq_out_fail(cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "%s: see loquet status. It is safe to retry%s%s", action->unconfirmed,
-                       outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
 }
 
 /* Returns true if the leader runs an older release than some other node. Asked to raise the feature
@@ -119,14 +78,17 @@ static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action
         return LQ_EXIT_USAGE;
     }
     if (action == &raise_level && has_older_leader(&admins)) {
-        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: " OLDER_LEADER, action->not_done);
+        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: " LQ_OLDER_LEADER,
+                           action->not_done);
     }
     if (action == &join) {
         lq_cluster_join(&admins, change.wait_ms, &outcome);
     } else {
         lq_member_change_run(&change, &outcome);
     }
-    return print_outcome(cli, action, &outcome);
+    return outcome.end == LQ_MEMBER_IN_EFFECT || outcome.end == LQ_MEMBER_BEGUN
+               ? print_success(cli, action, &outcome)
+               : lq_change_failure_print(cli, &outcome, action->not_done, action->unconfirmed);
 }
 
 const char *lq_cmd_cluster_action(size_t i)

@@ -1,0 +1,69 @@
+/* `loquet revocations` lists the revocations that an administrator has made. */
+#include "lq_columns.h"
+#include "lq_format.h"
+#include "lq_lock_query_output.h"
+#include "lq_output.h"
+
+static const char *text_of(const json_t *revocation, const char *name)
+{
+    return json_string_value(json_object_get(revocation, name));
+}
+
+static uint64_t number_of(const json_t *object, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, name));
+}
+
+/* A subject can be as wide as the terminal, so this prints no table. */
+static void print_revocation(const json_t *revocation, uint64_t wall_ms)
+{
+    uint64_t at_ms = number_of(revocation, "at_ms");
+    const char *reason = text_of(revocation, "reason");
+    bool covers_peers = json_is_true(json_object_get(revocation, "covers_peers"));
+    char text[3 * sizeof(struct lq_format)] = "";
+    lq_out_line("%s", text_of(revocation, "subject"));
+    lq_format_append(text, sizeof text, "revoked %s ago by %s%s%s%s",
+                     lq_format_duration(wall_ms > at_ms ? wall_ms - at_ms : 0).text,
+                     lq_format_client(text_of(revocation, "by"), "an unknown client").text,
+                     covers_peers ? "" : ", except on the peer port", reason[0] == '\0' ? "" : ": ",
+                     reason);
+    lq_columns_print_wrapped(stdout, 4, text);
+}
+
+static enum lq_exit list(const struct lq_cli *cli, struct lq_best_node_query *selector)
+{
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_REVOCATIONS, NULL);
+    const struct lq_source *source =
+        lq_best_node_query_query(selector, &query, LQ_BEST_NODE_QUERY_BEST);
+    const json_t *revocations;
+    uint64_t wall_ms;
+    if (source == NULL) {
+        return lq_report_fail(selector);
+    }
+    revocations = json_object_get(source->call.json, "revocations");
+    wall_ms = number_of(json_object_get(source->call.json, "as_of"), "wall_ms");
+    if (cli->json) {
+        json_t *object = lq_report_object(cli, "ok", source);
+        lq_report_set(object, "revocations", revocations);
+        return lq_report_end_json(object);
+    }
+    for (size_t i = 0; i < json_array_size(revocations); i++) {
+        print_revocation(json_array_get(revocations, i), wall_ms);
+    }
+    lq_out_line("%s, %s", lq_format_count(json_array_size(revocations), "revocation").text,
+                lq_format_as_of(&source->as_of, source->address).text);
+    lq_report_warnings(selector, source);
+    return lq_out_end();
+}
+
+enum lq_exit lq_cmd_revocations(const struct lq_cli *cli)
+{
+    static struct lq_best_node_query selector;
+    enum lq_exit code;
+    if (!lq_best_node_query_init(&selector, cli)) {
+        return LQ_EXIT_USAGE;
+    }
+    code = list(cli, &selector);
+    lq_best_node_query_done(&selector);
+    return code;
+}

@@ -1,0 +1,149 @@
+/* `loquet revoke` and `loquet unrevoke` add and lift a revocation (lq_revocation.h). */
+#include "lq_change_failure.h"
+#include "lq_check.h"
+#include "lq_output.h"
+#include "lq_revocation.h"
+#include "lq_server_addresses.h"
+
+#include <errno.h>
+#include <openssl/pem.h>
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct action {
+    const char *path;
+    const char *done, *not_done, *unconfirmed;
+};
+
+static const struct action revoking = {
+    .path = "/v1/revocations",
+    .done = "is revoked",
+    .not_done = "nothing was revoked",
+    .unconfirmed = "the revocation may be in force, but this is not confirmed for every node"};
+
+static const struct action lifting = {
+    .path = "/v1/revocations/lift",
+    .done = "is not revoked",
+    .not_done = "the revocation was not lifted",
+    .unconfirmed = "the revocation may have been lifted, but this is not confirmed"};
+
+/* Identifies the public key of the file's first certificate. The others are its issuers, whose
+ * revocation would affect other clients. Returns an error message, or NULL. */
+static const char *read_subject(const char *path, char ret_subject[LQ_SUBJECT_DIGEST_SIZE])
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH], *der = NULL;
+    FILE *file = fopen(path, "re");
+    X509 *certificate;
+    int len = 0;
+    if (file == NULL) {
+        return strerror(errno);
+    }
+    certificate = PEM_read_X509(file, NULL, NULL, (char[]){""});
+    (void)fclose(file);
+    if (certificate != NULL && X509_get0_pubkey(certificate) != NULL) {
+        len = i2d_PUBKEY(X509_get0_pubkey(certificate), &der);
+    }
+    if (len > 0) {
+        LQ_CHECK(SHA256(der, (size_t)len, digest) != NULL);
+        lq_subject_of_digest(digest, ret_subject);
+    }
+    OPENSSL_free(der);
+    X509_free(certificate);
+    return len > 0 ? NULL : "the file has no valid PEM certificate";
+}
+
+static void on_committed(void *context, const json_t *response)
+{
+    bool *omits_peers = context;
+    *omits_peers =
+        json_is_false(json_object_get(json_object_get(response, "revocation"), "covers_peers"));
+}
+
+static enum lq_exit print_success(const struct lq_cli *cli, const struct action *action,
+                                  const char *subject, bool omits_peers)
+{
+    if (cli->json) {
+        json_t *object = lq_out_object(cli, "done");
+        lq_out_set_text(object, "subject", subject);
+        if (action == &revoking) {
+            (void)json_object_set_new(object, "covers_peers", json_boolean(!omits_peers));
+        }
+        return lq_out_end_json(object);
+    }
+    lq_out_line("done: %s %s", subject, action->done);
+    if (omits_peers) {
+        lq_out_line("Every node refuses it as a client. If it belongs to a former node, repeat the "
+                    "command once all members are connected with TLS, to close the peer port too.");
+    }
+    return lq_out_end();
+}
+
+/* A script can fall back to the revocation file, so a cluster that is too old has its own result. */
+static enum lq_exit print_failure(const struct lq_cli *cli, const struct action *action,
+                                  const struct lq_member_outcome *outcome)
+{
+    bool is_too_old = lq_change_failure_is_older_leader(outcome);
+    if (is_too_old ||
+        (outcome->end == LQ_MEMBER_REFUSED && strstr(outcome->message, "feature level") != NULL)) {
+        return lq_out_fail(cli, "level", LQ_EXIT_REFUSED, "%s: %s", action->not_done,
+                           is_too_old ? LQ_OLDER_LEADER : outcome->message);
+    }
+    return lq_change_failure_print(cli, outcome, action->not_done, action->unconfirmed);
+}
+
+static enum lq_exit send_change(const struct lq_cli *cli, const struct action *action,
+                                const char *subject)
+{
+    bool omits_peers = false;
+    struct lq_endpoints admins;
+    struct lq_member_outcome outcome;
+    struct lq_member_change change = {.admins = &admins,
+                                      .path = action->path,
+                                      .wait_ms = lq_member_wait_ms(cli),
+                                      .on_committed = on_committed,
+                                      .context = &omits_peers};
+    json_t *fields;
+    char *body;
+    if (!lq_server_addresses_admins(cli, &admins)) {
+        return LQ_EXIT_USAGE;
+    }
+    fields = json_pack("{s:s, s:s*}", "subject", subject, "reason", cli->reason);
+    change.body = body = json_dumps(fields, JSON_COMPACT);
+    LQ_CHECK(body != NULL);
+    lq_member_change_run(&change, &outcome);
+    free(body);
+    json_decref(fields);
+    return outcome.end == LQ_MEMBER_IN_EFFECT ? print_success(cli, action, subject, omits_peers)
+                                              : print_failure(cli, action, &outcome);
+}
+
+static enum lq_exit run(const struct lq_cli *cli, const struct action *action)
+{
+    char key[LQ_SUBJECT_DIGEST_SIZE];
+    const char *why;
+    if ((cli->certificate != NULL) == (cli->n_arguments > 0)) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "give either a subject or --certificate. Try: loquet %s --help",
+                           cli->command->name);
+    }
+    if (cli->certificate != NULL) {
+        why = read_subject(cli->certificate, key);
+        return why == NULL ? send_change(cli, action, key)
+                           : lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--certificate %.300s: %s",
+                                         cli->certificate, why);
+    }
+    why = lq_subject_error(cli->arguments[0]);
+    return why == NULL ? send_change(cli, action, cli->arguments[0])
+                       : lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid subject: %s", why);
+}
+
+enum lq_exit lq_cmd_revoke(const struct lq_cli *cli)
+{
+    return run(cli, &revoking);
+}
+
+enum lq_exit lq_cmd_unrevoke(const struct lq_cli *cli)
+{
+    return run(cli, &lifting);
+}

@@ -1,0 +1,121 @@
+/* Handlers that list, add and lift revocations (lq_revocation.h). */
+#include "lq_admin_impl.h"
+#include "lq_holder_name.h"
+
+#include <string.h>
+
+static json_t *json_of(const struct lq_revocation *revocation)
+{
+    json_t *object = json_object();
+    lq_admin_set_text(object, "subject", revocation->subject);
+    lq_admin_set_text(object, "by", revocation->by);
+    lq_admin_set_text(object, "reason", revocation->reason);
+    lq_admin_set_number(object, "at_ms", revocation->at_ms);
+    lq_admin_set_bool(object, "covers_peers", revocation->covers_peers);
+    return object;
+}
+
+struct lq_admin_response lq_admin_revocations(const struct lq_admin_request *request)
+{
+    const struct lq_revocations *set = request->view->revocations;
+    struct lq_admin_query query = {.request = request};
+    struct lq_admin_response response;
+    json_t *list;
+    if (!lq_admin_query_end(&query)) {
+        return query.fault;
+    }
+    response = lq_admin_response_as_of(request->view, lq_admin_now(request->view));
+    list = json_array();
+    for (size_t i = 0; set != NULL && i < set->n; i++) {
+        (void)json_array_append_new(list, json_of(&set->items[i]));
+    }
+    lq_admin_set(response.json, "revocations", list);
+    return response;
+}
+
+/* ---- Changes. */
+
+static void parse_field(struct lq_admin_query *query, const char *name, const char *text,
+                        struct lq_revocation *revocation)
+{
+    bool is_reason = strcmp(name, "reason") == 0;
+    if (!is_reason && strcmp(name, "subject") != 0) {
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: unknown field", name));
+    } else if (text == NULL) {
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: expected a string", name));
+    } else if (is_reason) {
+        uint8_t *reason = (uint8_t *)revocation->reason;
+        reason[lq_name_sanitize((const uint8_t *)text, strlen(text), reason)] = '\0';
+    } else if (lq_subject_error(text) != NULL) {
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("subject: %s", lq_subject_error(text)));
+    } else {
+        memcpy(revocation->subject, text, strlen(text) + 1);
+    }
+}
+
+static bool parse(struct lq_admin_query *query, struct lq_revocation *revocation)
+{
+    const struct lq_admin_request *request = query->request;
+    const char *requester = request->names != NULL ? request->names : request->address, *name;
+    uint8_t *by = (uint8_t *)revocation->by;
+    json_t *body = lq_admin_body(request, &query->fault), *value;
+    if (body == NULL) {
+        return false;
+    }
+    json_object_foreach(body, name, value)
+    {
+        parse_field(query, name, json_string_value(value), revocation);
+    }
+    if (json_object_get(body, "subject") == NULL) {
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("subject: required field is missing"));
+    }
+    json_decref(body);
+    by[lq_name_make((const uint8_t *)requester, strcspn(requester, " "),
+                    (const uint8_t *)request->by, strlen(request->by), by)] = '\0';
+    revocation->at_ms = request->view->wall_ms;
+    return lq_admin_query_end(query);
+}
+
+static struct lq_admin_response change(const struct lq_admin_request *request,
+                                       enum lq_revocation_action action)
+{
+    const struct lq_security *security = request->user->security;
+    struct lq_admin_query query = {.request = request};
+    struct lq_revocation_change wanted = {.action = action};
+    const char *subject = wanted.revocation.subject;
+    const struct lq_revocation *found;
+    struct lq_admin_response response;
+    enum lq_change_result result;
+    char why[LQ_ADMIN_WHY_SIZE] = "";
+    if (!parse(&query, &wanted.revocation)) {
+        return query.fault;
+    }
+    if (security == NULL || security->trust->clients.n == 0) {
+        return LQ_ADMIN_INVALID("this server has no ca, so it does not know who its clients are: "
+                                "see docs/security.md");
+    }
+    if (action == LQ_REVOCATION_ADD && lq_identity_has_subject(request->identity, subject)) {
+        return LQ_ADMIN_INVALID("this would lock out the certificate that makes the request: use "
+                                "that of another administrator");
+    }
+    result = request->user->change_revocation(request->user->context, &wanted, why);
+    if (result == LQ_CHANGE_INVALID) {
+        return LQ_ADMIN_INVALID("%s", why);
+    }
+    response = lq_admin_result(request, result);
+    found = lq_revocations_find(request->view->revocations, subject, strlen(subject));
+    if (result == LQ_CHANGE_DONE && found != NULL) {
+        lq_admin_set(response.json, "revocation", json_of(found));
+    }
+    return response;
+}
+
+struct lq_admin_response lq_admin_revoke(const struct lq_admin_request *request)
+{
+    return change(request, LQ_REVOCATION_ADD);
+}
+
+struct lq_admin_response lq_admin_lift(const struct lq_admin_request *request)
+{
+    return change(request, LQ_REVOCATION_LIFT);
+}

@@ -1,0 +1,236 @@
+/* Connects the server to its revocations. A node has them in its log (lq_revocation_log.h). A
+ * standalone server has them in its data directory, and enforces a change once it is durable. */
+#include "lq_log.h"
+#include "lq_mem.h"
+#include "lq_revocation_log.h"
+#include "lq_server_impl.h"
+#include "lq_standalone_revocations.h"
+#include "lq_thread.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+const struct lq_revocations *lq_server_revocations(const struct lq_server *server)
+{
+    return server->node == NULL ? &server->revocations.stored
+                                : lq_replica_revocations(lq_node_replica(server->node));
+}
+
+/* ---- Enforcing. */
+
+static uint64_t version_of(const struct lq_server *server)
+{
+    return server->node == NULL ? server->revocations.stored_version
+                                : lq_replica_revocations_version(lq_node_replica(server->node));
+}
+
+static const struct lq_revocation *find_in(const struct lq_revocations *set,
+                                           const struct lq_revocation *revocation)
+{
+    return lq_revocations_find(set, revocation->subject, strlen(revocation->subject));
+}
+
+/* Logs the revocations of `set` that `other` lacks, and returns their number. */
+static size_t log_missing(const char *msg, const struct lq_revocations *set,
+                          const struct lq_revocations *other)
+{
+    size_t n = 0;
+    for (size_t i = 0; set != NULL && i < set->n; i++) {
+        const struct lq_revocation *revocation = &set->items[i];
+        if (find_in(other, revocation) == NULL) {
+            lq_log(LQ_LOG_WARN, msg, LQ_TEXT("subject", revocation->subject),
+                   LQ_TEXT("revoked_by", revocation->by), LQ_TEXT("reason", revocation->reason));
+            n++;
+        }
+    }
+    return n;
+}
+
+static void enforce(struct lq_server *server)
+{
+    server->revocations.enforced_version = version_of(server);
+    lq_security_set_revocations(server->security, lq_server_revocations(server));
+}
+
+void lq_server_sync_revocations(struct lq_server *server)
+{
+    const struct lq_revocations *before, *after;
+    if (server->security == NULL || server->revocations.enforced_version == version_of(server)) {
+        return;
+    }
+    before = lq_revoked_subjects_set(server->security->revoked);
+    after = lq_server_revocations(server);
+    (void)log_missing("a revocation was lifted", before, after);
+    if (log_missing("a revocation came into force", after, before) > 0) {
+        lq_hub_revoke_disconnected(server->hub);
+    }
+    enforce(server);
+}
+
+bool lq_server_start_revocations(struct lq_server *server)
+{
+    const char *data_dir = server->config->data_dir;
+    int error = server->node == NULL && data_dir[0] != '\0'
+                    ? lq_standalone_revocations_read(data_dir, &server->revocations.stored)
+                    : 0;
+    size_t n = lq_server_revocations(server)->n;
+    if (error != 0) {
+        lq_log(LQ_LOG_ERROR, "cannot read the revocations", LQ_TEXT("data_dir", data_dir),
+               LQ_TEXT("file", LQ_STANDALONE_REVOCATIONS),
+               LQ_TEXT("reason", error == EBADMSG ? "the file is damaged" : strerror(error)),
+               LQ_TEXT("advice", "restore the file, or remove it and repeat loquet revoke"));
+        return false;
+    }
+    if (server->security == NULL) {
+        return true;
+    }
+    if (n > 0) {
+        lq_log(LQ_LOG_INFO, "revocations are in force", LQ_NUMBER("count", n));
+    }
+    enforce(server);
+    return true;
+}
+
+/* ---- Changing. */
+
+__attribute__((format(printf, 2, 3))) static enum lq_change_result
+refuse(char ret_why[LQ_ADMIN_WHY_SIZE], const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(ret_why, LQ_ADMIN_WHY_SIZE, format, arguments);
+    va_end(arguments);
+    return LQ_CHANGE_INVALID;
+}
+
+static enum lq_change_result refuse_excess(char ret_why[LQ_ADMIN_WHY_SIZE])
+{
+    return refuse(ret_why,
+                  "the limit of %d revocations is reached: lift those whose certificates have "
+                  "expired, or use the revocation file",
+                  LQ_REVOCATIONS_MAX);
+}
+
+static void write_next(void *context)
+{
+    struct lq_server *server = context;
+    server->revocations.write_error =
+        lq_standalone_revocations_write(server->config->data_dir, &server->revocations.next);
+}
+
+static void on_written(void *context)
+{
+    struct lq_server *server = context;
+    struct lq_server_revocations *state = &server->revocations;
+    state->is_writing = false;
+    if (state->write_error == 0) {
+        lq_revocations_assign(&state->stored, &state->next);
+        state->stored_version++;
+    } else {
+        lq_log(LQ_LOG_ERROR, "cannot store the revocations",
+               LQ_TEXT("data_dir", server->config->data_dir),
+               LQ_TEXT("reason", strerror(state->write_error)));
+    }
+    lq_revocations_done(&state->next);
+    if (!uv_is_closing((uv_handle_t *)&server->idle)) {
+        lq_server_wake(server);
+    }
+}
+
+static enum lq_change_result change_standalone(struct lq_server *server,
+                                               const struct lq_revocation_change *change,
+                                               char ret_why[LQ_ADMIN_WHY_SIZE])
+{
+    struct lq_server_revocations *state = &server->revocations;
+    if (server->config->data_dir[0] == '\0') {
+        return refuse(ret_why, "this server has no data_dir, so a restart would lift the "
+                               "revocation: set data_dir, or use the revocation file");
+    }
+    if (state->is_writing) {
+        return LQ_CHANGE_BUSY;
+    }
+    if (state->write_error != 0) {
+        int error = state->write_error;
+        state->write_error = 0;
+        return refuse(ret_why, "cannot write to the data directory: %s", strerror(error));
+    }
+    if (lq_revocations_include(&state->stored, change)) {
+        return state->enforced_version == state->stored_version ? LQ_CHANGE_DONE
+                                                                : LQ_CHANGE_STARTED;
+    }
+    if (lq_revocations_lack_room(&state->stored, change)) {
+        return refuse_excess(ret_why);
+    }
+    lq_revocations_assign(&state->next, &state->stored);
+    lq_revocations_apply(&state->next, change);
+    state->is_writing = true;
+    lq_thread_offload(&server->loop, write_next, on_written, server);
+    return LQ_CHANGE_STARTED;
+}
+
+/* Returns a member that `revocation` is known to refuse, or 0. Clears `covers_peers` if this node
+ * does not know the certificate of some member. */
+static uint32_t find_member(const struct lq_server *server, struct lq_revocation *revocation)
+{
+    struct lq_replica *replica = lq_node_replica(server->node);
+    const struct lq_members *members = lq_replica_members(replica);
+    for (size_t i = 0; i < members->n; i++) {
+        uint32_t node = members->items[i].node;
+        const struct lq_identity *identity =
+            node == lq_replica_status(replica).leader
+                ? server->security->trust->own
+                : lq_links_identity(lq_node_links(server->node), node);
+        struct lq_address address;
+        if (lq_identity_has_subject(identity, revocation->subject) ||
+            (lq_address_parse(members->items[i].address, &address) &&
+             strcmp(address.host, revocation->subject) == 0)) {
+            return node;
+        }
+        revocation->covers_peers = revocation->covers_peers && identity != NULL;
+    }
+    return 0;
+}
+
+static enum lq_change_result change_in_cluster(struct lq_server *server,
+                                               struct lq_revocation_change *change,
+                                               char ret_why[LQ_ADMIN_WHY_SIZE])
+{
+    struct lq_replica *replica = lq_node_replica(server->node);
+    struct lq_replica_status status = lq_replica_status(replica);
+    enum lq_change_result result;
+    uint32_t member;
+    if (status.role != LQ_REPLICA_LEADER || lq_node_has_failed(server->node)) {
+        return LQ_CHANGE_NOT_LEADER;
+    }
+    member = change->action == LQ_REVOCATION_ADD ? find_member(server, &change->revocation) : 0;
+    if (member != 0) {
+        return refuse(ret_why,
+                      "this would lock out node %" PRIu32
+                      ": remove that member first, or restart it with another certificate",
+                      member);
+    }
+    result = lq_replica_change_revocation(replica, change);
+    if (result != LQ_CHANGE_INVALID) {
+        return result;
+    }
+    return status.level >= LQ_REVOCATION_LEVEL
+               ? refuse_excess(ret_why)
+               : refuse(ret_why,
+                        "revocations need feature level %d, but the cluster is at level %d. See: "
+                        "loquet cluster raise",
+                        LQ_REVOCATION_LEVEL, status.level);
+}
+
+enum lq_change_result lq_server_change_revocation(void *context,
+                                                  const struct lq_revocation_change *wanted,
+                                                  char ret_why[LQ_ADMIN_WHY_SIZE])
+{
+    struct lq_server *server = context;
+    struct lq_revocation_change change = *wanted;
+    change.revocation.covers_peers = true;
+    return server->node == NULL ? change_standalone(server, &change, ret_why)
+                                : change_in_cluster(server, &change, ret_why);
+}
