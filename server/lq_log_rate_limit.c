@@ -11,6 +11,8 @@
 static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_EXPIRED] = "a lock expired",
     [LQ_NOTICE_FORCED] = "a lock was released by force",
+    [LQ_NOTICE_RELEASED_BY_OTHER] = "a lock was released by another identity",
+    [LQ_NOTICE_SHORTENED_BY_OTHER] = "a lease was shortened by another identity",
     [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
     [LQ_NOTICE_REFUSED] = "refused a connection",
     [LQ_NOTICE_DENIED] = "a client lacks a right",
@@ -83,20 +85,39 @@ static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
 {
     const struct lq_event_fields *fields = &event->fields;
     struct lq_log_field end = {.key = NULL}, address = address_field(event->name, fields->name_len);
-    bool is_forced = kind == LQ_NOTICE_FORCED;
+    struct lq_log_field causes[3] = {address, end, end};
+    if (kind == LQ_NOTICE_FORCED) {
+        causes[0] = lq_log_bytes("by", event->by, fields->by_len);
+        causes[1] = lq_log_bytes("reason", event->reason, fields->reason_len);
+        causes[2] = address;
+    } else if (kind != LQ_NOTICE_EXPIRED) {
+        causes[0] = lq_log_bytes("by", event->by, fields->by_len);
+        causes[1] = address;
+    }
     lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, fields->key_len),
            LQ_NUMBER("token", fields->token), name_field("name", event->name, fields->name_len),
            fields->since_ms == LQ_NEVER ? LQ_TEXT("held_ms", "unknown")
                                         : LQ_NUMBER("held_ms", fields->time_ms - fields->since_ms),
-           LQ_NUMBER("lease_ms", fields->lease_ms),
-           is_forced ? lq_log_bytes("by", event->by, fields->by_len) : address,
-           is_forced ? lq_log_bytes("reason", event->reason, fields->reason_len) : end, address);
+           LQ_NUMBER("lease_ms", fields->lease_ms), causes[0], causes[1], causes[2]);
+}
+
+static enum lq_notice_kind notice_of(uint8_t event_kind)
+{
+    switch (event_kind) {
+    case LQ_EVENT_FORCED:
+        return LQ_NOTICE_FORCED;
+    case LQ_EVENT_RELEASED_BY_OTHER:
+        return LQ_NOTICE_RELEASED_BY_OTHER;
+    case LQ_EVENT_RENEWED:
+        return LQ_NOTICE_SHORTENED_BY_OTHER;
+    default:
+        return LQ_NOTICE_EXPIRED;
+    }
 }
 
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event)
 {
-    enum lq_notice_kind kind =
-        event->fields.kind == LQ_EVENT_FORCED ? LQ_NOTICE_FORCED : LQ_NOTICE_EXPIRED;
+    enum lq_notice_kind kind = notice_of(event->fields.kind);
     if (may_log(context, kind)) {
         log_loss(event, kind);
     }

@@ -13,6 +13,8 @@
 enum lq_notice_kind {
     LQ_NOTICE_EXPIRED,
     LQ_NOTICE_FORCED,
+    LQ_NOTICE_RELEASED_BY_OTHER,
+    LQ_NOTICE_SHORTENED_BY_OTHER,
     LQ_NOTICE_BAD_FRAME,
     LQ_NOTICE_REFUSED,
     LQ_NOTICE_DENIED,
@@ -37,7 +39,7 @@ void lq_log_rate_limit_close(struct lq_log_rate_limit *client_log);
 /* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
 const char *lq_log_rate_limit_admit(struct lq_log_rate_limit *client_log, enum lq_notice_kind kind);
 
-/* Logging callbacks. lq_log_rate_limit_loss logs a lock that expired or was force-released.
+/* Logging callbacks. lq_log_rate_limit_loss logs an event of lq_monitor.on_loss.
  * lq_log_rate_limit_bad_frame logs an invalid client frame. `context` is a struct
  * lq_log_rate_limit. */
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event);

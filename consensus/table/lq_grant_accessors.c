@@ -1,7 +1,10 @@
 /* Uniform access to grants. A grant is embedded in its lock, or in a struct lq_sharer if the lock
  * is shared. */
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_table_impl.h"
+
+#include <string.h>
 
 static const struct lq_sharer *sharer_of(const struct lq_grant *grant)
 {
@@ -22,6 +25,21 @@ const struct lq_lock *lq_grant_lock(const struct lq_grant *grant)
 uint32_t lq_grant_name(const struct lq_grant *grant)
 {
     return grant->is_sharer ? sharer_of(grant)->name : lq_grant_lock(grant)->name;
+}
+
+bool lq_grant_is_foreign(const struct lq_apply *apply, const struct lq_grant *grant)
+{
+    const struct lq_command *command = apply->command;
+    const struct lq_name *holder = lq_name_of(apply->table, lq_grant_name(grant));
+    size_t len;
+    if (holder == NULL || holder->len == 0 || command->name_len == 0 ||
+        (holder->len == command->name_len &&
+         memcmp(holder->text, command->name, holder->len) == 0)) {
+        return false;
+    }
+    len = lq_name_known_len(holder->text, holder->len);
+    return len != lq_name_known_len(command->name, command->name_len) ||
+           memcmp(holder->text, command->name, len) != 0;
 }
 
 bool lq_grant_has_ended(const struct lq_grant *grant)

@@ -318,6 +318,8 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
                    uint16_t length)
 {
     struct lq_table *table = apply->table;
+    bool is_shortened = lq_deadline_end(apply->stamp->time_ms, length) < grant->lease.end_ms &&
+                        lq_grant_is_foreign(apply, grant);
     lq_grant_will_change(table, lock, grant);
     lq_monitor_renewing(apply, grant, length);
     lq_digest_grant_remove(table, grant);
@@ -328,6 +330,9 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
     if (lock->is_shared) {
         lq_shared_holders_renewed(LQ_CONTAINER(grant, struct lq_sharer, grant));
     }
-    lq_grant_report(apply, grant, LQ_GRANT_RENEWED);
+    if (is_shortened) {
+        lq_monitor_shortened(apply, grant);
+    }
+    lq_grant_report(apply, grant, is_shortened ? LQ_GRANT_SHORTENED : LQ_GRANT_RENEWED);
     lq_queue_reindex(table, lock);
 }

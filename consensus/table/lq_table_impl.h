@@ -187,6 +187,10 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
 const struct lq_lock *lq_grant_lock(const struct lq_grant *grant);
 uint32_t lq_grant_name(const struct lq_grant *grant);
 
+/* Returns true if the command's client and the grant's holder are known to have different identities.
+ * The token is sufficient either way, so this affects only monitoring and watches. */
+bool lq_grant_is_foreign(const struct lq_apply *apply, const struct lq_grant *grant);
+
 /* Returns true if the grant has ended and only awaits removal (lq_shared_holders.c). */
 bool lq_grant_has_ended(const struct lq_grant *grant);
 
@@ -318,12 +322,18 @@ void lq_monitor_late_renewal(const struct lq_apply *apply);
 void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
                          uint16_t length);
 void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant);
+void lq_monitor_shortened(const struct lq_apply *apply, const struct lq_grant *grant);
 void lq_monitor_leaving(const struct lq_apply *apply, const struct lq_waiter *waiter);
 void lq_monitor_dropping(const struct lq_table *table, const struct lq_waiter *waiter);
 
 /* ---- lq_watched_keys.c */
 
-enum lq_grant_step { LQ_GRANT_BEGAN, LQ_GRANT_RENEWED, LQ_GRANT_ENDS };
+enum lq_grant_step {
+    LQ_GRANT_BEGAN,
+    LQ_GRANT_RENEWED,
+    LQ_GRANT_SHORTENED, /* another identity's renewal has made the lease end earlier */
+    LQ_GRANT_ENDS,
+};
 
 void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_grant *grant,
                               enum lq_grant_step step);

@@ -115,7 +115,7 @@ static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *g
     if (grant->granted_ms != LQ_NEVER) {
         lq_histogram_add(&counts->hold, 1000 * (now_ms - grant->granted_ms));
     }
-    if (kind == LQ_EVENT_RELEASED) {
+    if (kind == LQ_EVENT_RELEASED || kind == LQ_EVENT_RELEASED_BY_OTHER) {
         counts->releases++;
     } else if (kind == LQ_EVENT_FORCED) {
         counts->forced++;
@@ -127,12 +127,12 @@ static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *g
     }
 }
 
-/* Returns the event for a grant that a command of this type ends. */
-static enum lq_event_kind ending_of(uint8_t type)
+/* Returns the event for a grant that the command ends. */
+static enum lq_event_kind ending_of(const struct lq_apply *apply, const struct lq_grant *grant)
 {
-    switch (type) {
+    switch (apply->command->type) {
     case LQ_COMMAND_RELEASE:
-        return LQ_EVENT_RELEASED;
+        return lq_grant_is_foreign(apply, grant) ? LQ_EVENT_RELEASED_BY_OTHER : LQ_EVENT_RELEASED;
     case LQ_COMMAND_EXPIRE:
         return LQ_EVENT_EXPIRED;
     case LQ_COMMAND_ACQUIRE:
@@ -147,7 +147,7 @@ static enum lq_event_kind ending_of(uint8_t type)
 void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     struct lq_monitor *monitor = apply->table->monitor;
-    enum lq_event_kind kind = ending_of(apply->command->type);
+    enum lq_event_kind kind = ending_of(apply, grant);
     struct lq_event event;
     if (is_recording(monitor)) {
         describe(apply, grant, kind, &event);
@@ -157,7 +157,9 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
         return;
     }
     count_end(&monitor->counts, grant, kind, apply->table->time_ms);
-    if ((kind == LQ_EVENT_EXPIRED || kind == LQ_EVENT_FORCED) && monitor->on_loss != NULL) {
+    if ((kind == LQ_EVENT_EXPIRED || kind == LQ_EVENT_FORCED ||
+         kind == LQ_EVENT_RELEASED_BY_OTHER) &&
+        monitor->on_loss != NULL) {
         describe(apply, grant, kind, &event);
         monitor->on_loss(monitor->context, &event);
     }
@@ -245,6 +247,16 @@ void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *gr
         if (!is_by_holder(&event)) {
             lq_history_add(monitor->history, &event, apply->key_hash);
         }
+    }
+}
+
+void lq_monitor_shortened(const struct lq_apply *apply, const struct lq_grant *grant)
+{
+    struct lq_monitor *monitor = apply->table->monitor;
+    struct lq_event event;
+    if (is_counting(monitor) && monitor->on_loss != NULL) {
+        describe(apply, grant, LQ_EVENT_RENEWED, &event);
+        monitor->on_loss(monitor->context, &event);
     }
 }
 

@@ -50,8 +50,8 @@ struct lq_monitor {
     uint64_t from_ms;
     struct lq_gap gaps[LQ_MONITOR_GAPS]; /* periods missing from the history, newest first */
     size_t n_gaps;
-    /* Optional callback for a grant that expires or is force-released. It must not access the
-     * table. */
+    /* Optional callback for a grant that expires or is force-released, or that another identity
+     * releases or shortens (LQ_EVENT_RENEWED). It must not access the table. */
     void (*on_loss)(void *context, const struct lq_event *event);
     void *context;
 };

@@ -221,7 +221,18 @@ static struct lq_watched_key *key_of(const struct lq_apply *apply, const struct 
                                             : lq_key_hash(table, lock->key, lock->key_len));
 }
 
-static void record_change(const struct lq_apply *apply, struct lq_watched_key *key)
+/* Returns true if the holder of `grant` is losing time that it counts on, and cannot know that. */
+static bool is_imposed(const struct lq_apply *apply, const struct lq_grant *grant,
+                       enum lq_grant_step step)
+{
+    uint8_t type = apply->command->type;
+    return step == LQ_GRANT_SHORTENED || type == LQ_COMMAND_FORCE_RELEASE ||
+           (step == LQ_GRANT_ENDS && type == LQ_COMMAND_RELEASE &&
+            lq_grant_is_foreign(apply, grant));
+}
+
+static void record_change(const struct lq_apply *apply, struct lq_watched_key *key,
+                          enum lq_change_kind kind)
 {
     struct lq_watched_keys *set = apply->table->watched;
     /* A key that is already in `changed` keeps its place, or a hot key would never get its turn. */
@@ -229,9 +240,7 @@ static void record_change(const struct lq_apply *apply, struct lq_watched_key *k
         move_to(&set->changed, key);
     }
     key->changed_at[LQ_CHANGE_ANY] = ++set->clock;
-    if (apply->command->type == LQ_COMMAND_FORCE_RELEASE) {
-        key->changed_at[LQ_CHANGE_FORCED] = set->clock;
-    }
+    key->changed_at[kind] = set->clock;
 }
 
 void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_grant *grant,
@@ -251,6 +260,7 @@ void lq_watched_keys_on_grant(const struct lq_apply *apply, const struct lq_gran
         expire_by(apply->table->watched, key, grant->lease.end_ms);
     }
     if (step != LQ_GRANT_RENEWED) {
-        record_change(apply, key);
+        record_change(apply, key,
+                      is_imposed(apply, grant, step) ? LQ_CHANGE_FORCED : LQ_CHANGE_ANY);
     }
 }

@@ -16,8 +16,8 @@
 #include <stdint.h>
 
 enum lq_change_kind {
-    LQ_CHANGE_ANY,    /* a grant began or ended */
-    LQ_CHANGE_FORCED, /* a grant ended by a forced release */
+    LQ_CHANGE_ANY,    /* a grant began or ended, or the change below */
+    LQ_CHANGE_FORCED, /* a forced release, or another identity ended or shortened a grant */
     LQ_CHANGE_KINDS,
 };
 

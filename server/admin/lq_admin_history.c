@@ -21,6 +21,7 @@ static const struct kind {
     [LQ_EVENT_LATE_RENEWAL] = {.name = "late_renewal"},
     [LQ_EVENT_SUPERSEDED] = {.name = "superseded", .was_held = true, .has_ended = true},
     [LQ_EVENT_ABANDONED] = {.name = "abandoned", .was_held = true, .has_ended = true},
+    [LQ_EVENT_RELEASED_BY_OTHER] = {.name = "released", .was_held = true, .has_ended = true},
 };
 
 static void set_times(json_t *object, const struct lq_event_fields *fields)

@@ -22,6 +22,7 @@ ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote
 ROUTES += [("POST", path, "admin", "*") for path in ("/v1/members", "/v1/leader/transfer", "/v1/cluster/raise")]
 ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "join", "rejoin", "end-quarantine")]
 ROUTES += [("POST", "/v1/snapshot/" + result, "admin", "*") for result in ("saved", "failed")]
+ROUTES += [("GET", "/v1/revocations", "see", "*"), *(("POST", "/v1/revocations" + end, "admin", "*") for end in ("", "/lift"))]
 ROUTES += [("DELETE", "/v1/members/9", "admin", "*"), ("HEAD", "/v1/snapshot", "admin", "*")]
 
 

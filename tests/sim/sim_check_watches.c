@@ -26,7 +26,7 @@ static uint64_t hash_of(const uint8_t *bytes, size_t len, uint64_t seed)
 
 void sim_watches_fact(struct sim_checks *checks, const struct sim_fact *fact)
 {
-    bool is_forced = fact->kind == SIM_FACT_FORCED;
+    bool is_forced = fact->kind == SIM_FACT_FORCED || fact->is_imposed;
     if (fact->key < SIM_OBSERVED_KEYS &&
         (is_forced || fact->kind == SIM_FACT_GRANTED || fact->kind == SIM_FACT_RELEASED ||
          fact->kind == SIM_FACT_EXPIRED || fact->kind == SIM_FACT_WITHDRAWN)) {

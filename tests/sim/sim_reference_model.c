@@ -130,11 +130,30 @@ static bool is_current_lease_too_long(const struct sim_model *model,
            holder->lease_ms > sim_model_rounded(max_ms - 1);
 }
 
+static size_t identity_len(const uint8_t *name, size_t len)
+{
+    size_t n = 0;
+    while (n < len && name[n] != ' ') {
+        n++;
+    }
+    return n;
+}
+
+static bool is_foreign(const struct sim_model *model, const struct sim_model_holder *holder,
+                       const struct lq_command *command)
+{
+    const struct sim_model_name *name = holder->name == 0 ? NULL : &model->names[holder->name];
+    size_t len = identity_len(command->name, command->name_len);
+    return name != NULL && name->len > 0 && command->name_len > 0 &&
+           (identity_len(name->text, name->len) != len ||
+            memcmp(name->text, command->name, len) != 0);
+}
+
 static void renew(struct sim_model *model, struct sim_model_lock *lock,
                   const struct lq_command *command, const struct lq_table_limits *limits)
 {
     const struct sim_model_holder *found = sim_model_find(lock, command->token);
-    bool is_held = found != NULL && found->end_ms > model->time_ms, is_unchanged;
+    bool is_held = found != NULL && found->end_ms > model->time_ms, is_unchanged, is_shortened;
     struct sim_model_holder *holder;
     struct lq_outcome *outcome;
     uint32_t lease_ms;
@@ -150,8 +169,8 @@ static void renew(struct sim_model *model, struct sim_model_lock *lock,
     holder = &lock->holders[found - lock->holders];
     holder->is_immune = holder->is_immune || command->type != LQ_COMMAND_CONFIRM;
     lease_ms = command->lease_ms == 0 ? holder->lease_ms : sim_model_rounded(command->lease_ms);
-    is_unchanged =
-        command->type == LQ_COMMAND_EXTEND_ONLY && holder->end_ms > model->time_ms + lease_ms + 1;
+    is_shortened = holder->end_ms > model->time_ms + lease_ms + 1;
+    is_unchanged = command->type == LQ_COMMAND_EXTEND_ONLY && is_shortened;
     if (!is_unchanged) {
         holder->lease_ms = lease_ms;
         holder->end_ms = model->time_ms + lease_ms + 1;
@@ -163,6 +182,8 @@ static void renew(struct sim_model *model, struct sim_model_lock *lock,
     outcome->stamp_ms = model->time_ms;
     sim_model_fact(model,
                    (struct sim_fact){.kind = is_unchanged ? SIM_FACT_UNCHANGED : SIM_FACT_RENEWED,
+                                     .is_imposed = is_shortened && !is_unchanged &&
+                                                   is_foreign(model, holder, command),
                                      .limit = holder->limit,
                                      .lease_ms = holder->lease_ms,
                                      .key = sim_model_key(model, lock),
@@ -174,7 +195,7 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
                     const struct lq_command *command)
 {
     const struct sim_model_holder *holder = sim_model_find(lock, command->token);
-    bool is_forced = command->type == LQ_COMMAND_FORCE_RELEASE;
+    bool is_forced = command->type == LQ_COMMAND_FORCE_RELEASE, is_imposed;
     if (is_forced && command->token == 0 && lock->n_holders > 0) {
         holder = &lock->holders[0];
     }
@@ -183,7 +204,9 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
         return;
     }
     sim_model_outcome(model, LQ_OUTCOME_RELEASED, command->origin, command->seq);
+    is_imposed = is_foreign(model, holder, command);
     sim_model_end(model, lock, holder, is_forced ? SIM_FACT_FORCED : SIM_FACT_RELEASED);
+    model->facts[model->n_facts - 1].is_imposed = is_imposed;
     sim_model_grant_next(model, lock);
 }
 

@@ -36,6 +36,7 @@ enum sim_fact_kind {
 /* The effect of a command on an acquire or a grant. */
 struct sim_fact {
     enum sim_fact_kind kind;
+    bool is_imposed;   /* RELEASED, RENEWED: another identity has ended or shortened the grant */
     uint16_t limit;    /* the acquire's limit on the number of simultaneous holders */
     uint32_t lease_ms; /* for GRANTED and RENEWED, the length of the new lease */
     uint32_t key;

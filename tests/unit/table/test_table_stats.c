@@ -48,7 +48,7 @@ static const char *history_text(struct lq_history_search search)
     static const char *const kinds[] = {
         "granted", "handed",    "released",          "renewed",          "cancelled",
         "dropped", "suspended", "waiter superseded", "waiter abandoned", "expired",
-        "forced",  "late",      "superseded",        "abandoned"};
+        "forced",  "late",      "superseded",        "abandoned",        "released by other"};
     static char text[1024];
     struct lq_event event;
     size_t len = 0;
