@@ -309,3 +309,32 @@ bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_n
     }
     return false;
 }
+
+static bool matches_any(struct pattern pattern, const char *names)
+{
+    struct span rest = {(const uint8_t *)names, strlen(names)};
+    while (rest.len > 0) {
+        struct span name = take_until(&rest, ' ', ' ');
+        if (pattern.is_prefix ? begins_with(name, pattern.text)
+                              : compare(name, pattern.text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t lq_acl_permissions(const struct lq_acl *acl, const char *names,
+                          struct lq_acl_permission *ret_permissions, size_t max)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < acl->n && n < max; i++) {
+        const struct rule *rule = &acl->rules[i];
+        if (matches_any(rule->name, names)) {
+            ret_permissions[n++] = (struct lq_acl_permission){.right = rule->right,
+                                                              .key = rule->key.text.bytes,
+                                                              .key_len = rule->key.text.len,
+                                                              .is_prefix = rule->key.is_prefix};
+        }
+    }
+    return n;
+}

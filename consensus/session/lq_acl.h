@@ -57,6 +57,18 @@ uint64_t lq_acl_digest(const struct lq_acl *acl);
  * all wildcard-name rules. */
 bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_need *need);
 
+/* What one rule allows. */
+struct lq_acl_permission {
+    enum lq_right right;
+    const uint8_t *key; /* UTF-8, without the `*`; owned by the ACL */
+    size_t key_len;
+    bool is_prefix;
+};
+
+/* Stores the permissions of up to `max` rules that match any of `names`, and returns their number. */
+size_t lq_acl_permissions(const struct lq_acl *acl, const char *names,
+                          struct lq_acl_permission *ret_permissions, size_t max);
+
 const char *lq_right_name(enum lq_right right);
 
 #endif

@@ -1,11 +1,15 @@
-/* Access control for the admin API, and the "security" object of the status. */
+/* Access control for the admin API, and the "security" and "caller" objects of the status. */
 #include "lq_admin_impl.h"
 #include "lq_admin_reload_status.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* Maximum bytes of a name or key quoted in an error message. The log has the full text. */
 #define QUOTE_MAX 120
+
+/* Maximum number of the caller's permissions in the status. */
+#define PERMISSIONS_SHOWN 100
 
 bool lq_admin_allows(const struct lq_security *security, const char *names,
                      const struct lq_need *need)
@@ -144,4 +148,45 @@ json_t *lq_admin_security(const struct lq_node_view *view)
         lq_admin_set_text(object, "reload_error", security->reload_error.text);
     }
     return object;
+}
+
+static json_t *permission_of(const struct lq_acl_permission *permission)
+{
+    json_t *object = json_object();
+    lq_admin_set_text(object, "right", lq_right_name(permission->right));
+    lq_admin_set(object, permission->is_prefix ? "prefix" : "key",
+                 json_stringn((const char *)permission->key, permission->key_len));
+    return object;
+}
+
+static void set_permissions(json_t *object, const struct lq_acl *acl, const char *names)
+{
+    struct lq_acl_permission permissions[PERMISSIONS_SHOWN + 1] = {
+        {.right = LQ_RIGHT_ADMIN, .key = (const uint8_t *)"", .is_prefix = true}};
+    size_t n = acl == NULL ? 1 : lq_acl_permissions(acl, names, permissions, PERMISSIONS_SHOWN + 1);
+    json_t *list = json_array();
+    for (size_t i = 0; i < n && i < PERMISSIONS_SHOWN; i++) {
+        (void)json_array_append_new(list, permission_of(&permissions[i]));
+    }
+    lq_admin_set(object, "permissions", list);
+    lq_admin_set_bool(object, "more", n > PERMISSIONS_SHOWN);
+}
+
+void lq_admin_set_caller(json_t *status, const struct lq_admin_request *request)
+{
+    const struct lq_identity *identity = request->identity;
+    char name[LQ_CERTIFICATE_NAMES_SIZE];
+    int64_t now_s;
+    json_t *object;
+    if (identity == NULL) {
+        return;
+    }
+    now_s = lq_trust_store_now_s();
+    object = json_object();
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(identity->names, " "), identity->names);
+    lq_admin_set_text(object, "name", name);
+    lq_admin_set(object, "left_s", json_integer(identity->expiry.ends_s - now_s));
+    lq_admin_set_bool(object, "expiring", now_s >= identity->expiry.warn_s);
+    set_permissions(object, request->user->security->trust->rights, identity->names);
+    lq_admin_set(status, "caller", object);
 }

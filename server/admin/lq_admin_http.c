@@ -155,6 +155,13 @@ static struct lq_admin_response dispatch(struct lq_admin *admin, const char *hos
     return response;
 }
 
+/* Scripts get every error as JSON. */
+static bool is_browser_at_root(const struct lq_admin_request *request, const char *agent)
+{
+    return strcmp(request->path, "/") == 0 && agent != NULL &&
+           strncmp(agent, "Mozilla/", strlen("Mozilla/")) == 0;
+}
+
 static void serve(struct lq_admin_conn *conn, struct lq_http_request http)
 {
     struct lq_admin *admin = conn->admin;
@@ -181,6 +188,10 @@ static void serve(struct lq_admin_conn *conn, struct lq_http_request http)
     response = dispatch(
         admin, target.authority[0] != '\0' ? target.authority : http.headers[LQ_HEADER_HOST],
         &request);
+    if (response.status == LQ_STATUS_FORBIDDEN &&
+        is_browser_at_root(&request, http.headers[LQ_HEADER_USER_AGENT])) {
+        response = lq_admin_error_page(response);
+    }
     if (response.job != NULL) {
         lq_admin_job_begin(conn, response.job);
     } else {

@@ -12,7 +12,8 @@
  *
  * The remaining files contain the handlers:
  *
- *   lq_admin_status.c             status, members, health probes, web UI
+ *   lq_admin_status.c             status, members, health probes
+ *   lq_admin_web_ui.c             the web UI, and the page for a browser that is refused
  *   lq_admin_membership.c         membership changes and leadership transfer
  *   lq_admin_cluster_lifecycle.c  cluster creation and quarantine
  *   lq_admin_feature_level.c      reporting and raising the feature level
@@ -239,6 +240,9 @@ bool lq_admin_allows(const struct lq_security *security, const char *names,
 
 json_t *lq_admin_security(const struct lq_node_view *view);
 
+/* Adds "caller" to the status, if the client has a certificate. */
+void lq_admin_set_caller(json_t *status, const struct lq_admin_request *request);
+
 /* ---- lq_admin_query_params.c */
 
 struct lq_admin_query {
@@ -359,11 +363,17 @@ struct lq_moment lq_admin_now(const struct lq_node_view *view);
 struct lq_admin_response lq_admin_response_as_of(const struct lq_node_view *view,
                                                  struct lq_moment moment);
 
-struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_livez(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_readyz(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_status(const struct lq_admin_request *request);
 struct lq_admin_response lq_admin_members(const struct lq_admin_request *request);
+
+/* ---- lq_admin_web_ui.c */
+
+struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request);
+
+/* Turns an error response into an HTML page. Takes ownership of `error`. */
+struct lq_admin_response lq_admin_error_page(struct lq_admin_response error);
 
 /* ---- lq_admin_membership.c */
 

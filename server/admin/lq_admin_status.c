@@ -1,5 +1,4 @@
-/* Read-only handlers: the web UI, health probes, members and status. docs/operations.md lists every
- * field. */
+/* Read-only handlers: health probes, members and status. docs/operations.md lists every field. */
 #include "lq_admin_backups.h"
 #include "lq_admin_drift.h"
 #include "lq_admin_http_api_stats.h"
@@ -7,19 +6,9 @@
 #include "lq_admin_reload_status.h"
 #include "lq_admin_warnings.h"
 #include "lq_limits.h"
-#include "lq_page.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-
-struct lq_admin_response lq_admin_web_ui(const struct lq_admin_request *request)
-{
-    (void)request;
-    return (struct lq_admin_response){.status = LQ_STATUS_OK,
-                                      .text = lq_page_html,
-                                      .type = "text/html; charset=utf-8",
-                                      .policy = lq_page_policy};
-}
 
 /* ---- Liveness and readiness probes. */
 
@@ -267,6 +256,7 @@ struct lq_admin_response lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set_expiring_clients(json_object_get(object, "security"), request);
     lq_admin_set_number(object, "revocations",
                         view->revocations == NULL ? 0 : view->revocations->n);
+    lq_admin_set_caller(object, request);
     lq_admin_set_pending_restart(object, view);
     lq_admin_set(object, "warnings", lq_admin_warnings(view));
     lq_admin_set(object, "table", table_of(view));

@@ -1,6 +1,7 @@
 """The ground of the tests here: headless Chromium, the steps of an operator in it, and clients that hold and wait."""
 
 import os
+import pathlib
 import shutil
 import tempfile
 import time
@@ -17,6 +18,7 @@ from lqcluster import Node, free_port
 
 PATIENCE_S = 60
 LONG_MS = 250_000
+LOW_CONTRAST = pathlib.Path(__file__).with_name("contrast.js").read_text(encoding="utf-8") + "return lowContrast();"
 FLAGS = (
     "--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
     "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--no-proxy-server",
@@ -136,6 +138,19 @@ class PageCase(lqcase.LoquetCase):
 
     def focused(self):
         return self.browser.switch_to.active_element
+
+    def assert_readable(self):
+        grounds = set()
+        for width, scheme in ((1280, "light"), (320, "dark")):
+            self.screen(width, scheme)
+            grounds.add(self.find("body").value_of_css_property("background-color"))
+            self.assertEqual(self.script(LOW_CONTRAST), [], scheme)
+            self.assertFalse(self.script("return [...document.querySelectorAll('html, dialog')].some(e => e.scrollWidth > e.clientWidth)"))
+            tree = [node for node in self.browser.execute_cdp_cmd("Accessibility.getFullAXTree", {})["nodes"] if not node["ignored"]]
+            roles = ("button", "link", "textbox", "searchbox", "combobox", "checkbox", "table", "columnheader", "dialog", "image")
+            names = [(node["role"]["value"], node["name"]["value"]) for node in tree if node["role"]["value"] in roles]
+            self.assertTrue(names and all(name for _, name in names), names)
+        self.assertEqual(len(grounds), 2)
 
     # Acting
 

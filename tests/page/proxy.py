@@ -1,8 +1,10 @@
-"""A reverse proxy that serves a node's admin port under a path, notes what is asked, and can lose answers."""
+"""A reverse proxy that serves a node's admin port under a path, notes what is asked, and can lose answers.
+With an SSL context, it connects with TLS, and its users share that identity."""
 
 import contextlib
 import http.client
 import http.server
+import json
 import threading
 import time
 
@@ -16,7 +18,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.send_error(404)
             return
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        with contextlib.suppress(OSError), contextlib.closing(http.client.HTTPConnection(*self.server.node.admin)) as upstream:
+        with contextlib.suppress(OSError), contextlib.closing(self.server.connect()) as upstream:
             upstream.request(self.command, "/" + self.path.removeprefix(PATH), body or None, dict(self.headers))
             self.answer(upstream.getresponse())
 
@@ -24,11 +26,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.command == "POST" and self.server.loses_decisions:
             self.send_error(502)
             return
+        body = response.read()
+        if self.server.edit_status and self.path.endswith("/status"):
+            body = json.dumps(self.server.edit_status(json.loads(body))).encode()
         self.send_response_only(response.status)
         for name, value in response.getheaders():
-            self.send_header(name, value)
+            self.send_header(name, len(body) if name == "Content-Length" else value)
         self.end_headers()
-        self.wfile.write(response.read())
+        self.wfile.write(body)
 
     do_GET = do_POST = forward
 
@@ -37,17 +42,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    def __init__(self, node):
+    def __init__(self, node, tls=None):
         super().__init__(("127.0.0.1", 0), Handler)
-        self.node = node
+        self.node, self.tls = node, tls
         self.url = f"http://127.0.0.1:{self.server_port}{PATH}"
         self.requests = []
         self.loses_decisions = False
+        self.edit_status = None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *unused):
         self.shutdown()
         self.server_close()
+
+    def connect(self):
+        if self.tls is None:
+            return http.client.HTTPConnection(*self.node.admin)
+        return http.client.HTTPSConnection(*self.node.admin, context=self.tls)
 
     def rounds(self):
         """When the status was asked for."""

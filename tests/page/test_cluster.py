@@ -4,6 +4,7 @@ import re
 
 from lqcluster import Cluster
 from pagecase import PageCase
+from proxy import Proxy
 
 
 class NewCluster(PageCase):
@@ -74,6 +75,24 @@ class Nodes(PageCase):
         self.see("#warnings", f"node {self.other.id} is unreachable")
         self.other.start()
         self.see("#health.good", "Ready")
+
+    def test_backups_and_the_disk(self):
+        self.open(self.node, "")
+        self.see("#upkeep li", "This node's disk", "A sync takes", "free")
+        self.see("#upkeep li:has(.warn)", "Latest backup", "none known")
+        self.assertEqual(self.texts("#caller"), [])
+        self.node.ask("POST", "/v1/snapshot/saved", {})
+        self.see("#upkeep li:not(:has(.state))", "Latest backup", "s ago")
+        self.other.ask("POST", "/v1/snapshot/failed", {})
+        self.see("#upkeep li:has(.bad)", "Latest backup", "The latest attempt failed")
+
+    def test_sick_disks_are_named(self):
+        proxy = self.enterContext(Proxy(self.node))
+        proxy.edit_status = lambda status: {**status, "health": "hung_disk", "disk": {**status["disk"], "pending_ms": 12000},
+                                            "peers": [{**peer, "health": "slow_disk"} for peer in status["peers"]]}
+        self.browser.get(proxy.url)
+        self.see("#upkeep li:has(.bad)", "hung disk", "pending for 12 s")
+        self.see_all("#nodes .warn", ["slow disk"] * 2)
 
     def test_without_a_majority_nothing_is_done(self):
         self.open(self.node, "#key=nightly")

@@ -1,6 +1,5 @@
 """The page of a single server: finding locks, freeing them, and how it treats its reader and its server."""
 
-import pathlib
 import struct
 import time
 
@@ -11,7 +10,6 @@ import lqwire
 
 NEXT = "button:last-of-type"
 PREVIOUS = "button:first-of-type"
-LOW_CONTRAST = pathlib.Path(__file__).with_name("contrast.js").read_text(encoding="utf-8") + "return lowContrast();"
 
 
 class SingleCase(PageCase):
@@ -215,19 +213,6 @@ class Manners(SingleCase):
         self.script("document.head.append(Object.assign(document.createElement('style'), {textContent: 'body {opacity: 0}'}))")
         self.assertEqual(self.find("body").value_of_css_property("opacity"), "1")
         self.assertIn("Content Security Policy", str(self.browser.get_log("browser")))
-
-    def assert_readable(self):
-        grounds = set()
-        for width, scheme in ((1280, "light"), (320, "dark")):
-            self.screen(width, scheme)
-            grounds.add(self.find("body").value_of_css_property("background-color"))
-            self.assertEqual(self.script(LOW_CONTRAST), [], scheme)
-            self.assertFalse(self.script("return [...document.querySelectorAll('html, dialog')].some(e => e.scrollWidth > e.clientWidth)"))
-            tree = [node for node in self.browser.execute_cdp_cmd("Accessibility.getFullAXTree", {})["nodes"] if not node["ignored"]]
-            roles = ("button", "link", "textbox", "searchbox", "combobox", "checkbox", "table", "columnheader", "dialog", "image")
-            names = [(node["role"]["value"], node["name"]["value"]) for node in tree if node["role"]["value"] in roles]
-            self.assertTrue(names and all(name for _, name in names), names)
-        self.assertEqual(len(grounds), 2)
 
     def test_nearly_full_limits_name_their_users(self):
         self.open(self.node)

@@ -3,16 +3,25 @@
 interface AsOf { index: number; wall_ms: number; role: string }
 
 interface Member { node: number; address: string; role: string; leader: boolean }
-interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null }
+interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null; health: string }
 interface Usage { used: number; limit: number | null; identity?: string | null }
+interface Permission { right: string; key?: string; prefix?: string }
+interface Caller { name: string; left_s: number; expiring: boolean; permissions: Permission[]; more: boolean }
+interface Security {
+  authenticates: boolean; certificate_days: number; ca_days: number | null; expiring: Record<string, number>;
+  expiring_clients: { identity: string | null; left_s: number }[];
+}
+interface Disk { free_bytes: number | null; sync_ms: number; pending_ms: number }
 interface Status {
   version: string; name: string; role: string; uptime_ms: number; connections: number;
   ready: boolean; not_ready: string; stopping: boolean; warnings: { code: string; message: string }[];
   limits: Record<"max_keys" | "max_waiters" | "max_state_bytes" | "max_connections" | "lock_quota" | "connection_quota", Usage | null>;
   largest_users: { locks: Usage[]; connections: Usage[] } | null;
+  security: Security | null; caller?: Caller;
   // A single server has none of these.
   node?: number; term?: number; members?: Member[]; peers?: Peer[];
   creation?: { state: string } | null; quarantine?: { active: boolean };
+  health?: string; disk?: Disk; backup_ago_ms?: number | null; backup_failed_ago_ms?: number | null;
 }
 
 interface Client { name: string | null; node: number | null; remote_address?: string }

@@ -49,6 +49,12 @@ export function showSilence(detail) {
   tell("No response", "bad", `This server is not responding${detail && ` (${detail})`}.${age} Retrying…`);
 }
 
+/** @param {string} why */
+export function showDenial(why) {
+  const age = answeredAt ? ` The data shown is from ${clock(answeredAt)}.` : "";
+  tell("Access denied", "bad", `This server refuses the request: ${why}.${age}`);
+}
+
 export function showPause() {
   tell("Paused", "warn", `Not refreshed since ${clock(answeredAt || Date.now())}.`);
 }

@@ -1,7 +1,7 @@
 // Shows how full each limit and quota is, and which identities use the most.
 
 import { byId, el, render, set } from "./dom.js";
-import { foreign, number } from "./text.js";
+import { bytes, foreign, number } from "./text.js";
 
 // The same threshold as in `loquet status` and the Prometheus alerts.
 const NEARLY_FULL_PERCENT = 80;
@@ -16,12 +16,6 @@ const LIMITS = [
   { option: "lock_quota", title: "Lock quota" },
   { option: "connection_quota", title: "Connection quota" },
 ];
-
-/** @param {number} value */
-function bytes(value) {
-  const power = Math.min(Math.floor(Math.log2(value || 1) / 10), 3);
-  return `${number(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB"][power]}`;
-}
 
 /**
  * Returns the limits that are set. The percentage is rounded down, so that 100% means full.

@@ -1,9 +1,10 @@
 // The two lists of the overview: the longest queues, and the search over all locks.
 
+import { mayList, scopeOf } from "./access.js";
 import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
-import { count, duration, number } from "./text.js";
+import { count, duration, foreign, number } from "./text.js";
 import { asOf, client, failure, keyLink, leaseLeft, pager, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
@@ -40,7 +41,9 @@ function cellsOf(lock) {
 function showQueues(listing) {
   const columns = { Key: "lead", "Blocked by": "", Waiters: "count", "Held for": "time", Action: "action" };
   const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), releaseButton(lock, lock.holder)] }));
+  const scope = scopeOf(search.prefix);
   render("queues", table("Longest queues", columns, rows) || el("p.quiet", "No clients are waiting for a lock."),
+    !!scope && el("p.note", "Keys that start with ", el("code", foreign(scope)), "."),
     listing.next !== null && el("p.note", "More locks have waiters. Use the search below."));
 }
 
@@ -49,6 +52,9 @@ function nothingFound() {
     return el("p.quiet", "No more locks.");
   }
   const text = search.show ? "No clients are waiting for a lock" : "No locks are held";
+  if (!search.prefix && scopeOf("")) {
+    return el("p.quiet", `${text} under `, el("code", foreign(scopeOf("") || "")), ".");
+  }
   return el("p.quiet", search.prefix ? [`${text} with this prefix. See the history of `, keyLink(search.prefix)] : text, ".");
 }
 
@@ -71,10 +77,27 @@ function showLocks(listing) {
 const restMs = searched => 1000 * Math.floor(searched / SEARCHED_PER_S);
 
 function pollLocks() {
-  const { prefix, show } = search;
+  const { show } = search;
+  const prefix = search.prefix || scopeOf("") || "";
+  if (!mayList(prefix)) {
+    locks.reset();
+    render("locks", el("p.quiet", search.prefix ? "You lack the permission to list this prefix." : "Select one of your keys."));
+    render("locks-pages");
+    return;
+  }
   const after = cursors[cursors.length - 1];
   const query = { prefix, waiting: show === "waiting", sort: show === "queues" && "waiters", limit: PAGE, after };
   locks.poll(query, show ? restMs(size.waiters) : 0);
+}
+
+function pollQueues() {
+  const prefix = scopeOf(search.prefix);
+  if (prefix === undefined) {
+    queues.reset();
+    render("queues", el("p.quiet", "You may see only single keys, which are listed below."));
+  } else {
+    queues.poll({ prefix, sort: "waiters", limit: QUEUES }, restMs(size.waiters));
+  }
 }
 
 /** @param {string[]} wanted */
@@ -123,7 +146,7 @@ export const overview = {
     readForm();
   },
   poll() {
-    queues.poll({ sort: "waiters", limit: QUEUES }, restMs(size.waiters));
+    pollQueues();
     pollLocks();
   },
   reset() {

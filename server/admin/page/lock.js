@@ -1,7 +1,8 @@
 // One key: its holders, its queue and its history.
 
+import { maySee } from "./access.js";
 import { Feed } from "./api.js";
-import { el, field, render, replace } from "./dom.js";
+import { byId, el, field, render, replace } from "./dom.js";
 import { historyOf } from "./history.js";
 import { releaseButton } from "./release.js";
 import { count, duration, foreign, number } from "./text.js";
@@ -84,10 +85,17 @@ function showLock(lock) {
 }
 
 function pollHistory() {
-  historyFeed.poll({ key, lost: field("lost").checked, limit: field("older").checked ? MAX_EVENTS : PAGE }, HISTORY_REST_MS);
+  if (maySee(key)) {
+    historyFeed.poll({ key, lost: field("lost").checked, limit: field("older").checked ? MAX_EVENTS : PAGE }, HISTORY_REST_MS);
+  }
 }
 
 function poll() {
+  byId("lock").querySelectorAll("section").forEach(section => { section.hidden = !maySee(key); });
+  if (!maySee(key)) {
+    render("summary", "You lack the permission to see this key.");
+    return;
+  }
   lockFeed.poll({ key, limit: PAGE, offset: pages.holders * PAGE });
   if (pages.queue === pages.holders) {
     queueFeed.reset();

@@ -3,14 +3,16 @@
 // A round asks for the status and, only if that came, for what the view shows. The next one begins a second later, unless
 // the page is hidden or paused. So a node in trouble gets one request at a time.
 
+import { showAccess } from "./access.js";
 import { showActivity } from "./activity.js";
 import { Feed, complaint, get } from "./api.js";
 import { byId, render, replace } from "./dom.js";
-import { showHealth, showPause, showSilence } from "./health.js";
+import { showDenial, showHealth, showPause, showSilence } from "./health.js";
 import { showLimits } from "./limits.js";
 import { overview } from "./listing.js";
 import { lockView } from "./lock.js";
 import { showLeaders, showNodes } from "./nodes.js";
+import { showUpkeep } from "./upkeep.js";
 import { failure } from "./widgets.js";
 
 /**
@@ -32,17 +34,26 @@ const activity = new Feed("activity", answer => {
 
 let view = overview;
 let paused = false;
+// Until the first status, it is unknown what the caller may ask for.
+let hasStatus = false;
 
 const isWatched = () => !paused && !document.hidden;
 const focusTitle = () => byId(`${view.id}-title`).focus();
 
 /** @param {import("./api.js").Answer} answer */
 function takeStatus(answer) {
+  if (answer.status === 403) {
+    showDenial(complaint(answer));
+    return;
+  }
   if (answer.status !== 200 || !answer.body) {
     showSilence(answer.status ? complaint(answer) : "");
     return;
   }
+  hasStatus = true;
+  showAccess(answer.body);
   showHealth(answer.body);
+  showUpkeep(answer.body);
   showNodes(answer.body);
   showLimits(answer.body);
   activity.poll({});
@@ -68,7 +79,9 @@ function openView() {
 
 addEventListener("hashchange", () => {
   openView();
-  view.poll();
+  if (hasStatus) {
+    view.poll();
+  }
   focusTitle();
 });
 byId("pause").addEventListener("click", () => {

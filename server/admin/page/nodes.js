@@ -2,6 +2,7 @@
 
 import { el, render, set } from "./dom.js";
 import { clock, count, duration, foreign } from "./text.js";
+import { DISK_TROUBLE } from "./upkeep.js";
 
 // Of the time line, so that an election of some milliseconds can be seen in a week.
 const THINNEST_PERCENT = 1;
@@ -25,8 +26,11 @@ function memberItem(status, member) {
   } else if (self && !status.ready) {
     state = el("span.state.warn", "not ready");
   }
+  const { health = "" } = self ? status : (status.peers || []).find(({ node }) => node === member.node) || {};
+  const [weakness, tone] = DISK_TROUBLE[health] || (health === "behind" ? ["behind", "warn"] : []);
   const item = el("li",
-    el("div.bar", el("span", `Node ${member.node}`, self && el("span.quiet", " (this node)")), state),
+    el("div.bar", el("span", `Node ${member.node}`, self && el("span.quiet", " (this node)")),
+      !trouble && !!weakness && el(`span.state.${tone}`, weakness), state),
     el("small", `${member.role} · `, foreign(member.address)),
     trouble && el("small", foreign(trouble)));
   return set(item, { "data-id": member.node });

@@ -4,6 +4,7 @@
 // the key since. Once a request has gone without a decision, no later refusal may say that nothing was done: the first
 // may have taken effect, or still do so.
 
+import { mayRelease } from "./access.js";
 import { complaint, post } from "./api.js";
 import { announce, byId, el, field, replace, set } from "./dom.js";
 import { count, duration, foreign } from "./text.js";
@@ -101,10 +102,13 @@ function ask(lock, holder) {
   dialog.showModal();
 }
 
-/** @param {Counts} lock @param {Holder} holder */
+/**
+ * Nothing if the caller may not release that key.
+ * @param {Counts} lock @param {Holder} holder
+ */
 export function releaseButton(lock, holder) {
   const whose = foreign(`${lock.key}, held by ${holder.name || holder.token}`).textContent;
-  return set(button("Force release…", () => ask(lock, holder)), { "aria-label": `Force release ${whose}` });
+  return mayRelease(lock.key) && set(button("Force release…", () => ask(lock, holder)), { "aria-label": `Force release ${whose}` });
 }
 
 byId("release-form").addEventListener("submit", event => {

@@ -24,6 +24,12 @@ export const number = value => (value < 10 ? ROUGH : WHOLE).format(value);
 /** @param {number} n @param {string} noun */
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 
+/** @param {number} value */
+export function bytes(value) {
+  const power = Math.min(Math.floor(Math.log2(value || 1) / 10), 3);
+  return `${number(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB"][power]}`;
+}
+
 /** @param {number | null} ms */
 export function duration(ms) {
   if (ms === null) {
