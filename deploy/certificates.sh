@@ -12,6 +12,7 @@
 #   --revoke NAME               revoke every certificate issued to NAME so far
 #   --renew                     reissue the named certificates even if they exist
 #   --new-ca                    create a new CA that signs from now on; ca.pem keeps the old CA as well
+#   --signer DIR                sign with the ca.pem and ca.key in DIR, such as a copy from before --new-ca
 #   --drop-old-ca               remove the old CA from ca.pem, after all certificates have been renewed
 #   --lifetime TIME             validity of new certificates, such as 90d, 12h or 30m (default 365d; the CA has 3650d)
 #   --days N                    the same as --lifetime Nd
@@ -122,7 +123,7 @@ seconds_of() {
 }
 
 ca_lifetime_s=$((3650 * 86400))
-dir=certificates lifetime=365d renews='' only_checks='' ca_step='' kinds=() names=() details=() revokes=()
+dir=certificates signer='' lifetime=365d renews='' only_checks='' ca_step='' kinds=() names=() details=() revokes=()
 while [ $# -gt 0 ]; do
     case $1 in
     --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
@@ -130,12 +131,13 @@ while [ $# -gt 0 ]; do
     --renew) renews=yes && shift && continue ;;
     --check) only_checks=yes && shift && continue ;;
     --new-ca | --drop-old-ca) ca_step=$1 && shift && continue ;;
-    --dir | --days | --lifetime | --node | --client | --viewer | --browser | --admin | --backup | --revoke) ;;
+    --dir | --signer | --days | --lifetime | --node | --client | --viewer | --browser | --admin | --backup | --revoke) ;;
     *) die 64 "unknown option '$1': see --help" ;;
     esac
     [ -n "${2:-}" ] || die 64 "$1 needs a value: see --help"
     case $1 in
     --dir) dir=$2 ;;
+    --signer) signer=$(realpath -m -- "$2") ;;
     --days)
         [[ $2 =~ ^[1-9][0-9]{0,3}$ && $2 -le 3650 ]] || die 64 "--days takes a number from 1 to 3650, not '$2'"
         lifetime=$2d
@@ -150,6 +152,7 @@ done
 lifetime_s=$(seconds_of "$lifetime")
 command -v openssl >/dev/null || die 1 "openssl is not installed: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
+: "${signer:=$dir}"
 # An empty file fails only --check, because this run may add its first rule.
 [[ ! -e $dir/rights || ! -s $dir/rights && -z $only_checks ]] || check_rights "$dir/rights"
 
@@ -227,8 +230,9 @@ make_certificate() {
     local name=$1 purpose=${purposes[$1]}
     local extensions=$'basicConstraints=critical,CA:false\nkeyUsage=critical,digitalSignature\nextendedKeyUsage=clientAuth'
     [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='"URI:loquet:$name,${purpose#node }"
-    [ -e "$dir/ca.key" ] || die 1 "$dir/ca.key is missing: cannot sign certificates without the CA's key"
-    sign "$name" "$lifetime_s" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
+    [ -e "$signer/ca.key" ] || die 1 "$signer/ca.key is missing: cannot sign certificates without the CA's key"
+    openssl x509 -checkend 0 -in "$signer/ca.pem" >/dev/null || die 1 "the CA in $signer has expired: replace it with --new-ca"
+    sign "$name" "$lifetime_s" "$extensions" -cert "$signer/ca.pem" -keyfile "$signer/ca.key"
     record "$name"
     echo "$purpose" >"$dir/.issued/$name.for"
     mkdir -p "$dir/$name"

@@ -1,7 +1,8 @@
 #!/bin/bash
 # Installs a bundle from loquet-setup on this machine and starts the node. Run it as root. It checks everything first,
-# and changes nothing if the bundle is damaged, expired, outdated or meant for another host, or if the machine has the
-# data of another cluster or node. Installing the same bundle again changes nothing.
+# and changes nothing if the bundle is damaged, expired, outdated or meant for another host, if it would undo changes
+# from another copy of the setup directory, or if the machine has the data of another cluster or node. Installing the same
+# bundle again changes nothing.
 #
 # usage: loquet-install-node [--listen ADDRESS] [--prefix DIR] [BUNDLE]
 #   BUNDLE            the file from loquet-setup (default: standard input); delete it afterward, because it has private keys
@@ -12,9 +13,9 @@
 # and /etc/loquet/loquet.conf; your own lines outside the block are kept. A node listens on its IP address, or on all
 # addresses if it has a host name. --listen is remembered. The first installation also enables loquet-backup.timer.
 #
-# A running node picks up renewed certificates by itself. It is reloaded if the ACL, the CA or the revocations have
-# changed, restarted if it has moved, and restarted with loquet-restart(8) if other settings have changed. A node that
-# you have stopped stays stopped.
+# A running node picks up renewed certificates by itself. It is reloaded if the ACL, the CA, the bearer tokens or the
+# revocations have changed, restarted if it has moved, and restarted with loquet-restart(8) if other settings have changed.
+# A node that you have stopped stays stopped.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -23,8 +24,8 @@ umask 077
 
 # A bundle is a tar archive of these files and their SHA256SUMS. The manifest has one "NAME VALUE" per line. `setup`
 # identifies the operator's directory, and `cluster` is empty until loquet-setup has seen the cluster running.
-readonly secrets=(tls/{cert.pem,key.pem,ca.pem,rights,revoked.pem} maintenance/{cert,key,ca}.pem)
-readonly files=(manifest loquetd.conf loquet.conf "${secrets[@]}")
+# `revisions` lists the states that the directory has gone through. Only format 2 has tls/tokens.
+readonly secrets=(tls/{cert.pem,key.pem,ca.pem,rights,revoked.pem,tokens} maintenance/{cert,key,ca}.pem)
 readonly begin='# BEGIN loquet-install-node, which overwrites this block. Add your own settings after it.'
 readonly end='# END loquet-install-node'
 
@@ -54,13 +55,15 @@ field() {
 
 # Extracts the known files by content only, so that the archive cannot choose paths, links or modes.
 unpack() {
-    local file
+    local file files=()
     head -c 64M >"$work/archive"
     mkdir -p "$new"/{tls,maintenance}
     tar -xOf "$work/archive" SHA256SUMS >"$work/sums" 2>/dev/null || refuse "$source is not a bundle from loquet-setup, or is incomplete"
-    for file in "${files[@]}"; do
+    for file in manifest loquetd.conf loquet.conf "${secrets[@]}"; do
+        [[ $file != tls/tokens || $(field "$new" format) != 1 ]] || { : >"$new/$file" && continue; }
+        files+=("$file")
         tar -xOf "$work/archive" "$file" >"$new/$file" 2>/dev/null || refuse "$source is incomplete: copy it again"
-        [ "$(field "$new" format)" = 1 ] || refuse "$source has an unknown format: copy it again, or upgrade this machine's packages"
+        [[ $(field "$new" format) == [12] ]] || refuse "$source has an unknown format: copy it again, or upgrade this machine's packages"
     done
     [ "$(cd "$new" && sha256sum "${files[@]}" | sort)" = "$(sort "$work/sums")" ] || refuse "$source is damaged: copy it again"
     node=$(field "$new" node) host=$(field "$new" host)
@@ -113,13 +116,27 @@ check_host() {
     echo "$listen" >"$new/listen"
 }
 
-# Refuses data that belongs to another cluster or node, and an outdated bundle. Sets $has_data. An update of the
-# installed bundle may name another cluster, because a restored node needs valid certificates to report its new ID.
+# Refuses an outdated bundle, and one from a copy of the operator's directory that has missed the installed revision.
+check_history() {
+    local file revisions overwrites differing=''
+    [ "$(field "$installed" setup)" = "$(field "$new" setup)" ] || return 0
+    [[ $(field "$new" serial) -ge $(field "$installed" serial) ]] ||
+        refuse "the bundle is older than the installed one, and could undo revocations. Use the latest from loquet-setup"
+    revisions=$(field "$installed" revisions) overwrites=$(field "$new" overwrites)
+    [[ -n $revisions && $overwrites =~ ^[0-9]+$ && " $(field "$new" revisions) " != *" ${revisions##* } "* ]] || return 0
+    [[ $overwrites -le $(field "$installed" serial) ]] || return 0
+    for file in ca.pem rights revoked.pem tokens; do
+        ! differs "tls/$file" || differing+=" $file"
+    done
+    refuse "another copy of the setup directory has installed changes that this bundle lacks, so it could undo revocations." \
+        "${differing:+These files in $installed/tls differ:$differing. }Use that copy, or repeat its changes and add loquet-setup --overwrite"
+}
+
+# Refuses data that belongs to another cluster or node. Sets $has_data. An update of the installed bundle
+# may name another cluster, because a restored node needs valid certificates to report its new ID.
 check_data() {
     local cluster is_same_setup='' advice="If that data is no longer needed, stop loquetd and move the files out of $data"
     [ "$(field "$installed" setup)" != "$(field "$new" setup)" ] || is_same_setup=yes
-    [[ -z $is_same_setup || $(field "$new" serial) -ge $(field "$installed" serial) ]] ||
-        refuse "the bundle is older than the installed one, and could undo revocations. Use the latest from loquet-setup"
     has_data=''
     [ -e "$data/identity" ] || return 0
     has_data=yes cluster=$(field "$new" cluster)
@@ -174,7 +191,7 @@ compose() {
 server_settings() {
     local address=$listen source=$new/loquetd.conf
     [[ $address != *:* ]] || address=[$address]
-    sed -E -e '/^(initial_cluster|cluster_id) /d' -e "s/^((listen|peer_listen|admin) = \").*(:[0-9]+\";)/\\1$address\\3/" "$source"
+    sed -E -e '/^(initial_cluster|cluster_id) /d' -e "s/^((listen|peer_listen|admin|http) = \").*(:[0-9]+\";)/\\1$address\\3/" "$source"
     if [ -n "$is_new_node" ]; then
         grep -E '^(initial_cluster|cluster_id) ' "$source"
     elif [[ -z $has_data && -z $(settings_in "$etc/loquetd.conf" initial_cluster) ]]; then
@@ -219,7 +236,7 @@ plan() {
     elif [ "$(block_of "$work/loquetd.conf")" != "$(block_of "$etc/loquetd.conf")" ]; then
         property InvocationID >"$todo/restart"
     fi
-    ! differs tls/{ca.pem,rights,revoked.pem} || touch "$todo/reload"
+    ! differs tls/{ca.pem,rights,revoked.pem,tokens} || touch "$todo/reload"
 }
 
 # Switches all certificates and keys at once, by replacing a symbolic link. Neither the server nor a power failure can
@@ -376,6 +393,7 @@ unpack
 exec </dev/null
 [ ! -d "$etc" ] || { exec 9<"$etc" && flock 9; }
 check_host
+check_history
 check_data
 check_certificates
 build_configuration

@@ -8,6 +8,7 @@
 
 hosts=() pending=() retired=()
 members='' # the leader's list, one "ID ADDRESS ROLE" per line; empty if no leader responded
+level=0    # the cluster's feature level
 running='' # the admin addresses that responded, one per line
 
 readonly members_max=15
@@ -67,8 +68,13 @@ load_state() {
 
 # The serial number lets a node refuse an outdated bundle. It follows the clock, so it also grows after DIR is restored.
 save_state() {
-    local name id
     settings[serial]=$((EPOCHSECONDS > settings[serial] ? EPOCHSECONDS : settings[serial] + 1))
+    [ -z "$overwrites" ] || settings[overwrites]=${settings[serial]}
+    write_state
+}
+
+write_state() {
+    local name id
     {
         echo "# The state of loquet-setup. Change it with that command's options."
         for name in "${!settings[@]}"; do echo "$name ${settings[$name]}"; done | sort
@@ -77,6 +83,11 @@ save_state() {
 }
 
 # ---- The running cluster.
+
+as_operator() {
+    loquet "$1" --admin "$(addresses 2)" --config /dev/null \
+        --cert "$pki/operator/cert.pem" --key "$pki/operator/key.pem" --ca "$pki/ca.pem" "${@:2}" </dev/null
+}
 
 peer_of() {
     address_of "$1" $((settings[port] + 1))
@@ -101,12 +112,12 @@ is_finished() {
 query_cluster() {
     local status leader id last
     [ -e "$pki/operator/loquet.conf" ] || return 0
-    status=$(loquet status --json --admin "$(addresses 2)" --config /dev/null \
-        --cert "$pki/operator/cert.pem" --key "$pki/operator/key.pem" --ca "$pki/ca.pem" 2>/dev/null) || true
+    status=$(as_operator status --json 2>/dev/null) || true
     leader=$(jq -c '[.nodes[]?.status | select(.role == "leader")] | max_by(.term) // empty' <<<"$status")
     [ -n "$leader" ] || return 0
     running=$(jq -r '.nodes[] | select(.status).admin' <<<"$status")
     members=$(jq -r '.members[] | "\(.node) \(.address) \(.role)"' <<<"$leader")
+    level=$(jq '(.level.active | numbers | floor) // 1' <<<"$leader")
     read -r id last < <(jq -r '"\(.cluster_id) \([.members[].node, (.next_node // 1) - 1] | max)"' <<<"$leader")
     [[ $id =~ ^[0-9a-f]{16}$ && $last =~ ^[0-9]+$ ]] || die 1 "the cluster's leader sent an invalid status: see loquet status"
     settings[cluster]=$id settings[last_id]=$((last > settings[last_id] ? last : settings[last_id]))

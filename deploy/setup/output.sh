@@ -7,6 +7,10 @@ put() {
     mv -f "$1.new" "$1"
 }
 
+short_digest() {
+    sha256sum | cut -c1-16
+}
+
 # addresses OFFSET: prints the address of every node, separated by commas. OFFSET is added to the client port.
 addresses() {
     local host list=''
@@ -28,19 +32,34 @@ server_configuration() {
         peer_listen "$(peer_of "$host")" admin "$(address_of "$host" $((port + 2)))" \
         cert $tls/cert.pem key $tls/key.pem ca $tls/ca.pem rights $tls/rights revoked $tls/revoked.pem \
         lock_quota "${settings[lock_quota]}" connection_quota "${settings[connection_quota]}" initial_cluster "${initial_cluster#,}"
+    [ "${settings[http]}" = off ] || printf '%s = "%s";\n' http "$(address_of "$host" $((port + 3)))" http_tokens $tls/tokens
     [[ ${pending[$1]:-move} == move* ]] || echo "cluster_id = \"${settings[cluster]}\";"
+}
+
+# Adds a line to DIR/revisions if access, settings or hosts have changed. A revision is a digest of its predecessor and
+# of those contents. Renewals add none, so a backup of DIR stays usable until the next real change.
+record_revision() {
+    local contents last
+    touch "$dir/revisions" "$pki/.revoked"
+    last=$(tail -n 1 "$dir/revisions")
+    contents=$(cat - "$pki/"{ca.pem,rights,revoked.pem,.tokens,.revoked} \
+        <<<"${hosts[*]} ${settings[lock_quota]} ${settings[connection_quota]} ${settings[http]}" | short_digest)
+    [ "${last#* }" = "$contents" ] || echo "$(short_digest <<<"$last $contents") $contents" >>"$dir/revisions"
 }
 
 # See install-node.sh for the format.
 write_bundle() (
+    local format=1
     mkdir -p "$work/$1/"{tls,maintenance}
     cd "$work/$1" || exit
     cp "$pki/node$1/"{cert,key}.pem "$pki/"{ca.pem,rights,revoked.pem} tls/
     cp "$pki/node$1-maintenance/"{cert,key}.pem "$pki/ca.pem" maintenance/
+    [ "${settings[http]}" = off ] || { format=2 && cp "$pki/.tokens" tls/tokens; }
     server_configuration "$1" >loquetd.conf
     client_configuration /etc/loquet/bundle/maintenance/ >loquet.conf
-    printf '%s %s\n' format 1 setup "${settings[setup]}" serial "${settings[serial]}" cluster "${settings[cluster]:-}" \
-        node "$1" host "${hosts[$1]}" next "$(next_step_of "$1")" >manifest
+    printf '%s %s\n' format $format setup "${settings[setup]}" serial "${settings[serial]}" cluster "${settings[cluster]:-}" \
+        node "$1" host "${hosts[$1]}" next "$(next_step_of "$1")" overwrites "${settings[overwrites]:-0}" \
+        revisions "$(cut -d' ' -f1 "$dir/revisions" | paste -sd' ')" >manifest
     sha256sum manifest ./*.conf tls/* maintenance/* | sed 's| \./| |' >SHA256SUMS
     tar -c --owner=0 --group=0 -- * | put "$dir/bundles/${hosts[$1]}.tar"
 )
@@ -74,6 +93,7 @@ write_files() {
     work=$(mktemp -d "$dir/.work.XXXXXX")
     trap 'rm -rf "$work"' EXIT
     mkdir -p "$dir/bundles"
+    record_revision
     for id in "${!hosts[@]}"; do
         initial_cluster+=,$id=$(peer_of "${hosts[id]}")
     done
@@ -119,7 +139,7 @@ print_environment() {
 }
 
 print_next_steps() {
-    local host id steps
+    local host id name steps
     set -- "${requests[@]}"
     while [ $# -gt 0 ]; do
         case $1 in
@@ -128,6 +148,9 @@ print_next_steps() {
         --new-ca) echo "after all nodes, clients and Prometheus have the new ca.pem, run again with --renew, then with --drop-old-ca" ;;
         esac
         shift
+    done
+    for name in "${tokens[@]}"; do
+        echo "the bearer token of $name is in $pki/$name/token, for https://$(address_of "${hosts[*]:0:1}" $((settings[port] + 3))) and the other nodes"
     done
     if [ -z "$ssh_user" ]; then
         printf '\nInstall each bundle on its node:\n'

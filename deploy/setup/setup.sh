@@ -11,24 +11,31 @@
 #   --viewer NAME[=KEY]      add a read-only user
 #   --browser NAME[=KEY]     add a viewer with a PKCS#12 file for the web UI
 #   --admin NAME[=KEY]       add an administrator
-#   --revoke NAME            revoke all certificates issued to NAME so far
+#   --token NAME[=KEY]       add a client that also has a bearer token, and turn on the HTTP API
+#   --http on|off            serve the HTTP lock API, on the port after the admin port (default off)
+#   --revoke NAME            revoke all certificates issued to NAME so far; its ACL rules and bearer token remain
+#   --revoke-token NAME      revoke the bearer token of NAME; add --token NAME to replace it
+#   --offboard NAME          end all access of NAME at once, also through nodes that are down
+#   --reinstate NAME         allow an offboarded name to be added again
 #   --renew                  renew all certificates now
 #   --lifetime TIME          validity of certificates from now on, such as 90d or 1h (default 365d); a change renews all
-#   --new-ca                 trust a new CA as well, and sign with it from the next run on
+#   --new-ca                 trust a new CA as well, and sign with it from the next --renew on
 #   --drop-old-ca            stop trusting the old CA, after --renew
 #   --move OLD=NEW           give the node on host OLD a new host name or address; it keeps its data
 #   --replace OLD=NEW        replace the node on host OLD with an empty node on host NEW, and revoke its certificates
 #   --add HOST               add a node to the running cluster
 #   --remove HOST            forget a node after loquet member remove, and revoke its certificates
-#   --lock-quota LIST        holders plus waiters per client, such as 1000,batch=unlimited (default 100000)
+#   --lock-quota LIST        holders plus waiters per client, such as 1000,batch=unlimited (default 100000).
+#                            A list without a default changes only the quotas that it names
 #   --connection-quota LIST  connections per client to each node (default 10000)
 #   --port N                 first run only: use the ports N, N+1 and N+2 for clients, peers and admin (default 7311)
+#   --overwrite              let the bundles replace what another copy of DIR has installed, as after restoring DIR
 #   --dir DIR                directory for all files (default ./loquet-cluster); keep it private and back it up
 #
 # DIR/bundles has the bundles. DIR/certificates has the CA, the ACL (rights), which you can edit, and a directory for
 # each client, with a loquet.conf. DIR/prometheus has the scrape configuration and the alert rules. The configuration of
-# the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime and the quotas
-# are remembered.
+# the administrator "operator" becomes your default for loquet, unless you already have one. The lifetime, the quotas
+# and --http are remembered.
 #
 # Exit status: 0 on success, 64 for a usage error, 1 for any other failure.
 set -euo pipefail
@@ -36,6 +43,10 @@ export LC_ALL=C
 umask 077
 
 here=$(dirname "$(realpath "$0")")
+# shellcheck source=access.sh
+. "$here/access.sh"
+# shellcheck source=authority.sh
+. "$here/authority.sh"
 # shellcheck source=hosts.sh
 . "$here/hosts.sh"
 # shellcheck source=nodes.sh
@@ -74,6 +85,27 @@ quota_of() {
     (IFS=, && echo "${items[*]}")
 }
 
+# set_quota SETTING LIST: a list with a default replaces all quotas, and any other only those that it names.
+set_quota() {
+    local item list=$2 dropped=''
+    for item in ${settings[$1]//,/ }; do
+        if [[ $item == *=* && ,$2 == *",${item%=*}="* ]]; then
+            continue
+        elif [[ ! ,$2, =~ ,([0-9]+|unlimited), ]]; then
+            if [[ $item == *=* ]]; then list+=,$item; else list=$item,$list; fi
+        elif [[ $item == *=* ]]; then
+            dropped+=" $item"
+        fi
+    done
+    settings[$1]=$(quota_of "--${1/_/-}" "$list")
+    echo "$1 is ${settings[$1]}${dropped:+; removed:$dropped}"
+}
+
+check_unreserved() {
+    [[ ! ${1%%=*} =~ ^(operator|prometheus|node[0-9]+(-maintenance)?)$ ]] ||
+        die 64 "the name '${1%%=*}' is reserved for a certificate that is created automatically: choose another"
+}
+
 take_option() {
     case $1 in
     --dir) dir=$2 ;;
@@ -89,11 +121,24 @@ take_option() {
     --lock-quota) given[lock_quota]=$(quota_of "$@") ;;
     --connection-quota) given[connection_quota]=$(quota_of "$@") ;;
     --move | --replace | --add | --remove) changes+=("${1#--}" "$2") ;;
-    --revoke) requests+=("$@") ;;
+    --http)
+        [[ $2 == on || $2 == off ]] || die 64 "--http takes on or off, not '$2'"
+        given[http]=$2
+        ;;
+    --revoke) requests+=("$@") revoked+=("$2") ;;
+    --offboard | --reinstate | --revoke-token)
+        [[ $2 =~ ^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$ ]] || die 64 "$1 takes one name of up to 64 letters, digits and . _ @ -, not '$2'"
+        check_unreserved "$2"
+        case $1 in
+        --offboard) offboarded+=("$2") ;;
+        --reinstate) reinstated+=("$2") ;;
+        *) revoked_tokens+=("$2") ;;
+        esac
+        ;;
     *)
-        [[ ! ${2%%=*} =~ ^(operator|prometheus|node[0-9]+(-maintenance)?)$ ]] ||
-            die 64 "the name '${2%%=*}' is reserved for a certificate that is created automatically: choose another"
-        requests+=("$@")
+        check_unreserved "$2"
+        [ "$1" != --token ] || tokens+=("${2%%=*}") given[http]=${given[http]:-on}
+        requests+=("${1/--token/--client}" "$2") added+=("${2%%=*}")
         ;;
     esac
 }
@@ -103,10 +148,11 @@ parse_arguments() {
         case $1 in
         -h | --help) usage && exit 0 ;;
         --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
-        --renew) renews=yes ;;
+        --renew) renews=yes switches_ca=yes ;;
+        --overwrite) overwrites=yes ;;
         --new-ca | --drop-old-ca) requests+=("$1") ;;
         --dir | --ssh | --port | --lifetime | --lock-quota | --connection-quota | --move | --replace | --add | --remove | \
-            --client | --viewer | --browser | --admin | --revoke)
+            --client | --viewer | --browser | --admin | --token | --http | --revoke | --revoke-token | --offboard | --reinstate)
             [[ ${2:-} == *[![:space:]]* && $2 != --* ]] || die 64 "$1 needs a value: see --help"
             take_option "$1" "$2"
             shift
@@ -124,11 +170,13 @@ parse_arguments() {
 apply_settings() {
     local name
     for name in "${!given[@]}"; do
-        settings[$name]=${given[$name]}
+        if [[ $name == *_quota ]]; then set_quota "$name" "${given[$name]}"; else settings[$name]=${given[$name]}; fi
     done
+    [[ ${settings[http]} == off || ${settings[port]} -le 65532 ]] || die 64 "the HTTP API needs the port $((settings[port] + 3))"
     [[ -z $renews || ! " ${requests[*]} " =~ \ (--new-ca|--drop-old-ca)\  ]] ||
         die 64 "${BASH_REMATCH[1]} cannot be combined with a renewal: install each step on all nodes and clients before the next"
     certificates --check "${requests[@]}"
+    check_access_changes
 }
 
 # ---- Certificates.
@@ -136,7 +184,7 @@ apply_settings() {
 # Runs certificates.sh, and prints only what it reports about the ACL and the revocations.
 certificates() {
     local output status=0
-    output=$("$here/../certificates.sh" --dir "$pki" --lifetime "${settings[lifetime]}" "$@" 2>&1) || status=$?
+    output=$("$here/../certificates.sh" --dir "$pki" --signer "$(signer)" --lifetime "${settings[lifetime]}" "$@" 2>&1) || status=$?
     [ "$status" -eq 0 ] || die "$status" "${output##*certificates: }"
     sed -n '/^new rule: /p; /^permissions of /p; /^revoked /p' <<<"$output"
 }
@@ -205,9 +253,11 @@ retire_nodes() {
 update_certificates() {
     retire_nodes
     issue_own due
+    prepare_ca_step
     if [ ${#requests[@]} -gt 0 ]; then
         certificates "${requests[@]}"
         issue_own missing # after --revoke
+        finish_ca_step
     fi
     [ ${#renewed[@]} -eq 0 ] || echo "renewed for ${settings[lifetime]}: ${renewed[*]}"
 }
@@ -229,8 +279,9 @@ install_bundles() {
 
 # ---- Main.
 
-declare -A given=() settings=([lifetime]=365d [lock_quota]=100000 [connection_quota]=10000 [port]=7311 [serial]=0)
+declare -A given=() settings=([lifetime]=365d [lock_quota]=100000 [connection_quota]=10000 [port]=7311 [http]=off [serial]=0)
 dir=loquet-cluster ssh_user='' renews='' given_hosts=() changes=() requests=() renewed=()
+switches_ca='' overwrites='' added=() revoked=() tokens=() revoked_tokens=() offboarded=() reinstated=()
 parse_arguments "$@"
 pki=$dir/certificates
 for program in loquet jq; do
@@ -255,12 +306,19 @@ fi
 [[ ! -e $dir/bundles || -e $pki/ca.pem && -e $pki/ca.key && -e $pki/rights && -e $pki/revoked.pem ]] ||
     die 1 "$pki lacks ca.pem, ca.key, rights or revoked.pem: restore the directory from a backup"
 
+check_ca
 renew_clients
 query_cluster
 change_nodes
+reinstate_names
+offboard_names
 update_certificates
+update_tokens
 save_state
 write_files
 link_user_configuration
+commit_revocations
+report_access
 [ -z "$ssh_user" ] || install_bundles
 print_next_steps
+[[ -z $uncommitted || ${#offboarded[@]} -eq 0 ]] || die 1 "the offboarding is not complete: fix the cause, then run this command again"

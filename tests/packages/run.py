@@ -38,7 +38,7 @@ def bootstrap():
 def prepare():
     packagecase.at_once(lambda step: step(), [build, bootstrap])
     call(HERE / "archive.sh", ROOT, ARCHIVE, *NEW.glob("*.deb"), "prometheus", "prometheus-alertmanager", "openssh-server",
-         "gcc", "libc6-dev", "pkgconf")
+         "curl", "gcc", "libc6-dev", "pkgconf")
 
 
 def all_commands_were_run():

@@ -1,8 +1,6 @@
 """Tests three nodes from loquet-setup as systemd services: permissions, the installer's handling of the service,
 monitoring, backups and each disaster recovery procedure."""
 
-import re
-
 import manual
 from clustercase import AS_REPORTS, ClusterCase
 from machines import call, eventually
@@ -132,15 +130,11 @@ class Cluster(ClusterCase):
     def stop_old_cluster(self):
         self.last_token = self.token(self.desk)
         for node in self.nodes:
-            node.sh("rm -rf /var/lib/loquet.old")
-            follow(node, "Debian: stop the old cluster")
+            node.sh("systemctl disable --now loquetd")
         self.assertEqual(self.desk.sh("loquet-setup --ssh root").count("is stopped"), 3)
 
     def rebuild(self, heading):
-        cluster_id = re.search(r"new cluster is (\w{16})", follow(self.first, heading))[1]
-        for node in self.nodes[1:]:
-            follow(node, "Debian: add the other nodes", CLUSTER=cluster_id)
-            follow(self.desk, "Debian: add the other nodes", 1, N=node.number, HOST=node.host)
+        follow(self.desk, heading)
         self.check_new_cluster()
 
     def check_new_cluster(self):
@@ -153,10 +147,11 @@ class Cluster(ClusterCase):
         self.assertGreater(self.token(self.desk), self.last_token)
         for node in self.nodes:
             self.assertEqual(node.show("UnitFileState"), "enabled")
-            node.sh("! grep cluster_id /etc/loquet/loquetd.conf")
+            node.sh("! grep cluster_id /etc/loquet/loquetd.conf && systemctl reload loquetd")
 
     def restore(self):
         backups = self.backups()
+        self.assertIn("add --force", self.first.sh("loquet-reset-node", 1))
         self.stop_old_cluster()
         self.first.sh("systemctl start loquet-backup", 1)
         self.assertEqual(self.backups(), backups)
@@ -168,10 +163,9 @@ class Cluster(ClusterCase):
 
     def start_over(self):
         self.stop_old_cluster()
-        members = ",".join("%d=%s:7312" % (node.number, node.host) for node in self.nodes)
-        for node in self.nodes:
-            follow(node, "Debian: start over", 0, MEMBERS=members)
+        prepare, init, finish = manual.commands("Debian: start over").partition("loquet cluster init")
+        self.desk.sh(prepare)
         self.desk.sh("loquet acquire --wait 3 held", 69)
         self.until_mail_has("LoquetNoCluster")
-        follow(self.desk, "Debian: start over", 1)
+        self.desk.sh(init + finish)
         self.check_new_cluster()

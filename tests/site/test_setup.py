@@ -19,7 +19,7 @@ HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 SETUP = "loquet-setup " + " ".join(HOSTS)
 SSH = r"""#!/bin/bash
 while [[ $1 == -* ]]; do shift 2; done
-exec loquet-install-node --prefix "$HOME/hosts/${1#*@}"
+exec "${@:2}" --prefix "$HOME/hosts/${1#*@}"
 """
 
 
@@ -36,6 +36,7 @@ class SetupCase(Case):
             run("mount", "-t", "tmpfs", "tmpfs", "/etc/loquet")
         os.symlink(ROOT / "deploy/setup/setup.sh", "bin/loquet-setup")
         os.symlink(ROOT / "deploy/setup/install-node.sh", "bin/loquet-install-node")
+        os.symlink(ROOT / "deploy/setup/reset-node.sh", "bin/loquet-reset-node")
         pathlib.Path("bin/ssh").write_text(SSH)
         os.chmod("bin/ssh", 0o755)
         self.shell, self.servers = Shell(PAGE), {}

@@ -1,0 +1,142 @@
+# shellcheck shell=bash disable=SC2154,SC2034 # setup.sh defines the shared variables
+# Part of setup.sh: bearer tokens, offboarding, and the revocations that the cluster itself stores.
+#
+# DIR/certificates/.tokens is the nodes' http_tokens file. DIR/certificates/.revoked lists the offboarded names and the
+# hashes of revoked tokens. That list and revoked.pem are sent to the cluster whenever they or the cluster have changed,
+# so they also bind a node that has missed a bundle, and a cluster that was restored from an older backup.
+
+uncommitted='' # why the cluster does not have all revocations
+
+# lines_of NAME FILE FIELD: prints the lines that have NAME in that field. With a further !, prints all the others.
+lines_of() {
+    [ ! -e "$pki/$2" ] || awk -v name="$1" "${4:-}(\$1 !~ /^#/ && \$$3 == name \"\")" "$pki/$2"
+}
+
+# drop_lines NAME FILE FIELD
+drop_lines() {
+    [ ! -e "$pki/$2" ] || lines_of "$@" ! | put "$pki/$2"
+}
+
+is_offboarded() {
+    grep -qsxF "$1" "$pki/.revoked"
+}
+
+check_access_changes() {
+    local name
+    for name in "${added[@]}"; do
+        [[ " ${offboarded[*]} " != *" $name "* ]] || die 64 "'$name' cannot be added and offboarded at once"
+        ! is_offboarded "$name" || [[ " ${reinstated[*]} " == *" $name "* ]] || die 1 "'$name' was offboarded: add --reinstate $name"
+    done
+    for name in "${offboarded[@]}"; do
+        is_offboarded "$name" || [[ -e $pki/.issued/$name.pem || -n $(lines_of "$name" rights 2) ]] ||
+            die 1 "'$name' has no certificate and no ACL rule in $dir. For a name from elsewhere, use loquet revoke"
+    done
+    for name in "${revoked_tokens[@]}"; do
+        [ -n "$(lines_of "$name" .tokens 1)" ] || die 1 "'$name' has no bearer token in $dir. For one from elsewhere, use loquet revoke"
+    done
+}
+
+# ---- Changes to the files.
+
+revoke_token() {
+    lines_of "$1" .tokens 1 | cut -d' ' -f2 >>"$pki/.revoked"
+    drop_lines "$1" .tokens 1
+    rm -f "$pki/$1/token"
+}
+
+update_tokens() {
+    local name pair
+    [ -e "$pki/.tokens" ] || echo '# Written by loquet-setup.' >"$pki/.tokens"
+    for name in "${revoked_tokens[@]}"; do
+        revoke_token "$name"
+        echo "revoked the bearer token of $name"
+    done
+    for name in "${tokens[@]}"; do
+        [ -z "$(lines_of "$name" .tokens 1)" ] || continue
+        pair=$(loquet token --json "$name")
+        jq -r .bearer_token <<<"$pair" | put "$pki/$name/token"
+        jq -r .line <<<"$pair" >>"$pki/.tokens"
+    done
+}
+
+offboard_names() {
+    local name
+    for name in "${offboarded[@]}"; do
+        is_offboarded "$name" || echo "$name" >>"$pki/.revoked"
+        drop_lines "$name" rights 2
+        [ ! -e "$pki/.issued/$name.pem" ] || certificates --revoke "$name" >/dev/null
+        revoke_token "$name"
+        rm -f "$pki/.issued/$name".{for,pem}
+        [ ! -d "$pki/$name" ] || rm -r "${pki:?}/$name"
+    done
+}
+
+# ---- The cluster's revocations.
+
+reinstate_names() {
+    local name output
+    for name in "${reinstated[@]}"; do
+        [ -z "${settings[cluster]:-}" ] || require_leader reinstate
+        if [[ -n $members && $level -ge 4 ]]; then
+            output=$(as_operator unrevoke "$name" 2>&1) || die 1 "$output"
+        fi
+        drop_lines "$name" .revoked 1
+        echo "reinstated $name; its earlier certificates and tokens stay revoked"
+    done
+}
+
+# Nodes' certificates are left to the files: the cluster refuses to revoke the key that a member still uses.
+send_revocations() {
+    local subject file
+    while read -r subject; do
+        as_operator revoke --reason loquet-setup "$subject" || return
+    done <"$pki/.revoked"
+    awk -v to="$work/revoked" '/^-----BEGIN CERT/ { close(to n); n++ } /^-----BEGIN CERT/, /^-----END/ { print >(to n) }' "$pki/revoked.pem"
+    for file in "$work"/revoked[0-9]*; do
+        openssl x509 -noout -checkend 0 -in "$file" &>/dev/null || continue
+        [[ $(openssl x509 -noout -ext extendedKeyUsage -in "$file") != *Server* ]] || continue
+        as_operator revoke --reason loquet-setup --certificate "$file" || return
+    done
+}
+
+commit_revocations() {
+    local digest output
+    touch "$pki/.revoked"
+    digest=$(cat - "$pki/"{.revoked,revoked.pem} <<<"${settings[cluster]:-}" | short_digest)
+    [[ -n ${settings[cluster]:-} && $digest != "${settings[committed]:-}" ]] || return 0
+    [ -s "$pki/.revoked" ] || grep -q '^-----BEGIN CERT' "$pki/revoked.pem" || return 0
+    if [ -z "$members" ]; then
+        uncommitted="no leader responded"
+    elif [ "$level" -lt 4 ]; then
+        [ $((${#revoked[@]} + ${#revoked_tokens[@]} + ${#offboarded[@]})) -eq 0 ] ||
+            warn "below feature level 4, each node refuses only what its own bundle revokes: install all bundles, or run loquet cluster raise"
+    elif output=$(send_revocations 2>&1 >/dev/null); then
+        settings[committed]=$digest
+        write_state
+        echo "the cluster has stored the revocations, so they also bind nodes that are down"
+    else
+        uncommitted=$output
+    fi
+    [ -z "$uncommitted" ] || warn "until the next run, each node refuses only what its own bundle revokes: $uncommitted"
+}
+
+report_access() {
+    local name rules
+    for name in "${revoked[@]}"; do
+        [[ " ${offboarded[*]} " != *" $name "* ]] || continue
+        if [ -e "$pki/$name/cert.pem" ]; then
+            [ ! -e "$pki/$name/token" ] || echo "$name keeps its bearer token; to replace it, use --revoke-token $name --token $name"
+            continue
+        fi
+        rules=$(lines_of "$name" rights 2 | paste -sd';')
+        echo "$name keeps its ACL rules (${rules:-none}) and any bearer token; to end all access, use --offboard $name"
+    done
+    for name in "${offboarded[@]}"; do
+        echo "offboarded $name: its certificates and token are revoked, and its ACL rules are removed"
+        echo "its locks remain until their leases end, or until you run: loquet force-release --holder $name"
+    done
+    for name in "${added[@]}"; do
+        [[ -z $members || $(as_operator revocations --json 2>&1 | jq -r '.revocations[]?.subject' | grep -cxF "$name") == 0 ]] ||
+            warn "the cluster refuses the name $name: to lift that, use --reinstate $name"
+    done
+}

@@ -1,0 +1,142 @@
+"""Tests what loquet-setup does in the weeks after the first run: offboarding, restores, quotas and a new CA."""
+
+import pathlib
+
+import doc_blocks
+import test_setup
+from lqshell import isolated, until
+from test_setup import HOSTS, PAGE, SETUP, contents
+
+PKI = "loquet-cluster/certificates"
+CURL = ("curl -s -o /dev/null -w '%{{http_code}}' --cacert {0}/ca.pem -H \"Authorization: Bearer $(cat {0}/token)\" "
+        """https://{1}:7314/v1/acquire --json '{{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}}'""")
+
+
+class Access(test_setup.SetupCase):
+    def create(self, words):
+        self.prepare()
+        self.shell.type(f"{SETUP} {words} --ssh root")
+        for host in HOSTS:
+            self.start(host)
+        self.shell.type("loquet cluster init --wait 60")
+        self.shell.until("loquet status")
+
+    def assertLockedOut(self, folder, hosts=HOSTS):
+        for host in hosts:
+            self.shell.type(f"loquet acquire --config {folder}/loquet.conf --endpoints {host} billing/a", 79)
+            self.assertIn(self.shell.type(CURL.format(folder, host)), ("401", "403"))
+
+    @isolated
+    def test_offboarding_binds_a_node_with_old_files_and_a_restored_cluster(self):
+        self.create("--token 'billing=billing/*' --client 'search=search/*'")
+        self.shell.type(doc_blocks.commands_under(PAGE, "Add an HTTP client")[1])
+        self.shell.type(f"cp -r {PKI}/billing {PKI}/search . && mkdir backups && loquet snapshot save backups/1.snapshot")
+        self.shell.type("loquet member transfer 1")
+        self.stop(HOSTS[2])
+        # No bundle is installed, so only the cluster's state can refuse anyone.
+        self.assertIn("search keeps its ACL rules (lock search search/*)", self.shell.type("loquet-setup --revoke search"))
+        self.assertIn("has no certificate", self.shell.type("loquet-setup --offboard biling", 1))
+        for _ in range(2):
+            self.assertIn("offboarded billing", self.shell.type("loquet-setup --offboard billing"))
+        self.assertFalse([path for path, text in contents(PKI).items() if b"billing" in text and path.name != ".revoked"])
+        self.start(HOSTS[2])
+        self.shell.until("loquet status")
+        self.assertLockedOut("billing")
+        self.shell.type(f"loquet acquire --config search/loquet.conf --endpoints {HOSTS[2]} search/a", 79)
+        self.restore()
+        self.assertLockedOut("billing")
+
+        self.assertIn("add --reinstate billing", self.shell.type("loquet-setup --token billing", 1))
+        self.shell.type("loquet-setup --reinstate billing --token 'billing=billing/*'")
+        self.shell.type(f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar")
+        self.reload()
+        self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
+        self.assertLockedOut("billing")
+
+    def restore(self):
+        for host in HOSTS:
+            self.stop(host)
+        self.assertIn("its data is unchanged", self.shell.type(f"ssh {HOSTS[0]} loquet-reset-node --restore - <billing/token", 1))
+        self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
+        self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
+        *resets, join, _ = doc_blocks.commands_under("docs/disaster-recovery.md", "Debian: restore a backup")
+        for command in resets:
+            self.shell.type(command.replace("/var/lib/loquet-backups", "backups"))
+        self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet.old.*/identity")
+        for host in HOSTS:
+            self.start(host)
+        self.shell.type(join + " --wait 60")
+        self.assertIn("has stored the revocations", self.shell.type("loquet-setup"))
+        self.shell.type("loquet cluster end-quarantine")
+        self.shell.until("loquet status")
+        self.reload()
+
+
+class Files(test_setup.SetupCase):
+    def setting(self, name):
+        return self.shell.type(f"sed -n 's/^{name} = //p' hosts/{HOSTS[0]}/etc/loquet/loquetd.conf").strip('";\n')
+
+    @isolated
+    def test_an_outdated_copy_of_the_directory_is_refused(self):
+        self.prepare()
+        install = f"ssh {HOSTS[0]} loquet-install-node <old/bundles/{HOSTS[0]}.tar"
+
+        def run_old_copy(words, status):
+            until("a later serial number", lambda: self.shell.attempt("[ $EPOCHSECONDS -gt $serial ]")[0] == 0)
+            return self.shell.type(f"loquet-setup --dir old {words} && {install}", status)
+
+        def run_current(words):
+            self.shell.type(f"loquet-setup {words} && {install.replace('old', 'loquet-cluster')}")
+            self.shell.type("serial=$(sed -n 's/^serial //p' loquet-cluster/cluster)")
+
+        self.shell.type(SETUP + " --admin sam && cp -r loquet-cluster old")
+        run_current("--renew")
+        run_old_copy("", 0)
+        self.shell.type("sed -i \"s/^serial .*/$(grep ^serial old/cluster)/\" loquet-cluster/cluster")
+        run_current("--revoke sam")
+        before = contents("hosts")
+        self.assertIn("differ: revoked.pem", run_old_copy("", 1))
+        self.assertIn("another copy", run_old_copy("--client other", 1))
+        self.assertEqual(contents("hosts"), before)
+        run_old_copy("--revoke sam --overwrite", 0)
+
+    @isolated
+    def test_quotas_and_tokens(self):
+        self.prepare()
+        self.shell.type(SETUP + " --lock-quota a=1 --token x")
+        token = pathlib.Path(PKI, "x/token").read_text()
+        self.assertIn("lock_quota is 100000,b=2,a=1", self.shell.type("loquet-setup --lock-quota b=2 --token x"))
+        self.assertEqual(pathlib.Path(PKI, "x/token").read_text(), token)
+        self.assertIn("keeps its bearer token", self.shell.type("loquet-setup --lock-quota a=3 --revoke x --client x --ssh root"))
+        self.assertEqual((self.setting("lock_quota"), self.setting("http")), ("100000,a=3,b=2", HOSTS[0] + ":7314"))
+        self.assertIn("removed: a=3", self.shell.type("loquet-setup --lock-quota 5,b=1 --revoke-token x --token x --http off --ssh root"))
+        self.assertNotEqual(pathlib.Path(PKI, "x/token").read_text(), token)
+        self.assertEqual((self.setting("lock_quota"), self.setting("http")), ("5,b=1", ""))
+        for words in ("--http yes", "--offboard operator", "--offboard ../x", "--offboard x --client x"):
+            self.shell.type("loquet-setup " + words, 64)
+
+    @isolated
+    def test_the_old_ca_signs_until_the_renewal(self):
+        self.prepare()
+        self.shell.type(f"{SETUP} && cp {PKI}/ca.pem old.pem && loquet-setup --new-ca")
+        self.shell.type(f"deploy/certificates.sh --dir {PKI} --lifetime 1s --renew --node node1={HOSTS[0]}")
+        verify = f"openssl verify -trusted old.pem {PKI}/node1/cert.pem"
+        self.assertRegex(self.shell.type("loquet-setup"), "renewed for 365d: .*node1")
+        self.shell.type(verify)
+        self.assertIn("still signed by the old CA", self.shell.type("loquet-setup --drop-old-ca", 1))
+        self.assertIn("unless they have the new ca.pem", self.shell.type("loquet-setup --renew"))
+        self.shell.type("! " + verify)
+
+    @isolated
+    def test_a_ca_that_expires(self):
+        self.prepare()
+        shorten = f"openssl x509 -in first.pem -signkey {PKI}/ca.key -out {PKI}/ca.pem -days "
+        self.shell.type(f"{SETUP} && cp {PKI}/ca.pem first.pem && {shorten} 300")
+        self.assertIn("expires within a year", self.shell.type("loquet-setup"))
+        self.shell.type(shorten + "0")
+        self.shell.until(f"! openssl x509 -checkend 0 -in {PKI}/ca.pem")
+        before = contents("loquet-cluster")
+        self.assertIn("--new-ca", self.shell.type("loquet-setup --renew", 1))
+        self.assertIn("--new-ca", self.shell.type(f"deploy/certificates.sh --dir {PKI} --renew --client operator", 1))
+        self.assertEqual(contents("loquet-cluster"), before)
+        self.shell.type("loquet-setup --new-ca --ssh root && loquet-setup --drop-old-ca")
