@@ -59,9 +59,9 @@ bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_n
 
 /* What one rule allows. */
 struct lq_acl_permission {
-    enum lq_right right;
     const uint8_t *key; /* UTF-8, without the `*`; owned by the ACL */
     size_t key_len;
+    enum lq_right right;
     bool is_prefix;
 };
 
