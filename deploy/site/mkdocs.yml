@@ -31,6 +31,7 @@ nav:
   - How-to guides:
       - install.md
       - containers.md
+      - helm.md
       - operations.md
       - security.md
       - backup.md

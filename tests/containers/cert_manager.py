@@ -26,7 +26,7 @@ class CertManager:
         items = self.api.get(f"/apis/cert-manager.io/v1/namespaces/{self.namespace}/{plural}")["items"]
         return {item["metadata"]["name"]: item["spec"] for item in items}
 
-    def issue(self, days):
+    def issue(self, days=30):
         """Issues or renews every certificate, each with a new key."""
         issuers, certificates = self.specs("issuers"), self.specs("certificates").values()
         (authority,) = [spec for spec in certificates if spec.get("isCA")]

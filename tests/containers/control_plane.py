@@ -1,11 +1,12 @@
 """Runs a real Kubernetes control plane in the test's namespace: etcd, the API server, and the controllers that the
-Kustomize base needs."""
+manifests need."""
 
 import json
 import pathlib
 import secrets
 import ssl
 import subprocess
+import threading
 import urllib.error
 import urllib.request
 
@@ -22,8 +23,8 @@ def launch(line):
 
 
 class ControlPlane:
-    def __init__(self):
-        self.token = secrets.token_hex()
+    def __init__(self, more_controllers=()):
+        self.token, self.busy = secrets.token_hex(), threading.Lock()
         run("deploy/certificates.sh", "--dir", ".kube", "--node", "api=127.0.0.1")
         self.tls = ssl.create_default_context(cafile=".kube/ca.pem")
         self.write_files()
@@ -34,7 +35,8 @@ class ControlPlane:
             --service-account-issuer={SERVER} --service-cluster-ip-range=10.96.0.0/24 --watch-cache=false
             --admission-control-config-file=.kube/admission""")
         until("the API server", self.is_ready)
-        launch(f"kube-controller-manager --kubeconfig=.kube/config --controllers={CONTROLLERS} --leader-elect=false --secure-port=0")
+        controllers = ",".join((CONTROLLERS, *more_controllers))
+        launch(f"kube-controller-manager --kubeconfig=.kube/config --controllers={controllers} --leader-elect=false --secure-port=0")
 
     def write_files(self):
         config = {
@@ -48,6 +50,7 @@ class ControlPlane:
         admission = {"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration"}
         admission["plugins"] = [{"name": "PodSecurity", "configuration": security}]
         pathlib.Path(".kube/config").write_text(json.dumps(config))
+        pathlib.Path(".kube/config").chmod(0o600)
         pathlib.Path(".kube/admission").write_text(json.dumps(admission))
         pathlib.Path(".kube/tokens").write_text(f"{self.token},test,test,system:masters\n")
 
@@ -62,11 +65,12 @@ class ControlPlane:
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
         request = urllib.request.Request(SERVER + path, body and json.dumps(body).encode(), headers, method=method)
-        try:
-            with urllib.request.urlopen(request, context=self.tls) as answer:
-                return answer.status, answer.read().decode()
-        except urllib.error.HTTPError as answer:
-            return answer.code, answer.read().decode()
+        with self.busy:
+            try:
+                with urllib.request.urlopen(request, context=self.tls) as answer:
+                    return answer.status, answer.read().decode()
+            except urllib.error.HTTPError as answer:
+                return answer.code, answer.read().decode()
 
     def do(self, method, path, body=None):
         status, text = self.ask(method, path, body)

@@ -10,7 +10,7 @@ import time
 import urllib.error
 import urllib.request
 
-from lqshell import PATIENCE_S, run
+from lqshell import PATIENCE_S, run, until
 from network import Host, Network, in_background
 from runtime import Container, Spec, give
 
@@ -74,7 +74,9 @@ class Pod:
         folder = pathlib.Path(f"{self.metadata['uid']}.{volume['name']}")
         folder.mkdir(exist_ok=True)
         if source := volume.get("secret"):
-            data = self.api.get(f"{self.home}/secrets/{source['secretName']}")["data"]
+            path = f"{self.home}/secrets/{source['secretName']}"
+            until(path, lambda: self.api.ask("GET", path)[0] == 200)
+            data = self.api.get(path)["data"]
             project(folder, {name: base64.b64decode(text) for name, text in data.items()}, source["defaultMode"], group)
         elif source := volume.get("configMap"):
             data = self.api.get(f"{self.home}/configmaps/{source['name']}")["data"]
@@ -166,8 +168,14 @@ class Pod:
         os.remove(f"exec.{self.namespace}.{self.name}")
         self.api.do("DELETE", self.path, {"gracePeriodSeconds": 0})
 
+    def finish_job(self):
+        phase = "Failed" if self.container.process.wait(PATIENCE_S) else "Succeeded"
+        self.api.do("PATCH", self.path + "/status", {"status": {"phase": phase}})
+
     def live(self):
         self.start()
+        if self.spec["restartPolicy"] == "Never":
+            return self.finish_job()
         self.watch()
         self.stop()
 

@@ -1,63 +1,19 @@
 """Tests a cluster's life cycle in Kubernetes with the commands from docs/containers.md. There are only a few long
 tests, because the control plane is slow to start."""
 
-import base64
-import concurrent.futures
 import json
-import math
-import os
 import pathlib
 import re
-import sys
-import threading
-import unittest
 
 import recovery_drill
 import doc_blocks
 from cert_manager import CertManager
-from control_plane import ControlPlane
-from kubelet import KUBECTL, Kubelet
 from doc_blocks import covers
-from lqshell import Case, Shell, isolated, run, until
-from runtime import HAS_TOOLS, Image, show_logs
-
-PAGE = "docs/containers.md"
-HOME = "/api/v1/namespaces/locks"
-LOQUET = "kubectl -n locks exec loquet-admin-0 -- loquet"
-NODES = ("loquet-0", "loquet-1", "loquet-2")
-OVERLAY = pathlib.Path("my-loquet/kustomization.yaml")
-IS_LONG = bool(os.environ.get("LQ_LONG"))
-# Shortens the stop delay, because the emulated DNS updates faster than a real one.
-SHORT_DELAY = """transformers:
-  - |
-    apiVersion: builtin
-    kind: PatchTransformer
-    metadata: {name: delay}
-    patch: |
-      apiVersion: apps/v1
-      kind: StatefulSet
-      metadata: {name: loquet, namespace: locks}
-      spec: {template: {spec: {containers: [{name: loquetd, env: [{name: STOP_DELAY_SECONDS, value: "2"}]}]}}}
-"""
+from kubernetes_case import HOME, LOQUET, NODES, OVERLAY, PAGE, KubernetesCase
+from lqshell import isolated, until
 
 
-def fail_at_once(fault):
-    show_logs()
-    threading.__excepthook__(fault)
-    sys.stdout.flush()
-    os._exit(1)
-
-
-@unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
-class Kubernetes(Case):
-    def begin(self):
-        threading.excepthook = fail_at_once
-        self.addCleanup(show_logs)
-        self.kubelet = Kubelet({"registry.example.org/loquet:0.3.0": Image()})
-        self.api, self.shell = ControlPlane(), Shell(PAGE)
-        self.kubelet.join(self.api)
-        self.shell.type(KUBECTL)
-
+class Kubernetes(KubernetesCase):
     @covers(recovery_drill.PAGE, *recovery_drill.headings("Kubernetes"))
     @isolated
     def test_disasters(self):
@@ -88,6 +44,7 @@ class Kubernetes(Case):
         self.restart_under_load()
         self.replace_a_volume()
         self.shell.section("Backup")
+        self.shell.section("Prometheus")
         self.scrape()
         self.evict()
         self.shell.type(f"{LOQUET} release kept {token}")
@@ -99,11 +56,10 @@ class Kubernetes(Case):
         OVERLAY.parent.mkdir()
         OVERLAY.write_text(doc_blocks.block(PAGE, "namespace:").text.replace("kubernetes/base", "kubernetes/cert-manager"))
         self.shell.type("kubectl create namespace locks")
-        # The emulated kubelet does not wait for secrets, so they are issued before the pods exist.
         self.shell.until("kubectl -n locks apply -f deploy/kubernetes/cert-manager/issuer.yaml"
                          " -f deploy/kubernetes/cert-manager/certificates.yaml")  # fmt: skip
         issuer.issue(days=100)
-        for command in doc_blocks.block(PAGE, "kubectl apply").commands[:3]:
+        for command in doc_blocks.block(PAGE, "kubectl apply").commands[:4]:
             self.shell.type(command)
         self.shell.until(f"{LOQUET} status")
         self.shell.until(f"{LOQUET} ping")
@@ -118,26 +74,6 @@ class Kubernetes(Case):
 
         until("the nodes use the renewed certificate", is_renewed)
         self.shell.until(f"{LOQUET} renew --lease 1h kept {token}")
-
-    def start_before_names_resolve(self):
-        self.kubelet.lag_s = math.inf
-        self.shell.block("hosts=")
-        OVERLAY.parent.mkdir()
-        OVERLAY.write_text(doc_blocks.block(PAGE, "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
-        apply, wait_for_admin, init, *commands = doc_blocks.block(PAGE, "kubectl apply").commands
-        self.shell.type(apply)
-        self.shell.type(wait_for_admin)
-        creation = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.shell.type, init)
-        names = {f"{name}.loquet-peers.locks.svc.cluster.local" for name in NODES}
-        until("questions for all names", lambda: names <= self.kubelet.network.unknown)
-        for name in NODES:
-            until(name, lambda: (pod := self.kubelet.pods.get(name)) and pod.container and pod.probe("livenessProbe"))
-            self.assertFalse(self.kubelet.pods[name].probe("readinessProbe"))
-        self.kubelet.lag_s = 30 if IS_LONG else 1
-        creation.result()
-        self.assertRegex("".join(map(self.shell.type, commands)), r"cluster \w{16}")
-        for endpoint in ("loquet.locks.svc", "loquet-0.loquet-peers.locks.svc"):
-            self.shell.until(f"{LOQUET} ping --endpoints {endpoint}")
 
     def add_a_client(self):
         self.shell.block("deploy/certificates.sh --client")
@@ -173,27 +109,6 @@ class Kubernetes(Case):
         members = json.loads(self.shell.type(f"{LOQUET} member list --json"))["members"]
         self.assertEqual({member["node"]: member["role"] for member in members}, {1: "voter", 3: "voter", 4: "voter"})
         self.assertEqual([name for name in before if self.kubelet.pods[name] is not before[name]], ["loquet-1"])
-
-    def secret_file(self, reference):
-        text = self.api.get(f"{HOME}/secrets/{reference['name']}")["data"][reference["key"]]
-        pathlib.Path(reference["key"]).write_bytes(base64.b64decode(text))
-        return reference["key"]
-
-    def scrape(self):
-        """Scrapes the metrics as Prometheus does: by IP address, also in the Host header, with a separate TLS server name."""
-        self.shell.section("Prometheus")
-        monitor = self.api.get("/apis/monitoring.coreos.com/v1/namespaces/locks/servicemonitors/loquet")["spec"]
-        selector = ",".join(map("=".join, monitor["selector"]["matchLabels"].items()))
-        (service,), (endpoint,) = self.api.get(f"{HOME}/services?labelSelector={selector}")["items"], monitor["endpoints"]
-        self.assertEqual(service["metadata"]["labels"][monitor["jobLabel"]], "loquet")
-        port, tls = {each["name"]: each["targetPort"] for each in service["spec"]["ports"]}[endpoint["port"]], endpoint["tlsConfig"]
-        ca, cert, key = map(self.secret_file, (tls["ca"]["secret"], tls["cert"]["secret"], tls["keySecret"]))
-        addresses = self.kubelet.zone()[service["metadata"]["name"] + ".locks.svc.cluster.local"]
-        self.assertEqual(len(addresses), 3)
-        for address in addresses:
-            metrics = run("curl", "-sS", "--cacert", ca, "--cert", cert, "--key", key, "--connect-to", f"::{address}:{port}",
-                          "-H", f"Host: {address}:{port}", f"{endpoint['scheme']}://{tls['serverName']}{endpoint['path']}")  # fmt: skip
-            self.assertIn("\nloquet_ready ", metrics)
 
     def evict(self):
         def eviction(name):

@@ -3,10 +3,13 @@
 import pathlib
 import unittest
 
+import doc_blocks
 from control_plane import ControlPlane
+from doc_blocks import covers
 from lqshell import Case, Shell, isolated, until
 from runtime import HAS_TOOLS
 
+PAGE = "docs/containers.md"
 PODS = "/api/v1/namespaces/locks/pods"
 NODES = "/apis/apps/v1/namespaces/locks/statefulsets/loquet"
 KUBECTL = "kubectl --warnings-as-errors -n locks"
@@ -70,9 +73,39 @@ class Rollout(Case):
         self.report(0, True)
         self.follow_rollout(before, [2, 1, 0])
 
+    def check_the_guard(self, shell):
+        """Checks the guard of a new StatefulSet, both as a user would and by its effect."""
+        for number in until("three pods", lambda: len(pods := self.pods()) == 3 and pods):
+            self.report(number, True)
+        until("the policy allows a restart", lambda: self.may_delete(2))
+        self.report(0, False)
+        until("the policy is in force", lambda: not self.may_delete(2))
+        shell.section("Check the rollout guard")
+
+    def reinstall(self, shell, uninstall, install):
+        """Stays uninstalled for longer than the second that the API server takes to drop unused policies."""
+        shell.type(f"{uninstall} && {KUBECTL} delete pod --all && sleep 2 && {install}")
+        self.check_the_guard(shell)
+
+    def check_the_guard_of_the_chart(self, shell):
+        """The chart's policies replace all others without a gap, and then outlive their release."""
+        install = "helm -n locks install loquet deploy/helm/loquet --set image.repository=loquet,http.enabled=true,backup.enabled=true"
+        shell.type(f"kubectl delete -k overlay && {KUBECTL} delete pod --all && {install}")
+        shell.type("kubectl delete -k deploy/kubernetes/permanent-guard")
+        self.reinstall(shell, "helm -n locks uninstall loquet", install)
+
+    def check_a_lost_guard(self, shell):
+        """The documented check must fail once the API server has stopped watching StatefulSets."""
+        shell.type("kubectl delete validatingadmissionpolicybindings --all && sleep 2")
+        shell.type("kubectl apply -k deploy/kubernetes/permanent-guard && sleep 2")
+        add, remove = doc_blocks.commands_under(PAGE, "Check the rollout guard")
+        shell.type(add)
+        shell.type(remove, status=1)
+
+    @covers(PAGE, "Check the rollout guard")
     @isolated
     def test_a_rollout_waits_while_a_pod_is_down(self):
-        self.api, self.nudges, shell = ControlPlane(), 0, Shell()
+        self.api, self.nudges, shell = ControlPlane(), 0, Shell(PAGE)
         overlay = pathlib.Path("overlay/kustomization.yaml")
         overlay.parent.mkdir()
         overlay.write_text(OVERLAY)
@@ -94,6 +127,12 @@ class Rollout(Case):
         self.check_a_terminating_pod(shell)
         self.check_a_superseded_rollout(shell)
 
+        shell.type(doc_blocks.block(PAGE, "kubectl apply").commands[0])
+        self.reinstall(shell, "kubectl delete -k overlay", f"{KUBECTL} apply -k overlay")
+        # Deleting another cluster deletes the base's guard.
+        shell.type("kubectl delete -k deploy/kubernetes/base/rollout-guard && sleep 2")
+        self.check_the_guard(shell)
+
         self.report(1, False)
         until("the policy is in force", lambda: not self.may_delete(2))
         shell.type(f"{KUBECTL} scale statefulset/loquet --replicas=0")
@@ -103,3 +142,5 @@ class Rollout(Case):
         self.assertNotIn("Admission", shell.type("kubectl kustomize overlay"))
         shell.type(f"{KUBECTL} apply -k overlay")
         self.assertEqual(shell.type(f"{KUBECTL} get statefulset/loquet -o jsonpath={{.spec.updateStrategy.type}}"), "OnDelete")
+        self.check_the_guard_of_the_chart(shell)
+        self.check_a_lost_guard(shell)

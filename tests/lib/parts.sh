@@ -552,7 +552,7 @@ debian() {
 }
 
 containers() {
-    LQ_BUILD=$out tests/containers/run.sh
+    LQ_BUILD=$out tests/containers/run.sh "$@"
 }
 
 bench() {

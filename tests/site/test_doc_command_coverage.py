@@ -36,9 +36,9 @@ OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 
 def covered():
-    sys.path.append(str(ROOT / "tests/containers"))
+    sys.path.extend(str(ROOT / "tests" / folder) for folder in ("containers", "helm"))
     places = set(INSTALL_SECTIONS)
-    for path in (*ROOT.glob("tests/site/test_*.py"), *ROOT.glob("tests/containers/test_*.py")):
+    for path in (path for folder in ("site", "containers", "helm") for path in ROOT.glob(f"tests/{folder}/test_*.py")):
         for _, case in inspect.getmembers(importlib.import_module(path.stem), inspect.isclass):
             places.update(place for member in vars(case).values() for place in getattr(member, "covers", ()))
     return places

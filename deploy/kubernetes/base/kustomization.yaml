@@ -6,6 +6,6 @@ resources:
   - services.yaml
   - nodes.yaml
   - disruption-budget.yaml
-  - rollout-guard.yaml
+  - rollout-guard
   - network-policy.yaml
   - admin.yaml

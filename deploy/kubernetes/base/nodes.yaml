@@ -6,7 +6,7 @@ spec:
   serviceName: loquet-peers
   replicas: 3
   # Start the pods together, because no pod becomes ready without a quorum. Updates still proceed one pod at a time;
-  # see rollout-guard.yaml.
+  # see rollout-guard/policy.yaml.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: loquet}
@@ -50,10 +50,13 @@ spec:
             - {name: LOQUETD_CA, value: /etc/loquet/tls/ca.pem}
             - {name: LOQUETD_RIGHTS, value: /etc/loquet/tls/rights}
             - {name: LOQUETD_REVOKED, value: /etc/loquet/tls/revoked.pem}
-            # Keep these well below the memory limit, so that a full lock table returns "busy" instead of getting all
-            # three nodes OOM-killed.
+            # The memory limit must cover the formula in docs/benchmarks.md ("Peak memory"), so that a full node refuses
+            # requests instead of getting OOM-killed. Change them together.
             - {name: LOQUETD_MAX_STATE_BYTES, value: 256M}
             - {name: LOQUETD_MAX_UNREAD_TOTAL_BYTES, value: 128M}
+            - {name: LOQUETD_MAX_CONNECTIONS, value: "6000"}
+            - {name: LOQUETD_SNAPSHOT_BYTES, value: 64M}
+            - {name: LOQUETD_HISTORY_BYTES, value: 4M}
             # Per certificate name, so that one leaking service cannot exhaust these limits for all.
             - {name: LOQUETD_LOCK_QUOTA, value: "10000"}
             - {name: LOQUETD_CONNECTION_QUOTA, value: "1000"}
@@ -87,7 +90,7 @@ spec:
           # There is no CPU limit, because followers would treat a throttled leader as failed.
           resources:
             requests: {cpu: 250m, memory: 256Mi}
-            limits: {memory: 1Gi}
+            limits: {memory: 4Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -7,6 +7,7 @@ data:
   rights: |
     admin operator *
     see prometheus *
+    backup backup *
   revoked.pem: |
     # Revoked certificates, or CRLs.
 ---

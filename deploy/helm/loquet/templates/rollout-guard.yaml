@@ -1,0 +1,84 @@
+{{- if eq .Values.rolloutGuard "install" -}}
+{{- /* Each release has its own policies, which outlive it: once no policy reads StatefulSets, the API server stops
+watching them until it restarts (https://github.com/kubernetes/kubernetes/issues/130887). */}}
+{{- $suffix := printf ".%s.%s" .Release.Namespace .Release.Name -}}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: loquet-rollout-guard{{ $suffix }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  paramKind: {apiVersion: apps/v1, kind: StatefulSet}
+  matchConstraints:
+    objectSelector:
+      matchLabels: {app.kubernetes.io/name: loquet}
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods]}
+  matchConditions:
+    - name: by-the-controller
+      expression: >-
+        request.userInfo.username.endsWith(':statefulset-controller') || !has(request.options.propagationPolicy)
+    - name: pod-is-a-node
+      expression: oldObject.metadata.name.matches('^loquet-[0-9]+$')
+    - name: pod-is-ready
+      expression: >-
+        !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions) &&
+        oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  validations:
+    - expression: >-
+        int(oldObject.metadata.name.split('-')[1]) >= params.spec.replicas ||
+        (has(params.status.readyReplicas) && params.status.readyReplicas >= params.spec.replicas)
+      message: another Loquet pod is not ready, so deleting this one could cost the quorum
+    - expression: >-
+        int(oldObject.metadata.name.split('-')[1]) >= params.spec.replicas ||
+        !(oldObject.metadata.labels['controller-revision-hash'] in [params.status.currentRevision, params.status.updateRevision]) ||
+        params.status.?updatedReplicas.orValue(0) +
+        (params.status.currentRevision == params.status.updateRevision ? 0 : params.status.?currentReplicas.orValue(0)) >=
+        params.spec.replicas
+      message: >-
+        another Loquet pod is terminating, so deleting this one could cost the quorum. If none is, delete the pods of an
+        earlier, unfinished rollout yourself
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: loquet-rollout-guard{{ $suffix }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  policyName: loquet-rollout-guard{{ $suffix }}
+  matchResources:
+    namespaceSelector:
+      matchLabels: {kubernetes.io/metadata.name: {{ quote .Release.Namespace }}}
+  validationActions: [Deny]
+  paramRef: {name: loquet, parameterNotFoundAction: Allow}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: loquet-rollout-guard-check{{ $suffix }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  paramKind: {apiVersion: apps/v1, kind: StatefulSet}
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets], resourceNames: [loquet]}
+  validations:
+    - expression: >-
+        !('check-rollout-guard' in params.metadata.?annotations.orValue({})) ||
+        'check-rollout-guard' in object.metadata.?annotations.orValue({})
+      message: the rollout guard works
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: loquet-rollout-guard-check{{ $suffix }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  policyName: loquet-rollout-guard-check{{ $suffix }}
+  matchResources:
+    namespaceSelector:
+      matchLabels: {kubernetes.io/metadata.name: {{ quote .Release.Namespace }}}
+  validationActions: [Warn]
+  paramRef: {name: loquet, parameterNotFoundAction: Allow}
+{{- end }}

@@ -1,0 +1,112 @@
+# See docs/helm.md. Install one release per namespace, because the objects have fixed names.
+
+image:
+  # Required. No image is published, so build one and push it to your registry.
+  repository: ""
+  # The default is the chart's appVersion.
+  tag: ""
+  # Names of secrets for a private registry.
+  pullSecrets: []
+
+# 3 or 5. Changing it does not change the membership of a running cluster.
+nodes: 3
+
+# For disaster recovery: `stopped` runs no node pods, and `idle` runs them without loquetd.
+mode: running
+
+tls:
+  # cert-manager: the chart requests all certificates.
+  # secrets:      you provide secrets with the keys tls.crt, tls.key and ca.crt.
+  # script:       you provide secrets made from the directories of deploy/certificates.sh, which include the ACL.
+  source: script
+  secrets:
+    nodes: loquet-tls
+    admin: loquet-admin
+    prometheus: loquet-prometheus
+    backup: loquet-backup
+  # Unless the source is `script`: ACL rules in addition to those for the names operator, prometheus and backup, such as
+  # "lock billing billing/*". A change needs a signal.
+  rights: []
+  # Unless the source is `script`: revoked certificates or CRLs, in PEM format.
+  revoked: ""
+  certManager:
+    # An issuer that also provides ca.crt, such as {name: my-ca, kind: ClusterIssuer}. By default, the chart creates a CA.
+    issuerRef: {}
+    duration: 720h
+    clusterDomain: cluster.local
+    # More DNS names for the nodes' certificate, such as that of a load balancer.
+    extraNames: []
+    # Each of these names gets a certificate in the secret loquet-client-NAME.
+    clients: []
+
+# The HTTP API, on port 7314 of both Services.
+http:
+  enabled: false
+  # Bearer tokens, each as the line "NAME sha256:HEX" from `loquet token`. A change needs a signal.
+  tokens: []
+
+backup:
+  enabled: false
+  schedule: "0 * * * *"
+  keep: 48
+  # By default, the chart creates a claim and never deletes it.
+  existingClaim: ""
+  size: 10Gi
+  storageClass: ""
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  # The labels by which your Prometheus selects it.
+  labels: {}
+
+# The nodes' memory limit is calculated from these, so that a full node refuses requests instead of being killed.
+limits:
+  stateMiB: 256
+  unreadTotalMiB: 128
+  snapshotMiB: 64
+  historyMiB: 4
+  connections: 6000
+
+# Per certificate name, so that one leaking service cannot exhaust the limits for all. Lists such as
+# "1000,batch=50000" work too.
+quotas:
+  locks: 10000
+  connections: 1000
+
+# Other options of loquetd, such as {max_lease: 2h}.
+settings: {}
+
+# Each node's volume. Kubernetes cannot change these after the installation.
+storage:
+  size: 2Gi
+  storageClass: ""
+
+# There is no CPU limit, because followers would treat a throttled leader as failed.
+requests:
+  cpu: 250m
+  memory: 256Mi
+
+# How long a stopping pod keeps serving. Must be longer than the time for which DNS caches a pod's old address.
+stopDelaySeconds: 35
+
+# What keeps a rollout from restarting a pod while another is down.
+# install:  admission policies, which stay when the release is uninstalled.
+# existing: deploy/kubernetes/permanent-guard, which an administrator has applied.
+# none:     nothing, so Kubernetes restarts no pod by itself.
+rolloutGuard: install
+
+networkPolicy:
+  enabled: true
+  # The peers that may use the client and HTTP ports, as in a NetworkPolicy's `from`. By default, anyone.
+  clientsFrom: []
+
+# The nodes are spread evenly over each of these labels. Add topology.kubernetes.io/zone to survive the loss of a zone.
+spreadOver: [kubernetes.io/hostname]
+
+# These apply to all pods.
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}

@@ -1,0 +1,15 @@
+# The backups can be read through the admin pod.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: loquet-admin
+spec:
+  template:
+    spec:
+      containers:
+        - name: loquet
+          volumeMounts:
+            - {name: backups, mountPath: /var/lib/loquet-backups, readOnly: true}
+      volumes:
+        - name: backups
+          persistentVolumeClaim: {claimName: loquet-backups}
