@@ -24,6 +24,10 @@
  * that can happen slightly sooner. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
 
+/* After a new leader's first commit, a distant node needs this many messages in a row for a result:
+ * RESEND, SUBMIT, the entry, its acknowledgment and OUTCOMES. */
+#define RESUME_MESSAGES 5
+
 bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
 {
     const struct sim_observed_node *observed = &checks->nodes[node];
@@ -98,9 +102,9 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
                                     const struct sim_request *request)
 {
     uint64_t lease_us = request->lease_ms * SIM_MS,
-             most_us = OUTAGE_US - 2 * sim_distant_latency_us(checks->sim);
+             most_us = OUTAGE_US - RESUME_MESSAGES * sim_distant_latency_us(checks->sim);
     if (request->op == LQ_OP_RELEASE || request->op == LQ_OP_ABANDON) {
-        return OUTAGE_US;
+        return most_us;
     }
     /* If a grant was delayed, the node renews the lease before it sends the grant to the client.
      * That renewal takes a round trip. The node closes the session if the renewal completes too
