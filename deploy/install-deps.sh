@@ -28,7 +28,7 @@ zookeeper=(libzookeeper-java)
 command -v java >/dev/null || zookeeper+=(default-jre-headless)
 # For testing the web UI, the metrics and TLS, and for linting JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus prometheus-alertmanager python3-yaml eslint
-    node-typescript flake8 mypy nginx libnss3-tools golang-cfssl jq)
+    node-typescript flake8 mypy nginx haproxy libnss3-tools golang-cfssl jq)
 # For testing the Python, Node.js, Go and Java clients. Go's race detector needs gcc. golang-src is listed explicitly
 # because apt does not take dependencies from backports by itself.
 clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
@@ -307,7 +307,7 @@ for package in "${missing[@]}"; do
     case $package in
     redis-server) disable_service redis-server redis ;;
     etcd-server) disable_service etcd etcd2 ;;
-    prometheus | prometheus-alertmanager | nginx | postgresql) disable_service "$package" ;;
+    prometheus | prometheus-alertmanager | nginx | haproxy | postgresql) disable_service "$package" ;;
     esac
 done
 mapfile -t missing < <(missing_of "${wanted[@]}")
