@@ -87,3 +87,17 @@ uint64_t lq_clock_cpu_us(void)
 {
     return (uint64_t)read_ns(CLOCK_THREAD_CPUTIME_ID) / 1000;
 }
+
+const char *lq_clock_http_date(void)
+{
+    static _Thread_local char text[sizeof "Mon, 01 Jan 2000 00:00:00 GMT"];
+    static _Thread_local time_t text_s;
+    time_t now_s = (time_t)(lq_clock_wall_us() / 1000000);
+    struct tm now;
+    if (now_s != text_s && (gmtime_r(&now_s, &now) == NULL ||
+                            strftime(text, sizeof text, "%a, %d %b %Y %T GMT", &now) == 0)) {
+        text[0] = '\0';
+    }
+    text_s = now_s;
+    return text;
+}

@@ -29,6 +29,9 @@ struct lq_clock_rates lq_clock_rates(void);
  * validity and display, never for leases. */
 uint64_t lq_clock_wall_us(void);
 
+/* Returns the wall clock as an HTTP date (RFC 9110, 5.6.7), valid until the thread's next call. */
+const char *lq_clock_http_date(void);
+
 /* Returns the CPU time of the calling thread in microseconds. */
 uint64_t lq_clock_cpu_us(void);
 

@@ -58,7 +58,8 @@ bool lq_server_start_http(struct lq_server *server)
                                       .is_ready = is_ready,
                                       .is_known_host = is_known_host,
                                       .on_refused = on_refused,
-                                      .delivery = delivery};
+                                      .delivery = delivery,
+                                      .date = lq_clock_http_date};
     if (config->http[0] == '\0') {
         return true;
     }

@@ -8,7 +8,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 /* A client repeats a request to change the cluster until the change is done. To avoid flooding the
  * log, identical requests are logged at most once per this many ms. */
@@ -27,14 +26,7 @@ static const struct lq_http_rules rules = {.target_max = LQ_HTTP_HEAD_MAX,
 static void add_head(struct lq_admin_conn *conn, const struct lq_admin_response *response,
                      const char *type, uint64_t len)
 {
-    time_t now_s = (time_t)(lq_clock_wall_us() / 1000000);
-    char date[sizeof "Mon, 01 Jan 2000 00:00:00 GMT"];
-    struct tm now;
-    lq_http_head_begin(&conn->out, (enum lq_status)response->status);
-    if (gmtime_r(&now_s, &now) != NULL &&
-        strftime(date, sizeof date, "%a, %d %b %Y %T GMT", &now) > 0) {
-        lq_http_head_add(&conn->out, "Date", date);
-    }
+    lq_http_head_begin(&conn->out, (enum lq_status)response->status, lq_clock_http_date());
     lq_http_head_add_content(&conn->out, response->type != NULL ? response->type : type, len);
     lq_http_head_add(&conn->out, "Content-Security-Policy",
                      response->policy != NULL ? response->policy : "default-src 'none'");

@@ -55,7 +55,7 @@ static int compare(const void *one, const void *other)
 
 static bool is_blank(char byte)
 {
-    return byte == ' ' || byte == '\t' || byte == '\r';
+    return byte == ' ' || byte == '\t';
 }
 
 /* Removes the next word from `line`. The word is empty at the end of the line and at a comment. */
@@ -153,10 +153,12 @@ struct lq_bearer_tokens *lq_bearer_tokens_new(const char *text, size_t len,
     size_t at = len >= strlen(BOM) && memcmp(text, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0;
     tokens->salt = *salt;
     while (at < len && fault.why == NULL) {
-        const char *end = memchr(text + at, '\n', len - at);
-        struct word line = {text + at, end == NULL ? len - at : (size_t)(end - text) - at};
+        struct word line = {text + at, 0};
+        for (; at < len && text[at] != '\n' && text[at] != '\r'; at++) {
+            line.len++;
+        }
         fault.why = add_line(tokens, line, ++fault.line);
-        at += line.len + 1;
+        at += len - at >= 2 && memcmp(text + at, "\r\n", 2) == 0 ? 2 : 1;
     }
     if (fault.why == NULL) {
         fault = sort(tokens);

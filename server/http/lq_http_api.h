@@ -31,6 +31,7 @@ struct lq_http_options {
     /* Reports a request without the required TLS or credentials. `why` contains no secret. */
     void (*on_refused)(void *context, const char *address, const char *why);
     enum lq_http_delivery (*delivery)(void *link);
+    const char *(*date)(void); /* the value of the Date header */
 };
 
 struct lq_http_counters {

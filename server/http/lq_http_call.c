@@ -225,8 +225,11 @@ static const struct field renew_fields[] = {{"key", read_key, true},
                                             {"lease_ms", read_lease, false},
                                             {"shorten", read_shorten, false},
                                             {NULL, NULL, false}};
-static const struct field release_fields[] = {
-    {"key", read_key, true}, {"token", read_token, true}, {NULL, NULL, false}};
+/* A grant can be sent back as it is, so `lease_ms` is accepted and ignored. */
+static const struct field release_fields[] = {{"key", read_key, true},
+                                              {"token", read_token, true},
+                                              {"lease_ms", read_lease, false},
+                                              {NULL, NULL, false}};
 static const struct field abandon_fields[] = {{"key", read_key, true},
                                               {"claim", read_claim, true},
                                               {"attempt", read_attempt, false},
@@ -283,7 +286,9 @@ static bool read_fields(struct lq_http_call *call, const struct field *fields, j
             return lq_http_fail(ret_error, LQ_HTTP_INVALID, fields->name,
                                 "the required field %s is missing", fields->name);
         }
-        if (json != NULL && !fields->read(call, json, ret_error)) {
+        /* Many serializers write an unset field as null. */
+        if ((fields->is_required || (json != NULL && !json_is_null(json))) &&
+            !fields->read(call, json, ret_error)) {
             return false;
         }
     }
@@ -330,6 +335,8 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
         call->frame.op = LQ_OP_CLAIM;
     } else if (call->frame.value_len > 0) {
         call->frame.op = LQ_OP_VALUE;
+    } else if (call->operation == LQ_HTTP_RELEASE) {
+        call->frame.lease_ms = 0;
     }
     return is_valid;
 }

@@ -41,7 +41,7 @@ void lq_http_add_number(struct lq_buffer *out, uint64_t number, unsigned base, s
     lq_buffer_add(out, digits + sizeof digits - len, len);
 }
 
-void lq_http_head_begin(struct lq_buffer *out, enum lq_status status)
+void lq_http_head_begin(struct lq_buffer *out, enum lq_status status, const char *date)
 {
     LQ_CHECK(status < sizeof phrases / sizeof *phrases && phrases[status] != NULL);
     lq_http_add(out, "HTTP/1.1 ");
@@ -49,6 +49,7 @@ void lq_http_head_begin(struct lq_buffer *out, enum lq_status status)
     lq_http_add(out, " ");
     lq_http_add(out, phrases[status]);
     lq_http_add(out, "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+    lq_http_head_add(out, "Date", date);
 }
 
 void lq_http_head_add(struct lq_buffer *out, const char *name, const char *value)

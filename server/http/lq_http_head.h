@@ -36,7 +36,7 @@ void lq_http_add(struct lq_buffer *out, const char *text);
 void lq_http_add_number(struct lq_buffer *out, uint64_t number, unsigned base, size_t width);
 
 /* Appends the status line and the headers that every response has. */
-void lq_http_head_begin(struct lq_buffer *out, enum lq_status status);
+void lq_http_head_begin(struct lq_buffer *out, enum lq_status status, const char *date);
 
 /* Appends a header, unless `value` is NULL or empty. */
 void lq_http_head_add(struct lq_buffer *out, const char *name, const char *value);

@@ -48,7 +48,8 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
 {
     const struct lq_http *http = conn->http;
     if (reason == LQ_REASON_STOPPING && conn->is_revoked) {
-        return lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "",
+        return lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED,
+                            conn->bearer != NULL ? "Authorization" : "",
                             "the client's certificate or bearer token is no longer accepted");
     }
     switch (reason) {

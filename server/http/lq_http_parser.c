@@ -75,6 +75,14 @@ static bool execute(struct lq_http_parser *parser, const char *bytes, size_t len
     parser->unchecked = bytes;
     parser->error->code = LQ_HTTP_OK;
     result = llhttp_execute(&parser->llhttp, bytes, len);
+    if (result == HPE_PAUSED && !parser->is_complete) {
+        /* After a chunk extension's value, llhttp 8 uses up the semicolon and then expects it. */
+        const char *end = llhttp_get_error_pos(&parser->llhttp);
+        llhttp_resume(&parser->llhttp);
+        LQ_CHECK(end > bytes &&
+                 (end[-1] != ';' || llhttp_execute(&parser->llhttp, ";", 1) == HPE_OK));
+        return lq_http_parser_check_framing(parser, end);
+    }
     if (result == HPE_OK || parser->is_complete) {
         return lq_http_parser_check_framing(
             parser, result == HPE_OK ? bytes + len : llhttp_get_error_pos(&parser->llhttp));

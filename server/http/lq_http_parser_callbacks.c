@@ -211,6 +211,12 @@ static int on_body(llhttp_t *llhttp, const char *bytes, size_t len)
     return 0;
 }
 
+static int pause_after_extension(llhttp_t *llhttp)
+{
+    (void)llhttp;
+    return LLHTTP_VERSION_MAJOR < 9 ? HPE_PAUSED : 0;
+}
+
 static int on_message_complete(llhttp_t *llhttp)
 {
     struct lq_http_parser *parser = llhttp->data;
@@ -227,5 +233,6 @@ const llhttp_settings_t lq_http_parser_settings = {
     .on_header_value = on_header_value,
     .on_header_value_complete = on_header_value_complete,
     .on_headers_complete = on_headers_complete,
+    .on_chunk_extension_value_complete = pause_after_extension,
     .on_body = on_body,
     .on_message_complete = on_message_complete};

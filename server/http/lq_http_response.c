@@ -16,13 +16,14 @@ static void begin_head(struct lq_http_conn *conn, enum lq_http_code code, size_t
     (void)lq_buffer_extend(&conn->out, HEAD_BYTES + body_len);
     conn->out.len = 0;
     conn->http->counters.responses[code]++;
-    lq_http_head_begin(&conn->out, lq_http_status_of(code)->number);
+    lq_http_head_begin(&conn->out, lq_http_status_of(code)->number, conn->http->options.date());
 }
 
 /* ---- Responses with a JSON body. */
 
-static void send_response(struct lq_http_conn *conn, enum lq_http_code code, const char *allow,
-                          const struct lq_buffer *body)
+/* `error` adds headers, and may be NULL. */
+static void send_response(struct lq_http_conn *conn, enum lq_http_code code,
+                          const struct lq_http_error *error, const struct lq_buffer *body)
 {
     bool keeps_alive = conn->exchange.keeps_alive && !conn->is_last;
     struct lq_buffer *out = &conn->out;
@@ -30,23 +31,24 @@ static void send_response(struct lq_http_conn *conn, enum lq_http_code code, con
     lq_http_head_add_content(out, "application/json", body->len);
     if (code == LQ_HTTP_BUSY || code == LQ_HTTP_UNAVAILABLE) {
         lq_http_add(out, "Retry-After: " TEXT_OF(LQ_HTTP_RETRY_S) "\r\n");
-    } else if (code == LQ_HTTP_UNAUTHENTICATED) {
-        lq_http_add(out, "WWW-Authenticate: Bearer realm=\"loquet\"\r\n");
+    } else if (error != NULL && code == LQ_HTTP_UNAUTHENTICATED) {
+        lq_http_add(out, "WWW-Authenticate: Bearer realm=\"loquet\"");
+        lq_http_add(out, error->field[0] != '\0' ? ", error=\"invalid_token\"\r\n" : "\r\n");
     }
-    lq_http_head_add(out, "Allow", allow);
+    lq_http_head_add(out, "Allow", error != NULL ? error->allow : NULL);
     lq_http_head_end(out, keeps_alive, conn->exchange.is_http_1_0);
     lq_buffer_add(out, body->bytes, conn->exchange.is_head ? 0 : body->len);
     conn->phase = keeps_alive ? LQ_HTTP_READING : LQ_HTTP_CLOSING;
 }
 
-static void send_json(struct lq_http_conn *conn, enum lq_http_code code, const char *allow,
-                      json_t *json)
+static void send_json(struct lq_http_conn *conn, enum lq_http_code code,
+                      const struct lq_http_error *error, json_t *json)
 {
     struct lq_buffer *body = &conn->http->scratch;
     body->len = 0;
     lq_http_json_dump(json, body);
     lq_http_add(body, "\n");
-    send_response(conn, code, allow, body);
+    send_response(conn, code, error, body);
 }
 
 void lq_http_respond(struct lq_http_conn *conn, enum lq_http_code code, json_t *body)
@@ -89,7 +91,7 @@ void lq_http_respond_error(struct lq_http_conn *conn, const struct lq_http_error
         (is_transient && conn->exchange.last_event.instance != 0 && !conn->exchange.is_head)) {
         lq_http_stream_end(conn, error);
     } else {
-        send_json(conn, error->code, error->allow, lq_http_error_json(error));
+        send_json(conn, error->code, error, lq_http_error_json(error));
     }
 }
 

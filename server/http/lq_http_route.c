@@ -6,8 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#define BEARER "Bearer"
-
 struct route {
     const char *path;
     enum lq_http_operation operation;
@@ -72,15 +70,18 @@ static bool check_plaintext(struct lq_http_conn *conn, const char *host,
                         host);
 }
 
-/* Returns the token, or NULL for another scheme. A script with an unset variable sends an empty
- * token, which must fail instead of getting the permissions of the certificate. */
-static const char *bearer_token_of(const char *header)
+static bool has_scheme(const char *header, const char *scheme)
 {
-    size_t len = strlen(BEARER);
-    if (header == NULL || strcspn(header, " \t") != len || strncasecmp(header, BEARER, len) != 0) {
-        return NULL;
-    }
-    return header + len + strspn(header + len, " \t");
+    return strcspn(header, " \t") == strlen(scheme) &&
+           strncasecmp(header, scheme, strlen(scheme)) == 0;
+}
+
+/* A proxy may pass on the login that it has asked a browser for. Any other header is meant as a
+ * token, and must fail instead of getting the certificate's permissions if it is malformed. */
+static bool is_for_proxy(const char *header)
+{
+    return has_scheme(header, "Basic") || has_scheme(header, "Digest") ||
+           has_scheme(header, "Negotiate") || has_scheme(header, "NTLM");
 }
 
 /* A bearer token takes precedence over a certificate, which may be that of a proxy. */
@@ -88,16 +89,18 @@ static bool authenticate(const struct lq_http_conn *conn, const char *header,
                          struct credentials *ret_credentials, struct lq_http_error *ret_error)
 {
     const struct lq_http *http = conn->http;
-    const char *token = bearer_token_of(header);
-    if (http->tokens != NULL && token != NULL) {
+    if (http->tokens != NULL && header != NULL && !is_for_proxy(header)) {
+        const char *token = has_scheme(header, "Bearer") ? header + strlen("Bearer") : "";
+        token += strspn(token, " \t");
         ret_credentials->digest = lq_bearer_digest_of(token, strlen(token));
         ret_credentials->name = lq_bearer_tokens_find(http->tokens, &ret_credentials->digest);
         if (ret_credentials->name != NULL) {
             return true;
         }
-        (void)lq_http_fail(ret_error, LQ_HTTP_UNAUTHENTICATED, "Authorization",
-                           "the bearer token is %s",
-                           token[0] == '\0' ? "empty" : "not in this server's --http-tokens file");
+        (void)lq_http_fail(
+            ret_error, LQ_HTTP_UNAUTHENTICATED, "Authorization", "the bearer token is %s",
+            token[0] == '\0' ? "empty, or the header is not Authorization: Bearer TOKEN"
+                             : "not in this server's --http-tokens file");
         return refuse(conn, "the bearer token is unknown");
     }
     if (conn->certificate_names != NULL || !http->options.requires_identity) {

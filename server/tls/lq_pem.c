@@ -46,7 +46,7 @@ static bool has_only_comments(const gnutls_datum_t *text)
     bool is_comment = false;
     for (unsigned i = 0; i < text->size; i++) {
         unsigned char byte = text->data[i];
-        is_comment = byte == '#' || (is_comment && byte != '\n');
+        is_comment = byte == '#' || (is_comment && byte != '\n' && byte != '\r');
         if (!is_comment && byte != ' ' && byte != '\t' && byte != '\r' && byte != '\n') {
             return false;
         }

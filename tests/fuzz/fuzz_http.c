@@ -27,6 +27,11 @@ static struct lq_http_conn *conn;
 static uint64_t now_ms, n_grants_started;
 static bool is_reading;
 
+static const char *get_date(void)
+{
+    return "Mon, 01 Jan 2001 00:00:00 GMT";
+}
+
 static bool is_ready(void *context)
 {
     (void)context;
@@ -156,6 +161,7 @@ static void start(bool is_encrypted)
     http = lq_http_new(&(struct lq_http_options){.max_lease_ms = 60000,
                                                  .unread_timeout_ms = 30000,
                                                  .is_ready = is_ready,
+                                                 .date = get_date,
                                                  .is_known_host = is_known_host,
                                                  .on_refused = on_refused,
                                                  .delivery = delivery},

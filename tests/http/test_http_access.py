@@ -11,6 +11,8 @@ from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, beare
 import lqserver
 from securecase import DENIED, REFUSED, text_of
 
+INVALID_TOKEN = 'Bearer realm="loquet", error="invalid_token"'
+
 
 class Access(Clients, SecureCase):
     def setUp(self):
@@ -66,6 +68,29 @@ class Access(Clients, SecureCase):
         self.assertLogged(self.server, DENIED, "", name="viewer")
         self.assertNotIn("secret", "".join(self.server.lines))
 
+    def test_a_malformed_token_does_not_get_the_permissions_of_the_certificate(self):
+        self.start()
+        c = self.http(tls=self.ops.context())
+        for header in ("secret-of-worker", "Token secret-of-worker", "Bearer: secret-of-worker", "Bearersecret-of-worker", "", "Bearer x"):
+            response = c.ask(acquire("k", headers={"Authorization": header}))
+            self.assertEqual((response.status, response.headers["WWW-Authenticate"]), (401, INVALID_TOKEN), header)
+            self.assertNotIn("secret", str(response.body))
+        for login in ("Basic eDp5", "Negotiate eDp5"):  # meant for a proxy
+            self.assertEqual(c.get("holders", "k", Authorization=login).status, 200)
+        self.assertEqual(self.http(tls=self.anonymous).acquire("k").headers["WWW-Authenticate"], 'Bearer realm="loquet"')
+
+    def test_the_token_file_has_the_line_ends_of_the_acl(self):
+        self.start()
+        for end in ("\r", "\r\n"):
+            text = ("# Teams\n" + token_line("worker") + "\n" + token_line("viewer")).replace("\n", end)
+            (self.folder / "tokens").write_bytes(text.encode())
+            self.assertTrue(self.reload(self.server))
+            statuses = [self.as_bearer(name).get("holders", "jobs/a").status for name in ("worker", "viewer", "ops")]
+            self.assertEqual(statuses, [200, 200, 401])
+            (self.folder / "tokens").write_bytes(text.encode() + b"wrong")
+            self.assertFalse(self.reload(self.server))
+            self.assertRegex(self.server.status()["security"]["reload_error"], r"line 5\b")
+
     def test_a_removed_token_ends_its_waits_and_watches(self):
         self.start()
         holder, waiter, other = self.as_bearer("ops"), self.as_bearer("worker"), self.as_bearer("ops")
@@ -77,7 +102,8 @@ class Access(Clients, SecureCase):
             self.await_waiters(n + 1)
         self.accept("ops")
         self.assertTrue(self.reload(self.server))
-        self.assertEqual(waiter.receive().error, (401, "unauthenticated"))
+        response = waiter.receive()
+        self.assertEqual((response.error, response.headers["WWW-Authenticate"]), ((401, "unauthenticated"), INVALID_TOKEN))
         self.assertEqual((watcher.event()["data"]["error"], watcher.event()), ("unauthenticated", None))
         self.assertEqual(self.as_bearer("worker").acquire("jobs/b").status, 401)
         holder.post("release", key="jobs/a", token=token)
@@ -165,7 +191,9 @@ class Access(Clients, SecureCase):
 
         shell(create)
         self.start(f"--config={self.folder / 'conf'}", flags=self.flags)
-        self.assertIn("token", json.loads(shell(use.replace("7314", str(http_address(self.server)[1])))))
+        use = use.replace("7314", str(http_address(self.server)[1]))
+        self.assertIn("token", json.loads(shell(use)))
+        self.assertEqual(shell(f"({use}) 2>/dev/null || echo $?"), "22\n")  # the key is held
 
     def test_loquet_token(self):
         first, second = (self.run_loquet(None, "token", "web").stdout for _ in range(2))

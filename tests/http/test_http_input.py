@@ -1,7 +1,9 @@
 """Unusual, invalid and oversized requests to the HTTP lock API."""
+import email.utils
 import json
 import socket
 import ssl
+import time
 
 from httpcase import HttpCase, acquire, http_address, query, request, wait_until
 
@@ -29,16 +31,17 @@ class Input(HttpCase):
         valid = {"acquire": {"key": "k", "lease_ms": 1000}, "renew": {"key": "k", "token": "1"}, "release": {"key": "k", "token": "1"}}
         for path, field, values in (
             ("acquire", "key", ("", "a\nb", "é" * 513, 5, None, ["k"])),
-            ("acquire", "lease_ms", (0, 999, 60001, 86400001, 2**64, -1, 1000.5, "1000", True)),
-            ("acquire", "wait_ms", (-1, 86400001, 1e30, None)),
+            ("acquire", "lease_ms", (0, 999, 60001, 86400001, 2**64, -1, 1000.5, "1000", True, None)),
+            ("acquire", "wait_ms", (-1, 86400001, 1e30, "")),
             ("acquire", "limit", (0, 65536)),
             ("acquire", "value", ("x" * 1025, 1)),
             ("acquire", "value_base64", ("QQ", "QR==", "Q Q==", "éé", "A" * 1368, 1)),
             ("acquire", "name", ("a\nb", "x" * 1025, {})),
-            ("acquire", "lease", (1000,)),
+            ("acquire", "lease", (1000, None)),
             ("renew", "lease_ms", (0, 60001)),
             ("renew", "shorten", (1, "true")),
-            ("release", "token", (1, 2**64, "", "-1", " 1", "1\0", "0x1", str(2**64))),
+            ("release", "token", (1, 2**64, "", "-1", " 1", "1\0", "0x1", str(2**64), None)),
+            ("release", "lease_ms", (0, "1000")),
         ):
             for value in values:
                 with self.subTest(field=field, value=value):
@@ -46,6 +49,42 @@ class Input(HttpCase):
                     self.assertEqual((response.error, response.body["field"]), ((400, "invalid"), field))
         self.assertRegex(c.acquire("k", lease_ms=60001).body["message"], "1000 to .*max_lease.* 60000")
         self.assertEqual(self.server.status()["table"]["keys"], 0)
+
+    def test_null_is_an_absent_optional_field(self):
+        c, claim = self.http(), self.random.randbytes(16).hex()
+        unset = dict.fromkeys(("wait_ms", "limit", "value", "value_base64", "name", "claim", "attempt"))
+        for key, fields in (("a", {}), ("b", {"value": "v"}), ("c", {"value_base64": "dg=="}), ("d", {"claim": claim})):
+            token = c.hold(key, **{**unset, **fields})
+            self.assertEqual(c.acquire(key, **unset).body["holder"]["value"], "v" if key in "bc" else "")
+            self.assertEqual(c.post("renew", key=key, token=token, lease_ms=None, shorten=None).body, {"key": key, "token": token})
+            self.assertEqual(c.post("release", key=key, token=token, lease_ms=None).status, 200)
+        self.assertEqual(c.post("abandon", key="d", claim=claim, attempt=None, name=None).status, 200)
+        for response in (c.acquire("e", claim=None, attempt=2), c.post("abandon", key="d", claim=None)):
+            self.assertEqual((response.status, response.body["field"]), (400, "claim"))
+
+    def test_a_grant_can_be_sent_back(self):
+        c = self.http()
+        grant = c.acquire("k").body
+        self.assertEqual(c.post("renew", **grant).body, grant)
+        self.assertEqual(c.post("release", **grant).body, {"key": "k", "token": grant["token"]})
+        self.assertEqual(c.post("release", **grant).error, (409, "not_held"))
+
+    def test_every_response_has_the_current_date(self):
+        def date_of(data):
+            before, text = int(time.time()), self.http().ask(data).headers["Date"]
+            self.assertIn(text, [email.utils.formatdate(s, usegmt=True) for s in range(before, int(time.time()) + 1)])
+            return text
+
+        for data in (post(), post(b"{}"), post(version="2.0"), request("GET", query("watch", "k"))):
+            first = date_of(data)
+        wait_until("the date advances", lambda: date_of(request("GET", "/readyz")) != first)
+
+    def test_chunk_extensions_are_ignored(self):
+        c = self.http()
+        for extensions in (b";a", b";a;b", b";a=b;c=d", b";a=b;c;d=e;f=g", b';a="x;y";b=c;d="";e'):
+            with self.subTest(extensions):
+                chunks = b"%x%s\r\n%s\r\n0%s\r\n\r\n" % (len(BODY), extensions, BODY, extensions)
+                self.assertEqual(c.ask(CHUNKED + chunks).status, 200)
 
     def test_a_rejected_request_keeps_the_connection(self):
         c = self.http()
@@ -85,7 +124,7 @@ class Input(HttpCase):
             (with_line(b"Content-Length: 5", CHUNKED + CHUNKS), 400), (with_line(b"Transfer-Encoding: chunked", CHUNKED + CHUNKS), 400),
             (CHUNKED.replace(b"chunked", b"gzip, chunked") + CHUNKS, 400), (CHUNKED.replace(b"1.1\r", b"1.0\r") + CHUNKS, 400),
             (CHUNKED + CHUNKS.replace(b"\r\n", b"\n", 1), 400), (CHUNKED + CHUNKS.replace(b"}\r\n", b"}xx"), 400),
-            (CHUNKED + CHUNKS.replace(b"\r\n", b";a\nb\r\n", 1), 400),
+            (CHUNKED + CHUNKS.replace(b"\r\n", b";a\nb\r\n", 1), 400), (CHUNKED + CHUNKS.replace(b"\r\n", b";a=b;\nc\r\n", 1), 400),
             (with_line(b"Transfer-Encoding : chunked"), 400), (with_line(b"A: b\rTransfer-Encoding: chunked"), 400),
             (with_line(b"A: b\nC: d"), 400), (with_line(b"A: b\r\n c"), 400), (with_line(b": b"), 400), (with_line(b"A: \0"), 400),
             (with_line(b"Host: localhost"), 400), (post(Host=None), 400), (post(Content_Length="+45"), 400),

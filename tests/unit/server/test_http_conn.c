@@ -33,6 +33,11 @@ static struct client clients[2], *const a = &clients[0], *const b = &clients[1];
 static uint64_t now_ms;
 static enum lq_http_delivery delivery;
 
+static const char *get_date(void)
+{
+    return "Mon, 01 Jan 2001 00:00:00 GMT";
+}
+
 static bool is_ready(void *context)
 {
     (void)context;
@@ -74,6 +79,7 @@ static void setup(void)
     http = lq_http_new(&(struct lq_http_options){.max_lease_ms = LQ_LEASE_MAX_MS,
                                                  .unread_timeout_ms = UNREAD_MS,
                                                  .is_ready = is_ready,
+                                                 .date = get_date,
                                                  .on_refused = on_refused,
                                                  .delivery = get_delivery},
                        hub, backend);
