@@ -3,6 +3,7 @@ import hashlib
 import http.client
 import json
 import os
+import pathlib
 import socket
 import struct
 import sys
@@ -19,6 +20,7 @@ from lqcluster import wait_until  # noqa: E402
 from securecase import ROOT, SecureCase  # noqa: E402, F401
 
 HTTP = "--http=127.0.0.1:0"
+APPS = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "apps"
 OPENAPI = json.loads((ROOT / "server/http/openapi.json").read_text())
 
 

@@ -1,8 +1,8 @@
-"""Chromium's EventSource follows a key through nginx while nodes fail."""
+"""Chromium's EventSource follows a key through each proxy while nodes fail."""
 import sys
 
 from httpcase import ROOT, bearer, wait_until
-from nginxcase import NginxCase
+from proxycase import HaproxyCase, NginxCase, TraefikCase
 
 sys.path.append(str(ROOT / "tests/page"))
 
@@ -17,7 +17,7 @@ source.onerror = () => failures++;
 """
 
 
-class EventSource(NginxCase):
+class EventSource:
     def setUp(self):
         super().setUp()
         self.browser = start_browser(str(self.folder))
@@ -37,6 +37,9 @@ class EventSource(NginxCase):
         holders = self.when_available(lambda c: c.get("holders", "k")).body["holders"]
         wait_until(f"the browser sees {holders} holders", lambda: self.read("states.at(-1)?.holders ?? 0") >= holders)
 
+    def await_leaderless(self, node):
+        wait_until("the node fails a health check", lambda: node.status()["http"]["responses"]["unavailable"])
+
     def test_it_resumes_and_never_goes_backwards(self):
         self.browser.execute_script(WATCH)
         self.add_holder()
@@ -48,9 +51,9 @@ class EventSource(NginxCase):
         self.assertGreater(failures, 0)
         for node in self.nodes.running():
             node.kill()
-        wait_until("nginx has no node for a reconnect", lambda: self.read("failures") >= failures + 3)
+        wait_until("the proxy has no node for a reconnect", lambda: self.read("failures") >= failures + 3)
         serving.start()
-        wait_until("a node without a leader ends the watch", lambda: serving.status()["http"]["responses"]["ok"])
+        self.await_leaderless(serving)
         for node in self.nodes.nodes.values():
             if node is not serving:
                 node.start()
@@ -60,3 +63,17 @@ class EventSource(NginxCase):
         revisions, holders = [int(state["revision"]) for state in states], [state["holders"] for state in states]
         self.assertEqual((revisions, holders), (sorted(set(revisions)), sorted(holders)))
         self.assertEqual({(state["instance"], state["reset"]) for state in states}, {(states[0]["instance"], False)})
+
+
+class Nginx(EventSource, NginxCase):
+    def await_leaderless(self, node):
+        """nginx has no health checks, so it passes the watch on."""
+        wait_until("a node without a leader ends the watch", lambda: node.status()["http"]["responses"]["ok"])
+
+
+class Haproxy(EventSource, HaproxyCase):
+    pass
+
+
+class Traefik(EventSource, TraefikCase):
+    pass

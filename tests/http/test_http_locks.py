@@ -1,11 +1,7 @@
 """Locks and watches over HTTP on a standalone server."""
 import base64
-import os
-import re
 import signal
 import socket
-import subprocess
-import textwrap
 
 from httpcase import OPENAPI, ROOT, HttpCase, acquire, http_address, query, request, wait_until
 
@@ -206,20 +202,3 @@ class Options(HttpCase):
         status, _, error = lqserver.run_to_exit("--listen=127.0.0.1:0", "--admin=", "--http=%s:%d" % http_address(self.server))
         self.assertEqual(status, 1)
         self.assertIn("--http", error)
-
-    def test_the_commands_in_the_manual(self):
-        start, locks, claims, _, reads = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text()))
-        self.assertEqual(start, "loquetd --http 127.0.0.1:7314 &\n")
-        plain = locks.replace("--json", "-d")
-        script = (locks + plain + reads).replace("7314", str(http_address(self.server)[1]))
-        done = subprocess.run(["bash", "-ec", script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60)
-        self.assertEqual((done.returncode, done.stdout.count('{"token":"'), done.stdout.count('"holder":null')), (0, 4, 2), done)
-        # The first attempt goes to a node that is down. The key is held in the first run, and free in the second.
-        token, down = self.http().hold("job"), self.enterContext(socket.socket())
-        down.bind(("127.0.0.1", 0))
-        nodes = "%s:%d %s:%d" % (*http_address(self.server), *down.getsockname())
-        script = claims.replace("127.0.0.1:7314", nodes).replace("10000", "10") + 'echo "token=$token"'
-        for wanted in (r"^token=\n$", r"^token=\d+\n$"):
-            done = subprocess.run(["bash", "-c", script], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=60)
-            self.assertRegex(done.stdout, wanted, done)
-            self.http().post("release", key="job", token=token)

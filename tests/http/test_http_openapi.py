@@ -1,13 +1,12 @@
 """schemathesis generates valid and invalid requests from the served OpenAPI description, and applies all of its checks."""
 import json
 import os
-import pathlib
 import ssl
 import subprocess
 
-from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
+from httpcase import APPS, HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
 
-SCHEMATHESIS = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "apps/schemathesis/bin/schemathesis"
+SCHEMATHESIS = APPS / "schemathesis/bin/schemathesis"
 # The seed is fixed because JSON Schema measures strings in characters, and the server in bytes. A rare long string is thus
 # valid only for schemathesis.
 SEED = os.environ.get("LQ_HTTP_SEED") or "1"

@@ -1,6 +1,6 @@
-"""Waiting, disconnecting and watching behind nginx, with the manual's configuration and with nginx's defaults."""
+"""Waiting, disconnecting and watching behind each proxy with the manual's configuration, and with nginx's defaults."""
 from httpcase import acquire, bearer, query, request, wait_until
-from nginxcase import DEFAULTS, NginxCase
+from proxycase import NGINX_DEFAULTS, HaproxyCase, NginxCase, TraefikCase
 
 import lqwire
 
@@ -42,7 +42,7 @@ class Proxied:
         wait_until("the watch has ended", lambda: self.total("watches") == 0)
 
     def check_killed_node(self):
-        """nginx takes the nodes in turn, so each has two of the waits. A resent one would keep waiting."""
+        """The proxy takes the nodes in turn, so each has two of the waits. A resent one would keep waiting."""
         c = self.http()
         tokens = {f"k{n}": c.hold(f"k{n}", lease_ms=600000) for n in range(6)}
         waiters = {key: self.http() for key in tokens}
@@ -57,14 +57,30 @@ class Proxied:
         self.assertEqual([response.body for response in responses if response.status == 502], [{}] * 2)
         self.assertEqual([self.http().acquire(f"after{n}").status for n in range(3)], [200] * 3)
 
+    def check_identities(self):
+        c = self.http()
+        for headers, status in ((bearer("worker"), 200), (bearer("viewer"), 403), ({}, 401), (bearer("other"), 401)) * 3:
+            self.assertEqual(c.ask(acquire("shared", headers=headers, limit=3)).status, status, headers)
+        self.assertEqual(c.ask(request("GET", query("watch", "k"), Accept="text/event-stream")).status, 401)
+
     def test_waits_and_watches(self):
+        if self.tls:
+            self.check_identities()
         self.check_fifo()
         self.check_disconnects()
         self.check_events()
         self.check_killed_node()
 
 
-class Manual(Proxied, NginxCase):
+class Haproxy(Proxied, HaproxyCase):
+    pass
+
+
+class Traefik(Proxied, TraefikCase):
+    pass
+
+
+class Nginx(Proxied, NginxCase):
     def test_one_upstream_connection_carries_several_identities(self):
         c = self.http()
         for n, (headers, status) in enumerate(((bearer("worker"), 200), (bearer("viewer"), 403), ({}, 401), (bearer("other"), 401)) * 3):
@@ -75,12 +91,12 @@ class Manual(Proxied, NginxCase):
             self.assertEqual({code: n for code, n in status["responses"].items() if n}, {"ok": 1, "denied": 1, "unauthenticated": 2})
 
 
-class Defaults(Proxied, NginxCase):
-    site = DEFAULTS
+class NginxDefaults(Proxied, NginxCase):
+    site = NGINX_DEFAULTS
 
 
 class Idle(NginxCase):
-    site = DEFAULTS
+    site = NGINX_DEFAULTS
 
     def test_a_silent_watch_has_heartbeats_and_a_wait_outlasts_them(self):
         c, waiter, watcher = self.http(), self.http(), self.http()
@@ -95,7 +111,7 @@ class Idle(NginxCase):
 
 
 class UnknownHost(NginxCase):
-    site, options = DEFAULTS, ()
+    site, options = NGINX_DEFAULTS, ()
 
     def test_the_error_says_what_to_configure(self):
         response = self.http().ask(request("GET", query("holders", "k")))

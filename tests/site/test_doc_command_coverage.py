@@ -18,7 +18,7 @@ ELSEWHERE = {
     "docs/backup.md": "tests/cli/test_snapshot.py",
     "docs/fencing.md": "tests/fencing/test_fencing.py",
     "docs/go.md": "client/go/doc_examples_test.go",
-    "docs/http-api.md": "tests/http/test_http_locks.py",
+    "docs/http-api.md": "tests/http/test_http_manual.py",
     "docs/install.md": "tests/packages/manual.py",
     "docs/java.md": "client/java/check.sh",
     "docs/jobs.md": "tests/cli/test_job_recipes.py",
