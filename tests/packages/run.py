@@ -37,8 +37,9 @@ def bootstrap():
 
 def prepare():
     packagecase.at_once(lambda step: step(), [build, bootstrap])
+    past = ["libmicrohttpd12"] if any(RELEASED.glob("*.deb")) else []  # only the packages of past releases need it
     call(HERE / "archive.sh", ROOT, ARCHIVE, *NEW.glob("*.deb"), "prometheus", "prometheus-alertmanager", "openssh-server",
-         "gcc", "libc6-dev", "pkgconf")
+         "gcc", "libc6-dev", "pkgconf", *past)
 
 
 def all_commands_were_run():
