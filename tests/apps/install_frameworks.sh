@@ -53,7 +53,7 @@ install_schemathesis() {
 # OpenAPI Generator, and what the Python client that it generates needs.
 install_generator() {
     local pip=(bin/python -m pip --quiet --disable-pip-version-check)
-    mvn --batch-mode --quiet "-Dmaven.repo.local=$out/../maven" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+    mvn --batch-mode --quiet "-Dmaven.repo.local=$PWD/maven" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
         "-Dartifact=$generator" -Dmdep.stripVersion -DoutputDirectory=.
     "$python" -m venv .
     "${pip[@]}" install --no-deps --no-compile --requirement "$here/../http/generated/requirements.txt"

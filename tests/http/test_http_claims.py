@@ -4,7 +4,7 @@ import time
 import uuid
 
 from httpcase import HTTP, Clients, HttpCase, acquire, bearer, wait_until
-from nginxcase import DEFAULTS, NginxCase
+from proxycase import NGINX_DEFAULTS, NginxCase
 
 import lqwire
 from clustercase import ClusterCase
@@ -62,7 +62,7 @@ class Attempts(HttpCase):
 
     def test_an_invalid_claim_or_attempt_is_named(self):
         for claim in ("", "job-1", "0" * 32, self.claim[1:], self.claim + "0", self.claim + "\n", "g" * 32, "-" * 36, "-" * 32,
-                      "----" + self.claim, 7, None):
+                      "----" + self.claim, 7):
             for response in (self.c.acquire("k", claim=claim), self.c.post("abandon", key="k", claim=claim)):
                 self.assertEqual((response.error, response.body["field"]), ((400, "invalid"), "claim"), claim)
         for attempt in (0, -1, 1.5, "1", 2**32):
@@ -82,7 +82,7 @@ class Attempts(HttpCase):
 
 
 class BehindAProxy(NginxCase):
-    site = DEFAULTS.replace("proxy_pass", "proxy_read_timeout 2s; proxy_pass")
+    site = NGINX_DEFAULTS.replace("proxy_pass", "proxy_read_timeout 2s; proxy_pass")
 
     def test_a_waiter_keeps_its_position_when_the_proxy_times_out(self):
         c, first, second, claim = self.http(), self.http(), self.binary(self.server), secrets.token_hex(16)

@@ -42,19 +42,22 @@ class Proxied:
         wait_until("the watch has ended", lambda: self.total("watches") == 0)
 
     def check_killed_node(self):
-        """The proxy takes the nodes in turn, so each has two of the waits. A resent one would keep waiting."""
+        """The waits on the killed node must fail. A resent one would keep waiting."""
         c = self.http()
         tokens = {f"k{n}": c.hold(f"k{n}", lease_ms=600000) for n in range(6)}
         waiters = {key: self.http() for key in tokens}
         for n, (key, waiter) in enumerate(waiters.items()):
             waiter.send(acquire(key, 50000, waiter.headers))
             self.await_waiters(n + 1)
-        self.random.choice(self.nodes.running()).kill()
+        nodes = [self.server.see("lock", key=key)["queue"][0]["node"] for key in waiters]
+        self.assertEqual(set(nodes), {1, 2, 3})
+        killed = self.random.choice(nodes)
+        self.nodes[killed].kill()
         for key, token in tokens.items():
             self.assertIn(self.when_available(lambda c: c.post("release", key=key, token=token)).status, (200, 409))
         responses = [waiter.receive() for waiter in waiters.values()]
-        self.assertEqual(sorted(response.status for response in responses), [200] * 4 + [502] * 2)
-        self.assertEqual([response.body for response in responses if response.status == 502], [{}] * 2)
+        self.assertEqual([response.status for response in responses], [502 if node == killed else 200 for node in nodes])
+        self.assertEqual([response.body for response in responses if response.status == 502], [{}] * nodes.count(killed))
         self.assertEqual([self.http().acquire(f"after{n}").status for n in range(3)], [200] * 3)
 
     def check_identities(self):
