@@ -70,7 +70,7 @@ class Readme(Case):
         self.assertRegex(output, r"^working with fencing token \d+\n$")
         shell.type("loquet who nightly-report", status=76)
         self.assertRegex(shell.type(curl), r'\{"token":"\d+"')
-        self.assertIn('"error":"held"', shell.type(curl))
+        self.assertIn('"error":"held"', shell.type(curl, status=22))
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
