@@ -73,6 +73,7 @@ async def lost_grant(s):
     queue = await Queue().form(s, address, lambda: WAITS["acquire"](client))
     proxy.stall(0.3)
     await queue.others.release(queue.holder).gives("ok")
+    await queue.has_waiters(1)  # Now the server has sent the grant. One that it cannot send goes to the next waiter.
     proxy.cut()
     await queue.first.gives("ok")
     need(queue.second.word is None, "the waiter lost its position")
