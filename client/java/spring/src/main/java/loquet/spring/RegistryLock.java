@@ -46,7 +46,7 @@ class RegistryLock implements Lock {
 
     @Override
     public boolean tryLock() {
-        return acquireUninterruptibly(Request.ONE_ATTEMPT, null);
+        return acquireUninterruptibly(Request.UNTIMED, null);
     }
 
     @Override

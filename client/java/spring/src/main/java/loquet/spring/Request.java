@@ -21,14 +21,16 @@ import loquet.UnknownOutcomeException;
  * abandoned or expires.
  */
 final class Request {
-    /** The timeout of {@code tryLock()}, which makes one attempt. */
-    static final long ONE_ATTEMPT = -1;
+    /** The timeout of {@code tryLock()}, which waits only for a server. */
+    static final long UNTIMED = -1;
 
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     /** A shorter wait could end before a healthy server has granted a free key, so an attempt without a wait precedes it. */
     private static final long SHORT_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** How long a call may overrun its timeout to get a response. */
     private static final long OVERRUN_NANOS = TimeUnit.SECONDS.toNanos(2);
+    /** How long {@code tryLock()} repeats its attempt. That covers the election after a node failure. */
+    private static final long UNTIMED_NANOS = TimeUnit.SECONDS.toNanos(5);
     /** The longest wait that every feature level supports. */
     private static final long BASIC_WAIT_NANOS = TimeUnit.SECONDS.toNanos(255);
 
@@ -48,7 +50,11 @@ final class Request {
     }
 
     long nanosLeft() {
-        return timeoutNanos - (System.nanoTime() - startNanos);
+        return timeoutNanos - nanosPassed();
+    }
+
+    private long nanosPassed() {
+        return System.nanoTime() - startNanos;
     }
 
     /** Returns nothing only if a server has said that the key is held. */
@@ -57,7 +63,7 @@ final class Request {
             Duration lease = ttl == null ? null : registry.ttls.leaseFor(ttl);
             LockOptions options = lease == null ? registry.options : registry.options.withLease(lease);
             try {
-                return timeoutNanos == ONE_ATTEMPT ? registry.client.tryLock(key, options) : acquire(options);
+                return timeoutNanos == UNTIMED ? askUntilAnswered(options) : acquire(options);
             } catch (InvalidRequestException e) {
                 if (!exceedsMaxLease(lease)) {
                     if (Math.min(waitMaxNanos, nanosLeft()) <= BASIC_WAIT_NANOS) {
@@ -89,7 +95,8 @@ final class Request {
             isFirst = false;
             try {
                 Optional<LoquetLock> grant = waits
-                        ? registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, waitMaxNanos)))) : ask(options);
+                        ? registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, waitMaxNanos))))
+                        : ask(options, left + OVERRUN_NANOS);
                 if (grant.isPresent() || nanosLeft() <= 0) {
                     return grant;
                 }
@@ -103,11 +110,24 @@ final class Request {
         }
     }
 
+    private Optional<LoquetLock> askUntilAnswered(LockOptions options) throws InterruptedException {
+        while (true) {
+            try {
+                return ask(options, UNTIMED_NANOS + OVERRUN_NANOS - nanosPassed());
+            } catch (UnavailableException | UnknownOutcomeException e) {
+                if (nanosPassed() >= UNTIMED_NANOS) {
+                    throw e;
+                }
+                TimeUnit.NANOSECONDS.sleep(RETRY_NANOS);
+            }
+        }
+    }
+
     /** Makes an attempt without a wait. The blocking form could take 5 s. */
-    private Optional<LoquetLock> ask(LockOptions options) throws InterruptedException {
+    private Optional<LoquetLock> ask(LockOptions options, long nanos) throws InterruptedException {
         CompletableFuture<Optional<LoquetLock>> attempt = registry.client.tryLockAsync(key, options);
         try {
-            return attempt.get(Math.min(nanosLeft(), SHORT_NANOS) + OVERRUN_NANOS, TimeUnit.NANOSECONDS);
+            return attempt.get(nanos, TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             if (attempt.cancel(false)) {
                 throw new UnknownOutcomeException("no server responded in time for '" + key + "'", key);

@@ -34,7 +34,6 @@ import loquet.LockLostException;
 import loquet.LoquetClient;
 import loquet.ServerBusyException;
 import loquet.UnavailableException;
-import loquet.UnknownOutcomeException;
 import loquet.testing.FakeServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -137,8 +136,6 @@ class RegistryTest {
     void aFailureIsNeverReportedAsHeld() {
         server.failNextAcquire(FakeServer.Fault.BUSY);
         assertInstanceOf(ServerBusyException.class, assertThrows(CannotAcquireLockException.class, lock::tryLock).getCause());
-        server.failNextAcquire(FakeServer.Fault.UNKNOWN);
-        assertInstanceOf(UnknownOutcomeException.class, assertThrows(CannotAcquireLockException.class, lock::tryLock).getCause());
         Lock tooLong = ((LockRegistry<?>) create(Duration.ofHours(2))).obtain("job");
         assertContains("max_lease", assertThrows(CannotAcquireLockException.class, tooLong::lock).getMessage());
         assertFalse(isLocked());
@@ -173,6 +170,19 @@ class RegistryTest {
             lock.unlock();
             assertFalse(isLocked());
         }
+    }
+
+    @Test
+    void anUntimedTryLockOutlastsANodeFailureButWaitsForNoHolder() {
+        for (FakeServer.Fault fault : List.of(FakeServer.Fault.UNKNOWN, FakeServer.Fault.LOST_RESPONSE)) {
+            server.failNextAcquire(fault);
+            assertTrue(lock.tryLock());
+            lock.unlock();
+        }
+        server.hold(KEY);
+        server.setAvailable(false);
+        CompletableFuture.delayedExecutor(300, MILLISECONDS).execute(() -> server.setAvailable(true));
+        assertFalse(lock.tryLock());
     }
 
     @Test
