@@ -11,6 +11,10 @@ import loquet.RealServer;
 import loquet.Support;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.ssl.SslBundle;
+import org.springframework.boot.ssl.SslBundleRegistry;
+import org.springframework.boot.ssl.pem.PemSslStoreBundle;
+import org.springframework.boot.ssl.pem.PemSslStoreDetails;
 
 /** Tests an SSL bundle against a real server with mTLS. */
 class BundleIT {
@@ -31,7 +35,7 @@ class BundleIT {
     }
 
     @Test
-    void newConnectionsUseARotatedCertificate() throws Exception {
+    void newConnectionsUseTheLatestUsableCertificate() throws Exception {
         String leaf = " -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext extendedKeyUsage=serverAuth,clientAuth";
         issue("ca", "CA", "");
         issue("node", "node", leaf + " -addext subjectAltName=IP:127.0.0.1");
@@ -47,6 +51,12 @@ class BundleIT {
                         assertEquals("old", identity(client));
                         HealthProbe denied = new HealthProbe(client, new LoquetProperties.Health("other", Support.TIMEOUT));
                         assertEquals("UP", denied.check().status());
+                        PemSslStoreDetails unusable = PemSslStoreDetails.forCertificate(folder + "/rights");
+                        context.getBean(SslBundleRegistry.class).updateBundle("locks",
+                                SslBundle.of(new PemSslStoreBundle(null, unusable)));
+                        server.kill();
+                        server.start();
+                        assertEquals("old", identity(client));
                         issue("app", "new", leaf);
                         eventually("the new certificate", () -> {
                             server.kill();

@@ -8,13 +8,18 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import loquet.LoquetClient;
 import loquet.LoquetLock;
 import loquet.testing.FakeServer;
@@ -91,6 +96,23 @@ class StarterTest {
     @Test
     void anUnknownSettingStopsTheStart() {
         runner.withPropertyValues("loquet.endpoint=localhost").run(context -> assertNotNull(context.getStartupFailure()));
+    }
+
+    @Test
+    void theMetadataDescribesEverySetting() throws Exception {
+        Path classes = Path.of(LoquetProperties.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+        String metadata = Files.readString(classes.resolve("META-INF/spring-configuration-metadata.json"));
+        List<String> names = Stream.concat(settings("loquet", LoquetProperties.class), Stream.of("management.health.loquet.enabled"))
+                .toList();
+        assertTrue(names.contains("loquet.shedlock.outage-wait"), names.toString());
+        for (String name : names) {
+            assertTrue(Pattern.compile('"' + name + "\",[^}]*\"description\": \"\\w").matcher(metadata).find(), name);
+        }
+    }
+
+    private static Stream<String> settings(String prefix, Class<?> type) {
+        return !type.isRecord() ? Stream.of(prefix) : Stream.of(type.getRecordComponents()).flatMap(
+                each -> settings(prefix + "." + each.getName().replaceAll("[A-Z]", "-$0").toLowerCase(Locale.ROOT), each.getType()));
     }
 
     @Test
