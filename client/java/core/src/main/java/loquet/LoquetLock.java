@@ -1,9 +1,12 @@
 package loquet;
 
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import loquet.internal.core.Drain;
 import loquet.internal.core.Lease;
+import loquet.internal.core.Operation;
 import loquet.internal.core.Renewal;
 import loquet.internal.io.Clock;
 
@@ -62,11 +65,13 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
     }
 
     /**
-     * Declares that no work depends on the lock any longer, although it stays held. A later loss is then not logged, and is not an event.
-     * The methods and callbacks of this lock still report it.
+     * Declares that no work depends on the lock any longer, although it is to stay held for {@code rest}. This neither renews nor releases
+     * it. A later loss is not logged and is not an event, but the methods and callbacks of this lock still report it. Closing the client
+     * shortens the lease as for {@link #releaseAfter}.
      */
-    public final void ignoreLoss() {
-        driver.run(lease::ignoreLoss);
+    public final void lingerFor(Duration rest) {
+        double time = Clock.now() + rest.getSeconds() + rest.getNano() / 1e9;
+        driver.run(() -> lease.lingerUntil(time));
     }
 
     /**
@@ -82,22 +87,21 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
     }
 
     /**
-     * Like {@link #detach}, but also releases the key after a delay of up to a day, unless the client is closed by then. It does not extend
-     * the lease.
+     * Like {@link #detach}, but also releases the key after a delay of up to a day. It does not extend the lease.
      *
-     * <p>It also works after the client was closed. The process may then exit before the delay is over, so it first shortens the lease to
-     * the delay, rounded up to whole seconds.
+     * <p>If the client is closed before or during the delay, the process may exit, so the lease is shortened to the rest of the delay. It
+     * then ends about a second late at most or, above 255 s, up to 1/64 early.
      *
      * @throws LockLostException if the lock was lost. If the token still holds the key, it is released after the delay all the same
      */
     public final void releaseAfter(Duration delay) {
-        long delayMs = Arguments.waitMs(delay);
-        double time = Clock.now() + delayMs / 1000.0;
+        double time = Clock.now() + Arguments.waitMs(delay) / 1000.0;
         Custody.Place at = custody.livePlace();
         Lease live = at.holding().leases().get(0);
-        long leaseMs = (delayMs + 999) / 1000 * 1000;
-        if (at.isCopy() && leaseMs > 0 && Clock.now() + leaseMs / 1000.0 < live.validUntil()) {
-            at.driver().awaitUninterruptibly(Renewal.requested(live, leaseMs));
+        if (at.isCopy()) {
+            AtomicReference<Operation<?>> shortening = new AtomicReference<>();
+            at.driver().run(() -> shortening.set(live.shortenTo(time)));
+            Optional.ofNullable(shortening.get()).ifPresent(at.driver()::awaitUninterruptibly);
         }
         at.driver().runCaughtUp(() -> live.releaseAt(time));
         if (at.isCopy()) {

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import loquet.testing.FakeServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -71,6 +72,25 @@ class AfterCloseTest {
         assertThrows(LockLostException.class, lock::detach);
         lock.close();
         assertTrue(isLocked("job"));
+    }
+
+    @Test
+    void aBlockedHookDoesNotProlongAClose() throws Exception {
+        CompletableFuture<Void> unblocked = new CompletableFuture<>();
+        LoquetClient hooked = server.builder().onEvent(event -> {
+            if (event.kind() == Event.Kind.LOST) {
+                unblocked.join();
+            }
+        }).build();
+        hooked.lock("job");
+        long fastest = Long.MAX_VALUE;
+        for (int i = 0; i < 5; i++) {
+            long began = System.nanoTime();
+            hooked.close(Duration.ofMillis(20));
+            fastest = Math.min(fastest, System.nanoTime() - began);
+        }
+        unblocked.complete(null);
+        assertTrue(fastest < 400_000_000, fastest + " ns");
     }
 
     @Test

@@ -3,6 +3,7 @@ package loquet;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.logging.Logger;
@@ -20,7 +21,7 @@ class ShutdownLogIT {
         public static void main(String[] arguments) throws Exception {
             LoquetClient client = FakeServer.start().client();
             client.lock("working");
-            client.lock("finished").ignoreLoss();
+            client.lock("finished").lingerFor(Duration.ofMinutes(1));
             Logger root = Logger.getLogger("");
             assertEquals(1, root.getHandlers().length);
             Runtime.getRuntime().addShutdownHook(new Thread(() -> {

@@ -82,7 +82,7 @@ final class Keeper {
     /** Like {@link #keepUntil}, but for a job that has ended: a loss no longer matters, whereas an overrun would skip the next run. */
     CompletableFuture<Void> keepAfterJobUntil(Deadline deadline) {
         Goal next = new Goal(deadline, deadline.left(), new CompletableFuture<>());
-        lock.ignoreLoss();
+        lock.lingerFor(deadline.left());
         guarded(() -> {
             jobEnded = true;
             setGoal(next);

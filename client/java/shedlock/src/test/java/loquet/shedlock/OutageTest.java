@@ -91,6 +91,19 @@ class OutageTest {
     }
 
     @Test
+    void closingTheClientWaitsUntilLockAtLeastForHasReplacedTheLease() throws Exception {
+        SimpleLock lock = test.lock(ofHours(1), ofMinutes(1));
+        test.server.setAvailable(false);
+        Thread job = new Thread(lock::unlock);
+        job.start();
+        eventually("the unlock", () -> job.getState() == Thread.State.TIMED_WAITING);
+        CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS).execute(() -> test.server.setAvailable(true));
+        test.client.close(ofSeconds(20));
+        test.assertLease(ofSeconds(30), ofSeconds(60));
+        job.join();
+    }
+
+    @Test
     void closingWaitsForAJobButReleasesNothing() throws Exception {
         SimpleLock lock = test.lock(ofHours(1), ZERO);
         assertFalse(test.provider.awaitIdle(Duration.ofMillis(20)));

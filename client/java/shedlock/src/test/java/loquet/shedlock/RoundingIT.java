@@ -12,6 +12,7 @@ import loquet.Holder;
 import loquet.LoquetClient;
 import loquet.RealServer;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.Test;
 
 /** Tests the leases that remain after an exit against a real server, which rounds them up. */
@@ -40,6 +41,23 @@ class RoundingIT {
                 Duration total = total(observer, "job" + seconds);
                 assertTrue(total.compareTo(least.plus(SLACK)) <= 0, least + " lasts " + total);
                 assertTrue(total.compareTo(least.minus(least.dividedBy(64))) >= 0, least + " lasts " + total);
+            }
+        }
+    }
+
+    @Test
+    void lockAtLeastForDoesNotOverrunIfTheJobEndsAfterItsClient() throws Exception {
+        try (RealServer server = new RealServer()) {
+            Duration least = ofSeconds(895); // Servers round this lease up to 901 s.
+            for (Duration most : List.of(least, Duration.ofHours(1))) {
+                SimpleLock lock;
+                try (LoquetClient client = server.client("job")) {
+                    LockConfiguration job = new LockConfiguration(Instant.now(), "job" + most, most, least);
+                    lock = new LoquetLockProvider(client, "").lock(job).orElseThrow();
+                }
+                lock.unlock();
+                Duration total = total(server.client("observer"), "job" + most);
+                assertTrue(total.compareTo(least.plus(SLACK)) <= 0 && total.toSeconds() >= 880, least + " lasts " + total);
             }
         }
     }

@@ -29,7 +29,7 @@ public final class Close extends Operation<Void> {
 
     private void drain() {
         if (scheduler.now < deadline && core.operations.stream().anyMatch(Operation::delaysClose)) {
-            await(scheduler.now + Limits.RECHECK, this::drain);
+            await(Math.min(scheduler.now + Limits.RECHECK, deadline), this::drain);
         } else {
             core.abort(WHY);
         }

@@ -244,7 +244,7 @@ public final class Connection {
     // Sending requests.
 
     void send(Request request) {
-        request.adaptTo(level);
+        request.adaptTo(level, scheduler.now);
         Failure obstacle = scheduler.now >= request.deadline ? pool.servers.explain() : request.obstacle(this, pool);
         if (obstacle != null) {
             request.fail(obstacle);

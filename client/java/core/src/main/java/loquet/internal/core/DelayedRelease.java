@@ -1,25 +1,32 @@
 package loquet.internal.core;
 
-/** Starts a release in the background at a given time, unless the client is closed before. */
+/** Starts a release in the background at a given time, or shortens the lease if the client is closed before. */
 final class DelayedRelease extends Operation<Void> {
-    private final Grant grant;
+    private final Lease lease;
     private final double time;
 
-    DelayedRelease(Core core, Grant grant, double time) {
-        super(core, grant.key());
-        this.grant = grant;
+    DelayedRelease(Lease lease, double time) {
+        super(lease.core, lease.key);
+        this.lease = lease;
         this.time = time;
     }
 
     @Override
     void begin() {
         if (scheduler.now >= time) {
-            core.releases.add(grant);
+            core.releases.add(lease.grant());
             succeed(null);
         } else if (core.closing) {
             fail(core.closure);
         } else {
             await(time, this::begin);
+        }
+    }
+
+    @Override
+    void cleanUp() {
+        if (failure() != null) {
+            Shortening.startIfNeeded(lease);
         }
     }
 }

@@ -13,6 +13,8 @@ final class IdempotentCall extends Operation<Request> {
     long leaseMs;
     /** See {@link Request#extendMs}. */
     long extendMs;
+    /** See {@link Request#leaseEnds}. */
+    double leaseEnds = Limits.NEVER;
     /** If X leaves a longer lease than requested, whether to follow it with one L, which is not retried. */
     boolean mustShorten;
     Claim claim;
@@ -44,7 +46,7 @@ final class IdempotentCall extends Operation<Request> {
 
     @Override
     boolean delaysClose() {
-        return op == 'R' || op == 'Z';
+        return op == 'R' || op == 'Z' || leaseEnds < Limits.NEVER;
     }
 
     @Override
@@ -71,6 +73,7 @@ final class IdempotentCall extends Operation<Request> {
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
+        request.leaseEnds = leaseEnds;
         request.claim = claim;
         request.instance = instance;
         request.mode = Protocol.WATCH_ONCE;

@@ -35,6 +35,10 @@ public final class Lease implements Holding {
     /** When the lock stops counting as held. It is then declared lost, unless that is deferred. */
     volatile double until = Limits.NEVER;
     double renewAt = Limits.NEVER;
+    /** When a server last confirmed the lease, which therefore started no later. */
+    double confirmedAt;
+    /** When the key should become free, once no work depends on it. */
+    double lingersUntil = Limits.NEVER;
     Failure loss;
     /** The application has released the lock. */
     boolean released;
@@ -134,6 +138,7 @@ public final class Lease implements Holding {
         copy.longestMs = longestMs;
         copy.unansweredMs = unansweredMs;
         copy.until = until;
+        copy.confirmedAt = confirmedAt;
         copy.defersLoss = defersLoss;
         copy.maxHoldMs = maxHoldMs;
         copy.holdEnds = holdEnds;
@@ -179,8 +184,16 @@ public final class Lease implements Holding {
         reschedule();
     }
 
-    public void ignoreLoss() {
+    /** Silences a later loss, and lets closing the client shorten the lease to end at this time. */
+    public void lingerUntil(double time) {
         ignoresLoss = true;
+        lingersUntil = time;
+    }
+
+    /** Returns the call that makes the lease end at this time, or null if it ends in time anyway or is no longer held. */
+    public Operation<?> shortenTo(double time) {
+        lingersUntil = time;
+        return scheduler.now < time && checkEnded() == null ? Shortening.ifNeeded(this, Limits.REQUEST_TIMEOUT) : null;
     }
 
     private double lostAt() {
@@ -223,6 +236,7 @@ public final class Lease implements Holding {
         long ms = Math.min(leaseMs, unansweredMs);
         server = request.connection.server.endpoint;
         stalledBefore = request.sentAt - request.sentRunning;
+        confirmedAt = scheduler.now;
         until = request.sentAt + validSeconds(ms);
         renewAt = Math.floor((request.sentAt + Math.min(ms / 3000.0, Limits.RENEW_MAX)) / Limits.RENEW_TICK) * Limits.RENEW_TICK;
     }
@@ -321,7 +335,8 @@ public final class Lease implements Holding {
     public void releaseAt(double time) {
         if (!released) {
             detach();
-            new DelayedRelease(core, grant(), time).detach();
+            lingersUntil = detached ? time : Limits.NEVER; // After a loss, another process may have adopted the token.
+            new DelayedRelease(this, time).detach();
         }
     }
 
@@ -358,6 +373,7 @@ public final class Lease implements Holding {
     void loseByClosing(String why) {
         closed = loss == null;
         lose(why);
+        Shortening.startIfNeeded(this);
     }
 
     void loseCertainly() {
@@ -397,7 +413,7 @@ public final class Lease implements Holding {
         }
     }
 
-    private Grant grant() {
+    Grant grant() {
         return Grant.of(key, token, instance, longestMs, scheduler.now);
     }
 }

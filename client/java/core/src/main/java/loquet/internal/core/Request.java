@@ -38,6 +38,8 @@ final class Request {
     long leaseMs;
     /** If not 0, a renewal is sent as X with this lease to a server that supports it. */
     long extendMs;
+    /** If finite, the lease of a renewal is cut to end at this time, however late it is sent. */
+    double leaseEnds = Limits.NEVER;
     int limit = 1;
     byte[] value;
     boolean waits;
@@ -99,9 +101,12 @@ final class Request {
         };
     }
 
-    /** Chooses the best frame that a server of this feature level supports. */
-    void adaptTo(int level) {
-        if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
+    /** Chooses the best frame that a server of this feature level supports, for a request that is sent {@code now}. */
+    void adaptTo(int level, double now) {
+        if (leaseEnds < Limits.NEVER) {
+            leaseMs = Math.min(leaseMs, Shortening.leaseMsFor(leaseEnds - now));
+            op = Lease.fitsBasicFrame(leaseMs) ? 'K' : 'L';
+        } else if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
             op = 'Q';
         } else if (level >= 3 && extendMs > 0) {
             op = 'X';

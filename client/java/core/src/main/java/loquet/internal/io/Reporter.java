@@ -72,9 +72,9 @@ public final class Reporter {
         }
     }
 
-    /** Waits briefly until the submitted events are logged, because the JVM may end as soon as its client is closed. */
-    public void flush() {
-        double deadline = Clock.now() + FLUSH;
+    /** Waits briefly, and never beyond {@code limit}, until the submitted events are logged, because the JVM may end next. */
+    void flush(double limit) {
+        double deadline = Math.min(Clock.now() + FLUSH, limit);
         boolean interrupted = false;
         while ((!backlog.isEmpty() || draining.get()) && IN_HOOK.get() == null && Clock.now() < deadline) {
             LockSupport.parkNanos(this, 1_000_000);

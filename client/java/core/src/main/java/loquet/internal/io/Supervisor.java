@@ -78,6 +78,7 @@ public final class Supervisor {
 
     /** Closes the client, after a brief wait for its pending releases. */
     public void close(double patience) {
+        double deadline = Clock.now() + patience;
         boolean wasClosed;
         mutex.lock();
         try {
@@ -90,7 +91,7 @@ public final class Supervisor {
         driver.awaitUninterruptibly(new Close(driver.core(), patience));
         List<Grant> left = driver.pendingReleases();
         driver.stop();
-        driver.reporter().flush();
+        driver.reporter().flush(deadline);
         if (!wasClosed && !left.isEmpty()) { // In the caller's thread, because the process may be about to exit.
             String others = left.size() > 1 ? " and " + (left.size() - 1) + " more" : "";
             driver.reporter().log(System.Logger.Level.WARNING, "the client was closed before a server confirmed a release, "

@@ -117,6 +117,40 @@ class ReleasesTest {
     }
 
     @Test
+    void closingShortensALingeringLeaseToWhatIsLeftWhenAServerReturns() {
+        Lease lease = scene.hold(200_000, false);
+        scene.beginOutage();
+        scene.run(() -> lease.lingerUntil(scene.now + 60));
+        Close close = scene.start(new Close(core, 20));
+        scene.pass(12);
+        endOutage();
+        assertFalse(close.isDone());
+        Scene.Sent shortening = scene.take('K');
+        assertEquals(Math.ceil(160 - scene.now), shortening.frame().field(0));
+        scene.respond(shortening, 'K');
+        scene.pass(0.01);
+        assertTrue(close.isDone());
+    }
+
+    @Test
+    void closingShortensTheLeaseOfADelayedReleaseButExtendsNone() {
+        Lease early = scene.hold(60_000, false);
+        Lease exact = scene.hold(60_000, false);
+        Lease late = scene.hold(60_000, false);
+        scene.run(() -> {
+            early.releaseAt(scene.now + 20);
+            exact.releaseAt(scene.now + 60);
+            late.lingerUntil(scene.now + 100);
+        });
+        Close close = scene.start(new Close(core));
+        assertEquals(20, scene.take('K').frame().field(0));
+        scene.pass(2);
+        assertTrue(close.isDone());
+        assertEquals("", scene.ops());
+        assertTrue(core.operations.isEmpty());
+    }
+
+    @Test
     void aFailedCoreKeepsItsReleasesForTheNextOne() {
         releaseInOutage(scene.hold(30_000, false));
         scene.run(() -> core.fail("out of memory"));
