@@ -13,6 +13,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import lqwire
 from lqcluster import Cluster, free_port, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -44,6 +45,12 @@ class Instance:
     def expect(self, text):
         wait_until(text, lambda: time.sleep(0.05) or self.said(text) or self.process.poll() is not None, TIMEOUT)
         assert self.said(text), self.log.read_text()[-4000:]
+
+    def says(self, text, within):
+        deadline = time.monotonic() + within
+        while not self.said(text) and time.monotonic() < deadline:
+            time.sleep(0.05)
+        return self.said(text)
 
     def submit(self, job, seconds=0):
         tag = next(self.tags)
@@ -116,6 +123,20 @@ class Loquet(Backend):
     def restart(self):
         self.cluster.start()
 
+    def roll(self):
+        """Crashes and restarts each server in turn."""
+        for node in self.cluster.running():
+            node.kill()
+            time.sleep(2)
+            node.start()
+            self.cluster.wait_ready()
+
+    def locked_for(self, job):
+        """Returns the seconds from the grant of a job's lock to its end."""
+        with lqwire.Connection(self.cluster.wait_for_leader().client) as observer:
+            holder = observer.look(b"shedlock/" + job.encode())
+        return (holder.held + holder.left) / 1000
+
 
 class Jdbc(Backend):
     profiles = ("jdbc",)
@@ -130,8 +151,20 @@ class Jdbc(Backend):
         self.port = free_port()
         subprocess.run([self.tools / "initdb", "--no-sync", "-A", "trust", "-U", "postgres", self.data], check=True, **self.how)
         self.restart()
-        subprocess.run([self.tools / "psql", "-h", self.data, "-p", str(self.port), "-U", "postgres", "-c", SCHEMA], check=True, **self.how)
+        self.query(SCHEMA)
         self.options = [f"--spring.datasource.url=jdbc:postgresql://{self.relay([('127.0.0.1', self.port)])[0]}/postgres"]
+
+    def query(self, sql):
+        command = [self.tools / "psql", "-At", "-h", self.data, "-p", str(self.port), "-U", "postgres", "-c", sql]
+        return subprocess.run(command, check=True, **{**self.how, "stdout": subprocess.PIPE}).stdout
+
+    def locked_for(self, job):
+        return float(self.query(f"SELECT extract(epoch FROM lock_until - locked_at) FROM shedlock WHERE name = '{job}'"))
+
+    def roll(self):
+        self.crash()
+        time.sleep(2)
+        self.restart()
 
     def crash(self):
         self.server.send_signal(signal.SIGQUIT)

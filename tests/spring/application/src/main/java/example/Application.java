@@ -4,7 +4,9 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
@@ -19,10 +21,13 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Profile;
+import org.springframework.integration.dsl.IntegrationFlow;
 import org.springframework.integration.jdbc.lock.DefaultLockRepository;
 import org.springframework.integration.jdbc.lock.JdbcLockRegistry;
+import org.springframework.integration.support.MessageBuilder;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.messaging.MessageChannel;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.stereotype.Component;
@@ -54,6 +59,14 @@ public class Application {
             e.printStackTrace();
         }
         System.out.println("> " + words[0] + " over");
+    }
+
+    /** Runs the work in a message when its incomplete group times out. */
+    @Bean
+    IntegrationFlow aggregator(LockRegistry registry) {
+        return IntegrationFlow.from("parts")
+                .aggregate(groups -> groups.lockRegistry(registry).groupTimeout(3000).sendPartialResultOnExpiry(true))
+                .handle(group -> ((Runnable) ((List<?>) group.getPayload()).get(0)).run()).get();
     }
 
     @Bean
@@ -101,6 +114,37 @@ public class Application {
         @SchedulerLock(name = "daily", lockAtMostFor = "23h", lockAtLeastFor = "23h")
         public void daily(Runnable work) {
             work.run();
+        }
+
+        /** Servers would round this lease up, beyond a period of 15 minutes. */
+        @SchedulerLock(name = "quarterly", lockAtLeastFor = "895s")
+        public void quarterly(Runnable work) {
+            work.run();
+        }
+
+        @SchedulerLock(name = "paced", lockAtLeastFor = "2m")
+        public void paced(Runnable work) {
+            work.run();
+        }
+
+        /** Does not end when a shutdown interrupts it. */
+        @SchedulerLock(name = "stubborn")
+        public void stubborn(Runnable work) {
+            work.run();
+            new Semaphore(0).acquireUninterruptibly();
+        }
+
+        public void aggregated(Runnable work) {
+            context.getBean("parts", MessageChannel.class)
+                    .send(MessageBuilder.withPayload(work).setCorrelationId("order").setSequenceNumber(1).setSequenceSize(2).build());
+        }
+
+        public void tried(Runnable work) {
+            Lock lock = context.getBean(LockRegistry.class).obtain("tried");
+            if (lock.tryLock()) {
+                work.run();
+                lock.unlock();
+            }
         }
 
         public void keptAlive(Runnable work) {
