@@ -171,8 +171,9 @@ class Jdbc(Backend):
         self.server.wait(TIMEOUT)
 
     def restart(self):
-        self.server = self.enter_context(subprocess.Popen([self.tools / "postgres", "-F", "-D", self.data, "-k", self.data, "-h", "127.0.0.1",
-                                                           "-p", str(self.port), "--log_min_messages=panic"], **self.how))
+        self.server = self.enter_context(subprocess.Popen([self.tools / "postgres", "-F", "-D", self.data, "-k", self.data,
+                                                           "-h", "127.0.0.1", "-p", str(self.port), "--log_min_messages=panic"],
+                                                          **self.how))
         self.callback(self.server.send_signal, signal.SIGINT)
         ready = [self.tools / "pg_isready", "-h", self.data, "-p", str(self.port)]
         wait_until("PostgreSQL is ready", lambda: subprocess.run(ready, **self.how).returncode == 0, TIMEOUT)
