@@ -171,7 +171,7 @@ var alerts = map[string]string{
 	"error decrypting message":       "rejected the client certificate: it is not signed by a CA that the server trusts",
 	"unsupported certificate":        "rejected the client certificate: it lacks the key usage clientAuth",
 	"revoked certificate":            "rejected the client certificate: it is revoked",
-	"unknown certificate":            "rejected the client certificate",
+	"unknown certificate":            "rejected the client certificate: it violates its CA's constraints; if its only name is a plain CN, the server needs trust_plain_cn",
 	"certificate required":           "requires a client certificate: set CertFile and KeyFile, or LOQUET_TLS_CERT and LOQUET_TLS_KEY",
 	"handshake failure":              "rejected the TLS handshake: it may require a client certificate",
 	"protocol version not supported": "requires a different TLS version",

@@ -101,6 +101,8 @@ static bool check_security(const struct lq_config *config, struct lq_config_erro
         why = "--rights requires --ca, because the ACL uses the names in client certificates";
     } else if (config->revoked[0] != '\0' && !has_ca) {
         why = "--revoked requires --ca, because clients present no certificate without it";
+    } else if (config->trust_plain_cn && !has_ca) {
+        why = "--trust-plain-cn requires --ca, because clients present no certificate without it";
     } else if (config->node_id != 0 && has_cert && !has_ca) {
         why = "--cert requires --ca in cluster mode, to authenticate clients and peers";
     } else if (strcmp(config->tls_min, "1.3") != 0 && strcmp(config->tls_min, "1.2") != 0) {

@@ -58,7 +58,7 @@ struct lq_config {
     char cert[LQ_CONFIG_TEXT], key[LQ_CONFIG_TEXT], ca[LQ_CONFIG_TEXT], peer_ca[LQ_CONFIG_TEXT];
     char revoked[LQ_CONFIG_TEXT], rights[LQ_CONFIG_TEXT], http_tokens[LQ_CONFIG_TEXT];
     char tls_min[LQ_CONFIG_TEXT]; /* "1.2" or "1.3" */
-    bool plain;
+    bool plain, trust_plain_cn;
 
     /* Cluster mode. */
     uint64_t node_id;                 /* 0 selects standalone mode */

@@ -40,8 +40,9 @@ static bool is_same(const struct lq_option *option, const void *one, const void 
 
 static bool is_tls_option(const struct lq_option *option)
 {
-    static const char *const names[] = {"cert",    "key",    "ca",      "peer-ca",
-                                        "revoked", "rights", "tls-min", "http-tokens"};
+    static const char *const names[] = {"cert",    "key",         "ca",
+                                        "peer-ca", "revoked",     "rights",
+                                        "tls-min", "http-tokens", "trust-plain-cn"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(option->name, names[i]) == 0) {
             return true;
@@ -80,7 +81,7 @@ void lq_config_adopt(struct lq_config *running, const struct lq_config *read,
         if (option->kind == LQ_OPTION_LEVEL ||
             (can_apply_tls && is_tls_option(option) &&
              (can_add_tokens || field != running->http_tokens))) {
-            memcpy(field, value, LQ_CONFIG_TEXT);
+            memcpy(field, value, option->kind == LQ_OPTION_SWITCH ? sizeof(bool) : LQ_CONFIG_TEXT);
             add_key(ret_applied, option->name);
         } else {
             add_key(ret_pending, option->name);

@@ -116,6 +116,9 @@ static const struct lq_option options[] = {
          "certificate issued by one of them"),
     TEXT("peer-ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "", peer_ca,
          "trusted CA certificates for cluster peers, if they differ from --ca"),
+    SWITCH("trust-plain-cn", LQ_GROUP_BOTH, false, trust_plain_cn,
+           "accept a client that is named only by a CN such as \"worker\" from an intermediate CA "
+           "with DNS name constraints, which can then claim any such name in the ACL"),
     TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", revoked,
          "revoked certificates or certificate revocation lists (CRLs), in PEM format"),
     TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", rights,

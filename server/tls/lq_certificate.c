@@ -20,10 +20,9 @@
 /* Issuers backdate certificates by up to a day. That time does not count toward the lifetime. */
 #define BACKDATING_MAX_S (INT64_C(25) * 3600)
 
-/* Maximum numbers of names and key purposes examined in a certificate. */
+/* Maximum numbers of names examined in a certificate. */
 #define NAMES_MAX        256
 #define COMMON_NAMES_MAX 16
-#define PURPOSES_MAX     16
 
 struct lq_cert_id lq_cert_id_of(const void *bytes, size_t len)
 {
@@ -48,19 +47,20 @@ struct lq_cert_id lq_certificate_serial_id(const struct lq_cert_id *issuer, cons
     return lq_cert_id_of(parts, sizeof parts);
 }
 
-static bool get_issuer_key_id(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
-                              struct lq_cert_id *ret_id)
+/* Returns the digest of the issuer's key identifier. Without one, it hashes the id of the issuer's
+ * name once more, to match what lq_crl.c records for that case. */
+static struct lq_cert_id issuer_key_id(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
+                                       const struct lq_cert_id *name_id)
 {
     uint8_t bytes[LQ_CERTIFICATE_KEY_ID_BYTES];
     size_t len = sizeof bytes;
     if (issuer == NULL || gnutls_x509_crt_get_subject_key_id(issuer, bytes, &len, NULL) < 0) {
         len = sizeof bytes;
         if (gnutls_x509_crt_get_authority_key_id(cert, bytes, &len, NULL) < 0) {
-            return false;
+            return lq_cert_id_of(name_id, sizeof *name_id);
         }
     }
-    *ret_id = lq_cert_id_of(bytes, len);
-    return true;
+    return lq_cert_id_of(bytes, len);
 }
 
 bool lq_certificate_ids(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
@@ -78,9 +78,8 @@ bool lq_certificate_ids(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
     issuer_id = lq_distinguished_name_id((struct lq_der){name.data, name.size});
     gnutls_free(name.data);
     ret_ids[1] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
-    ret_ids[2] = get_issuer_key_id(cert, issuer, &issuer_id)
-                     ? lq_certificate_serial_id(&issuer_id, serial, serial_len)
-                     : ret_ids[1];
+    issuer_id = issuer_key_id(cert, issuer, &issuer_id);
+    ret_ids[2] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
     return true;
 }
 
@@ -185,24 +184,15 @@ void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_
     }
 }
 
+/* GnuTLS allows every purpose if the extension is missing, so check first that it exists. */
 bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose)
 {
     unsigned usage;
-    if (gnutls_x509_crt_get_key_usage(cert, &usage, NULL) >= 0 &&
-        (usage & GNUTLS_KEY_DIGITAL_SIGNATURE) == 0) {
-        return false;
-    }
-    for (unsigned i = 0; i < PURPOSES_MAX; i++) {
-        char oid[128];
-        size_t len = sizeof oid;
-        if (gnutls_x509_crt_get_key_purpose_oid(cert, i, oid, &len, NULL) < 0) {
-            return false;
-        }
-        if (strcmp(oid, purpose) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return (gnutls_x509_crt_get_key_usage(cert, &usage, NULL) < 0 ||
+            (usage & GNUTLS_KEY_DIGITAL_SIGNATURE) != 0) &&
+           gnutls_x509_crt_get_key_purpose_oid(cert, 0, NULL, &(size_t){0}, NULL) ==
+               GNUTLS_E_SHORT_MEMORY_BUFFER &&
+           gnutls_x509_crt_check_key_purpose(cert, purpose, GNUTLS_KP_FLAG_DISALLOW_ANY) != 0;
 }
 
 /* GnuTLS falls back to the CN if the certificate has no DNS name or IP address. The CN must be

@@ -1,29 +1,40 @@
 /* The issuer's name in a CRL is unreliable. Go's library, and thus cfssl, rebuilds the name: it
  * reorders the attributes and drops those that it does not know, such as DC and emailAddress. Each
  * entry is therefore also recorded under the CRL's authority key identifier or, if there is none,
- * under the name of the known CA that signed the CRL. */
+ * under the name of the known CA that signed the CRL.
+ *
+ * A CA that replaces another may reuse its name and serial numbers. If the file has CRLs with one
+ * name and different key identifiers, the name applies only to certificates without an identifier. */
 #include "lq_crl.h"
 
 #include "lq_check.h"
 #include "lq_distinguished_name.h"
+#include "lq_mem.h"
 
 #include <gnutls/abstract.h>
 #include <string.h>
 
 #define UTC_TIME         0x17
 #define GENERALIZED_TIME 0x18
+#define DIRECTORY_NAME   0xa4
 
 struct crl {
+    gnutls_datum_t bytes;
     struct lq_der signed_part, signature, entries;
     /* the issuer of the next entry: its name, and optionally a second id */
     struct lq_cert_id issuers[2];
     size_t n_issuers;
 };
 
-static bool split(struct lq_der bytes, struct crl *ret_crl)
+/* GnuTLS exposes neither the extensions of an entry nor the signed part. */
+static bool read_crl(gnutls_x509_crl_t crl, struct crl *ret_crl)
 {
     struct lq_der parts, fields, skipped;
-    if (!lq_der_take(&bytes, LQ_DER_SEQUENCE, &parts)) {
+    uint8_t key_id[LQ_CERTIFICATE_KEY_ID_BYTES];
+    size_t len = sizeof key_id;
+    if (gnutls_x509_crl_export2(crl, GNUTLS_X509_FMT_DER, &ret_crl->bytes) < 0 ||
+        !lq_der_take(&(struct lq_der){ret_crl->bytes.data, ret_crl->bytes.size}, LQ_DER_SEQUENCE,
+                     &parts)) {
         return false;
     }
     ret_crl->signed_part = parts;
@@ -38,6 +49,9 @@ static bool split(struct lq_der bytes, struct crl *ret_crl)
         return false;
     }
     ret_crl->issuers[ret_crl->n_issuers++] = lq_distinguished_name_id(fields);
+    if (gnutls_x509_crl_get_authority_key_id(crl, key_id, &len, NULL) >= 0) {
+        ret_crl->issuers[ret_crl->n_issuers++] = lq_cert_id_of(key_id, len);
+    }
     if (!lq_der_take(&fields, LQ_DER_SEQUENCE, &skipped)) {
         return false;
     }
@@ -46,6 +60,19 @@ static bool split(struct lq_der bytes, struct crl *ret_crl)
     }
     return fields.len == 0 || fields.at[0] != LQ_DER_SEQUENCE ||
            lq_der_take(&fields, LQ_DER_SEQUENCE, &ret_crl->entries);
+}
+
+/* Returns whether another CRL has the same issuer name and a different key identifier. */
+static bool shares_name(const struct crl *crl, const struct crl *all, size_t n)
+{
+    for (size_t i = 0; i < n && crl->n_issuers == 2; i++) {
+        if (all[i].n_issuers == 2 &&
+            lq_cert_id_compare(&all[i].issuers[0], &crl->issuers[0]) == 0 &&
+            lq_cert_id_compare(&all[i].issuers[1], &crl->issuers[1]) != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_signed_by(const struct crl *crl, int algorithm, gnutls_x509_crt_t ca)
@@ -96,7 +123,7 @@ static void follow_issuer(struct crl *crl, struct lq_der extensions)
             continue;
         }
         while (lq_der_next(&names, &tag, &name)) {
-            if (tag == LQ_DER_NAME_DIRECTORY) {
+            if (tag == DIRECTORY_NAME) {
                 crl->issuers[0] = lq_distinguished_name_id(name);
                 crl->n_issuers = 1;
             }
@@ -125,22 +152,25 @@ static bool add_entries(struct crl *crl, struct lq_buffer *ids, size_t *n_entrie
     return true;
 }
 
-bool lq_crl_add_ids(gnutls_x509_crl_t crl, const struct lq_pem *cas, size_t n_cas,
+bool lq_crl_add_ids(const struct lq_pem *file, const struct lq_pem *cas, size_t n_cas,
                     struct lq_buffer *ids, size_t *n_entries)
 {
-    struct crl parts = {0};
-    gnutls_datum_t bytes = {0};
-    uint8_t key_id[LQ_CERTIFICATE_KEY_ID_BYTES];
-    size_t len = sizeof key_id;
-    bool is_valid = gnutls_x509_crl_export2(crl, GNUTLS_X509_FMT_DER, &bytes) >= 0 &&
-                    split((struct lq_der){bytes.data, bytes.size}, &parts);
-    if (is_valid && gnutls_x509_crl_get_authority_key_id(crl, key_id, &len, NULL) >= 0) {
-        parts.issuers[parts.n_issuers++] = lq_cert_id_of(key_id, len);
+    struct crl *all = lq_calloc(file->n_crls + 1, sizeof *all);
+    bool is_valid = true;
+    for (unsigned i = 0; i < file->n_crls && is_valid; i++) {
+        is_valid = read_crl(file->crls[i], &all[i]);
     }
-    for (size_t i = 0; i < n_cas && is_valid; i++) {
-        add_signer(&parts, gnutls_x509_crl_get_signature_algorithm(crl), &cas[i]);
+    for (unsigned i = 0; i < file->n_crls; i++) {
+        struct crl crl = all[i];
+        if (shares_name(&crl, all, file->n_crls)) {
+            crl.issuers[0] = lq_cert_id_of(&crl.issuers[0], sizeof *crl.issuers);
+        }
+        for (size_t list = 0; list < n_cas && is_valid; list++) {
+            add_signer(&crl, gnutls_x509_crl_get_signature_algorithm(file->crls[i]), &cas[list]);
+        }
+        is_valid = is_valid && add_entries(&crl, ids, n_entries);
+        gnutls_free(crl.bytes.data);
     }
-    is_valid = is_valid && add_entries(&parts, ids, n_entries);
-    gnutls_free(bytes.data);
+    lq_free(all);
     return is_valid;
 }

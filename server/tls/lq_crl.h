@@ -1,4 +1,4 @@
-/* Turns a certificate revocation list (CRL) into the ids that lq_certificate_ids computes. */
+/* Turns certificate revocation lists (CRLs) into the ids that lq_certificate_ids computes. */
 #ifndef LQ_CRL_H
 #define LQ_CRL_H
 
@@ -7,11 +7,10 @@
 
 #include <stdbool.h>
 
-/* Appends the ids of the CRL's entries to `ids`, and adds the number of entries to `*n_entries`.
- * `cas` is an array of `n_cas` lists of CAs that may have signed it. Returns false if the CRL is
- * malformed. The CRL needs no valid signature or date, because it can only deny access and the
- * operator installed it. */
-bool lq_crl_add_ids(gnutls_x509_crl_t crl, const struct lq_pem *cas, size_t n_cas,
+/* Appends the ids of the entries of all CRLs in `file` to `ids`, and adds the number of entries to
+ * `*n_entries`. `cas` is an array of `n_cas` lists of CAs that may have signed them. Returns false if
+ * a CRL is malformed. A CRL needs no valid signature or date, because the operator installed it. */
+bool lq_crl_add_ids(const struct lq_pem *file, const struct lq_pem *cas, size_t n_cas,
                     struct lq_buffer *ids, size_t *n_entries);
 
 #endif

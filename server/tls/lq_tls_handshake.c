@@ -30,7 +30,7 @@ static void explain_alert(gnutls_alert_description_t alert, struct lq_tls_fault 
         {GNUTLS_A_UNKNOWN_CA, "from a CA that it does not trust"},
         {GNUTLS_A_UNSUPPORTED_CERTIFICATE, "having the wrong key usage"},
         {GNUTLS_A_BAD_CERTIFICATE, "for another host, not valid yet, or not trusted"},
-        {GNUTLS_A_CERTIFICATE_UNKNOWN, "not trusted"},
+        {GNUTLS_A_CERTIFICATE_UNKNOWN, "not trusted, or outside its CA's constraints"},
     };
     const char *name = gnutls_alert_get_name(alert);
     (void)lq_tls_fail(ret_fault, GNUTLS_A_CLOSE_NOTIFY, "received TLS alert: %s",

@@ -1,6 +1,6 @@
-/* Path building: a depth-first search through a presented chain. GnuTLS verifies each candidate,
- * because on its own it follows only one path and rejects a chain with an expired cross-certificate
- * that is not needed. */
+/* Path building: a depth-first search through a presented chain. GnuTLS verifies each candidate.
+ * On its own, it follows only one path, so it rejects a chain with an expired or untrusted
+ * cross-certificate that is not needed. Nor does it return the path, which revocation needs. */
 #include "lq_name_constraints.h"
 #include "lq_trust_store.h"
 
@@ -51,13 +51,17 @@ static void explain(unsigned status, gnutls_x509_crt_t cert, struct lq_tls_fault
     } else if ((status & GNUTLS_CERT_EXPIRED) != 0) {
         (void)lq_tls_fail(ret_fault, GNUTLS_A_CERTIFICATE_EXPIRED,
                           "the CA of the certificate has expired");
+    } else if ((status & GNUTLS_CERT_SIGNER_CONSTRAINTS_FAILURE) != 0) {
+        (void)lq_tls_fail(
+            ret_fault, GNUTLS_A_CERTIFICATE_UNKNOWN,
+            "its CA's key usage, path length or name constraints forbid the certificate");
     } else {
         (void)lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE, "the certificate %s",
                           (status & GNUTLS_CERT_INSECURE_ALGORITHM) != 0
                               ? "has a key or signature that is too weak"
                           : (status & GNUTLS_CERT_NOT_ACTIVATED) != 0
                               ? "is from a CA that is not valid yet: compare the clocks"
-                              : "violates its issuer's constraints, or is malformed");
+                              : "or one of its CAs is malformed, or has the wrong key usage");
     }
 }
 
@@ -75,19 +79,19 @@ static unsigned verify(struct lq_trust_path *path, enum lq_port_kind port)
                : status;
 }
 
-static bool check_constraints(const struct lq_trust_path *path, struct lq_tls_fault *ret_fault)
+/* Returns the worst verdict of any CA in the path on any certificate below it. */
+static enum lq_names_verdict check_constraints(const struct lq_trust_path *path)
 {
+    enum lq_names_verdict worst = LQ_NAMES_ALLOWED;
     for (unsigned above = 1; above <= path->n_certs; above++) {
         gnutls_x509_crt_t ca = above < path->n_certs ? path->certs[above] : path->anchor->cert;
         for (unsigned below = 0; below < above; below++) {
-            if (!lq_name_constraints_allow(ca, path->certs[below], below == 0)) {
-                return lq_tls_fail(
-                    ret_fault, GNUTLS_A_BAD_CERTIFICATE,
-                    "the certificate has a name that its CA's name constraints forbid");
-            }
+            enum lq_names_verdict one =
+                lq_name_constraints_check(ca, path->certs[below], below == 0);
+            worst = one > worst ? one : worst;
         }
     }
-    return true;
+    return worst;
 }
 
 /* Checks a complete path. Of several failures, keeps the first that is not a wrong signature. */
@@ -97,15 +101,22 @@ static bool is_valid(struct search *search)
     struct lq_tls_fault fault = *search->fault;
     if (lq_trust_path_check_validity(path->certs, path->n_certs, &fault)) {
         unsigned status = verify(path, search->port);
+        enum lq_names_verdict names;
         search->n_verifications++;
         if ((status & (GNUTLS_CERT_SIGNER_NOT_FOUND | GNUTLS_CERT_SIGNATURE_FAILURE)) != 0) {
             return false;
         }
-        if (check_constraints(path, &fault)) {
-            if (status == 0) {
-                return true;
-            }
+        names = check_constraints(path);
+        path->has_plain_cn = names == LQ_NAMES_PLAIN_CN;
+        if (names == LQ_NAMES_FORBIDDEN) {
+            (void)lq_tls_fail(&fault, GNUTLS_A_CERTIFICATE_UNKNOWN,
+                              "the certificate has a name that its CA's name constraints forbid");
+        } else if (status != 0) {
             explain(status, path->certs[0], &fault);
+        } else if (path->has_plain_cn && !search->anchors->trusts_plain_cn) {
+            (void)lq_tls_fail(&fault, GNUTLS_A_CERTIFICATE_UNKNOWN, LQ_TLS_WHY_PLAIN_CN);
+        } else {
+            return true;
         }
     }
     if (search->fault->alert == GNUTLS_A_UNKNOWN_CA) {
@@ -144,7 +155,8 @@ bool lq_trust_path_find(const struct lq_anchors *anchors, enum lq_port_kind port
                         const struct lq_pem *chain, struct lq_trust_path *ret_path,
                         struct lq_tls_fault *ret_fault)
 {
-    struct search search = {anchors, chain, port, {{chain->certs[0]}, 1, NULL}, 0, ret_fault};
+    struct search search = {anchors, chain,    port, {.certs = {chain->certs[0]}, .n_certs = 1},
+                            0,       ret_fault};
     struct lq_trust_path *path = &search.path;
     unsigned tried[LQ_CHAIN_MAX + 1] = {0}; /* per path length: the chain index tried last */
     bool is_found;

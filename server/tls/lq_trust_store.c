@@ -56,6 +56,7 @@ static struct lq_identity *identity_of(const struct lq_trust_path *path, const c
     identity->names = memcpy(identity->ids + n_ids, names, names_len + 1);
     identity->expiry = lq_certificate_expiry(path->certs[0], lq_trust_store_now_s());
     identity->ends_s = anchor->expiry.ends_s;
+    identity->has_plain_cn = path->has_plain_cn;
     identity->n_ids = n_ids;
     memcpy(identity->ids, anchor->ids, sizeof anchor->ids);
     for (size_t i = 0; i < path->n_certs && is_valid; i++) {
@@ -131,7 +132,7 @@ const char *lq_trust_store_recheck(struct lq_trust_store *trust, enum lq_port_ki
         struct lq_anchor *anchor = &anchors->items[i];
         if (lq_cert_id_compare(&anchor->ids[0], &identity->ids[0]) == 0) {
             anchor->is_limiting |= identity->expiry.ends_s >= anchor->expiry.ends_s;
-            return NULL;
+            return identity->has_plain_cn && !anchors->trusts_plain_cn ? LQ_TLS_WHY_PLAIN_CN : NULL;
         }
     }
     return "the certificate is from a CA that is no longer trusted here";

@@ -18,6 +18,10 @@
 /* Buffer size for a refusal reason; equal to the size of lq_link_status.text. */
 #define LQ_TLS_WHY_MAX 128
 
+#define LQ_TLS_WHY_PLAIN_CN                                                                        \
+    "its CA's name constraints forbid the certificate's plain CN: add a DNS name, or set "         \
+    "--trust-plain-cn"
+
 enum lq_port_kind {
     LQ_PORT_CLIENT,
     LQ_PORT_PEER,
@@ -44,6 +48,7 @@ struct lq_anchors {
     struct lq_pem pem;
     struct lq_anchor *items; /* the CA that expires last comes first */
     size_t n; /* number of CAs; if 0, the other side is not asked for a certificate */
+    bool trusts_plain_cn;
 };
 
 struct lq_trust_store {
@@ -71,6 +76,7 @@ struct lq_identity {
     const char *names;       /* see lq_certificate_names; never empty */
     int64_t ends_s;          /* the first expiry in the path, including the CA */
     struct lq_expiry expiry; /* of the certificate itself */
+    bool has_plain_cn;       /* it is accepted only with trust_plain_cn */
     size_t n_ids;
     /* LQ_CERT_IDS per certificate (see lq_certificate_ids): first for the CA, then for each
      * certificate in the path. */
@@ -131,6 +137,7 @@ struct lq_trust_path {
     gnutls_x509_crt_t certs[LQ_CHAIN_MAX];
     unsigned n_certs;
     struct lq_anchor *anchor;
+    bool has_plain_cn;
 };
 
 /* Finds a valid path from the first certificate of `chain` to one of `anchors`, for the extended key

@@ -118,6 +118,7 @@ static const char *parse_anchors(struct loading *loading, bool is_for_peers,
         loading->update->has_kept_cas |= keep_cas(
             &anchors->pem, is_for_peers ? &loading->current->peers : &loading->current->clients);
     }
+    anchors->trusts_plain_cn = loading->config->trust_plain_cn;
     anchors->items = lq_calloc(anchors->pem.n_certs, sizeof *anchors->items);
     while (anchors->n < anchors->pem.n_certs) {
         gnutls_x509_crt_t cert = anchors->pem.certs[anchors->n];
@@ -183,10 +184,8 @@ static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *
                   : "a certificate in the file is damaged";
         lq_buffer_add(&ids, &cert_ids[0], sizeof cert_ids[0]);
     }
-    for (unsigned i = 0; i < pem.n_crls && why == NULL; i++) {
-        why = lq_crl_add_ids(pem.crls[i], cas, sizeof cas / sizeof *cas, &ids, &n)
-                  ? NULL
-                  : "a CRL in the file is damaged";
+    if (why == NULL && !lq_crl_add_ids(&pem, cas, sizeof cas / sizeof *cas, &ids, &n)) {
+        why = "a CRL in the file is damaged";
     }
     lq_pem_done(&pem);
     if (why != NULL) {

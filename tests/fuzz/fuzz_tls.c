@@ -107,7 +107,7 @@ static void verify_certificate(const gnutls_datum_t *input)
                                   : strcmp(identity->names, "localhost") == 0);
         LQ_CHECK(strpbrk(fault.names, "\n\r\t\x1b") == NULL);
         lq_free(identity);
-        (void)lq_name_constraints_allow(cert, cert, true);
+        (void)lq_name_constraints_check(cert, cert, true);
     }
     gnutls_x509_crt_deinit(cert);
 }
@@ -119,7 +119,8 @@ static void read_crl(const gnutls_datum_t *input)
     size_t n = 0;
     LQ_CHECK(gnutls_x509_crl_init(&crl) == 0);
     if (gnutls_x509_crl_import(crl, input, GNUTLS_X509_FMT_DER) == 0 &&
-        lq_crl_add_ids(crl, &get_trust_store()->clients.pem, 1, &ids, &n)) {
+        lq_crl_add_ids(&(struct lq_pem){.crls = &crl, .n_crls = 1}, &get_trust_store()->clients.pem,
+                       1, &ids, &n)) {
         LQ_CHECK(ids.len >= n * sizeof(struct lq_cert_id));
     }
     lq_buffer_done(&ids);

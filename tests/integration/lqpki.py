@@ -81,12 +81,16 @@ def _sign(draft, name, key):
 
 
 class Authority:
-    """A CA that stores its files in `folder`. `path` is its certificate. With a `parent`, it is an intermediate CA."""
+    """A CA that stores its files in `folder`. `path` is its certificate. With a `parent`, it is an intermediate CA.
+    With a `domain`, it may certify no other DNS names."""
 
-    def __init__(self, folder, name="tests CA", valid=(-30 * DAY, 3650 * DAY), parent=None):
+    def __init__(self, folder, name="tests CA", valid=(-30 * DAY, 3650 * DAY), parent=None, domain=None):
         self.folder, self.name, self.key = str(folder), name, ec.generate_private_key(ec.SECP256R1())
         signer = parent or self
-        own = _sign(_draft(name, self.key, valid, True), signer.name, signer.key)
+        draft = _draft(name, self.key, valid, True)
+        if domain:
+            draft = draft.add_extension(x509.NameConstraints([x509.DNSName(domain)], None), True)
+        own = _sign(draft, signer.name, signer.key)
         self.path = self._write(own)
         self.root, self.chain = (parent.root, own + parent.chain) if parent else (self.path, b"")
 

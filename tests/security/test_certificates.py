@@ -199,6 +199,7 @@ class Start(SecureCase):
             (self.flags[:1], "must be used together"), (self.flags[2:3], "require --cert"),
             (self.flags[:2] + self.flags[3:4], "--rights requires --ca"),
             (self.flags[:2] + node, "--cert requires --ca"), (["--tls-min=1.1"], "1.3 or 1.2"),
+            (self.flags[:2] + ["--trust-plain-cn"], "--trust-plain-cn requires --ca"),
             (self.flags + ["--key", good.key], "key does not match the certificate"),
             (self.flags + ["--key", good.cert], "no complete private key"), (self.flags + ["--cert", good.key], "no certificate"),
             (self.flags + ["--ca", good.cert], "not a CA certificate"), (self.flags + ["--ca", self.folder], "not a regular file"),

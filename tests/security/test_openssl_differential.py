@@ -2,6 +2,7 @@
 are listed in docs/decisions/0036-certificate-lifecycle.md, and the random chains avoid them."""
 import base64
 import concurrent.futures
+import ctypes
 import datetime
 import ipaddress
 import itertools
@@ -44,13 +45,14 @@ class Cert:
 
     def __init__(self, issuer=None, name=None, is_ca=True, days=(-9, 9), key=None, names=(), usage=None, **options):
         self.name, self.issuer = name or name_of(f"CA {next(NUMBERS)}"), issuer or self
-        self.key, self.serial = key or ec.generate_private_key(ec.SECP256R1()), x509.random_serial_number()
+        self.key, self.serial = key or ec.generate_private_key(ec.SECP256R1()), options.get("serial") or x509.random_serial_number()
         signs, subtrees = options.get("signs", True), (options.get("permitted"), options.get("excluded"))
+        has_key_ids = options.get("has_key_ids", True)
         extensions = [
             (x509.BasicConstraints(is_ca, options.get("path_length") if is_ca else None), True),
             (x509.KeyUsage(is_ca or signs, False, not signs, False, False, is_ca and signs, is_ca, False, False), True),
-            (x509.SubjectKeyIdentifier.from_public_key(self.key.public_key()), False),
-            (x509.AuthorityKeyIdentifier.from_issuer_public_key(self.issuer.key.public_key()), False),
+            (has_key_ids and x509.SubjectKeyIdentifier.from_public_key(self.key.public_key()), False),
+            (has_key_ids and x509.AuthorityKeyIdentifier.from_issuer_public_key(self.issuer.key.public_key()), False),
             (names and x509.SubjectAlternativeName(names), False), (usage and x509.ExtendedKeyUsage(usage), False),
             (any(subtrees) and x509.NameConstraints(*subtrees), True),
             (options.get("unknown") and x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.32473.1"), b"\5\0"), True),
@@ -71,6 +73,17 @@ class Cert:
             draft = draft.add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.key.public_key()), False)
         entry = x509.RevokedCertificateBuilder().serial_number(serial).revocation_date(moment(-1)).build()
         return draft.add_revoked_certificate(entry).sign(key or self.key, hashes.SHA256()).public_bytes(lqpki.PEM).decode()
+
+
+def gnutls_ignores_case():
+    """Returns whether the installed GnuTLS has the security update that compares DNS constraints without case."""
+    class Datum(ctypes.Structure):
+        _fields_ = (("data", ctypes.c_char_p), ("size", ctypes.c_uint))
+
+    gnutls, constraints, dns_name = ctypes.CDLL("libgnutls.so.30"), ctypes.c_void_p(), 1
+    gnutls.gnutls_x509_name_constraints_init(ctypes.byref(constraints))
+    gnutls.gnutls_x509_name_constraints_add_permitted(constraints, dns_name, ctypes.byref(Datum(b"a", 1)))
+    return bool(gnutls.gnutls_x509_name_constraints_check(constraints, dns_name, ctypes.byref(Datum(b"A", 1))))
 
 
 def random_constraints(rng):
@@ -176,13 +189,15 @@ class Differential(DifferentialCase):
             "a bare CN": team(domain, "ops"), "a URI in the CN": team(uris, "spiffe://prod.example/ops"),
             "a URI in a DNS name": team(uris, names=[DNS("spiffe://prod.example/ops")]),
             "a host in a URI": team(domain, names=[URI("ops.prod.example")]),
-            "capital letters": team(domain, names=[DNS("a.TEAM.example")]),
             "a wildcard": team({"excluded": [DNS("n1.team.example")]}, names=[DNS("*.team.example")]),
+            "an excluded directory": team({"excluded": [x509.DirectoryName(name_of(None, "Other"))]}),
             "an excluded URI": team({"excluded": [URI("prod.example")]}, names=[URI("spiffe://team.example/job")]),
         }
+        capitals, agreed = team(domain, names=[DNS("a.TEAM.example")]), {}
+        (agreed if gnutls_ignores_case() else stricter)["capital letters"] = capitals
         stale = {"an expired CRL": revoking(1, days=-1), "a forged CRL": revoking(1, key=Cert().key)}
-        for cases, expected in ((stricter, (False, True)), (stale, (True, False))):
-            for title, verdict in zip(cases, self.verdicts(list(cases.values()))):
+        for cases, expected in ((stricter, (False, True)), (stale, (True, False)), (agreed, (True, True))):
+            for title, verdict in zip(cases, cases and self.verdicts(list(cases.values()))):
                 with self.subTest(title):
                     self.assertEqual(verdict[:2], expected, verdict)
         other = name_of("Other")
@@ -192,6 +207,22 @@ class Differential(DifferentialCase):
     def test_a_constrained_root_may_issue_bare_names(self):
         root = Cert(permitted=[DNS("team.example")])
         self.assertEqual(self.verdicts([(root, [root.leaf("ops")], "")])[0][:2], (True, True))
+
+    def test_cas_that_share_a_name_and_serial_numbers(self):
+        def is_accepted(crls, *issuers, **options):
+            cases = [(ca.issuer, [ca.leaf(serial=2, **options), ca], "") for ca in issuers]
+            return [verdict[0] for verdict in self.verdicts([(*cases[0][:2], "".join(crls)), *cases[1:]])]
+
+        for root in (None, Cert()):
+            with self.subTest(is_intermediate=bool(root)):
+                old, new = Cert(root, name_of("Company")), Cert(root, name_of("Company"))
+                listed, other = old.crl(2, has_key_id=True), new.crl(3, name_of("COMPANY"), has_key_id=True)
+                self.assertEqual(is_accepted([listed, other], old, new), [False, True])
+                # Nothing shows that the new CA has a CRL of its own.
+                self.assertEqual(is_accepted([listed, old.crl(3, has_key_id=True), new.crl(3)], old, new), [False, False])
+        unidentified = Cert(None, old.name, key=old.key, has_key_ids=False)
+        self.assertEqual(is_accepted([listed, other], unidentified, has_key_ids=False), [False])
+        self.assertEqual(is_accepted([other], unidentified, has_key_ids=False), [True])
 
     def test_the_last_common_name_is_the_identity(self):
         root = Cert()

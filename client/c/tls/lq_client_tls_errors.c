@@ -64,6 +64,8 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
     case SSL_AD_CERTIFICATE_REVOKED:
         return "it is revoked";
     case SSL_AD_CERTIFICATE_UNKNOWN:
+        return "it violates its CA's constraints; if its only name is a plain CN, the server needs "
+               "trust_plain_cn";
     case SSL_AD_ACCESS_DENIED:
         return "see the server's log for the reason";
     default:

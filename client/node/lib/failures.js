@@ -141,8 +141,10 @@ const ALERTS = [
   [/alert bad certificate/, 'rejected the client certificate: it is not valid yet, has no name, or is malformed'],
   [/alert (unknown ca|decrypt error)/, 'rejected the client certificate: it is not signed by a CA that the server trusts'],
   [/alert unsupported certificate/, 'rejected the client certificate: it lacks the key usage clientAuth'],
+  [/alert certificate unknown/, 'rejected the client certificate: it violates its CA\'s constraints; ' +
+    'if its only name is a plain CN, the server needs trust_plain_cn'],
   [/alert certificate required/, 'requires a client certificate: set tls.cert and tls.key, or LOQUET_TLS_CERT and _KEY'],
-  [/alert (handshake failure|protocol version|certificate unknown)/, 'rejected the TLS handshake'],
+  [/alert (handshake failure|protocol version)/, 'rejected the TLS handshake'],
   [/wrong version number|packet length too long/, 'does not use TLS'],
 ];
 

@@ -12,7 +12,7 @@ from case_fixture import case, sleep_until, took, until
 
 PATTERNS = {  # defect of the client certificate -> pattern that the error message must match
     "expired": "expired", "not_yet_valid": "valid", "other_CA": r"\bCA\b|authority", "self-signed": r"\bCA\b|authority",
-    "usage": "usage|clientAuth", "revoked": "revoked|locked out", "none": "certificate",
+    "usage": "usage|clientAuth", "revoked": "revoked|locked out", "none": "certificate", "constraints": "constraints",
 }
 
 
@@ -33,6 +33,9 @@ def wrong_client(ca, flaw):
     """Returns client files with the given flaw, and a CRL. The CRL revokes this client only if the flaw is "revoked"."""
     if flaw in ("usage", "revoked"):
         files = ca.client(usage=lqpki.SERVER if flaw == "usage" else lqpki.CLIENT)
+    elif flaw == "constraints":
+        ca = lqpki.Authority(ca.folder, "team", parent=ca, domain="team.example")
+        files = ca.client(names=["prod.example"])
     else:
         files = ca.wrong(flaw.replace("_", " "))
     return files, ca.crl(files if flaw == "revoked" else ca.client())

@@ -21,7 +21,8 @@ _REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
     "ALERT_DECRYPT_ERROR": "rejected the client certificate: it is not signed by a CA that the server trusts",
     "ALERT_UNSUPPORTED_CERTIFICATE": "rejected the client certificate: it lacks the key usage clientAuth",
     "ALERT_CERTIFICATE_REVOKED": "rejected the client certificate: it is revoked",
-    "ALERT_CERTIFICATE_UNKNOWN": "rejected the client certificate",
+    "ALERT_CERTIFICATE_UNKNOWN": "rejected the client certificate: it violates its CA's constraints; "
+                                 "if its only name is a plain CN, the server needs trust_plain_cn",
     "ALERT_PROTOCOL_VERSION": "requires a different TLS version",
     "WRONG_VERSION_NUMBER": "does not use TLS, but tls, ca or cert is set",
 }

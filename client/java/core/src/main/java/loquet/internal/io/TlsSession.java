@@ -28,7 +28,8 @@ final class TlsSession {
             "decrypt_error", REJECTED + ": it is not signed by a CA that the server trusts",
             "unsupported_certificate", REJECTED + ": it lacks the key usage clientAuth",
             "certificate_revoked", REJECTED + ": it is revoked",
-            "certificate_unknown", REJECTED,
+            "certificate_unknown", REJECTED + ": it violates its CA's constraints; "
+                    + "if its only name is a plain CN, the server needs trust_plain_cn",
             "protocol_version", "requires a different TLS version");
     /** The first byte of a TLS record is in this range. */
     private static final int CONTENT_TYPE_MIN = 20;
