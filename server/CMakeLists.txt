@@ -1,8 +1,8 @@
 # The I/O layer around the core: libuv, sockets, files, clocks, configuration and logging. It is split into libraries so that
 # tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the server.
 add_library(lq_base STATIC
-    lq_address.c lq_clock.c lq_clock_drift.c lq_eviction.c lq_eviction_log.c lq_handshake_scheduler.c lq_listen_socket.c
-    lq_log.c lq_log_rate_limit.c lq_loop_stats.c lq_privileges.c lq_stream.c lq_thread.c lq_web_guard.c
+    lq_address.c lq_clock.c lq_clock_drift.c lq_eviction.c lq_eviction_log.c lq_file.c lq_handshake_scheduler.c
+    lq_listen_socket.c lq_log.c lq_log_rate_limit.c lq_loop_stats.c lq_privileges.c lq_stream.c lq_thread.c lq_web_guard.c
     config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c config/lq_config_reload.c
     config/lq_option_parse.c
     config/lq_option_quota.c config/lq_option_table.c)

@@ -239,33 +239,12 @@ bool lq_datadir_read(struct lq_datadir *dir, const char *name, uint64_t max,
 
 /* ---- Writing a file. */
 
-static int write_new(const struct lq_datadir *dir, const char *name, const char *text)
-{
-    int fd = -1;
-    int error = lq_file_open(dir->fd, name, O_WRONLY | O_CREAT | O_TRUNC, &fd);
-    if (error != 0) {
-        return error;
-    }
-    error = lq_file_write(fd, (const uint8_t *)text, strlen(text), 0);
-    if (error == 0) {
-        error = lq_file_sync(fd);
-    }
-    lq_file_close(&fd);
-    return error;
-}
-
 bool lq_datadir_write(struct lq_datadir *dir, const char *name, const char *text)
 {
     char temporary[LQ_DATADIR_NAME];
     int error;
     (void)snprintf(temporary, sizeof temporary, "%s" LQ_DATADIR_TMP, name);
-    error = write_new(dir, temporary, text);
-    if (error == 0) {
-        error = lq_file_rename(dir->fd, temporary, name);
-    }
-    if (error == 0) {
-        error = lq_file_sync(dir->fd);
-    }
+    error = lq_file_replace(dir->fd, name, temporary, text, strlen(text));
     return error == 0 || lq_datadir_fail_file(dir, name, "write", error);
 }
 

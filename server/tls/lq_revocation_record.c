@@ -1,7 +1,7 @@
 /* The record is a line with the number of revocations, followed by their sorted ids. */
 #include "lq_revocation_record.h"
 
-#include "lq_buffer.h"
+#include "lq_file.h"
 #include "lq_option_parse.h"
 
 #include <errno.h>
@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define RECORD    "revocations"
 #define TEMPORARY "revocations.new"
@@ -23,22 +21,14 @@ static struct lq_buffer read_record(const struct lq_config *config)
 {
     char path[LQ_CONFIG_TEXT + sizeof RECORD];
     struct lq_buffer record = {0};
-    struct stat status;
-    int fd;
+    int fd = -1;
     (void)snprintf(path, sizeof path, "%s/" RECORD, config->data_dir);
-    fd = config->data_dir[0] == '\0' ? -1
-                                     : open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0) {
-        return record;
+    if (config->data_dir[0] == '\0' || lq_file_open(AT_FDCWD, path, O_RDONLY, &fd) != 0 ||
+        lq_file_read_all(fd, SIZE_MAX, &record) != 0 || record.len < COUNT_BYTES ||
+        record.bytes[COUNT_BYTES - 1] != '\n') {
+        record.len = 0;
     }
-    if (fstat(fd, &status) == 0 && status.st_size >= COUNT_BYTES) {
-        size_t len = (size_t)status.st_size;
-        if (read(fd, lq_buffer_extend(&record, len), len) != status.st_size ||
-            record.bytes[COUNT_BYTES - 1] != '\n') {
-            record.len = 0;
-        }
-    }
-    (void)close(fd);
+    lq_file_close(&fd);
     return record;
 }
 
@@ -78,25 +68,10 @@ static bool is_recorded(const struct lq_config *config, const struct lq_trust_st
     return is_same;
 }
 
-static bool replace(int dir_fd, const struct lq_trust_store *trust)
-{
-    int fd = openat(dir_fd, TEMPORARY, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    size_t len = trust->n_revoked * sizeof *trust->revoked;
-    bool is_written;
-    if (fd < 0) {
-        return false;
-    }
-    errno = ENOSPC; /* a short write does not set errno */
-    is_written = dprintf(fd, COUNT_FORMAT, trust->n_revocations) == COUNT_BYTES &&
-                 write(fd, trust->revoked, len) == (ssize_t)len && fsync(fd) == 0;
-    (void)close(fd);
-    return is_written && renameat(dir_fd, TEMPORARY, dir_fd, RECORD) == 0;
-}
-
 int lq_revocation_record_write(const struct lq_config *config, const struct lq_trust_store *trust)
 {
+    struct lq_buffer record = {0};
     int dir_fd, error;
-    bool is_done;
     if (config->data_dir[0] == '\0' || is_recorded(config, trust)) {
         return 0;
     }
@@ -104,9 +79,18 @@ int lq_revocation_record_write(const struct lq_config *config, const struct lq_t
     if (dir_fd < 0) {
         return errno;
     }
-    is_done = trust->n_revoked == 0 ? unlinkat(dir_fd, RECORD, 0) == 0 : replace(dir_fd, trust);
-    error = is_done && fsync(dir_fd) == 0 ? 0 : errno;
-    (void)close(dir_fd);
+    if (trust->n_revoked == 0) {
+        error = lq_file_remove(dir_fd, RECORD);
+        error = error != 0 ? error : lq_file_sync(dir_fd);
+    } else {
+        char count[COUNT_BYTES + 1];
+        (void)snprintf(count, sizeof count, COUNT_FORMAT, trust->n_revocations);
+        lq_buffer_add(&record, count, COUNT_BYTES);
+        lq_buffer_add(&record, trust->revoked, trust->n_revoked * sizeof *trust->revoked);
+        error = lq_file_replace(dir_fd, RECORD, TEMPORARY, record.bytes, record.len);
+    }
+    lq_buffer_done(&record);
+    lq_file_close(&dir_fd);
     return error;
 }
 

@@ -143,6 +143,17 @@ int lq_file_rename(int dir_fd, const char *from, const char *to)
     return lq_file_calls.renameat(dir_fd, from, dir_fd, to) == 0 ? 0 : errno;
 }
 
+int lq_file_replace(int dir_fd, const char *name, const char *temporary, const void *bytes,
+                    size_t len)
+{
+    int fd = -1, error = lq_file_open(dir_fd, temporary, O_WRONLY | O_CREAT | O_TRUNC, &fd);
+    error = error != 0 ? error : lq_file_write(fd, bytes, len, 0);
+    error = error != 0 ? error : lq_file_sync(fd);
+    lq_file_close(&fd);
+    error = error != 0 ? error : lq_file_rename(dir_fd, temporary, name);
+    return error != 0 ? error : lq_file_sync(dir_fd);
+}
+
 int lq_file_remove(int dir_fd, const char *name)
 {
     return lq_file_calls.unlinkat(dir_fd, name, 0) == 0 || errno == ENOENT ? 0 : errno;

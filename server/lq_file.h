@@ -1,4 +1,4 @@
-/* File I/O helpers that retry short transfers and EINTR. Private to server/disk.
+/* File I/O helpers that retry short transfers and EINTR.
  *
  * Every function that can fail returns 0 or an errno. The caller decides what an error means for
  * the node. */
@@ -61,6 +61,10 @@ int lq_file_sync_data(int fd);
 
 /* Renames a file within one directory. Does not sync the directory. */
 int lq_file_rename(int dir_fd, const char *from, const char *to);
+
+/* Replaces `name` atomically and durably, by way of the file `temporary`. */
+int lq_file_replace(int dir_fd, const char *name, const char *temporary, const void *bytes,
+                    size_t len);
 
 /* Removes a file. A missing file is not an error. */
 int lq_file_remove(int dir_fd, const char *name);
