@@ -78,7 +78,7 @@ static void parse_field(struct lq_admin_query *query, const char *name, const js
 {
     const char *text = json_string_value(value);
     if (ret_token != NULL && strcmp(name, "token") == 0) {
-        if (text == NULL || !lq_admin_decimal(text, strlen(text), ret_token) || *ret_token == 0) {
+        if (text == NULL || !lq_http_decimal(text, strlen(text), ret_token) || *ret_token == 0) {
             lq_admin_query_fail(
                 query,
                 LQ_ADMIN_INVALID("token: expected the holder's token as a string of digits"));

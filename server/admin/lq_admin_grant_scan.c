@@ -36,8 +36,8 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_grant_cursor *c
     const char *dash = given == NULL ? NULL : memchr(given->value, '-', given->len);
     size_t len = dash == NULL ? 0 : (size_t)(dash - given->value);
     if (given != NULL &&
-        (dash == NULL || !lq_admin_decimal(given->value, len, &cursor->lock_token) ||
-         !lq_admin_decimal(dash + 1, given->len - len - 1, &cursor->grant_token))) {
+        (dash == NULL || !lq_http_decimal(given->value, len, &cursor->lock_token) ||
+         !lq_http_decimal(dash + 1, given->len - len - 1, &cursor->grant_token))) {
         lq_admin_query_fail(
             query, LQ_ADMIN_INVALID("after: expected the `next` cursor of the previous response"));
     }

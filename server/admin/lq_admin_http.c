@@ -2,7 +2,6 @@
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
-#include "lq_http_target.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 

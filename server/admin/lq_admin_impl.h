@@ -32,6 +32,7 @@
 #include "lq_handshaker.h"
 #include "lq_http_head.h"
 #include "lq_http_parser.h"
+#include "lq_http_target.h"
 #include "lq_link_tiebreak_backoff.h"
 #include "lq_list.h"
 #include "lq_listing.h"
@@ -269,9 +270,6 @@ size_t lq_admin_query_key(struct lq_admin_query *query, uint8_t ret_key[LQ_KEY_M
 
 /* Returns true if every parameter was valid and was consumed. */
 bool lq_admin_query_end(struct lq_admin_query *query);
-
-/* Parses a 64-bit decimal number that consists only of digits. */
-bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number);
 
 /* ---- lq_admin_async_job.c */
 

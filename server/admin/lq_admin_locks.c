@@ -53,8 +53,8 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_listing_query *
     dot = memchr(given->value, '.', given->len);
     at = dot == NULL ? 0 : (size_t)(dot + 1 - given->value);
     if ((dot != NULL) != (wanted->kind == LQ_LIST_BY_QUEUE_LENGTH) ||
-        (dot != NULL && !lq_admin_decimal(given->value, at - 1, &wanted->after.n_waiters)) ||
-        !lq_admin_decimal(given->value + at, given->len - at, &wanted->after.token)) {
+        (dot != NULL && !lq_http_decimal(given->value, at - 1, &wanted->after.n_waiters)) ||
+        !lq_http_decimal(given->value + at, given->len - at, &wanted->after.token)) {
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("after: expected the `next` cursor of the "
                                                     "previous page, with the same sort order"));
     }

@@ -33,26 +33,13 @@ const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *quer
     return found;
 }
 
-bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number)
-{
-    uint64_t number = 0;
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, text[i] - '0', &number)) {
-            return false;
-        }
-    }
-    *ret_number = number;
-    return len > 0;
-}
-
 uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, uint64_t min,
                                uint64_t max)
 {
     const struct lq_admin_parameter *given = lq_admin_query_take(query, name);
     uint64_t number = 0;
     if (given != NULL &&
-        (!lq_admin_decimal(given->value, given->len, &number) || number < min || number > max)) {
+        (!lq_http_decimal(given->value, given->len, &number) || number < min || number > max)) {
         lq_admin_query_fail(query,
                             LQ_ADMIN_INVALID("%s: expected an integer from %" PRIu64 " to %" PRIu64,
                                              name, min, max));

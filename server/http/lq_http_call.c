@@ -21,22 +21,6 @@
 
 /* ---- Values. */
 
-static bool parse_decimal(const char *text, size_t len, uint64_t *ret_number)
-{
-    uint64_t number = 0;
-    if (len == 0 || len >= sizeof "18446744073709551615") {
-        return false;
-    }
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, text[i] - '0', &number)) {
-            return false;
-        }
-    }
-    *ret_number = number;
-    return true;
-}
-
 /* As in JSON Schema, 30000.0 and 3e4 are integers. */
 static bool get_integer(const json_t *json, uint32_t min, uint32_t max, uint32_t *ret_number)
 {
@@ -153,7 +137,7 @@ static bool read_name(struct lq_http_call *call, const json_t *json,
 static bool read_token(struct lq_http_call *call, const json_t *json,
                        struct lq_http_error *ret_error)
 {
-    return parse_decimal(json_string_value(json), json_string_length(json), &call->frame.token) ||
+    return lq_http_decimal(json_string_value(json), json_string_length(json), &call->frame.token) ||
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "token",
                         "token must be the string of decimal digits that /v1/acquire returned, in "
                         "quotes, because JSON numbers may be rounded");
@@ -399,8 +383,8 @@ bool lq_http_read_event_id(const char *header, struct lq_http_event_id *ret_id,
         return true;
     }
     if (strspn(header, HEX_DIGITS) != INSTANCE_DIGITS || header[INSTANCE_DIGITS] != '-' ||
-        !parse_decimal(header + INSTANCE_DIGITS + 1, strlen(header + INSTANCE_DIGITS + 1),
-                       &revision)) {
+        !lq_http_decimal(header + INSTANCE_DIGITS + 1, strlen(header + INSTANCE_DIGITS + 1),
+                         &revision)) {
         return lq_http_fail(ret_error, LQ_HTTP_INVALID, "Last-Event-ID",
                             "Last-Event-ID must be the id of an event: INSTANCE-REVISION");
     }

@@ -43,3 +43,19 @@ bool lq_http_span_decode(struct lq_http_span *span, char plus, uint8_t *ret_byte
     *span = (struct lq_http_span){span->text + used, span->len - used};
     return is_escape || first != '%';
 }
+
+bool lq_http_decimal(const char *text, size_t len, uint64_t *ret_number)
+{
+    uint64_t number = 0;
+    if (len == 0 || len >= sizeof "18446744073709551615") {
+        return false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, text[i] - '0', &number)) {
+            return false;
+        }
+    }
+    *ret_number = number;
+    return true;
+}

@@ -31,4 +31,7 @@ bool lq_http_query_next(const char **query, struct lq_http_span *ret_name,
  * query, and itself in a path. Returns false for an invalid escape, and takes only its percent sign. */
 bool lq_http_span_decode(struct lq_http_span *span, char plus, uint8_t *ret_byte);
 
+/* Parses a 64-bit decimal number that consists only of digits, at most 20. */
+bool lq_http_decimal(const char *text, size_t len, uint64_t *ret_number);
+
 #endif
