@@ -9,6 +9,7 @@
 #include "lq_limits.h"
 #include "lq_quarantine.h"
 #include "lq_snapshot.h"
+#include "lq_snapshot_load.h"
 #include "lq_startup_recovery_impl.h"
 
 #include <inttypes.h>
@@ -332,35 +333,30 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret)
 {
-    struct lq_snapfile_head head;
-    struct lq_buffer state;
-    enum lq_snapfile_fault fault;
-    struct old_state old = {0};
-    uint64_t check;
-    bool is_too_new, is_done;
+    struct lq_snapshot_load *loaded;
+    bool is_done;
     *ret = (struct lq_disaster_recovery){0};
     if (!check_options(ret, options)) {
         return false;
     }
-    lq_buffer_init(&state);
-    fault = lq_snapfile_read(bytes, len, UINT64_MAX, &head, &state, &check);
-    if (fault != LQ_SNAPFILE_OK) {
-        return refuse(ret, "invalid snapshot: %s", lq_snapfile_fault_text(fault));
+    loaded = lq_snapshot_load_new((struct lq_snapfile_input){.bytes = bytes, .len = len},
+                                  UINT64_MAX, options->secret);
+    if (loaded->fault != LQ_SNAPFILE_OK) {
+        is_done = refuse(ret, "invalid snapshot: %s", lq_snapfile_fault_text(loaded->fault));
+    } else if (loaded->table == NULL) {
+        is_done = refuse(ret, loaded->level > LQ_LEVEL_MAX
+                                  ? "the snapshot was written by a later release of loquetd: "
+                                    "restore it with that release"
+                                  : "invalid snapshot: its state is malformed");
+    } else {
+        struct old_state old = {.table = loaded->table,
+                                .cluster = loaded->head.cluster,
+                                .last = {loaded->head.index, loaded->head.term},
+                                .term = loaded->head.term,
+                                .members = loaded->head.members};
+        is_done = build_cluster(ret, &old, options);
     }
-    is_too_new = lq_snapshot_level(state.bytes, state.len) > LQ_LEVEL_MAX;
-    old.table = is_too_new ? NULL : lq_snapshot_restore(state.bytes, state.len, options->secret);
-    lq_buffer_done(&state);
-    if (old.table == NULL) {
-        return refuse(ret, is_too_new ? "the snapshot was written by a later release of loquetd: "
-                                        "restore it with that release"
-                                      : "invalid snapshot: its state is malformed");
-    }
-    old.cluster = head.cluster;
-    old.last = (struct lq_raftlog_point){head.index, head.term};
-    old.term = head.term;
-    old.members = head.members;
-    is_done = build_cluster(ret, &old, options);
-    lq_table_free(old.table);
+    lq_snapshot_load_free(loaded);
     return is_done;
 }
 

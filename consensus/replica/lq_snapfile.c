@@ -13,10 +13,6 @@
 
 #define MEMBERS_MAX 4096u /* limit on the encoded size of LQ_MEMBERS_MAX members */
 
-/* Bytes decompressed per step. This limits how much a small malicious input can grow the buffer at
- * once. */
-#define DECOMPRESS_LEN ((size_t)256 * 1024)
-
 static const uint8_t zeros[LQ_SNAPFILE_RESERVED_LEN] = {0};
 static const LZ4F_preferences_t preferences = {
     .frameInfo = {.blockSizeID = LZ4F_max256KB,
@@ -191,75 +187,137 @@ static bool is_our_frame(LZ4F_dctx *decompressor, struct lq_reader *frame)
            info.dictID == 0 && info.blockChecksumFlag == LZ4F_noBlockChecksum;
 }
 
-/* Decompresses the frame. Returns true only if it ends exactly at the end of the input and yields
- * exactly `state_len` bytes. Stops as soon as the output exceeds `state_len`. */
-static bool decompress(LZ4F_dctx *decompressor, struct lq_reader *frame, uint64_t state_len,
-                       struct lq_buffer *state)
+/* Returns the bytes from `offset` up to `end`, but at most one piece. Returns none on failure. */
+static struct lq_reader piece_of(const struct lq_snapfile_input *input, uint64_t offset,
+                                 uint64_t end)
 {
-    size_t hint = 1;
-    while (hint != 0 && state->len <= state_len) {
-        uint64_t due = state_len - state->len;
-        size_t used = frame->left, start = state->len;
-        /* Make room for one extra byte, to detect data that decompresses to more than `state_len`
-         * bytes. */
-        size_t made = due < DECOMPRESS_LEN ? (size_t)due + 1 : DECOMPRESS_LEN;
-        uint8_t *room = lq_buffer_extend(state, made);
-        hint = LZ4F_decompress(decompressor, room, &made, frame->at, &used, NULL);
-        if (LZ4F_isError(hint) || (made == 0 && used == 0)) {
-            return false;
-        }
-        state->len = start + made;
-        (void)lq_read_bytes(frame, used);
-    }
-    return hint == 0 && frame->left == 0 && state->len == state_len;
+    size_t len = end - offset < LQ_SNAPFILE_PIECE ? (size_t)(end - offset) : LQ_SNAPFILE_PIECE;
+    const uint8_t *bytes =
+        input->read == NULL ? input->bytes + offset : input->read(input->context, offset, len);
+    return lq_reader_of(bytes, bytes == NULL ? 0 : len);
 }
 
-static enum lq_snapfile_fault read_state(struct lq_reader frame, uint64_t state_len,
-                                         struct lq_buffer *state)
+static bool has_checksum(const struct lq_snapfile_input *input, uint64_t checksum)
 {
-    LZ4F_dctx *decompressor;
+    XXH3_state_t *hash = XXH3_createState();
+    uint64_t end = input->len - LQ_SNAPFILE_CHECKSUM_LEN;
     bool is_good;
-    LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&decompressor, LZ4F_VERSION)));
-    is_good =
-        is_our_frame(decompressor, &frame) && decompress(decompressor, &frame, state_len, state);
-    (void)LZ4F_freeDecompressionContext(decompressor);
-    if (!is_good) {
-        lq_buffer_done(state);
+    LQ_CHECK(hash != NULL && XXH3_64bits_reset(hash) == XXH_OK);
+    for (uint64_t at = 0; at < end; at += LQ_SNAPFILE_PIECE) {
+        struct lq_reader piece = piece_of(input, at, end);
+        XXH3_64bits_update(hash, piece.at, piece.left);
     }
-    return is_good ? LQ_SNAPFILE_OK : LQ_SNAPFILE_STATE;
+    is_good = XXH3_64bits_digest(hash) == checksum;
+    XXH3_freeState(hash);
+    return is_good;
+}
+
+/* Returns false if the read failed. At the end of the LZ4 frame, the piece is empty. */
+static bool next_piece(struct lq_snapfile_reader *reader)
+{
+    reader->piece =
+        piece_of(&reader->input, reader->next_offset, reader->input.len - LQ_SNAPFILE_TRAILER_LEN);
+    reader->next_offset += reader->piece.left;
+    return reader->piece.at != NULL;
+}
+
+static enum lq_snapfile_fault verify(struct lq_snapfile_reader *reader, uint64_t state_max)
+{
+    const struct lq_snapfile_input *input = &reader->input;
+    struct lq_snapfile_trailer trailer;
+    struct lq_reader piece;
+    size_t head_len;
+    enum lq_snapfile_fault fault;
+    if (input->len < LQ_SNAPFILE_MIN) {
+        return LQ_SNAPFILE_SHORT;
+    }
+    piece = piece_of(input, 0, input->len);
+    fault = read_head(piece.at, piece.left, &reader->head, &head_len);
+    if (fault != LQ_SNAPFILE_OK) {
+        return fault;
+    }
+    piece = piece_of(input, input->len - LQ_SNAPFILE_TRAILER_LEN, input->len);
+    if (input->len - head_len < LQ_SNAPFILE_TRAILER_LEN || piece.left == 0) {
+        return LQ_SNAPFILE_SHORT;
+    }
+    trailer = lq_snapfile_decode_trailer(piece.at, piece.left);
+    if (!has_checksum(input, trailer.checksum)) {
+        return LQ_SNAPFILE_CHECKSUM;
+    }
+    reader->check = trailer.checksum;
+    reader->state_len = trailer.state_len;
+    reader->next_offset = head_len;
+    return trailer.state_len <= state_max && next_piece(reader) &&
+                   is_our_frame(reader->decompressor, &reader->piece)
+               ? LQ_SNAPFILE_OK
+               : LQ_SNAPFILE_STATE;
+}
+
+void lq_snapfile_open(struct lq_snapfile_reader *ret_reader, struct lq_snapfile_input input,
+                      uint64_t state_max)
+{
+    *ret_reader = (struct lq_snapfile_reader){.input = input};
+    LQ_CHECK(
+        !LZ4F_isError(LZ4F_createDecompressionContext(&ret_reader->decompressor, LZ4F_VERSION)));
+    ret_reader->fault = verify(ret_reader, state_max);
+}
+
+/* The LZ4 frame must end exactly at the trailer, and yield exactly `state_len` bytes. */
+bool lq_snapfile_next(struct lq_snapfile_reader *reader, struct lq_buffer *state)
+{
+    uint64_t due = reader->state_len - reader->n_made, unread;
+    /* Make room for one extra byte, to detect a state that is longer than `state_len`. */
+    size_t made = due < LQ_SNAPFILE_PIECE ? (size_t)due + 1 : LQ_SNAPFILE_PIECE;
+    size_t start = state->len, used, hint;
+    uint8_t *room;
+    if (reader->fault != LQ_SNAPFILE_OK || reader->has_ended) {
+        return false;
+    }
+    if (reader->piece.left == 0 && !next_piece(reader)) {
+        reader->fault = LQ_SNAPFILE_STATE;
+        return false;
+    }
+    used = reader->piece.left;
+    room = lq_buffer_extend(state, made);
+    hint = LZ4F_decompress(reader->decompressor, room, &made, reader->piece.at, &used, NULL);
+    state->len = start + made;
+    reader->n_made += made;
+    reader->has_ended = hint == 0;
+    unread = reader->input.len - reader->next_offset + reader->piece.left - used;
+    if (LZ4F_isError(hint) || (made == 0 && used == 0) || made > due ||
+        (reader->has_ended && (made < due || unread != LQ_SNAPFILE_TRAILER_LEN))) {
+        reader->fault = LQ_SNAPFILE_STATE;
+        return false;
+    }
+    (void)lq_read_bytes(&reader->piece, used);
+    return true;
+}
+
+enum lq_snapfile_fault lq_snapfile_close(struct lq_snapfile_reader *reader)
+{
+    struct lq_buffer rest = {0};
+    while (lq_snapfile_next(reader, &rest)) {
+        rest.len = 0;
+    }
+    lq_buffer_done(&rest);
+    (void)LZ4F_freeDecompressionContext(reader->decompressor);
+    return reader->fault;
 }
 
 enum lq_snapfile_fault lq_snapfile_read(const uint8_t *bytes, size_t len, uint64_t state_max,
                                         struct lq_snapfile_head *ret_head, struct lq_buffer *state,
                                         uint64_t *ret_check)
 {
-    struct lq_snapfile_head head = {0};
-    struct lq_snapfile_trailer trailer;
-    size_t head_len;
-    enum lq_snapfile_fault fault;
+    struct lq_snapfile_reader reader;
     LQ_CHECK(state->len == 0);
-    if (len < LQ_SNAPFILE_MIN) {
-        return LQ_SNAPFILE_SHORT;
+    lq_snapfile_open(&reader, (struct lq_snapfile_input){.bytes = bytes, .len = len}, state_max);
+    while (lq_snapfile_next(&reader, state)) {
     }
-    fault = read_head(bytes, len, &head, &head_len);
-    if (fault != LQ_SNAPFILE_OK) {
-        return fault;
+    if (lq_snapfile_close(&reader) != LQ_SNAPFILE_OK) {
+        lq_buffer_done(state);
+        return reader.fault;
     }
-    if (len - head_len < LQ_SNAPFILE_TRAILER_LEN) {
-        return LQ_SNAPFILE_SHORT;
-    }
-    trailer = lq_snapfile_decode_trailer(bytes, len);
-    if (XXH3_64bits(bytes, len - LQ_SNAPFILE_CHECKSUM_LEN) != trailer.checksum) {
-        return LQ_SNAPFILE_CHECKSUM;
-    }
-    if (trailer.state_len > state_max) {
-        return LQ_SNAPFILE_STATE;
-    }
-    fault = read_state(lq_reader_of(bytes + head_len, len - head_len - LQ_SNAPFILE_TRAILER_LEN),
-                       trailer.state_len, state);
-    if (fault == LQ_SNAPFILE_OK) {
-        *ret_head = head;
-        *ret_check = trailer.checksum;
-    }
-    return fault;
+    *ret_head = reader.head;
+    *ret_check = reader.check;
+    return LQ_SNAPFILE_OK;
 }

@@ -147,8 +147,9 @@ void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot
 
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len)
 {
+    struct lq_snapfile_input input = {.bytes = bytes, .len = len};
     struct lq_snapshot_load *restored =
-        lq_snapshot_load_new(bytes, len, total_max(replica), replica->options.secret);
+        lq_snapshot_load_new(input, total_max(replica), replica->options.secret);
     lq_replica_snapshot_restored(replica, restored);
     lq_snapshot_load_free(restored);
 }

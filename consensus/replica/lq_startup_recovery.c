@@ -7,7 +7,7 @@
 #include "lq_feature_level.h"
 #include "lq_heap.h"
 #include "lq_mem.h"
-#include "lq_snapshot.h"
+#include "lq_snapshot_load.h"
 #include "lq_startup_recovery_impl.h"
 
 #include <inttypes.h>
@@ -64,28 +64,21 @@ __attribute__((format(printf, 2, 3))) static void set_text(struct lq_recovery *r
 
 bool lq_recovery_snapshot(struct lq_recovery *recovery, const uint8_t *bytes, size_t len)
 {
-    struct lq_buffer state;
-    struct lq_snapfile_head head;
-    uint64_t check;
-    enum lq_snapfile_fault fault;
-    lq_buffer_init(&state);
-    fault = lq_snapfile_read(bytes, len, UINT64_MAX, &head, &state, &check);
-    if (fault == LQ_SNAPFILE_OK && recovery->cluster != 0 && head.cluster != recovery->cluster) {
-        fault = LQ_SNAPFILE_HEADER;
-    }
-    if (fault == LQ_SNAPFILE_OK &&
-        lq_snapshot_level(state.bytes, state.len) > recovery->level_max) {
+    struct lq_snapshot_load *loaded = lq_snapshot_load_new(
+        (struct lq_snapfile_input){.bytes = bytes, .len = len}, UINT64_MAX, recovery->secret);
+    bool is_ours = loaded->fault == LQ_SNAPFILE_OK &&
+                   (recovery->cluster == 0 || loaded->head.cluster == recovery->cluster);
+    if (is_ours && loaded->level > recovery->level_max) {
         recovery->is_too_new = true;
-    } else if (fault == LQ_SNAPFILE_OK) {
-        recovery->table = lq_snapshot_restore(state.bytes, state.len, recovery->secret);
-        recovery->has_snapshot = recovery->table != NULL;
-    }
-    if (recovery->has_snapshot) {
-        recovery->snapshot = head;
+    } else if (is_ours && loaded->table != NULL) {
+        recovery->has_snapshot = true;
+        recovery->table = loaded->table;
+        loaded->table = NULL;
+        recovery->snapshot = loaded->head;
         recovery->snapshot_total = len;
-        recovery->snapshot_check = check;
+        recovery->snapshot_check = loaded->check;
     }
-    lq_buffer_done(&state);
+    lq_snapshot_load_free(loaded);
     return recovery->has_snapshot;
 }
 

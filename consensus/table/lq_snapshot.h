@@ -51,6 +51,7 @@
 #define LQ_SNAPSHOT_H
 
 #include "lq_buffer.h"
+#include "lq_cursor.h"
 #include "lq_table.h"
 
 #include <stdbool.h>
@@ -79,5 +80,18 @@ uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len);
 /* Builds a table from a complete snapshot. `secret` is as in lq_table_new. Validates every field
  * and the digest, and returns NULL if the snapshot is invalid. */
 struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uint8_t secret[16]);
+
+/* A snapshot of `len` bytes that is not in memory as a whole. */
+struct lq_snapshot_stream {
+    uint64_t len;
+    /* Extends `reader` to at least `wanted` bytes, or to the end of the snapshot. May move them. */
+    void (*refill)(void *context, struct lq_reader *reader, size_t wanted);
+    void *context;
+};
+
+/* Like lq_snapshot_restore, but needs only a few MiB of the snapshot at a time. `start` has its
+ * first bytes, if any. */
+struct lq_table *lq_snapshot_restore_stream(struct lq_snapshot_stream stream,
+                                            struct lq_reader start, const uint8_t secret[16]);
 
 #endif

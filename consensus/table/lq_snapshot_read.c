@@ -11,13 +11,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* More than the header with the instance, and than a lock with one holder, or a waiter. */
+#define PART_MAX ((size_t)UINT16_MAX + 1024)
+
 struct restore {
     struct lq_table *table;
+    struct lq_snapshot_stream stream;
     struct lq_reader reader;
     uint8_t version;
     struct lq_grant **grants; /* all grants; sorted by expiry to start their leases in order */
     size_t n_grants, cap_grants;
 };
+
+/* Makes the next `len` bytes readable, if the snapshot has as many. Invalidates earlier reads. */
+static void want(struct restore *restore, size_t len)
+{
+    if (restore->reader.left < len && !restore->reader.failed && restore->stream.refill != NULL) {
+        restore->stream.refill(restore->stream.context, &restore->reader, len);
+    }
+}
 
 static bool is_zero(const uint8_t *bytes, size_t len)
 {
@@ -181,6 +193,7 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
     lq_shared_holders_begin(lock, token);
     table->digest += lq_digest_shared_lock(lock);
     for (uint32_t i = 0; i < n_holders; i++) {
+        want(restore, PART_MAX);
         if (!read_sharer(restore, lock)) {
             return false;
         }
@@ -310,6 +323,7 @@ static bool read_lock_and_queue(struct restore *restore)
         return false;
     }
     for (uint32_t i = 0; i < n_waiters; i++) {
+        want(restore, PART_MAX);
         if (!read_waiter(restore, lock)) {
             return false;
         }
@@ -381,19 +395,22 @@ static bool read_parts(struct restore *restore)
         return false;
     }
     for (uint32_t i = 0; i < header.n_origins; i++) {
+        want(restore, PART_MAX);
         if (!read_origin(restore)) {
             return false;
         }
     }
+    want(restore, LQ_SNAPSHOT_CLAIMS + (size_t)LQ_RECORDS_MAX * LQ_SNAPSHOT_RECORD);
     if (restore->table->level >= LQ_CLAIM_LEVEL &&
         !lq_snapshot_read_records(restore->table, reader)) {
         return false;
     }
-    if (header.n_locks > reader->left / LQ_SNAPSHOT_LOCK) {
-        return false; /* the remaining bytes cannot hold that many locks */
+    if (header.n_locks > restore->stream.len / LQ_SNAPSHOT_LOCK) {
+        return false; /* the snapshot cannot hold that many locks */
     }
     lq_map_reserve(&restore->table->locks, header.n_locks);
     for (uint64_t i = 0; i < header.n_locks; i++) {
+        want(restore, PART_MAX);
         if (!read_lock_and_queue(restore)) {
             return false;
         }
@@ -477,11 +494,16 @@ static void sort_waiters(struct lq_table *table)
     lq_free(waiters);
 }
 
-struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uint8_t secret[16])
+struct lq_table *lq_snapshot_restore_stream(struct lq_snapshot_stream stream,
+                                            struct lq_reader start, const uint8_t secret[16])
 {
-    struct restore restore = {.table = lq_table_new(secret, 1), .reader = lq_reader_of(bytes, len)};
-    bool is_read = read_parts(&restore) && has_each_token_once(&restore);
-    uint64_t digest = lq_read_u64(&restore.reader);
+    struct restore restore = {.table = lq_table_new(secret, 1), .stream = stream, .reader = start};
+    uint64_t digest;
+    bool is_read;
+    want(&restore, PART_MAX);
+    is_read = read_parts(&restore) && has_each_token_once(&restore);
+    want(&restore, PART_MAX);
+    digest = lq_read_u64(&restore.reader);
     if (is_read) {
         start_leases(&restore);
         sort_waiters(restore.table);
@@ -494,4 +516,10 @@ struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uin
         return NULL;
     }
     return restore.table;
+}
+
+struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uint8_t secret[16])
+{
+    return lq_snapshot_restore_stream((struct lq_snapshot_stream){.len = len},
+                                      lq_reader_of(bytes, len), secret);
 }

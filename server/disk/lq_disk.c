@@ -130,15 +130,6 @@ static struct lq_disk_worker *worker_for(struct lq_disk *disk, enum lq_effect_ki
     LQ_BUG("not an effect of the disk");
 }
 
-/* Tracks the size of the incoming snapshot, which SNAPSHOT_LOAD needs for its buffer. */
-static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect)
-{
-    uint64_t end = effect->offset + effect->len;
-    if (effect->snapshot.is_incoming && (effect->offset == 0 || end > disk->incoming_len)) {
-        disk->incoming_len = end;
-    }
-}
-
 static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
 {
     bool is_only_op = disk->n_journal_ops++ == 0;
@@ -163,11 +154,8 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
         return;
     }
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE) {
-        follow_incoming(disk, effect);
         disk->incoming_backlog += incoming_bytes(effect);
         op->capacity = effect->len;
-    } else if (effect->kind == LQ_EFFECT_SNAPSHOT_LOAD) {
-        op->capacity = (size_t)disk->incoming_len;
     } else if (effect->kind == LQ_EFFECT_SNAPSHOT_READ) {
         op->capacity = effect->len;
     }

@@ -35,7 +35,7 @@ enum lq_disk_result_kind {
     LQ_DISK_SNAPSHOT_FINISHED, /* `is_incoming` is true for a snapshot from the leader */
     /* the disk is full; `is_incoming` is true for a snapshot from the leader */
     LQ_DISK_SNAPSHOT_FAILED,
-    LQ_DISK_SNAPSHOT_LOADED, /* `bytes` is the whole file, `restored` its decoded state */
+    LQ_DISK_SNAPSHOT_LOADED, /* sets `restored` */
     LQ_DISK_SNAPSHOT_READ,   /* sets `offset` and `bytes`; `len` is 0 if the read failed */
     LQ_DISK_FAILED,          /* sets `text`; no further results follow */
 };

@@ -88,7 +88,9 @@ struct lq_disk_spare {
 /* A partially written snapshot, either this node's own or an incoming one. Owned by the snapshots
  * worker. */
 struct lq_disk_part {
-    int fd; /* -1 if no file is open */
+    uint64_t len;   /* the end of the latest write */
+    uint8_t *piece; /* during SNAPSHOT_LOAD: the operation's buffer */
+    int fd;         /* -1 if no file is open */
     struct lq_snapshot_name name;
     /* the disk was full, so further writes are ignored until the snapshot restarts at offset 0 */
     bool is_out_of_space;
@@ -124,7 +126,6 @@ struct lq_disk {
     bool is_failure_reported; /* LQ_DISK_FAILED has been returned */
     struct lq_disk_counters counters;
     uint64_t incoming_backlog; /* bytes of the incoming snapshot that wait to be written */
-    uint64_t incoming_len; /* size of the incoming snapshot once all submitted writes are done */
 };
 
 /* ---- lq_disk_worker.c: threads and queues. */

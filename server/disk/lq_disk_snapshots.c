@@ -91,6 +91,7 @@ static void write_part(struct lq_disk *disk, struct lq_disk_op *op)
     if (error == 0) {
         LQ_CHECK(part->fd >= 0 && is_same(&part->name, &effect->snapshot));
         error = lq_file_write(part->fd, op->bytes, op->capacity, effect->offset);
+        part->len = effect->offset + op->capacity;
     }
     if (error == 0) {
         error = sync_often(part, op->capacity);
@@ -193,19 +194,24 @@ static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
     op->result.len = error == 0 ? len : 0;
 }
 
-/* Reads a whole partial file, and verifies and decodes it on this thread. A failed read returns 0
- * bytes. */
+static const uint8_t *read_piece(void *context, uint64_t offset, size_t len)
+{
+    struct lq_disk_part *part = context;
+    size_t got = 0;
+    return lq_file_read(part->fd, part->piece, len, offset, &got) == 0 && got == len ? part->piece
+                                                                                     : NULL;
+}
+
+/* Verifies and decodes a partial file on this thread. A missing file counts as empty. */
 static void load_part(struct lq_disk *disk, struct lq_disk_op *op)
 {
-    const struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];
-    size_t len = 0;
+    struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];
     bool is_there = part->fd >= 0 && is_same(&part->name, &op->effect.snapshot);
-    int error = is_there ? lq_file_read(part->fd, op->bytes, op->capacity, 0, &len) : ENOENT;
+    struct lq_snapfile_input input = {
+        .len = is_there ? part->len : 0, .read = read_piece, .context = part};
     lq_disk_set_result(op, LQ_DISK_SNAPSHOT_LOADED);
-    op->result.bytes = op->bytes;
-    op->result.len = error == 0 ? len : 0;
-    op->result.restored =
-        lq_snapshot_load_new(op->bytes, op->result.len, op->effect.state_max, op->effect.secret);
+    part->piece = op->bytes = lq_malloc(LQ_SNAPFILE_PIECE);
+    op->result.restored = lq_snapshot_load_new(input, op->effect.state_max, op->effect.secret);
 }
 
 void lq_disk_snapshots_execute(struct lq_disk *disk, struct lq_disk_op *op)

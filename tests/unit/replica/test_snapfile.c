@@ -322,6 +322,48 @@ START_TEST(every_fault_has_a_message)
 }
 END_TEST
 
+struct failing_disk {
+    const struct lq_buffer *file;
+    int n_good_reads;
+    uint8_t *piece;
+};
+
+/* Frees the previous piece, so that ASan detects a use of it. */
+static const uint8_t *read_until_failure(void *context, uint64_t offset, size_t len)
+{
+    struct failing_disk *disk = context;
+    ck_assert(len <= LQ_SNAPFILE_PIECE && offset + len <= disk->file->len);
+    lq_free(disk->piece);
+    disk->piece = memcpy(lq_malloc(len), disk->file->bytes + offset, len);
+    return disk->n_good_reads-- == 0 ? NULL : disk->piece;
+}
+
+START_TEST(a_file_is_read_in_pieces_and_any_failed_read_is_a_fault)
+{
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 3);
+    struct lq_buffer state = draw_state(&rand, 1500000), back = {0};
+    struct file file = write_file(&state, 50000, 1);
+    bool has_failed = true;
+    for (int n = 0; has_failed; n++) {
+        struct failing_disk disk = {.file = &file.bytes, .n_good_reads = n};
+        struct lq_snapfile_input input = {
+            .len = file.total, .read = read_until_failure, .context = &disk};
+        struct lq_snapfile_reader reader;
+        back.len = 0;
+        lq_snapfile_open(&reader, input, NO_LIMIT);
+        while (lq_snapfile_next(&reader, &back)) {
+        }
+        has_failed = lq_snapfile_close(&reader) != LQ_SNAPFILE_OK;
+        ck_assert(has_failed == (disk.n_good_reads < 0));
+        lq_free(disk.piece);
+    }
+    ck_assert(back.len == state.len && memcmp(back.bytes, state.bytes, state.len) == 0);
+    lq_buffer_done(&back);
+    lq_buffer_done(&state);
+    lq_buffer_done(&file.bytes);
+}
+END_TEST
+
 static Suite *snapfile_suite(void)
 {
     Suite *suite = suite_create("snapfile");
@@ -335,6 +377,7 @@ static Suite *snapfile_suite(void)
     tcase_add_test(tcase, forged_headers_are_refused);
     tcase_add_test(tcase, invalid_lz4_frames_are_refused);
     tcase_add_test(tcase, a_decompression_bomb_stops_at_the_size_limit);
+    tcase_add_test(tcase, a_file_is_read_in_pieces_and_any_failed_read_is_a_fault);
     tcase_add_test(tcase, every_fault_has_a_message);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -393,7 +393,7 @@ START_TEST(snapshot_enospc_is_reported_once)
     expect_result(LQ_DISK_SNAPSHOT_FAILED);
     ck_assert_int_eq(answer.is_incoming, is_incoming);
     expect_result(LQ_DISK_SNAPSHOT_LOADED);
-    ck_assert_uint_eq(answer.len, 0);
+    ck_assert_uint_eq(answer.restored->total, 0);
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.own.tmp"));
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DROP, 5, is_incoming));
