@@ -47,6 +47,7 @@ void lq_client_conn_open(struct lq_listener *listener, struct lq_stream stream)
         lq_free(conn);
         return;
     }
+    lq_stream_limit_unsent(&stream);
     lq_list_init(&conn->in_lingering);
     lq_list_init(&conn->in_watched);
     lq_list_append(&server->conns, &conn->in_conns);

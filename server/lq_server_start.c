@@ -114,6 +114,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
     struct lq_hub_options hub = {.requests_max = config->max_requests,
                                  .watches_per_connection_max = config->max_watches_per_connection,
                                  .watches_max = config->max_watches,
+                                 .watch_bytes_max = config->max_state_bytes / 2,
                                  .unread_max = config->max_unread_bytes,
                                  .unread_total_max = config->max_unread_total_bytes,
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,

@@ -26,6 +26,9 @@
 _Static_assert(SILENCE_MS == 1000 * (KEEPALIVE_IDLE_S + KEEPALIVE_PROBES * KEEPALIVE_AGAIN_S),
                "the last keepalive probe must coincide with SILENCE_MS");
 
+/* The kernel may exceed this by the segment that it is filling, which has up to 64 KiB. */
+#define UNSENT_BYTES 16384
+
 static enum lq_stream_result failure(void)
 {
     return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR ? LQ_STREAM_BLOCKED
@@ -100,6 +103,11 @@ struct lq_stream lq_stream_tcp(int fd)
     set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_AGAIN_S);
     set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
     return lq_stream_of(fd);
+}
+
+void lq_stream_limit_unsent(const struct lq_stream *stream)
+{
+    set_option(stream->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, UNSENT_BYTES);
 }
 
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS])

@@ -51,6 +51,10 @@ struct lq_stream lq_stream_of(int fd);
  * lq_stream_is_unresponsive. */
 struct lq_stream lq_stream_tcp(int fd);
 
+/* Makes writes block once a few KiB wait in the kernel for the peer to take them. Further output
+ * stays with the caller, whose limits count it. Bytes in flight are not limited. */
+void lq_stream_limit_unsent(const struct lq_stream *stream);
+
 /* Formats the peer's IP address, without the port. The result is empty if the peer is gone. */
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
 

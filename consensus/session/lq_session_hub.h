@@ -19,7 +19,8 @@ struct lq_hub_options {
     uint64_t requests_max; /* pending requests per connection; at least 1 */
     /* Limits on the number of watches, not counting those that end with their first event. */
     uint64_t watches_per_connection_max, watches_max;
-    uint64_t unread_max; /* unsent response bytes at which reading from a client pauses */
+    uint64_t watch_bytes_max; /* limit on the memory of these watches, or 0 for none */
+    uint64_t unread_max;      /* unsent response bytes at which reading from a client pauses */
     /* Limit on the unsent response bytes of all connections together. At this limit, the server
      * stops reading from every connection that has unsent responses. */
     uint64_t unread_total_max;
@@ -56,6 +57,7 @@ struct lq_hub_counters {
     /* requests whose outcome will never be known; excludes those already counted in `overdue` */
     uint64_t lost;
     uint64_t watches;         /* current number of watches that count toward the limits */
+    uint64_t watch_bytes;     /* the memory that those count as */
     uint64_t watch_events;    /* events queued, including first events */
     uint64_t watches_refused; /* watches that a limit refused */
     uint64_t over_quota[LQ_QUOTA_KINDS]; /* acquires and connections that a quota refused */

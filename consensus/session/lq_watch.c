@@ -70,6 +70,12 @@ void lq_session_watches_init(struct lq_session *session)
 
 /* ---- Ending. */
 
+/* Returns what a watch counts toward `watch_bytes_max`, as if no other watch had its key. */
+static uint64_t bytes_of(size_t key_len)
+{
+    return LQ_WATCH_BYTES + (uint64_t)key_len;
+}
+
 static void free_watch(struct lq_watch *watch)
 {
     struct lq_session *session = watch->session;
@@ -79,6 +85,7 @@ static void free_watch(struct lq_watch *watch)
     session->watches.n_counted -= is_counted;
     session->identity->n_watches -= is_counted;
     hub->counters.watches -= is_counted;
+    hub->counters.watch_bytes -= is_counted ? bytes_of(watch->key->len) : 0;
     lq_list_remove(&watch->in_session);
     lq_list_remove(&watch->in_queue);
     lq_map_remove(&hub->watches.by_id, &watch->by_id);
@@ -213,11 +220,13 @@ void lq_watches_follow_backend(struct lq_hub *hub)
 
 /* ---- Starting. */
 
-static bool is_at_limit(const struct lq_session *session)
+static bool is_at_limit(const struct lq_session *session, size_t key_len)
 {
     const struct lq_hub *hub = session->hub;
     return session->watches.n_counted >= hub->options.watches_per_connection_max ||
-           hub->counters.watches >= hub->options.watches_max;
+           hub->counters.watches >= hub->options.watches_max ||
+           (hub->options.watch_bytes_max > 0 &&
+            hub->counters.watch_bytes + bytes_of(key_len) > hub->options.watch_bytes_max);
 }
 
 void lq_watch_start(struct lq_session *session, const struct lq_frame *frame)
@@ -226,7 +235,8 @@ void lq_watch_start(struct lq_session *session, const struct lq_frame *frame)
     struct lq_table *table = table_of(hub);
     bool is_counted = frame->mode != LQ_WATCH_ONCE;
     struct lq_watch *watch;
-    if (is_counted && (!lq_session_check_watch_quota(session) || is_at_limit(session))) {
+    if (is_counted &&
+        (!lq_session_check_watch_quota(session) || is_at_limit(session, frame->key_len))) {
         hub->counters.watches_refused++;
         lq_session_refuse_frame(session, frame, LQ_REASON_MAX_WATCHES);
         return;
@@ -245,6 +255,7 @@ void lq_watch_start(struct lq_session *session, const struct lq_frame *frame)
     session->watches.n_counted += is_counted;
     session->identity->n_watches += is_counted;
     hub->counters.watches += is_counted;
+    hub->counters.watch_bytes += is_counted ? bytes_of(frame->key_len) : 0;
 }
 
 /* Returns the reason to send in place of the first event, or LQ_REASON_NONE. */

@@ -22,6 +22,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* An upper bound on the memory of a watch and its watched key, without the key's bytes. */
+#define LQ_WATCH_BYTES 320
+
 struct lq_hub;
 
 struct lq_watch {

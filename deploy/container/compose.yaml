@@ -14,7 +14,12 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   # On SIGTERM, a leader transfers leadership and every node responds to its clients before exiting.
   stop_grace_period: 30s
+  # This must cover the formula in docs/benchmarks.md ("Peak memory") for the first three variables below.
+  mem_limit: 4g
   environment:
+    LOQUETD_MAX_STATE_BYTES: 256M
+    LOQUETD_MAX_UNREAD_TOTAL_BYTES: 128M
+    LOQUETD_MAX_CONNECTIONS: "6000"
     LOQUETD_DATA_DIR: /var/lib/loquet
     LOQUETD_LISTEN: 0.0.0.0:7311
     LOQUETD_PEER_LISTEN: 0.0.0.0:7312

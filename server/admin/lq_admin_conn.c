@@ -29,6 +29,7 @@ void lq_admin_conn_open(struct lq_admin *admin, struct lq_stream stream)
         lq_free(conn);
         return;
     }
+    lq_stream_limit_unsent(&stream);
     conn->admin = admin;
     conn->stream = stream;
     conn->names = identity == NULL ? NULL : identity->names;

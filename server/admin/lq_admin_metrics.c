@@ -129,6 +129,8 @@ static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_c
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
     lq_expose_gauge(out, "loquet_watches", hub->watches,
                     "Active watches of this server's clients.");
+    lq_expose_gauge(out, "loquet_watch_bytes", hub->watch_bytes,
+                    "Memory of the active watches; limited to half of max_state_bytes.");
     lq_expose_counter(out, "loquet_watch_events_total", hub->watch_events,
                       "Watch events sent to this server's clients.");
     lq_expose_counter(out, "loquet_watch_refusals_total", hub->watches_refused,

@@ -57,7 +57,8 @@ static const struct lq_option options[] = {
            max_waiters,
            "maximum number of waiters on all keys; further acquires are rejected as busy"),
     BYTES("max-state-bytes", LQ_GROUP_BOTH, "2G", 4096, BYTES_MAX, max_state_bytes,
-          "memory limit of the lock table; an acquire that would exceed it is rejected as busy"),
+          "memory limit of the lock table; an acquire that would exceed it is rejected as busy. "
+          "This server's watches may take half as much again"),
     TIME("max-lease", LQ_GROUP_BOTH, "1h", 1, SECONDS_MAX, max_lease_s,
          "maximum lease (TTL) of a lock. In a cluster the leader's value applies, so use the same "
          "on all nodes. With --restore and --recover, specify the old cluster's value"),

@@ -14,7 +14,7 @@ from network import Host, Network
 from runtime import HAS_TOOLS, Container, Image, Spec
 
 KNOWN = """image pull_policy restart read_only cap_drop security_opt stop_grace_period environment healthcheck command volumes ports
-           networks group_add""".split()
+           networks group_add mem_limit""".split()
 
 PROJECT = "loquet"
 

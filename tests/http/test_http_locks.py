@@ -5,6 +5,7 @@ import socket
 
 from httpcase import OPENAPI, ROOT, HttpCase, acquire, http_address, query, request, wait_until
 
+import lqmemory
 import lqserver
 import lqwire
 
@@ -181,6 +182,14 @@ class Watches(HttpCase):
         watcher = self.watching("k", self.start("--quarantine=1h"), Last_Event_ID=last)
         event = watcher.event()
         self.assertEqual((event["event"], event["id"], event["data"]["error"], watcher.event()), ("error", last, "unavailable", None))
+
+    def test_a_paused_watcher_skips_states(self):
+        watcher, holder = self.watching("k"), self.binary()
+        for owner in range(1500):
+            holder.release(b"k", holder.acquire_with(b"k", owner, b"v" * 1000).token)
+        holder.acquire_with(b"k", 0, b"current")
+        self.assertLess(lqmemory.socket_queues(http_address(self.server))[0], 100 << 10)
+        self.assertLess(next(n for n in range(3002) if "current" in str(watcher.event())), 1000)
 
     def test_a_disconnect_ends_the_watch(self):
         self.watching("k").close()

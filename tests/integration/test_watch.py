@@ -4,6 +4,7 @@ import resource
 import time
 
 import lqadmin
+import lqmemory
 import lqwire
 from lqcase import LoquetCase
 from lqwatch import WatchSteps
@@ -123,6 +124,27 @@ class OwnServer(WatchSteps, LoquetCase):
         names = ("loquet_watches", "loquet_watch_events_total", "loquet_watch_refusals_total")
         self.assertEqual([samples[name] for name in names], [3, 4, 2])
         self.assertEqual(self.server.see("history", key="k")["events"], [])
+
+    def test_watches_may_take_half_of_the_memory_limit(self):
+        c, key = self.start("--max-state-bytes", str(2 * 3 * (320 + 1000))), b"k" * 1000
+        firsts = [self.start_watch(c, key) for _ in range(3)]
+        self.assertEqual(c.watch(b"k", 7), lqwire.not_done("O", lqwire.REASON_MAX_WATCHES, 7, b"k"))
+        self.start_watch(c, key, lqwire.WATCH_ONCE)
+        self.grant(c, b"j" * 1000)
+        c.send(lqwire.unwatch_frame(key, firsts[0].owner))
+        self.start_watch(c, b"k")
+        self.assertEqual(self.server.samples()["loquet_watch_bytes"], 3 * 320 + 2001)
+
+    def test_a_paused_watcher_skips_states(self):
+        holder, key = self.start(), self.key()
+        observer = self.connect()
+        self.start_watch(observer, key)
+        for owner in range(1500):
+            self.assertReleased(holder, key, holder.acquire_with(key, owner, b"v" * 1000).token)
+        holder.acquire_with(key, 0, b"current")
+        self.assertLess(lqmemory.socket_queues(self.server.address)[0], 100 << 10)
+        values = list(iter(lambda: observer.receive().value, b"current"))
+        self.assertLess(len(values), 1000)
 
     def test_many_watchers_of_one_key(self):
         """One connection has 10,000 watches, and each of 500 others has one."""

@@ -50,10 +50,11 @@ spec:
             - {name: LOQUETD_CA, value: /etc/loquet/tls/ca.pem}
             - {name: LOQUETD_RIGHTS, value: /etc/loquet/tls/rights}
             - {name: LOQUETD_REVOKED, value: /etc/loquet/tls/revoked.pem}
-            # Keep these well below the memory limit, so that a full lock table returns "busy" instead of getting all
-            # three nodes OOM-killed.
+            # The memory limit must cover the formula in docs/benchmarks.md ("Peak memory"), so that a full node refuses
+            # requests instead of getting OOM-killed. Change them together.
             - {name: LOQUETD_MAX_STATE_BYTES, value: 256M}
             - {name: LOQUETD_MAX_UNREAD_TOTAL_BYTES, value: 128M}
+            - {name: LOQUETD_MAX_CONNECTIONS, value: "6000"}
             # Per certificate name, so that one leaking service cannot exhaust these limits for all.
             - {name: LOQUETD_LOCK_QUOTA, value: "10000"}
             - {name: LOQUETD_CONNECTION_QUOTA, value: "1000"}
@@ -87,7 +88,7 @@ spec:
           # There is no CPU limit, because followers would treat a throttled leader as failed.
           resources:
             requests: {cpu: 250m, memory: 256Mi}
-            limits: {memory: 1Gi}
+            limits: {memory: 4Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
