@@ -162,7 +162,7 @@ static enum lq_snapfile_fault read_head(const uint8_t *bytes, size_t len,
         return LQ_SNAPFILE_HEADER;
     }
     *ret_len = LQ_SNAPFILE_HEADER_LEN + raw.members_len + LQ_SNAPFILE_CHECKSUM_LEN;
-    if (reader.failed) {
+    if (reader.failed || raw.reserved == NULL) {
         return LQ_SNAPFILE_SHORT;
     }
     if (raw.checksum != XXH3_64bits(bytes, LQ_SNAPFILE_HEADER_LEN + raw.members_len)) {
