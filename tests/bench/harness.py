@@ -66,18 +66,18 @@ def memory_bytes(pid: int, field: str = "VmRSS") -> int:
         return 1024 * int(re.search(r"%s:\s*(\d+)" % field, f.read()).group(1))
 
 
+def cpu_seconds(*pids: int) -> float:
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # the clock of clock_getcpuclockid(3)
+
+
 def settle(pids: list[int], most_s: float = 3) -> None:
     """Waits until the processes together use less than a fifth of a core, so that their background work disturbs no other run."""
-
-    def cpu_s() -> float:
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # the clock of clock_getcpuclockid(3)
-
     deadline = time.monotonic() + most_s
     with contextlib.suppress(OSError):  # the next run on a dead process reports it
         while time.monotonic() < deadline:
-            before = cpu_s()
+            before = cpu_seconds(*pids)
             time.sleep(0.04)
-            if cpu_s() - before < 0.008:
+            if cpu_seconds(*pids) - before < 0.008:
                 return
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures every figure in docs/benchmarks.md, in about 30 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in docs/benchmarks.md, in about 40 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. If another system fails, its cells say so and the run continues.
@@ -29,8 +29,8 @@ from reports import number, rate
 # pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose
 # rows on the page stay unless they were measured again.
 ON_THE_PAGE = (
-    "machine", "throughput", "latency", "connections", "failover", "progress", "disks", "isolation", "release", "standalone", "tls",
-    "http", "waiters", "watchers", "notice", "capacity", "values",
+    "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
+    "standalone", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
 SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_THE_PAGE, "background")}
 
@@ -63,7 +63,7 @@ def parse() -> argparse.Namespace:
     add("--baseline", default=str(root / "build/baseline/0.3.0/bin/loquetd"), metavar="PROGRAM",
         help="an optimized loquetd of the previous release (build/baseline/0.3.0/bin/loquetd)")  # fmt: skip
     add("--baseline-source", type=pathlib.Path, metavar="FOLDER", help="its source tree, for its libraries (source, beside its bin)")
-    add("--client", action="append", metavar="DRIVER", help="a library for progress, release and notice, as in tests/conformance (all)")
+    add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
     add("--size-factor", type=float, default=1, metavar="X", help="scales large counts and rates, to try out the tools (1)")

@@ -39,6 +39,7 @@ class Measure(unittest.TestCase):
         self.assertRegex(readme.read_text(), r"\| Pairs/s, pipelined \| [\d,.]+ \| failed \|")
         self.assertRegex(readme.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(page.read_text(), r"\| Python library \| [\d,.]+ \| \d\.\d\d \|")
+        self.assertRegex(page.read_text(), r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
         self.assertTrue((root / "docs/cluster-latency.svg").exists())
 
         before = {path.name: path.read_text() for path in out.iterdir()}

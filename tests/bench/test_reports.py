@@ -77,6 +77,12 @@ class Verdicts(unittest.TestCase):
             self.assertEqual(len(missed("progress", data(**change))), 1)
             self.assertFalse(missed("progress", data("etcd", **change)))
 
+    def test_holding(self):
+        good = {"lost": 0, "cores": 0.333, "bytes": 3000}
+        self.assertFalse(missed("holding", {"go/kill": series(good)}))
+        for change in ({"lost": 1}, {"cores": 0.334}, {"bytes": 3001}):
+            self.assertEqual(len(missed("holding", {"go/kill": series(good, {**good, **change})})), 1)
+
     def test_turns_on_one_key(self):
         turns = measure.SECTIONS["progress"].Turns()
         for token, at in enumerate((0, 9, 11, 12), 1):

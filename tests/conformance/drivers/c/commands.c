@@ -2,12 +2,11 @@
 #include "commands.h"
 
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <syslog.h>
 
-#define CALLERS_MAX 256
+#define LOSSES_MAX 256
 
 /* ---- Results. */
 
@@ -64,14 +63,14 @@ static void report_loss(const struct lq_command *command, const char *text)
 
 /* The locks whose loss callbacks have run in this thread, oldest first. The events that follow, in
  * the same order, have the messages. */
-static _Thread_local const struct lq_command *losses[CALLERS_MAX];
+static _Thread_local const struct lq_command *losses[LOSSES_MAX];
 static _Thread_local size_t n_losses, n_reported;
 
 void lq_command_on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
     (void)ticket;
     (void)loss;
-    losses[n_losses++ % CALLERS_MAX] = context;
+    losses[n_losses++ % LOSSES_MAX] = context;
 }
 
 static void on_event(const struct loquet_event *event, void *context)
@@ -83,7 +82,7 @@ static void on_event(const struct loquet_event *event, void *context)
                       "* warning client=%s text=", lq_line_field(&open->line, "client").value);
     }
     if (event->kind == LOQUET_EVENT_LOST && n_reported < n_losses) {
-        report_loss(losses[n_reported++ % CALLERS_MAX], event->message);
+        report_loss(losses[n_reported++ % LOSSES_MAX], event->message);
     }
 }
 
@@ -284,59 +283,6 @@ static void run_who(struct lq_command *command)
     }
 }
 
-/* ---- Throughput measurement. */
-
-struct caller {
-    pthread_t thread;
-    struct loquet_client *client;
-    char key[128];
-    uint64_t until_ms;
-    uint64_t pairs;
-};
-
-static void *make_pairs(void *context)
-{
-    struct caller *caller = context;
-    struct loquet_request request = {.key = caller->key, .lease_s = 30};
-    struct loquet_ticket *ticket;
-    struct loquet_why why;
-
-    for (; loquet_now_ms() < caller->until_ms; caller->pairs++) {
-        if (loquet_acquire(caller->client, &request, &ticket, &why) != LOQUET_ACQUIRED ||
-            loquet_release(ticket, &why) != LOQUET_RELEASED) {
-            lq_line_die(why.text);
-        }
-        loquet_ticket_free(ticket);
-    }
-    return NULL;
-}
-
-static void run_pairs(struct lq_command *command)
-{
-    struct caller callers[CALLERS_MAX];
-    uint32_t n = number(command, "callers");
-    uint64_t until_ms = loquet_now_ms() + number(command, "time");
-    uint64_t pairs = 0;
-
-    if (n > CALLERS_MAX) {
-        lq_line_die("too many callers");
-    }
-    loquet_on_event(command->subject->client, NULL, NULL);
-    for (uint32_t i = 0; i < n; i++) {
-        callers[i] = (struct caller){.client = command->subject->client, .until_ms = until_ms};
-        (void)snprintf(callers[i].key, sizeof callers[i].key, "%.100s%u",
-                       lq_line_field(&command->line, "key").value, i);
-        if (pthread_create(&callers[i].thread, NULL, make_pairs, &callers[i]) != 0) {
-            lq_line_die("cannot create a thread");
-        }
-    }
-    for (uint32_t i = 0; i < n; i++) {
-        (void)pthread_join(callers[i].thread, NULL);
-        pairs += callers[i].pairs;
-    }
-    lq_line_write("", "%s ok pairs=%" PRIu64, command->line.number, pairs);
-}
-
 void lq_command_run(struct lq_command *command)
 {
     static const struct {
@@ -353,7 +299,9 @@ void lq_command_run(struct lq_command *command)
         {"check", run_check},
         {"adopt", run_adopt},
         {"who", run_who},
-        {"pairs", run_pairs},
+        {"pairs", lq_command_pairs},
+        {"hold", lq_command_hold},
+        {"held", lq_command_held},
         {"acquire_all", run_acquire_all},
         {"campaign", lq_command_campaign},
         {"lead", lq_command_lead},

@@ -18,6 +18,7 @@ struct lq_command {
     struct loquet_client *_Atomic client;
     struct loquet_ticket *_Atomic ticket;
     struct loquet_set *_Atomic set;
+    struct loquet_ticket **_Atomic tickets; /* those of `hold` */
     struct loquet_cancel *cancel;
     atomic_bool is_cancelled;
     bool is_named;
@@ -38,5 +39,10 @@ void lq_command_campaign(struct lq_command *command);
 void lq_command_lead(struct lq_command *command);
 void lq_command_leader(struct lq_command *command);
 void lq_command_observe(struct lq_command *command);
+
+/* The commands in measurements.c. */
+void lq_command_pairs(struct lq_command *command);
+void lq_command_hold(struct lq_command *command);
+void lq_command_held(struct lq_command *command);
 
 #endif

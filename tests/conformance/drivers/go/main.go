@@ -170,6 +170,10 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 		return who(ctx, f)
 	case "pairs":
 		return pairs(ctx, f)
+	case "hold":
+		return holdMany(ctx, f)
+	case "held":
+		return countHeld(f), nil
 	case "acquire_all":
 		return acquireAll(ctx, f)
 	}
@@ -257,6 +261,38 @@ func pairs(ctx context.Context, f fields) (string, error) {
 		}
 	}
 	return fmt.Sprint("ok pairs=", count.Load()), nil
+}
+
+func holdMany(ctx context.Context, f fields) (string, error) {
+	many, options := make([]*loquet.Lock, f.int("count")), f.options()
+	client, errs := f.client(), make(chan error, f.int("callers"))
+	for caller := 0; caller < cap(errs); caller++ {
+		go func(i int) {
+			var err error
+			for ; err == nil && i < len(many); i += cap(errs) {
+				many[i], err = client.Acquire(ctx, f["key"]+strconv.Itoa(i), options...)
+			}
+			errs <- err
+		}(caller)
+	}
+	for i := 0; i < cap(errs); i++ {
+		if err := <-errs; err != nil {
+			return "", err
+		}
+	}
+	locks.Store(f["lock"], many)
+	return "ok", nil
+}
+
+func countHeld(f fields) string {
+	many, _ := locks.Load(f["lock"])
+	count := 0
+	for _, lock := range many.([]*loquet.Lock) {
+		if lock.Err() == nil {
+			count++
+		}
+	}
+	return fmt.Sprint("ok count=", count)
 }
 
 func word(result string, err error) string {

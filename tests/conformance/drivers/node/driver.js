@@ -113,6 +113,15 @@ const commands = {
     }));
     return ['ok', { pairs }];
   },
+  async hold({ client, lock, key, count, callers, lease }) {
+    const many = [];
+    let next = 0;
+    await Promise.all(Array.from({ length: Number(callers) }, async () => {
+      while (next < Number(count)) many.push(await clients.get(client).acquire(key + next++, { lease: Number(lease) }));
+    }));
+    locks.set(lock, many);
+  },
+  held: ({ lock }) => ['ok', { count: locks.get(lock).filter((each) => each.held).length }],
 };
 
 function wordOf(error, signal) {

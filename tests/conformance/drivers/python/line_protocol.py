@@ -91,6 +91,10 @@ def check_fields(lock):
     return {"left": int(left * 1000)}
 
 
+def held_fields(locks):
+    return {"count": sum(lock.held for lock in locks)}
+
+
 def status_fields(status):
     holder = {"limit": status.holder.limit, "name": status.holder.name} if status.holder else {}
     return {"holders": status.holders, "waiters": status.waiters, **holder}

@@ -78,6 +78,16 @@ async def pairs(client, fields):
     return sum(await asyncio.gather(*map(caller, range(int(fields["callers"])))))
 
 
+async def hold(client, fields):
+    async def caller():
+        for number in numbers:
+            many.append(await client.lock(f"{fields['key']}{number}", lease=int(fields["lease"]) / 1000))
+
+    many, numbers = [], iter(range(int(fields["count"])))
+    await asyncio.gather(*(caller() for _ in range(int(fields["callers"]))))
+    locks[fields["lock"]] = many
+
+
 async def do(number, word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if word in ("acquire", "acquire_all", "try", "adopt", "campaign"):
@@ -90,10 +100,14 @@ async def do(number, word, fields):
         return "ok", line_protocol.state_fields(await line_protocol.election(client, fields).leader())
     if word == "pairs":
         return "ok", {"pairs": await pairs(client, fields)}
+    if word == "held":
+        return "ok", line_protocol.held_fields(lock)
     if word == "open":
         clients[fields["client"]] = line_protocol.open_client(loquet.AsyncClient, fields)
     elif word == "close":
         await client.aclose()
+    elif word == "hold":
+        await hold(client, fields)
     elif word == "lead":
         await lead(number, client, fields)
     elif word == "observe":

@@ -26,6 +26,16 @@ def pairs(client, fields):
         return sum(pool.map(caller, range(int(fields["callers"]))))
 
 
+def hold(client, fields):
+    def caller(first):
+        numbers = range(first, int(fields["count"]), callers)
+        return [client.lock(f"{fields['key']}{number}", lease=int(fields["lease"]) / 1000) for number in numbers]
+
+    callers = int(fields["callers"])
+    with ThreadPoolExecutor(callers) as pool:
+        locks[fields["lock"]] = [lock for some in pool.map(caller, range(callers)) for lock in some]
+
+
 def block(lock, fields):
     for _ in range(0, int(fields["time"]), int(fields["step"])):
         ctypes.PyDLL(None).usleep(int(fields["step"]) * 1000)  # PyDLL keeps the GIL, like a C extension that computes.
@@ -78,6 +88,8 @@ def do(number, word, fields):
         "who": lambda: line_protocol.status_fields(client.status(fields["key"])),
         "leader": lambda: line_protocol.state_fields(line_protocol.election(client, fields).leader()),
         "pairs": lambda: {"pairs": pairs(client, fields)},
+        "hold": lambda: hold(client, fields),
+        "held": lambda: line_protocol.held_fields(lock),
     }[word]() or {}
 
 

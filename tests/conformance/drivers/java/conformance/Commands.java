@@ -3,6 +3,7 @@ package conformance;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -14,6 +15,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.stream.Collectors;
@@ -35,6 +37,7 @@ final class Commands {
 
     private final Map<String, LoquetClient> clients = new ConcurrentHashMap<>();
     private final Map<String, LockHandle> locks = new ConcurrentHashMap<>();
+    private final Map<String, List<LoquetLock>> manyLocks = new ConcurrentHashMap<>();
 
     /** Returns the fields of "ok", or null for "none". */
     Map<String, ?> run(Line line) throws InterruptedException, ExecutionException {
@@ -52,6 +55,8 @@ final class Commands {
             case "who" -> describe(client.status(key, 0));
             case "check" -> check(locks.get(line.text("lock")));
             case "pairs" -> pairs(client, line);
+            case "hold" -> hold(client, line);
+            case "held" -> Map.of("count", manyLocks.get(line.text("lock")).stream().filter(LockHandle::isHeld).count());
             default -> {
                 runWithoutResult(client, line);
                 yield Map.of();
@@ -180,13 +185,33 @@ final class Commands {
                 return count;
             });
         }
+        return Map.of("pairs", runAll(callers).stream().mapToLong(Long::longValue).sum());
+    }
+
+    private Map<String, ?> hold(LoquetClient client, Line line) throws InterruptedException, ExecutionException {
+        int count = Integer.parseInt(line.text("count"));
+        LockOptions options = LockOptions.defaults().withLease(line.time("lease"));
+        AtomicInteger next = new AtomicInteger();
+        Callable<List<LoquetLock>> caller = () -> {
+            List<LoquetLock> taken = new ArrayList<>();
+            for (int i = next.getAndIncrement(); i < count; i = next.getAndIncrement()) {
+                taken.add(client.lock(line.text("key") + i, options));
+            }
+            return taken;
+        };
+        List<List<LoquetLock>> taken = runAll(Collections.nCopies(Integer.parseInt(line.text("callers")), caller));
+        manyLocks.put(line.text("lock"), taken.stream().flatMap(List::stream).toList());
+        return Map.of();
+    }
+
+    private static <T> List<T> runAll(List<Callable<T>> callers) throws InterruptedException, ExecutionException {
         ExecutorService threads = Executors.newCachedThreadPool();
         try {
-            long total = 0;
-            for (Future<Long> count : threads.invokeAll(callers)) {
-                total += count.get();
+            List<T> results = new ArrayList<>();
+            for (Future<T> result : threads.invokeAll(callers)) {
+                results.add(result.get());
             }
-            return Map.of("pairs", total);
+            return results;
         } finally {
             threads.shutdown();
         }
