@@ -51,12 +51,12 @@ const (
 	// Automatic renewals in flight. This many keep 100,000 leases of 30 s even if each renewal takes 0.2 s.
 	maxRenewals = 2048
 	passGap     = 5 * time.Millisecond // least time between passes of the scheduler, so that renewals share a write
-	// Watches for early notice. Each causes a renewal after a failover, and a server allows 65,536 per connection.
-	maxHints        = 1024
+	// Watches for early notice. Each causes a renewal after a failover, and a lock quota may allow as few as 1,000.
+	maxHints        = 512
 	hintLimitPeriod = time.Minute // how long the client keeps fewer after a server has refused a watch
 	maxReleases     = 256         // background releases in flight; few enough to leave a returning server to the renewals
 	// Leases stand still while a cluster has no leader, so a background release is tried for this much longer than one.
-	outageAllowance = 5 * time.Minute
+	outageAllowance = time.Hour
 	closeRetryGap   = 100 * time.Millisecond // pause between background attempts while Close waits for them
 	contactTimeout  = 4 * time.Second        // a client that has reached no server for this long logs why
 )

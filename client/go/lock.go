@@ -24,7 +24,6 @@ type lockState struct {
 	origin      origin
 	exclusive   bool
 	acquiredAt  time.Duration   // read from leaseClock, like the other times
-	maxHold     time.Duration   // century if there is no limit
 	values      context.Context // has the values of the acquiring call's context, and is never canceled
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
@@ -48,6 +47,8 @@ type lockState struct {
 	inDoubt          bool // an event has arrived since the last automatic renewal began
 	autoRenewing     bool // an automatic renewal is queued or in flight
 	validity         validity
+	maxHold          time.Duration // 0 if there is no limit
+	holdUntil        time.Duration // when maxHold is reached
 	longestLease     time.Duration // the longest lease that a server may have set
 	stalledBefore    time.Duration // total length of the stalls of this process before the last confirmed renewal
 	renewalBegan     time.Duration // when the automatic renewal became due
@@ -64,13 +65,11 @@ func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t val
 	now := c.pool.leaseClock()
 	l := &lockState{
 		client: c, key: o.key, token: token, origin: from, manual: o.manual, exclusive: o.limit == 1, acquiredAt: now,
-		maxHold: century, values: context.WithoutCancel(ctx), renewalSlot: make(chan struct{}, 1), validity: t,
+		values: context.WithoutCancel(ctx), renewalSlot: make(chan struct{}, 1), validity: t,
 		longestLease: o.lease, stalledBefore: c.scheduler.stalledUntil(now),
 	}
 	l.release.callEnded.L = &l.mu
-	if o.maxHold > 0 {
-		l.maxHold = min(o.maxHold, century)
-	}
+	l.limitHold(o.maxHold, now)
 	if o.provisional {
 		l.provisional.Store(true)
 	}
@@ -85,6 +84,13 @@ func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t val
 		l.end(l.notHeldError())
 	}
 	return l.newHandle()
+}
+
+// limitHold starts the maximum hold time d. The caller must hold l.mu, unless l is new.
+func (l *lockState) limitHold(d, now time.Duration) {
+	if l.maxHold, l.holdUntil = d, now+century; d > 0 {
+		l.holdUntil = now + min(d, century)
+	}
 }
 
 // checkGrant returns an error if a new lock is already lost. Its maximum hold time does not count, because however short
@@ -170,13 +176,12 @@ func (l *lockState) remaining(now time.Duration) time.Duration {
 	if l.ctx.Err() != nil {
 		return 0
 	}
-	holdUntil := l.acquiredAt + l.maxHold
-	if left := min(l.validity.lostAt, holdUntil) - now; left > 0 {
+	if left := min(l.validity.lostAt, l.holdUntil) - now; left > 0 {
 		return left
 	}
 	const why = "no renewal was confirmed in time"
 	switch blocked := l.client.scheduler.stalledUntil(now) - l.stalledBefore; {
-	case holdUntil <= l.validity.lostAt:
+	case l.holdUntil <= l.validity.lostAt:
 		l.end(l.lost(fmt.Sprintf("it has reached its maximum hold time of %v", l.maxHold)).because(errMaxHold))
 	// Renewals have about half of the lease to succeed. If stalls took half of that, they are the likely cause.
 	case blocked >= l.validity.lease/4:

@@ -22,7 +22,8 @@ type LockSet struct {
 }
 
 // LockAll acquires 1 to 64 distinct keys. All clients acquire them in the same order, so callers of LockAll cannot
-// deadlock each other. The options apply to each key, except that one wait covers them all.
+// deadlock each other. The options apply to each key, except that one wait covers them all, and that [MaxHold] counts
+// from the last grant.
 //
 // On failure, LockAll releases the keys that it has acquired, and [Error.Key] names the key that failed. The error is
 // one of those of [Client.Acquire], or [ErrLost] if a key was lost during the wait for another.
@@ -46,6 +47,9 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 		s.rollBack()
 		return nil, err
 	}
+	if o.maxHold > 0 {
+		s.limitHold(o.maxHold, c.pool.leaseClock())
+	}
 	if stop := s.stopper(); o.manual {
 		stop()
 		for _, l := range s.locks {
@@ -63,7 +67,7 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 	defer stopWaiting(nil)
 	deadline := time.Now().Add(o.wait)
 	cancelSet := s.cancel // The locks must not refer to s; see stopper.
-	o.manual, o.provisional = false, true
+	o.manual, o.maxHold, o.provisional = false, 0, true
 	for _, o.key = range keys {
 		if !o.endless {
 			o.wait = max(time.Until(deadline), 0)
@@ -85,6 +89,15 @@ func (s *LockSet) acquire(ctx context.Context, c *Client, keys []string, o acqui
 		l.provisional.Store(false)
 	}
 	return s.interruption(o.key)
+}
+
+func (s *LockSet) limitHold(d, now time.Duration) {
+	for _, l := range s.locks {
+		l.mu.Lock()
+		l.limitHold(d, now)
+		l.schedule(now)
+		l.mu.Unlock()
+	}
 }
 
 // naming returns err with its key in the message, because the caller of LockAll has named several.

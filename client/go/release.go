@@ -28,7 +28,7 @@ var errInBackground = errors.New("continues in the background")
 // even after the caller's context is done. Calling it again resends the release only if no server has responded yet.
 //
 // If no server responds in that time, Release returns an error and the client keeps trying in the background, for the
-// lease plus five minutes or until [Client.Close] returns. Release returns [ErrLost] if the lock was already lost, but
+// lease plus an hour or until [Client.Close] returns. Release returns [ErrLost] if the lock was already lost, but
 // still frees the key.
 func (l *Lock) Release() error {
 	l.mu.Lock()

@@ -166,7 +166,7 @@ func TestOnlyALongStallIsBlamedForALoss(t *testing.T) {
 		time.Second:      "no renewal was confirmed in time: a:1 is down",
 		20 * time.Second: "this process was blocked for at least 20.0 s (stopped, suspended or starved of CPU), so no renewal was confirmed in time",
 	} {
-		l := &lockState{client: &Client{}, key: "k", maxHold: century, validity: newValidity(30*time.Second, 0)}
+		l := &lockState{client: &Client{}, key: "k", holdUntil: century, validity: newValidity(30*time.Second, 0)}
 		l.ctx, l.cancel = context.WithCancelCause(background)
 		l.client.scheduler.wakeAt, l.client.scheduler.isAwake = l.validity.lostAt-stall, true
 		l.renewErr = fail(ErrUnavailable, "a:1 is down")

@@ -47,7 +47,7 @@
 /* A background release is retried for one lease plus this time, because a lease does not run out
  * while the cluster has no leader. After a longer outage, a lock that stays behind blocks its key for
  * less time than the outage did. */
-#define LQ_RELEASE_GRACE_MS 300000
+#define LQ_RELEASE_GRACE_MS 3600000
 
 /* How many background releases may be queued or in flight, so that a renewal waits behind few, and
  * how many may be pending in all. The latter take about 150 MB. */
@@ -213,8 +213,8 @@
 #define LQ_HINT_AFTER_MS 1000
 
 /* The maximum number of locks that are watched. Each failover restarts all of these watches, and
- * each restart causes a renewal. A server allows 65,536 watches per connection by default. */
-#define LQ_HINTS_MAX 1024
+ * each restart causes a renewal. A lock quota may allow an identity as few as 1,000 watches. */
+#define LQ_HINTS_MAX 512
 
 /* After a server has refused a watch for lack of room, fewer locks are watched for this long. */
 #define LQ_HINTS_LOWERED_MS 60000

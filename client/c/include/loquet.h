@@ -212,7 +212,7 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
  *
  * After INDETERMINATE or CLOSED, the release continues in the background, even if the ticket is freed.
  * It goes only to the cluster instance that granted the lock, and ends with a response, with
- * loquet_close, or after one lease plus five minutes.
+ * loquet_close, or after one lease plus an hour.
  *
  * A release is idempotent, so the client retries it on another connection if the first one breaks.
  * In that case, and in a second call, NOT_HELD may mean that an earlier attempt released the lock.

@@ -33,7 +33,7 @@ func TestCloseFinishesOnlyRequestedReleases(t *testing.T) {
 }
 
 func TestABackgroundReleaseGivesUp(t *testing.T) {
-	for outage, closing := range map[time.Duration]time.Duration{5 * time.Minute: 2 * time.Second, 6 * time.Minute: 0} {
+	for outage, closing := range map[time.Duration]time.Duration{60 * time.Minute: 2 * time.Second, 61 * time.Minute: 0} {
 		inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
 			c := s.Client()
 			lock := acquire(t, c, "k")

@@ -6,14 +6,13 @@
 
 const { checkLease, checkOptions } = require('./arguments');
 const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent');
-const { InvalidError, LostError } = require('./errors');
+const { LostError } = require('./errors');
 const { Entry } = require('./heap');
-const {
-  MANY_LOCKS, RENEW_BATCHES, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, RESPONSE_MIN_MS, WATCH_AFTER_MS,
-} = require('./limits');
-const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError, whyExpired } = require('./loss');
+const { REQUEST_MS, RESPONSE_MIN_MS, WATCH_AFTER_MS } = require('./limits');
+const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError } = require('./loss');
 const { soon } = require('./real-timers');
-const { lastStall, now, onAbort, stalledTime } = require('./time');
+const { lastStall, now, onAbort } = require('./time');
+const { Validity } = require('./validity');
 
 /** @import {Result} from './idempotent' */
 
@@ -27,34 +26,20 @@ const LEAKS_LOGGED = 10;
 
 class Lease {
   #pool;
-  #lease;
+  #validity;
   #renews;
-  /** @type {import('./connection').Connection | undefined} the connection of the last confirmation */ #confirmedBy;
-  #endsAt = 0;
-  #renewAt = 0;
-  /** After a stall, the next renewal may be sent as early as this. */
-  #earliestRenewal = 0;
   #grantedAt = now();
   #watchAt = this.#grantedAt + WATCH_AFTER_MS;
   #holdUntil = Infinity;
   /** @type {(() => void) | undefined} */ #cancelFakeHold;
-  /** The value of stalledTime() when the lease was last confirmed. */
-  #stalledBefore = 0;
   /** Whether the 'released' or 'lost' event was emitted. */
   #endReported = false;
-  /** The shortest lease among unanswered renewals. Such a renewal may still arrive and override a later one. */
-  #unansweredLease = Infinity;
-  /**
-   * Whether the servers' max_lease was lowered below this lease. If so, renewals ask to keep the current lease length.
-   */
-  #capped = false;
   #ended = false;
   #detached = false;
   /** Whether an earlier release got no response, so that a retry may find the lock already released. */
   #unansweredRelease = false;
   #wasReleasedInBackground = false;
   /** @type {LostError | undefined} */ #loss;
-  /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ #failure;
   /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
   /** @type {Renewal | undefined} */ #renewal;
   /** @type {FirstAttempt | undefined} an automatic renewal that needs no `#renewal` yet */ #first;
@@ -70,30 +55,28 @@ class Lease {
    * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number}} params
    * @param {{token: bigint, sentAt: number, mayShorten: boolean, connection?: import('./connection').Connection}} grant
    */
-  constructor(pool, { key, lease, limit, renew: renews, maxHold }, { token, sentAt, mayShorten, connection }) {
+  constructor(pool, { key, lease, limit, renew: renews, maxHold }, grant) {
     this.key = key;
-    this.token = token;
+    this.token = grant.token;
     this.#pool = pool;
-    this.#lease = lease;
     this.#renews = renews;
     this.isExclusive = limit === 1;
-    if (mayShorten) this.#unansweredLease = lease;
     pool.locks.add(this);
-    this.#confirmedBy = connection;
-    this.#countFrom(sentAt);
+    this.#validity = new Validity(pool.locks, lease, grant);
     this.#schedule();
     this.limitHold(maxHold);
   }
 
   get held() {
-    if (!this.#ended && now() >= Math.min(this.#endsAt, this.#holdUntil)) {
-      this.#lose(this.#holdUntil <= this.#endsAt ? HELD_TOO_LONG : this.#whyExpired(), { certain: false });
+    if (!this.#ended && now() >= this.#heldUntil) {
+      const isHeldTooLong = this.#holdUntil <= this.#validity.endsAt;
+      this.#lose(isHeldTooLong ? HELD_TOO_LONG : this.#validity.whyExpired(this.#renews), { certain: false });
     }
     return !this.#ended;
   }
 
   get remaining() {
-    return this.held ? Math.max(0, Math.floor(Math.min(this.#endsAt, this.#holdUntil) - now())) : 0;
+    return this.held ? Math.max(0, Math.floor(this.#heldUntil - now())) : 0;
   }
 
   get signal() {
@@ -130,10 +113,10 @@ class Lease {
     const lease = options.lease === undefined ? undefined : checkLease(options.lease);
     for (let pending; (pending = this.#continueRenewal());) await this.#join(pending);
     this.check();
-    const result = await this.#renewFor(lease ?? this.#lease);
+    const result = await this.#renewFor(lease ?? this.#validity.lease);
     this.check();
     if (result.failure) throw errorOf(this.key, 'renewed', result);
-    if (this.#unansweredLease < this.#lease) {
+    if (this.#validity.unansweredLease < this.#validity.lease) {
       throw unansweredRenewalError(this.key, 'was renewed, but its lease is uncertain');
     }
   }
@@ -154,7 +137,7 @@ class Lease {
     this.check();
     // Do not detach if an unanswered renewal may still shorten the lease. The process that adopts the lock would not
     // know about that renewal.
-    if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached');
+    if (this.#validity.unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached');
     this.#end();
     this.#detached = true;
     return this.token;
@@ -218,7 +201,7 @@ class Lease {
 
   /** @param {{certain: boolean}} details Reports a loss before the next renewal. Only a FakeServer can do that. */
   revoke({ certain }) {
-    if (this.held) this.#lose(certain ? NOT_HELD : this.#whyExpired(), { certain });
+    if (this.held) this.#lose(certain ? NOT_HELD : this.#validity.whyExpired(this.#renews), { certain });
   }
 
   /** @param {Renewal} renewal Waits for a renewal, and keeps the next automatic one from overtaking the caller. */
@@ -231,8 +214,8 @@ class Lease {
     if (this.held) this.#end();
     if (!this.#release) {
       const onReleased = () => (this.#wasReleasedInBackground = true);
-      this.#release = this.#pool.releases.release(
-        { key: this.key, token: this.token, lease: this.#lease, grantedBy: this.#confirmedBy, onReleased });
+      const { lease, confirmedBy: grantedBy } = this.#validity;
+      this.#release = this.#pool.releases.release({ key: this.key, token: this.token, lease, grantedBy, onReleased });
       if (this.#pool.events.wanted) this.#release.then((result) => this.#reportRelease(result));
     }
     return this.#release;
@@ -261,10 +244,6 @@ class Lease {
     this.#pool.simulation?.onLockEnd(this.key, this.token);
   }
 
-  #whyExpired() {
-    return whyExpired(this.#renews, this.#lease, stalledTime() - this.#stalledBefore, this.#failure);
-  }
-
   /** @param {string} why @param {{certain: boolean}} details */
   #lose(why, { certain }) {
     this.#end();
@@ -273,27 +252,20 @@ class Lease {
     this.#reportEnd('lost', undefined, this.#loss);
   }
 
-  /** @param {number} sentAt */
-  #countFrom(sentAt) {
-    const lease = Math.min(this.#lease, this.#unansweredLease);
-    const interval = Math.min(lease / 3, RENEW_MAX_MS);
-    this.#endsAt = endOfLease(sentAt, lease);
-    this.#renewAt = sentAt + interval;
-    if (this.#pool.locks.size > MANY_LOCKS) this.#renewAt -= this.#renewAt % (interval / RENEW_BATCHES);
-    this.#earliestRenewal = sentAt + interval / 2;
-    this.#stalledBefore = stalledTime();
+  get #heldUntil() {
+    return Math.min(this.#validity.endsAt, this.#holdUntil);
   }
 
   get #nextRenewal() {
     if (!this.#renews || this.#renewal || this.#first || this.#awaitsTurn) return Infinity;
-    return this.#isInDoubt ? 0 : this.#renewAt;
+    return this.#isInDoubt ? 0 : this.#validity.renewAt;
   }
 
   #schedule() {
     if (this.#ended) return;
     const watchAt = this.#renews ? this.#watchAt : Infinity;
     const renewalAt = this.#first ? this.#first.startedAt + RESPONSE_MIN_MS : this.#nextRenewal;
-    this.#pool.locks.schedule(this.#timer, Math.min(this.#endsAt, this.#holdUntil, renewalAt, watchAt));
+    this.#pool.locks.schedule(this.#timer, Math.min(this.#heldUntil, renewalAt, watchAt));
   }
 
   /** @param {number} readAt a time after which the sockets were read */
@@ -303,21 +275,21 @@ class Lease {
       this.#pool.notices.add(this);
     }
     // The lease may have ended during a stall after `readAt`. Read the socket again before giving up on a renewal.
-    if (this.#continueRenewal() && readAt < Math.min(this.#endsAt, this.#holdUntil)) this.#schedule();
+    if (this.#continueRenewal() && readAt < this.#heldUntil) this.#schedule();
     else if (this.held && !this.renewIfDue()) this.#schedule();
   }
 
   /** Starts a renewal if it is due, or would be overdue after another stall like the last one. Returns whether it did. */
   renewIfDue({ hasTurn = false } = {}) {
-    const earliest = this.#isInDoubt ? 0 : this.#earliestRenewal;
+    const earliest = this.#isInDoubt ? 0 : this.#validity.earliestRenewal;
     if (now() < Math.max(earliest, this.#nextRenewal - lastStall()) || !this.held) return false;
-    if (hasTurn || this.#pool.renewals.admits(this.#endsAt)) {
+    if (hasTurn || this.#pool.renewals.admits(this.#validity.endsAt)) {
       this.#startRenewal();
       return true;
     }
     this.#awaitsTurn = true;
     this.#schedule();
-    this.#pool.renewals.wait(this.#endsAt, () => {
+    this.#pool.renewals.wait(this.#validity.endsAt, () => {
       this.#awaitsTurn = false;
       if (!this.renewIfDue({ hasTurn: true })) this.#schedule();
     });
@@ -325,7 +297,7 @@ class Lease {
   }
 
   #startRenewal() {
-    const first = new FirstAttempt(this.#termsFor(this.#lease, false), this.#endsAt);
+    const first = new FirstAttempt(this.#termsFor(this.#validity.lease, false), this.#validity.endsAt);
     first.request.onSettled = () => soon(() => this.#concludeFirst(first));
     this.#first = first;
     this.#isInDoubt = false;
@@ -345,7 +317,7 @@ class Lease {
     }
     const result = { response, sentAt, connection, server: connection?.label, uncertain: false, mayShorten: false };
     this.#first = undefined;
-    this.#conclude(this.#lease, result, first.startedAt);
+    this.#conclude(this.#validity.lease, result, first.startedAt);
     if (!this.renewIfDue()) this.#schedule();
   }
 
@@ -353,32 +325,33 @@ class Lease {
   #continueRenewal() {
     const first = this.#first;
     this.#first = undefined;
-    if (first) this.#renewFor(this.#lease, first);
+    if (first) this.#renewFor(this.#validity.lease, first);
     return this.#renewal;
   }
 
   /** @param {number} lease @param {boolean} shorten */
   #termsFor(lease, shorten) {
-    return { key: this.key, token: this.token, lease, shorten, capped: this.#capped && lease === this.#lease };
+    return { key: this.key, token: this.token, lease, shorten, capped: this.#validity.isCapped(lease) };
   }
 
   /** @param {number} lease @param {FirstAttempt} [first] present for an automatic renewal */
   #renewFor(lease, first) {
-    const before = this.#endsAt;
+    const before = this.#validity.endsAt;
     const startedAt = first?.startedAt ?? now();
     if (!first) {
       this.#isInDoubt = false;
-      this.#endsAt = Math.min(before, endOfLease(startedAt, lease)); // A shorter lease may apply before the response.
+      // A shorter lease may apply before the response.
+      this.#validity.endsAt = Math.min(before, endOfLease(startedAt, lease));
       this.#pool.renewals.enter();
     }
     const stop = new AbortController();
     // An explicit renewal has a caller and therefore a deadline. An automatic one outlasts stalls while the lease does.
-    const deadline = Math.min(this.#endsAt, first ? Infinity : startedAt + REQUEST_MS);
+    const deadline = Math.min(this.#validity.endsAt, first ? Infinity : startedAt + REQUEST_MS);
     const limits = { deadline, timeout: REQUEST_MS, signals: [stop.signal], onFailure: this.#onFailure(startedAt), first };
     const done = renew(this.#pool, this.#termsFor(lease, !first), limits).then((result) => {
       const isAwaited = !first || this.#renewal?.isAwaited;
       this.#renewal = undefined;
-      if (result.failure && !result.mayShorten) this.#endsAt = before;
+      if (result.failure && !result.mayShorten) this.#validity.endsAt = before;
       this.#conclude(lease, result, startedAt);
       if (isAwaited || !this.renewIfDue()) this.#schedule();
       return result;
@@ -391,9 +364,9 @@ class Lease {
   /** @param {number} lease @param {Result} result @param {number} startedAt */
   #conclude(lease, result, startedAt) {
     const { events, renewals } = this.#pool;
-    this.#failure = result.failure;
+    this.#validity.failure = result.failure;
     // A confirmation counts even if a stall kept it unread past #endsAt: it proves that the lease never expired.
-    if (!this.#ended) this.#renewed(lease, result);
+    if (!this.#ended && !this.#validity.update(lease, result)) this.#lose(NOT_HELD, { certain: true });
     renewals.leave();
     if (!this.held || result.failure || !events.wanted) return;
     events.emit('renewed', { key: this.key, token: this.token, server: result.server, duration: now() - startedAt });
@@ -408,27 +381,11 @@ class Lease {
     const { events } = this.#pool;
     let reported = false;
     return (/** @type {import('./failures').Failure} */ failure) => {
-      this.#failure = failure;
+      this.#validity.failure = failure;
       if (reported || this.#ended || !events.wanted) return;
       reported = true;
       events.emit('renew_failed', { key, token, duration: now() - startedAt, error: errorOf(key, 'renewed', { failure }) });
     };
-  }
-
-  /** @param {number} lease @param {Result} result */
-  #renewed(lease, result) {
-    if (result.mayShorten) this.#unansweredLease = Math.min(this.#unansweredLease, lease);
-    if (!result.failure && result.response.op !== 'N') {
-      this.#lease = lease;
-      this.#confirmedBy = result.connection;
-      this.#countFrom(result.sentAt);
-    } else if (result.response) {
-      this.#lose(NOT_HELD, { certain: true });
-    } else if (result.failure.type === InvalidError && lease === this.#lease && !this.#capped) {
-      this.#capped = true;
-    } else {
-      this.#renewAt = this.#earliestRenewal = now() + Math.min(lease / 10, this.#lease / 10, RENEW_RETRY_MAX_MS);
-    }
   }
 }
 

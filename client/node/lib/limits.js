@@ -116,6 +116,8 @@ module.exports = {
   WATCH_AFTER_MS: 1000,
   /** Maximum watches for held locks. A server may allow an identity as few as 1,000 watches. */
   NOTICES_MAX: 512,
+  /** How long fewer locks are watched after a server has refused a watch. */
+  NOTICES_LOWERED_MS: 60_000,
   /** How long a place among them stays free. */
   NOTICE_REFILL_MS: 250,
   /** Maximum automatic renewals in flight; enough for 100,000 leases of 30 s if a response takes half a second. */

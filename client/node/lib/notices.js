@@ -1,11 +1,12 @@
 // The watches that tell a holder of a loss early (the "notice a loss early" rule in docs/protocol.md).
 //
 // Their number is limited, so that observers find room on the server. The other locks rely on their renewals, and take the
-// places that become free in turn. If a server's limit is lower than ours, the locks yield to the observers.
+// places that become free in turn. If a server's limit is lower than ours, the locks yield to the observers for a
+// while.
 'use strict';
 
 const { BusyError } = require('./errors');
-const { NOTICES_MAX, NOTICE_REFILL_MS } = require('./limits');
+const { NOTICES_LOWERED_MS, NOTICES_MAX, NOTICE_REFILL_MS } = require('./limits');
 const { after } = require('./real-timers');
 const { keepWatching } = require('./watch');
 const { WATCH_CHANGES, WATCH_FORCED } = require('./wire');
@@ -18,6 +19,7 @@ class Notices {
   /** @type {Set<Lease>} */ #waiting = new Set();
   #limit = NOTICES_MAX;
   #isFillPending = false;
+  /** @type {(() => void) | undefined} */ #cancelRestore;
 
   /** @param {import('./pool').Pool} pool */
   constructor(pool) {
@@ -26,7 +28,6 @@ class Notices {
 
   /** @param {Lease} lease */
   add(lease) {
-    if (this.#active.size + this.#waiting.size === 0) this.#limit = NOTICES_MAX;
     this.#waiting.add(lease);
     this.#fill();
   }
@@ -42,12 +43,22 @@ class Notices {
   makeRoom() {
     const leases = [...this.#active.keys()];
     if (leases.length === 0) return false;
-    this.#limit = leases.length >> 1;
+    this.#lower(leases.length >> 1);
     for (const lease of leases.slice(this.#limit)) {
       this.delete(lease);
       this.#waiting.add(lease);
     }
     return true;
+  }
+
+  /** @param {number} limit */
+  #lower(limit) {
+    this.#limit = limit;
+    this.#cancelRestore?.();
+    this.#cancelRestore = after(() => {
+      this.#limit = NOTICES_MAX;
+      this.#fill();
+    }, NOTICES_LOWERED_MS, false);
   }
 
   /** An application that releases many locks in a row should not start a watch for each of them. */
@@ -78,7 +89,7 @@ class Notices {
       { key: lease.key, mode, signal: stop.signal, isHint: true, onEvent: () => lease.doubt() });
     if (!refusal || stop.signal.aborted) return;
     this.delete(lease);
-    if (refusal.type === BusyError) this.#limit = Math.min(this.#limit, Math.max(this.#active.size, 1));
+    if (refusal.type === BusyError) this.#lower(Math.min(this.#limit, Math.max(this.#active.size, 1)));
   }
 }
 

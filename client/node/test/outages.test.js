@@ -108,6 +108,26 @@ test('more locks than may be renewed at once are all renewed', async (t) => {
   assert.ok(locks.every(({ held }) => held));
 });
 
+test('a lock takes its watch back some time after it gave way to an observer', async (t) => {
+  const { endpoints } = await serve(t, '--max-watches-per-connection', '1');
+  const child = start(t, process.execPath, ['-e', `(async () => {
+    const path = require.resolve('../lib/limits');
+    const limits = require(path);
+    require.cache[path].exports = { ...limits, NOTICES_LOWERED_MS: 500 };
+    const onEvent = ({ kind }) => kind === 'renewed' && onWatch(); // The first event of a watch causes a renewal.
+    const client = new (require('..').Client)({ endpoints: '${endpoints}', onEvent });
+    const timer = setTimeout(() => process.exit(1), 20_000);
+    let onWatch;
+    const lock = await client.acquire('k', { lease: 200_000 });
+    await new Promise((resolve) => (onWatch = resolve));
+    for await (const state of client.election('observed').observe()) break;
+    await new Promise((resolve) => (onWatch = resolve));
+    await lock.release();
+    clearTimeout(timer);
+  })()`], { cwd: __dirname });
+  await child.succeeds();
+});
+
 test('renewals beyond the window wait, and the earliest expiry goes first', () => {
   const window = new RenewalWindow();
   const later = now() + 20_000;

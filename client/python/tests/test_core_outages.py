@@ -191,6 +191,18 @@ class ManyLocks(Outages):
         self.assertEqual([bool(each.latest) for each in observations], [True] * 4 + [False])
         self.assertIsInstance(observations[4].error, loquet.Busy)
 
+    def test_locks_take_their_watches_back_after_a_while(self):
+        self.start()
+        self.max_watches = 1
+        lease, observation = self.hold(lease=200), Observation(self.core, b"observed")
+        for action in (observation.start, observation.abandon):
+            self.wait(2)
+            self.iterate(action)
+        self.wait(limits.NOTICES_LOWERED - 3)
+        self.assertEqual(self.watched(), set())
+        self.wait(2)
+        self.assertEqual(self.watched(), {lease.key})
+
 
 class MaximumHoldTime(Outages):
     def test_the_loss_is_punctual_whatever_the_renewal_does(self):

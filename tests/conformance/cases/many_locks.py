@@ -8,7 +8,7 @@ from case_fixture import LEVEL_3, case, sleep_until, until
 
 from .leases import still_held
 
-WATCHES_MAX = 1024  # for early notice, per client
+WATCHES_MAX = 512  # for early notice, per client
 SET = 64  # keys
 
 
@@ -17,7 +17,7 @@ async def hold_sets(client, count, lease):
     return [await call.gives("ok") for call in calls]
 
 
-@case("A client watches at most 1,024 locks, and the others take the watches that become free", is_heavy=True)
+@case("A client watches at most 512 locks, and the others take the watches that become free", is_heavy=True)
 async def watches_are_capped(s):
     s.serve("AKR")
     s.on["O"] = lambda watch: None  # An event would only cause a renewal.

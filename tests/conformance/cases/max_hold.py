@@ -50,6 +50,18 @@ async def from_the_grant(s):
     await reached(s, client, await lock.gives("ok"))
 
 
+@case("The maximum hold time of a set counts from its last grant, however long the wait for that was")
+async def from_the_last_grant(s):
+    s.serve("KR")
+    client = await s.start()
+    lock = client.acquire_all(["a", "b"], wait=10, lease=60, keep=1, max_hold=MAX_HOLD)
+    s.grant(await s.next("A"))
+    request = await s.next("A")
+    await asyncio.sleep(MAX_HOLD + 0.5)
+    s.grant(request)
+    await reached(s, client, await lock.gives("ok"))
+
+
 @case("A lock is renewed until its maximum hold time, and a release before it is no loss")
 async def not_reached(s):
     s.serve("KR")

@@ -59,8 +59,12 @@ async def lock_cycle(s, observer, key, wait, traps):
         await call.gives("ok", *(["unknown", "unavailable"] if may_fail else []), *(["lost"] if call.verb == "release" else []))
         if call.word == "unavailable" or (call.verb, call.word) == ("acquire", "unknown"):
             await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # Let any delayed request reach the server.
-        is_open = call.word == "unknown" or (call.word == "unavailable" and call.verb == "release" and "background" in call.text)
-        is_true = is_open or was_done(await observer.query(key)) == (call.word != "unavailable")
+        if call.verb == "release" and call.word in ("unknown", "unavailable"):
+            need("background" in call.text, f"the error does not say that the release continues: {call.text!r}")
+            await sleep_until(proxy.stalled_until)
+            await observer.wait_until(f"{key} is released in the background", was_done, key)
+            return call
+        is_true = call.word == "unknown" or was_done(await observer.query(key)) == (call.word != "unavailable")
         need(is_true, f"{call.verb} of {key} gave {call.word}, which the server contradicts")
         return call
 

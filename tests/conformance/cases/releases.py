@@ -6,6 +6,8 @@ import frames
 from driver_process import REQUEST_TIMEOUT, Late, need
 from case_fixture import CANCEL_MARGIN, LEVEL_4, between, case, sleep_until, took, until
 
+from .leases import lost
+
 OUTAGE = REQUEST_TIMEOUT + 1.5  # seconds; the call has ended by then
 RESUMES = 3  # seconds within which a client notices that a server is back
 HELD = {  # ways to hold something that `release` applies to
@@ -69,6 +71,19 @@ async def server_down(s, kind):
 @case("A release outlasts a missing leader, with backoff", how=("not_ready", "F4"))
 async def no_leader(s, how):
     await outlasts(s, "lock", how)
+
+
+@case("The release of a lock that was lost in the outage outlasts it too, because the servers may still count it as held")
+async def after_a_loss(s):
+    s.serve("AK")
+    client = await s.start(**LEVEL_4)
+    lock = await client.acquire(lease=2, keep=1).gives("ok")
+    s.servers[0].crash()
+    await lost(client, lock)
+    call = await client.release(lock).gives("lost", "unavailable", "unknown")
+    await sleep_until(call.began + OUTAGE)
+    accepted = restore(s)
+    await until("the release after the outage", lambda: accepted, RESUMES)
 
 
 @case("The release of a late grant outlasts an outage too")

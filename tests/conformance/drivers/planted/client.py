@@ -21,7 +21,7 @@ class Client:
         self.has = lambda name: name == mistake
         self.pool, self.numbers = Pool(addresses, self.has), itertools.count(1)
         self.locks, self.tasks, self.abandons, self.releases = [], [], [], []
-        self.hints, self.hints_max = [], FOREVER if self.has("watches_every_lock") else 1024  # the tasks that watch locks
+        self.hints, self.hints_max = [], FOREVER if self.has("watches_every_lock") else 512  # the tasks that watch locks
 
     def start(self, coroutine):
         self.tasks.append(asyncio.create_task(coroutine))
@@ -51,7 +51,7 @@ class Client:
     async def release(self, key, token, lease, instance):
         """Sends a release until it has a definite response. Returns its opcode, or None."""
         began = now()
-        deadline = began + (5 if self.has("releases_for_5_s") else lease if self.has("releases_for_one_lease") else lease + 300)
+        deadline = began + (5 if self.has("releases_for_5_s") else lease if self.has("releases_for_one_lease") else lease + 3600)
         while now() < deadline and (link := await self.pool.get(deadline)):
             if link.instance != instance and now() > began + 5 and not self.has("releases_anywhere"):
                 break

@@ -1,7 +1,7 @@
 """The watches that tell a holder of a loss early (the "notice a loss early" rule).
 
 Their number is limited, so that observers find room on the server. The other locks rely on their renewals, and take the
-places that become free in turn. If a server's limit is lower than ours, the locks yield to the observers.
+places that become free in turn. If a server's limit is lower than ours, the locks yield to the observers for a while.
 """
 
 from __future__ import annotations
@@ -28,12 +28,10 @@ class Notices:
         self._active: dict[Lease, LossNotice] = {}
         self._waiting: OrderedDict[Lease, None] = OrderedDict()
         self._limit = limits.NOTICES_MAX
-        self._filler = Alarm(self._fill)
+        self._filler, self._restorer = Alarm(self._fill), Alarm(self._restore)
 
     def add(self, lease: Lease) -> None:
         if lease not in self._active:
-            if not self._active and not self._waiting:
-                self._limit = limits.NOTICES_MAX
             self._waiting[lease] = None
             self._fill()
 
@@ -49,17 +47,26 @@ class Notices:
         """Reports that a server has refused the watch of a lease."""
         self._active.pop(lease, None)
         if error is Busy:
-            self._limit = min(self._limit, max(len(self._active), 1))
+            self._lower(min(self._limit, max(len(self._active), 1)))
         self._fill_soon()
 
     def make_room(self) -> bool:
         """Ends the newer half of the watches for an observer. Returns False if there is none."""
         leases = list(self._active)
-        self._limit = len(leases) // 2 if leases else self._limit
+        if leases:
+            self._lower(len(leases) // 2)
         for lease in leases[self._limit:]:
             self.remove(lease)
             self._waiting[lease] = None
         return bool(leases)
+
+    def _lower(self, limit: int) -> None:
+        self._scheduler.set(self._restorer, self._scheduler.now + limits.NOTICES_LOWERED)
+        self._limit = limit
+
+    def _restore(self) -> None:
+        self._limit = limits.NOTICES_MAX
+        self._fill()
 
     def _fill_soon(self) -> None:
         # An application that releases many locks in a row should not start a watch for each of them.
@@ -74,6 +81,8 @@ class Notices:
 
     def recover(self) -> None:
         self._scheduler.set(self._filler, self._scheduler.now)
+        if self._limit < limits.NOTICES_MAX:
+            self._scheduler.set(self._restorer, min(self._restorer.when, self._scheduler.now + limits.NOTICES_LOWERED))
 
 
 class LossNotice(Watch):

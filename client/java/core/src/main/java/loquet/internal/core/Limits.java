@@ -91,7 +91,7 @@ public final class Limits {
     /** A renewed lock is watched once it has been held for this long. */
     static final double NOTICE_AFTER = 1;
     /** The most locks that are watched, far below a server's default limits, and how long a lower limit applies after a refusal. */
-    static final int NOTICES = 1024;
+    static final int NOTICES = 512;
     static final double NOTICES_LOWERED = 60;
     /** The most automatic renewals in flight. It allows 100,000 leases of 30 s at a round trip of 0.2 s. */
     static final int RENEWALS = 2048;

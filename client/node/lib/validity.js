@@ -1,0 +1,82 @@
+// How long a lock may be relied on, and when it is due for renewal, given the results of its renewals. Performs no I/O.
+'use strict';
+
+const { InvalidError } = require('./errors');
+const { MANY_LOCKS, RENEW_BATCHES, RENEW_MAX_MS, RENEW_RETRY_MAX_MS } = require('./limits');
+const { endOfLease, whyExpired } = require('./loss');
+const { now, stalledTime } = require('./time');
+
+/** @import {Connection} from './connection' */
+
+class Validity {
+  #locks;
+  endsAt = 0;
+  renewAt = 0;
+  /** After a stall, the next renewal may be sent as early as this. */
+  earliestRenewal = 0;
+  /** The shortest lease among unanswered renewals. Such a renewal may still arrive and override a later one. */
+  unansweredLease = Infinity;
+  /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ failure;
+  /** The value of stalledTime() when the lease was last confirmed. */
+  #stalledBefore = 0;
+  /** Whether the servers' max_lease was lowered below this lease. */
+  #capped = false;
+
+  /**
+   * @param {{size: number}} locks those of the client
+   * @param {number} lease
+   * @param {{sentAt: number, mayShorten: boolean, connection?: Connection}} grant
+   */
+  constructor(locks, lease, { sentAt, mayShorten, connection }) {
+    this.#locks = locks;
+    this.lease = lease;
+    /** The connection of the last confirmation. */
+    this.confirmedBy = connection;
+    if (mayShorten) this.unansweredLease = lease;
+    this.#countFrom(sentAt);
+  }
+
+  /** @param {number} lease Returns whether a renewal for that long must instead ask to keep the current length. */
+  isCapped(lease) {
+    return this.#capped && lease === this.lease;
+  }
+
+  /** @param {boolean} renews */
+  whyExpired(renews) {
+    return whyExpired(renews, this.lease, stalledTime() - this.#stalledBefore, this.failure);
+  }
+
+  /**
+   * Applies the result of a renewal. Returns false if the server no longer holds the lock.
+   * @param {number} lease
+   * @param {import('./idempotent').Result} result
+   */
+  update(lease, result) {
+    if (result.mayShorten) this.unansweredLease = Math.min(this.unansweredLease, lease);
+    if (!result.failure && result.response.op !== 'N') {
+      this.lease = lease;
+      this.confirmedBy = result.connection;
+      this.#countFrom(result.sentAt);
+    } else if (result.response) {
+      return false;
+    } else if (result.failure.type === InvalidError && lease === this.lease && !this.#capped) {
+      this.#capped = true;
+    } else {
+      this.renewAt = this.earliestRenewal = now() + Math.min(lease / 10, this.lease / 10, RENEW_RETRY_MAX_MS);
+    }
+    return true;
+  }
+
+  /** @param {number} sentAt */
+  #countFrom(sentAt) {
+    const lease = Math.min(this.lease, this.unansweredLease);
+    const interval = Math.min(lease / 3, RENEW_MAX_MS);
+    this.endsAt = endOfLease(sentAt, lease);
+    this.renewAt = sentAt + interval;
+    if (this.#locks.size > MANY_LOCKS) this.renewAt -= this.renewAt % (interval / RENEW_BATCHES);
+    this.earliestRenewal = sentAt + interval / 2;
+    this.#stalledBefore = stalledTime();
+  }
+}
+
+module.exports = { Validity };
