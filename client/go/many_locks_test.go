@@ -45,8 +45,8 @@ func TestRenewalsInFlightAreBounded(t *testing.T) {
 	_, c, first, second := setUpRoutes(t)
 	const extra = 100
 	locks := acquireMany(t, c, maxRenewals+extra, Lease(4*time.Minute))
-	first.setDown(true)
 	for _, l := range locks {
+		l.renewalSlot <- struct{}{} // Its renewal then stays in flight, however slow the machine is.
 		l.renewSoon()
 	}
 	counts := func(running, waiting int) func(*pool) bool {
@@ -57,7 +57,11 @@ func TestRenewalsInFlightAreBounded(t *testing.T) {
 		}
 	}
 	inspect(t, c, "the excess renewals wait", counts(maxRenewals, extra))
+	first.setDown(true)
 	second.setDown(false)
+	for _, l := range locks {
+		<-l.renewalSlot
+	}
 	inspect(t, c, "all renewals are done", counts(0, 0))
 	for _, l := range locks {
 		ok(t, l.Err())
