@@ -17,6 +17,9 @@
 #define PING_US    (UINT64_C(1) * SIM_S)
 #define TRANSIT_US (UINT64_C(3) * SIM_S)
 
+/* The most that slow disks add to those limits. At first, a stalled disk counts as slow. */
+#define STALL_US (UINT64_C(10) * SIM_S)
+
 /* Interval between scans for overdue requests. */
 #define WATCH_US (UINT64_C(500) * SIM_MS)
 
@@ -182,12 +185,13 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
 }
 
 /* Returns the maximum response time for a request. */
-static uint64_t limit_us(const struct sim_request *request)
+static uint64_t limit_us(const struct sim_checks *checks, const struct sim_request *request)
 {
+    uint64_t disk_us = request->sent_us < checks->stalled_until_us ? STALL_US : 0;
     if (request->op == LQ_OP_ACQUIRE) {
-        return request->wait_ms * SIM_MS * 102 / 100 + ACQUIRE_US + TRANSIT_US;
+        return request->wait_ms * SIM_MS * 102 / 100 + ACQUIRE_US + disk_us + TRANSIT_US;
     }
-    return (request->op == LQ_OP_PING ? PING_US : OTHER_US) + TRANSIT_US;
+    return (request->op == LQ_OP_PING ? PING_US : OTHER_US + disk_us) + TRANSIT_US;
 }
 
 void sim_requests_check_overdue(struct sim_checks *checks)
@@ -199,7 +203,7 @@ void sim_requests_check_overdue(struct sim_checks *checks)
     checks->watched_us = now_us;
     for (size_t i = 0; i < checks->n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
-        uint64_t late_us = request->sent_us + limit_us(request);
+        uint64_t late_us = request->sent_us + limit_us(checks, request);
         if (now_us <= late_us || request->is_slow_reader ||
             !sim_availability_is_required(checks, request->node, request->connected_us)) {
             continue;
