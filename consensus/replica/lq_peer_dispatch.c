@@ -97,6 +97,7 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
             stop_if_too_new(replica, *message);
         }
     }
+    lq_split_vote_record(replica, lq_peer_find(replica, node), message);
     if (message->kind != LQ_MESSAGE_APPEND_RESULT ||
         lq_rollback_check_result(replica, lq_peer_find(replica, node), message)) {
         lq_engine_receive(replica->engine, node, message);

@@ -115,6 +115,7 @@ void lq_replica_iterate(struct lq_replica *replica)
     lq_engine_tick(replica->engine);
     lq_replica_watch_role(replica);
     lq_fast_election_iterate(replica);
+    lq_split_vote_iterate(replica);
     lq_reports_iterate(replica);
     lq_peers_iterate(replica);
     lq_apply(replica);

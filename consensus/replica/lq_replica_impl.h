@@ -316,6 +316,14 @@ void lq_fast_election_end(struct lq_replica *replica);
 void lq_fast_election_iterate(struct lq_replica *replica);
 uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
+/* ---- lq_split_vote.c */
+
+/* Notes a peer's vote or candidacy. Ignores other Raft messages. */
+void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
+                          const struct lq_message *message);
+
+void lq_split_vote_iterate(struct lq_replica *replica);
+
 /* ---- lq_apply.c */
 
 /* lq_apply applies committed entries until the work budget of this event loop iteration is used up.

@@ -83,6 +83,17 @@ struct lq_timeouts {
     uint64_t settled_term;   /* the latest term that is known to have committed an entry */
 };
 
+/* What a voter has done in an election, as a candidate sees it (lq_split_vote.c). */
+enum lq_ballot {
+    LQ_BALLOT_ABSENT, /* it is unreachable, or cannot store a vote */
+    LQ_BALLOT_PENDING,
+    LQ_BALLOT_GRANTED,
+    LQ_BALLOT_REFUSED,
+    LQ_BALLOT_RIVAL,        /* it is a candidate itself */
+    LQ_BALLOT_BETTER_RIVAL, /* and has a later log, or the same log and a lower ID */
+    LQ_BALLOTS,
+};
+
 struct lq_peer {
     uint32_t node;
     bool is_linked;
@@ -127,6 +138,8 @@ struct lq_peer {
     struct lq_report report;
     uint64_t reported_ms;    /* when this node last sent the peer a report */
     bool was_report_notable; /* that report was not one of a healthy node with a fast disk */
+    enum lq_ballot ballot;
+    uint64_t ballot_term; /* the term of `ballot`; 0: none */
     struct lq_rtt rtt;
     struct lq_follower_lag lag;
     struct lq_snapshot_sending sending;

@@ -33,15 +33,12 @@ CALM_SECONDS = 1.0  # then for this long, in which each client that is due gets 
 
 
 class Run:
-    """One loss of the leader: after run(), `ms`, `by` (what the first grant was) and `case`.
+    """One loss of the leader: after run(), `ms`, `by` (what the first grant was) and `case`."""
 
-    `split_vote_ms` is the time allowed for a split vote. `extra_ms` is that time if the election took several terms, else 0."""
-
-    def __init__(self, cluster, way, freeze_s, seed, folder, split_vote_ms=0):
+    def __init__(self, cluster, way, freeze_s, seed, folder):
         self.cluster, self.way, self.freeze_s = cluster, way, freeze_s
         self.random = random.Random(seed)
         self.seed, self.folder = seed, folder
-        self.split_vote_ms, self.extra_ms = split_vote_ms, 0
         self.ms = self.by = self.case = self.load = None
 
     def run(self):
@@ -50,15 +47,14 @@ class Run:
         load = self.load = Load(self.folder, survivors, MIX, self.seed)
         try:
             load.wait_flowing()
-            term = leader.status()["term"]
             time.sleep(self.random.random() * 0.3)  # the random moment
             before, after = self._strike(load, leader)
-            self._let_go_on(load, leader, term, before)
+            self._let_go_on(load, leader)
             load.end()
         finally:
             load.kill()
             self._mend(leader)
-        self.case = load.judge(grace_ms=BOUNDS_MS[self.way][1] + self.extra_ms, late_ms=LATE_MS)
+        self.case = load.judge(grace_ms=BOUNDS_MS[self.way][1], late_ms=LATE_MS)
         self._measure(before, after)
         return self
 
@@ -73,16 +69,11 @@ class Run:
         load.healed(fault)  # what the clients of others may notice has its bound from here on
         return before, time.monotonic_ns()
 
-    def _let_go_on(self, load, leader, term, lost_at):
+    def _let_go_on(self, load, leader):
         if self.way == "freeze":
             time.sleep(self.freeze_s)
             leader.thaw()  # an old leader comes back under load
         time.sleep(GO_ON_SECONDS)
-        if self.split_vote_ms and self.cluster.wait_for_leader().status()["term"] > term + 1:
-            self.extra_ms = self.split_vote_ms
-            # The election may have outlasted a lease. If a grant was in flight, its connection is then closed.
-            load.event("fault", t=lost_at, id=-1, what="split vote", nodes=[leader.id], slow=True)
-            load.healed(-1)
         load.event("calm", within_s=CALM_SECONDS)
         time.sleep(CALM_SECONDS)
 

@@ -17,17 +17,12 @@ STALL_MS = 3000  # of the progress rule, after the grace period; the workers' le
 class Failover(ClusterCase):
     seconds = 7200 if LONG else 120
 
-    def lose(self, way, runs, freeze_s, most_ms, split_vote_ms=0):
-        split_votes = 0
+    def lose(self, way, runs, freeze_s, most_ms):
         for number in range(runs):
-            run = Run(self.cluster, way, freeze_s, self.random.getrandbits(32), self.cluster.folder, split_vote_ms).run()
+            run = Run(self.cluster, way, freeze_s, self.random.getrandbits(32), self.cluster.folder).run()
             wrong = trouble(run)
             self.assertEqual(wrong, "", "run %d: %s" % (number, wrong))
-            self.assertLess(run.ms, most_ms + run.extra_ms, "run %d" % number)
-            if run.extra_ms:
-                split_votes += 1
-                self.note("run %d took %.0f ms because of a split vote" % (number, run.ms))
-        self.assertLess(split_votes, runs / 2, "too many split votes")
+            self.assertLess(run.ms, most_ms, "run %d" % number)
 
     def check_logs(self):
         for node in self.cluster.nodes.values():
@@ -35,13 +30,12 @@ class Failover(ClusterCase):
 
 
 class Killed(Failover):
-    """The election timeout exceeds the bound, so only the fast election after a refused connection can pass. The exception is a
-    split vote, which a scheduling delay of 20 ms can cause and which Raft resolves by the timeout."""
+    """The election timeout exceeds the bound, so only the fast election after a refused connection can pass."""
 
     options = ("--election-ms=%d" % ELECTION_MS,)
 
     def test_kill(self):
-        self.lose("kill", 50 if LONG else 5, 0, 1500, split_vote_ms=2 * ELECTION_MS)
+        self.lose("kill", 50 if LONG else 5, 0, 1500)
         self.check_logs()
 
 

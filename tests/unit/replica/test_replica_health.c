@@ -242,6 +242,24 @@ START_TEST(slow_nodes_elect_a_leader)
 }
 END_TEST
 
+/* The latency exceeds the delay between the two candidates, so each votes for itself. */
+START_TEST(a_split_vote_costs_one_more_election)
+{
+    uint64_t ms = 1000, term = lq_nodes_status(&nodes, 2).term;
+    set_sync_times(0, ms, ms);
+    nodes.latency_ms = 40;
+    lq_nodes_kill(&nodes, 1);
+    advance(ms / 2);
+    for (uint32_t id = 2; id <= N_NODES; id++) {
+        ck_assert_int_eq(lq_nodes_status(&nodes, id).role, LQ_REPLICA_CANDIDATE);
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).term, term + 1);
+    }
+    advance(3 * ms);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 2);
+}
+END_TEST
+
 /* ---- The election timeout. */
 
 START_TEST(the_election_timeout_follows_the_sync_time)
@@ -299,6 +317,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_leader_hands_over_only_to_a_faster_quorum, 0,
                         sizeof handovers / sizeof *handovers);
     tcase_add_loop_test(tcase, slow_nodes_elect_a_leader, 0, sizeof slow_ms / sizeof *slow_ms);
+    tcase_add_test(tcase, a_split_vote_costs_one_more_election);
     tcase_add_test(tcase, the_election_timeout_follows_the_sync_time);
     tcase_add_test(tcase, the_election_timeout_backs_off_while_elections_fail);
     suite_add_tcase(suite, tcase);

@@ -1,0 +1,72 @@
+/* Ends an election that no candidate can win. Raft would wait for a timeout, which is up to 20 s on
+ * slow disks. Split votes are also most likely there, because a candidate's request waits for a sync.
+ *
+ * Only the best candidate of the term starts the next one, so the vote does not split again. This
+ * changes only the timing of elections. */
+#include "lq_replica_impl.h"
+
+static bool is_better(const struct lq_replica *replica, uint32_t node,
+                      const struct lq_message *request)
+{
+    struct lq_raftlog_point last = lq_raftlog_last(&replica->log);
+    if (request->last_term != last.term) {
+        return request->last_term > last.term;
+    }
+    if (request->last_index != last.index) {
+        return request->last_index > last.index;
+    }
+    return node < replica->options.node;
+}
+
+void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
+                          const struct lq_message *message)
+{
+    if (message->kind == LQ_MESSAGE_VOTE && !message->is_pre_vote) {
+        peer->ballot_term = message->term;
+        peer->ballot =
+            is_better(replica, peer->node, message) ? LQ_BALLOT_BETTER_RIVAL : LQ_BALLOT_RIVAL;
+    } else if (message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_pre_vote &&
+               message->term > peer->ballot_term) {
+        peer->ballot_term = message->term;
+        peer->ballot = message->is_granted ? LQ_BALLOT_GRANTED : LQ_BALLOT_REFUSED;
+    }
+}
+
+static enum lq_ballot ballot_of(struct lq_replica *replica, uint32_t node)
+{
+    const struct lq_peer *peer = lq_peer_find(replica, node);
+    if (node == replica->options.node) {
+        return LQ_BALLOT_GRANTED;
+    }
+    if (peer != NULL && peer->ballot_term == replica->term) {
+        return peer->ballot;
+    }
+    return lq_health_is_responsive(replica, peer) && !peer->report.is_hung && !peer->report.is_full
+               ? LQ_BALLOT_PENDING
+               : LQ_BALLOT_ABSENT;
+}
+
+/* Returns whether this candidate is the best one of a split vote that a quorum took part in. */
+static bool must_retry(struct lq_replica *replica)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    size_t n[LQ_BALLOTS] = {0}, n_voters = lq_members_n_voters(members), quorum = n_voters / 2 + 1;
+    size_t most_for_rival;
+    for (size_t i = 0; i < members->n; i++) {
+        if (members->items[i].role == LQ_ROLE_VOTER) {
+            n[ballot_of(replica, members->items[i].node)]++;
+        }
+    }
+    most_for_rival = 1 + n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
+    return n[LQ_BALLOT_RIVAL] > 0 && n[LQ_BALLOT_BETTER_RIVAL] == 0 &&
+           n_voters - n[LQ_BALLOT_ABSENT] >= quorum && most_for_rival < quorum &&
+           n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
+}
+
+void lq_split_vote_iterate(struct lq_replica *replica)
+{
+    if (replica->role == LQ_ENGINE_CANDIDATE && !lq_engine_is_pre_voting(replica->engine) &&
+        must_retry(replica) && lq_engine_skip_timeout(replica->engine)) {
+        lq_replica_watch_role(replica);
+    }
+}
