@@ -489,6 +489,14 @@ http() {
     LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/http "${@:2}"
 }
 
+# Generates clients from the OpenAPI description, and runs them.
+http_generated() {
+    environment
+    export LQ_BUILD=$out LOQUET=$out/release/client/cli/loquet PYTHONPATH=$root/tests/http
+    tests/apps/install_frameworks.sh generator
+    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/http/generated
+}
+
 # with_tls COMMAND...: runs the command with mTLS enabled for all servers and clients.
 with_tls() {
     LQ_TLS=1 "$@"
@@ -524,7 +532,7 @@ conformance() {
 }
 
 app_frameworks() {
-    LQ_BUILD=$out tests/apps/install_frameworks.sh
+    LQ_BUILD=$out tests/apps/install_frameworks.sh python node schemathesis traefik
 }
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.

@@ -1,4 +1,4 @@
-"""OpenAPI Generator makes clients from the served description, and the programs in generated/ use them."""
+"""OpenAPI Generator makes clients from the served description, and the programs in this folder use them."""
 import json
 import os
 import shutil
