@@ -111,7 +111,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("close_releases_all", "releases.close_finishes", "close released a held lock"),
     ("close_awaits_outage", "releases.close_is_bounded", "close ended after"),
     # 29. Hold many locks
-    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 1088 locks"),
+    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 576 locks"),
     ("watches_first_locks", "many_locks.watches_are_capped", "take the free watches"),
     ("makes_no_room", "many_locks.room_for_observers,locks=12", "observe gave busy"),
     ("one_server", "many_locks.server_ends,how=crash", "check gave lost"),
