@@ -89,6 +89,10 @@ void lq_revocation_change_put(struct lq_buffer *out, const struct lq_revocation_
 bool lq_revocation_change_decode(const uint8_t *bytes, size_t len,
                                  struct lq_revocation_change *ret_change);
 
+/* The most that lq_revocations_put writes. */
+#define LQ_REVOCATIONS_LEN_MAX                                                                     \
+    (2 + (size_t)LQ_REVOCATIONS_MAX * (8 + 1 + 3 + LQ_SUBJECT_MAX + 2 * LQ_NAME_MAX))
+
 void lq_revocations_put(struct lq_buffer *out, const struct lq_revocations *set);
 
 /* Reads into an empty set, which the caller frees even on failure. */

@@ -57,7 +57,8 @@ static const struct lq_option options[] = {
            max_waiters,
            "maximum number of waiters on all keys; further acquires are rejected as busy"),
     BYTES("max-state-bytes", LQ_GROUP_BOTH, "2G", 4096, BYTES_MAX, max_state_bytes,
-          "memory limit of the lock table; an acquire that would exceed it is rejected as busy"),
+          "memory limit of the lock table; an acquire that would exceed it is rejected as busy. "
+          "This server's watches may take half as much again"),
     TIME("max-lease", LQ_GROUP_BOTH, "1h", 1, SECONDS_MAX, max_lease_s,
          "maximum lease (TTL) of a lock. In a cluster the leader's value applies, so use the same "
          "on all nodes. With --restore and --recover, specify the old cluster's value"),
@@ -116,6 +117,9 @@ static const struct lq_option options[] = {
          "certificate issued by one of them"),
     TEXT("peer-ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "", peer_ca,
          "trusted CA certificates for cluster peers, if they differ from --ca"),
+    SWITCH("trust-plain-cn", LQ_GROUP_BOTH, false, trust_plain_cn,
+           "accept a client that is named only by a CN such as \"worker\" from an intermediate CA "
+           "with DNS name constraints, which can then claim any such name in the ACL"),
     TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", revoked,
          "revoked certificates or certificate revocation lists (CRLs), in PEM format"),
     TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", rights,

@@ -17,12 +17,19 @@
 #define PING_US    (UINT64_C(1) * SIM_S)
 #define TRANSIT_US (UINT64_C(3) * SIM_S)
 
+/* The most that slow disks add to those limits. At first, a stalled disk counts as slow. */
+#define STALL_US (UINT64_C(10) * SIM_S)
+
 /* Interval between scans for overdue requests. */
 #define WATCH_US (UINT64_C(500) * SIM_MS)
 
 /* A node may close sessions after 5 s without a commit. Its clock may run fast, so in real time
  * that can happen slightly sooner. */
 #define OUTAGE_US (UINT64_C(4900) * SIM_MS)
+
+/* After a new leader's first commit, a distant node needs this many messages in a row for a result:
+ * RESEND, SUBMIT, the entry, its acknowledgment and OUTCOMES. */
+#define RESUME_MESSAGES 5
 
 bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
 {
@@ -98,9 +105,9 @@ static uint64_t tolerated_outage_us(const struct sim_checks *checks,
                                     const struct sim_request *request)
 {
     uint64_t lease_us = request->lease_ms * SIM_MS,
-             most_us = OUTAGE_US - 2 * sim_distant_latency_us(checks->sim);
+             most_us = OUTAGE_US - RESUME_MESSAGES * sim_distant_latency_us(checks->sim);
     if (request->op == LQ_OP_RELEASE || request->op == LQ_OP_ABANDON) {
-        return OUTAGE_US;
+        return most_us;
     }
     /* If a grant was delayed, the node renews the lease before it sends the grant to the client.
      * That renewal takes a round trip. The node closes the session if the renewal completes too
@@ -178,12 +185,13 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
 }
 
 /* Returns the maximum response time for a request. */
-static uint64_t limit_us(const struct sim_request *request)
+static uint64_t limit_us(const struct sim_checks *checks, const struct sim_request *request)
 {
+    uint64_t disk_us = request->sent_us < checks->stalled_until_us ? STALL_US : 0;
     if (request->op == LQ_OP_ACQUIRE) {
-        return request->wait_ms * SIM_MS * 102 / 100 + ACQUIRE_US + TRANSIT_US;
+        return request->wait_ms * SIM_MS * 102 / 100 + ACQUIRE_US + disk_us + TRANSIT_US;
     }
-    return (request->op == LQ_OP_PING ? PING_US : OTHER_US) + TRANSIT_US;
+    return (request->op == LQ_OP_PING ? PING_US : OTHER_US + disk_us) + TRANSIT_US;
 }
 
 void sim_requests_check_overdue(struct sim_checks *checks)
@@ -195,7 +203,7 @@ void sim_requests_check_overdue(struct sim_checks *checks)
     checks->watched_us = now_us;
     for (size_t i = 0; i < checks->n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
-        uint64_t late_us = request->sent_us + limit_us(request);
+        uint64_t late_us = request->sent_us + limit_us(checks, request);
         if (now_us <= late_us || request->is_slow_reader ||
             !sim_availability_is_required(checks, request->node, request->connected_us)) {
             continue;
