@@ -54,6 +54,7 @@ add_tools() {
     install -m 644 -t lib/loquet-tools/prometheus "$top"/deploy/prometheus/{alerts.yml,dashboard.json}
     add_tool loquet-setup setup/setup.sh
     add_tool loquet-install-node setup/install-node.sh
+    add_tool loquet-reset-node setup/reset-node.sh
     add_tool loquet-certificates certificates.sh
     add_tool loquet-restart restart.sh
     install -D -m 644 -t lib/systemd/system "$top"/deploy/*.{service,timer}

@@ -32,7 +32,7 @@ for n in 1 2 3; do
 done
 export PATH=/usr/local/bin:$PATH
 loquet cluster init --wait 60
-loquet-certificates --help && loquet-restart --help
+loquet-certificates --help && loquet-restart --help && loquet-reset-node --help
 systemd-analyze verify --man=no loquetd.service loquet-backup.timer loquet-backup.service
 systemd-sysusers --cat-config | grep -A2 /usr/local/lib | grep -c '^u loquet' | grep -x 2
 loquet run --wait 60 key -- echo "a secure cluster"
