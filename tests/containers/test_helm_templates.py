@@ -9,6 +9,7 @@ import unittest
 
 import yaml
 
+import lqmemory
 from doc_blocks import ROOT
 from lqshell import LOQUETD, run
 from runtime import HAS_TOOLS
@@ -148,6 +149,13 @@ class Chart(unittest.TestCase):
         options = {name: value for name, value in found.items() if re.search("MAX|BYTES|QUOTA|STATS|THREAD", name)}
         run(LOQUETD, "--check-config", "--node-id=1", "--peer=127.0.0.1:7312", "--initial-cluster=1=127.0.0.1:7312",
             "--data-dir", self.enterContext(tempfile.TemporaryDirectory()), env=options)  # fmt: skip
+
+    def test_the_memory_limit_follows_the_sizing_guide(self):
+        for limits in ({}, *({name: 1000} for name in ("stateMiB", "unreadTotalMiB", "snapshotMiB", "historyMiB", "connections"))):
+            nodes = self.render(limits=limits)["StatefulSet/loquet"]
+            peak = lqmemory.peak({name.removeprefix("LOQUETD_").lower(): value for name, value in environment_of(nodes).items()})
+            limit = lqmemory.size(container_of(nodes)["resources"]["limits"]["memory"])
+            self.assertIn(limit - peak, range(256 * lqmemory.MIB), limits)
 
     def test_invalid_values_are_named(self):
         for values, said in (
