@@ -272,8 +272,14 @@ static void continue_promotion(struct lq_replica *replica)
     }
 }
 
+/* The leader proposes nothing meanwhile, so a silent node gets no extra time for its disk. */
 static void continue_transfer(struct lq_replica *replica)
 {
+    if (!lq_health_is_responsive(replica, lq_peer_find(replica, replica->transfer_to))) {
+        replica->transfer_until_ms =
+            lq_earlier(replica->transfer_until_ms,
+                       replica->now_ms + TRANSFER_ELECTION_TIMEOUTS * replica->timeouts.contact_ms);
+    }
     if (replica->now_ms >= replica->transfer_until_ms) {
         fail(replica, replica->transfer_to, LQ_CHANGE_TRANSFER);
         replica->transfer_to = 0;

@@ -228,6 +228,18 @@ START_TEST(a_leader_hands_over_only_to_a_faster_quorum)
 END_TEST
 
 /* The cluster is idle, so the election is the first that the nodes learn of their slow disks. */
+START_TEST(a_transfer_to_a_dead_node_does_not_wait_for_slow_disks)
+{
+    set_sync_times(1000, 1000, 1000);
+    work(5000);
+    lq_nodes_kill(&nodes, 3);
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_STARTED);
+    lq_rig_send_text(client, "A 0 255 999999 after");
+    advance(6000);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "after"), 0);
+}
+END_TEST
+
 START_TEST(slow_nodes_elect_a_leader)
 {
     uint64_t ms = slow_ms[_i];
@@ -316,6 +328,7 @@ int main(void)
                         sizeof slow_ms / sizeof *slow_ms);
     tcase_add_loop_test(tcase, a_leader_hands_over_only_to_a_faster_quorum, 0,
                         sizeof handovers / sizeof *handovers);
+    tcase_add_test(tcase, a_transfer_to_a_dead_node_does_not_wait_for_slow_disks);
     tcase_add_loop_test(tcase, slow_nodes_elect_a_leader, 0, sizeof slow_ms / sizeof *slow_ms);
     tcase_add_test(tcase, a_split_vote_costs_one_more_election);
     tcase_add_test(tcase, the_election_timeout_follows_the_sync_time);
