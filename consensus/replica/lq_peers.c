@@ -223,7 +223,9 @@ enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct
 
 void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_refused)
 {
-    struct lq_peer *peer = lq_peer_find(replica, node);
+    /* A node that has restarted may never have had a link to a dead member. */
+    struct lq_peer *peer = is_refused && is_member(replica, node) ? lq_peer_get(replica, node)
+                                                                  : lq_peer_find(replica, node);
     if (peer == NULL) {
         return;
     }

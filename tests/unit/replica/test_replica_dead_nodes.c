@@ -69,6 +69,24 @@ START_TEST(a_release_skips_the_waiter_of_a_node_that_restarted_at_once)
 }
 END_TEST
 
+START_TEST(a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter)
+{
+    set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    lq_nodes_advance(&nodes, 10);
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 10);
+    lq_replica_link_down(nodes.nodes[1].replica, 2, true);
+    lq_replica_link_down(nodes.nodes[3].replica, 2, true);
+    lq_nodes_advance(&nodes, 2000); /* less than the origin timeout */
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
+    ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
+}
+END_TEST
+
 START_TEST(a_live_node_that_is_refused_for_a_moment_keeps_its_waiter)
 {
     set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
@@ -149,6 +167,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_release_skips_the_waiter_of_a_dead_node, 0, 2 * LQ_LEVEL_MAX);
     tcase_add_test(tcase, an_expiry_skips_the_waiter_of_a_dead_node);
     tcase_add_test(tcase, a_release_skips_the_waiter_of_a_node_that_restarted_at_once);
+    tcase_add_test(tcase, a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter);
     tcase_add_test(tcase, a_live_node_that_is_refused_for_a_moment_keeps_its_waiter);
     tcase_add_test(tcase, a_dead_node_without_waiters_delays_nothing);
     tcase_add_loop_test(tcase, a_claim_returns_to_its_position_through_another_node, 0, 2);
