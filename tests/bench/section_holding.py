@@ -88,7 +88,8 @@ def render(data: dict) -> str:
         "Memory per lock, kB": lambda runs: figure(runs, lambda run: run["bytes"] / 1e3),
     }
     return table(["Node killed / stopped", *columns], [
-        [libraries.NAMES.get(name, name), *(" / ".join(cell(data, name + "/" + fault, text) for fault in SIGNALS) for text in columns.values())]
+        [libraries.NAMES.get(name, name),
+         *(" / ".join(cell(data, name + "/" + fault, text) for fault in SIGNALS) for text in columns.values())]
         for name in dict.fromkeys(key.partition("/")[0] for key in data)
     ])  # fmt: skip
 
