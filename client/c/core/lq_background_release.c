@@ -18,7 +18,8 @@ void lq_background_release_tick(struct lq_core *core)
 {
     while (may_start(core)) {
         struct lq_operation *release =
-            LQ_CONTAINER(lq_list_take(&core->deferred_releases), struct lq_operation, link);
+            LQ_CONTAINER(core->deferred_releases.next, struct lq_operation, link);
+        lq_list_remove(&release->link);
         release->is_started_release = true;
         core->n_started_releases++;
         lq_operation_start(core, release, LQ_OP_RELEASE, release->step_by_ms);
