@@ -27,9 +27,10 @@ static bool fail_busy(uint8_t reason, struct lq_http_error *ret_error)
 {
     const char *limit =
         reason < sizeof limit_names / sizeof *limit_names ? limit_names[reason] : NULL;
-    const char *text = reason == LQ_REASON_MAX_WATCHES
-                           ? "max_watches, or the watches that lock_quota allows,"
-                           : limit;
+    const char *text =
+        reason == LQ_REASON_MAX_WATCHES
+            ? "max_watches, or the watches that lock_quota or max_state_bytes allows,"
+            : limit;
     (void)lq_http_fail(ret_error, LQ_HTTP_BUSY, "", "the request would exceed %s and had no effect",
                        text != NULL ? text : "a limit of the server");
     ret_error->reason = limit;

@@ -16,7 +16,6 @@
 
 #define UTC_TIME         0x17
 #define GENERALIZED_TIME 0x18
-#define DIRECTORY_NAME   0xa4
 
 struct crl {
     gnutls_datum_t bytes;
@@ -123,7 +122,7 @@ static void follow_issuer(struct crl *crl, struct lq_der extensions)
             continue;
         }
         while (lq_der_next(&names, &tag, &name)) {
-            if (tag == DIRECTORY_NAME) {
+            if (tag == LQ_DER_NAME_DIRECTORY) {
                 crl->issuers[0] = lq_distinguished_name_id(name);
                 crl->n_issuers = 1;
             }

@@ -1,4 +1,4 @@
-/* A bounded reader for DER, for the parts of names and CRLs that GnuTLS does not expose. */
+/* A bounded reader for DER, for the parts of certificates and CRLs that GnuTLS does not expose. */
 #ifndef LQ_DER_H
 #define LQ_DER_H
 
@@ -13,6 +13,12 @@
 #define LQ_DER_OID      0x06
 #define LQ_DER_SEQUENCE 0x30
 #define LQ_DER_SET      0x31
+
+/* The tags of the alternatives of GeneralName (RFC 5280, 4.2.1.6). */
+#define LQ_DER_NAME_DNS       0x82
+#define LQ_DER_NAME_DIRECTORY 0xa4
+#define LQ_DER_NAME_URI       0x86
+#define LQ_DER_NAME_IP        0x87
 
 /* Bytes that have not been read yet. */
 struct lq_der {

@@ -111,3 +111,19 @@ struct lq_cert_id lq_distinguished_name_id(struct lq_der name)
     }
     return ids[0];
 }
+
+bool lq_distinguished_name_is_within(struct lq_der name, struct lq_der base)
+{
+    struct lq_der components, wanted;
+    struct lq_cert_id one, other;
+    if (!lq_der_take(&name, LQ_DER_SEQUENCE, &components) ||
+        !lq_der_take(&base, LQ_DER_SEQUENCE, &wanted)) {
+        return false;
+    }
+    while (next_component(&wanted, &one)) {
+        if (!next_component(&components, &other) || lq_cert_id_compare(&one, &other) != 0) {
+            return false;
+        }
+    }
+    return wanted.len == 0;
+}

@@ -9,4 +9,7 @@
 /* Returns a digest that is the same for equal names. */
 struct lq_cert_id lq_distinguished_name_id(struct lq_der name);
 
+/* Returns whether `name` starts with all the components of `base`. */
+bool lq_distinguished_name_is_within(struct lq_der name, struct lq_der base);
+
 #endif

@@ -1,32 +1,33 @@
-/* GnuTLS parses all constraints and names, and matches address ranges and every exclusion that is
- * not a DNS name. Its path verification accepts some forbidden names, so they are checked here:
- *
- * - It ignores permitted URIs and directory names, a client's CN, and the names of CAs.
- * - It allows any IPv6 address if only IPv4 ranges are permitted, and vice versa.
- * - It allows a wildcard that covers an excluded host.
- * - In Debian 12, it misses an excluded DNS name that differs in case, and drops the permitted names
- *   of a CA below one that only excludes. Each CA is therefore checked on its own.
+/* GnuTLS checks name constraints too, but accepts some forbidden names
+ * (docs/decisions/0036-certificate-lifecycle.md). Its parsers are not used either: they end a list
+ * of constraints or names at an empty directory name, without an error.
  *
  * An ACL sees names as text, without their type. A name is therefore checked against the constraints
  * for its type, and also against those for the type that its text looks like. */
 #include "lq_name_constraints.h"
 
-#include "lq_buffer.h"
-#include "lq_certificate.h"
-#include "lq_check.h"
+#include "lq_distinguished_name.h"
 
 #include <ctype.h>
 #include <string.h>
 
-static bool has(gnutls_datum_t text, const char *part)
+#define PERMITTED_TAG 0xa0
+#define EXCLUDED_TAG  0xa1
+
+struct constraints {
+    struct lq_der permitted, excluded; /* GeneralSubtree elements */
+    bool is_root;
+};
+
+static bool has(struct lq_der text, const char *part)
 {
-    return memmem(text.data, text.size, part, strlen(part)) != NULL;
+    return memmem(text.at, text.len, part, strlen(part)) != NULL;
 }
 
-static bool ends_with(gnutls_datum_t text, gnutls_datum_t end)
+static bool ends_with(struct lq_der text, struct lq_der end)
 {
-    for (size_t i = 1; i <= end.size; i++) {
-        if (i > text.size || tolower(text.data[text.size - i]) != tolower(end.data[end.size - i])) {
+    for (size_t i = 1; i <= end.len; i++) {
+        if (i > text.len || tolower(text.at[text.len - i]) != tolower(end.at[end.len - i])) {
             return false;
         }
     }
@@ -34,175 +35,188 @@ static bool ends_with(gnutls_datum_t text, gnutls_datum_t end)
 }
 
 /* A base that starts with a dot matches only subdomains. */
-static bool host_matches(gnutls_datum_t host, gnutls_datum_t base, bool includes_subdomains)
+static bool host_matches(struct lq_der host, struct lq_der base, bool includes_subdomains)
 {
-    host.size -= host.size > 0 && host.data[host.size - 1] == '.';
+    host.len -= host.len > 0 && host.at[host.len - 1] == '.';
     return ends_with(host, base) &&
-           (base.size == 0 || host.size == base.size || base.data[0] == '.' ||
-            (includes_subdomains && host.data[host.size - base.size - 1] == '.'));
+           (base.len == 0 || host.len == base.len || base.at[0] == '.' ||
+            (includes_subdomains && host.at[host.len - base.len - 1] == '.'));
 }
 
 /* Returns whether `name` is a wildcard that covers the host `base`. */
-static bool wildcard_covers(gnutls_datum_t name, gnutls_datum_t base)
+static bool wildcard_covers(struct lq_der name, struct lq_der base)
 {
-    return name.size > 2 && name.data[0] == '*' &&
-           ends_with(base, (gnutls_datum_t){name.data + 1, name.size - 1}) &&
-           memchr(base.data, '.', base.size - (name.size - 1)) == NULL;
+    return name.len > 2 && name.at[0] == '*' &&
+           ends_with(base, (struct lq_der){name.at + 1, name.len - 1}) &&
+           memchr(base.at, '.', base.len - (name.len - 1)) == NULL;
 }
 
-/* A URI does not match if user information or escapes make its host ambiguous. */
-static bool uri_matches(gnutls_datum_t uri, gnutls_datum_t base)
+/* Finds the host of a URI. Returns false if there is none, or if user information or escapes make
+ * it ambiguous. */
+static bool find_host(struct lq_der uri, struct lq_der *ret_host)
 {
-    char *host = strchr((char *)uri.data, ':');
-    if (host == NULL || strncmp(host, "://", 3) != 0 || memchr(uri.data, 0, uri.size) != NULL) {
+    const uint8_t *end = uri.at + uri.len, *start = memchr(uri.at, ':', uri.len), *at, *port = NULL;
+    if (start == NULL || end - start < 3 || memcmp(start, "://", 3) != 0) {
         return false;
     }
-    host += 3;
-    uri = (gnutls_datum_t){(uint8_t *)host, (unsigned)strcspn(host, ":/?#")};
-    return uri.size > 0 && strcspn(host, "/?#") == strcspn(host, "/?#@%[") &&
-           host_matches(uri, base, false);
-}
-
-/* Appends a distinguished name in RFC 4514 form without its insignificant spaces. In the result, a
- * comma precedes each component, and occurs nowhere else. */
-static gnutls_datum_t normalize(gnutls_datum_t name, struct lq_buffer *out)
-{
-    bool has_space = false;
-    lq_buffer_add(out, ",", 1);
-    for (unsigned i = 0; i < name.size; i++) {
-        bool is_escaped = name.data[i] == '\\' && i + 1 < name.size;
-        uint8_t byte = name.data[i += is_escaped];
-        if (byte != ' ') {
-            bool ends_value = !is_escaped && (byte == ',' || byte == '+');
-            lq_buffer_add(out, " ", has_space && !ends_value && out->bytes[out->len - 1] != '=');
-            lq_buffer_add(out, "\\", is_escaped);
-            lq_buffer_add(out, is_escaped && byte == ',' ? (const void *)"." : &byte, 1);
+    start += 3;
+    for (at = start; at < end && *at != '/' && *at != '?' && *at != '#'; at++) {
+        if (*at == '@' || *at == '%' || *at == '[') {
+            return false;
         }
-        has_space = byte == ' ';
+        port = port == NULL && *at == ':' ? at : port;
     }
-    return (gnutls_datum_t){out->bytes, (unsigned)out->len};
+    *ret_host = (struct lq_der){start, (size_t)((port == NULL ? at : port) - start)};
+    return ret_host->len > 0;
 }
 
-/* The text of a distinguished name has the most general component last. */
-static bool directory_matches(gnutls_datum_t name, gnutls_datum_t base)
+/* `base` is a network address followed by its mask. */
+static bool address_matches(struct lq_der address, struct lq_der base)
 {
-    struct lq_buffer one = {0}, other = {0};
-    bool matches = base.size == 0 || ends_with(normalize(name, &one), normalize(base, &other));
-    lq_buffer_done(&one);
-    lq_buffer_done(&other);
+    bool matches = base.len == 2 * address.len;
+    for (size_t i = 0; i < address.len && matches; i++) {
+        matches = ((address.at[i] ^ base.at[i]) & base.at[address.len + i]) == 0;
+    }
     return matches;
 }
 
-static bool is_permitted(gnutls_x509_name_constraints_t all, unsigned type, gnutls_datum_t name)
+static bool matches(uint8_t type, struct lq_der name, struct lq_der base, bool is_exclusion)
 {
-    gnutls_datum_t base;
-    unsigned kind;
-    bool has_type = false;
-    for (unsigned i = 0; gnutls_x509_name_constraints_get_permitted(all, i, &kind, &base) >= 0;
-         i++) {
-        if (kind == type && (type == GNUTLS_SAN_DNSNAME ? host_matches(name, base, true)
-                             : type == GNUTLS_SAN_URI   ? uri_matches(name, base)
-                             : type == GNUTLS_SAN_DN    ? directory_matches(name, base)
-                                                        : base.size == 2 * name.size)) {
-            return true; /* for an address, this shows only that its family is permitted */
-        }
-        has_type = has_type || kind == type;
+    struct lq_der host;
+    switch (type) {
+    case LQ_DER_NAME_DNS:
+        return host_matches(name, base, true) || (is_exclusion && wildcard_covers(name, base));
+    case LQ_DER_NAME_URI:
+        return find_host(name, &host) ? host_matches(host, base, false) : is_exclusion;
+    case LQ_DER_NAME_IP:
+        return address_matches(name, base);
+    default:
+        return lq_distinguished_name_is_within(name, base);
     }
-    return !has_type;
 }
 
-/* A URI must be followed by a null byte. */
-static bool allows(gnutls_x509_name_constraints_t all, gnutls_x509_subject_alt_name_t type,
-                   gnutls_datum_t name)
+/* Returns whether one list of subtrees allows the name. */
+static bool list_allows(struct lq_der subtrees, bool is_exclusion, uint8_t type, struct lq_der name)
 {
-    gnutls_datum_t base;
-    unsigned kind;
-    if (type != GNUTLS_SAN_DNSNAME) {
-        return is_permitted(all, type, name) &&
-               gnutls_x509_name_constraints_check(all, type, &name);
-    }
-    for (unsigned i = 0; gnutls_x509_name_constraints_get_excluded(all, i, &kind, &base) >= 0;
-         i++) {
-        if (kind == type && (host_matches(name, base, true) || wildcard_covers(name, base))) {
+    struct lq_der subtree, base;
+    bool has_type = false;
+    uint8_t tag;
+    while (subtrees.len > 0) {
+        if (!lq_der_take(&subtrees, LQ_DER_SEQUENCE, &subtree) ||
+            !lq_der_next(&subtree, &tag, &base)) {
             return false;
         }
+        if (tag == type && matches(type, name, base, is_exclusion)) {
+            return !is_exclusion;
+        }
+        has_type = has_type || tag == type;
     }
-    return is_permitted(all, type, name);
+    return is_exclusion || !has_type;
 }
 
-static bool allows_alternative(gnutls_x509_name_constraints_t all, int type, gnutls_datum_t name)
+static bool allows(const struct constraints *constraints, uint8_t type, struct lq_der name)
+{
+    return list_allows(constraints->permitted, false, type, name) &&
+           list_allows(constraints->excluded, true, type, name);
+}
+
+static bool allows_alternative(const struct constraints *constraints, uint8_t type,
+                               struct lq_der name)
 {
     switch (type) {
-    case GNUTLS_SAN_DNSNAME:
-    case GNUTLS_SAN_URI:
-        return allows(all, (gnutls_x509_subject_alt_name_t)type, name) &&
-               allows(all, has(name, ":") ? GNUTLS_SAN_URI : GNUTLS_SAN_DNSNAME, name);
-    case GNUTLS_SAN_IPADDRESS:
-    case GNUTLS_SAN_DN:
-        return allows(all, (gnutls_x509_subject_alt_name_t)type, name);
-    default: /* an error, or a name that Loquet does not use */
-        return type >= 0;
+    case LQ_DER_NAME_DNS:
+        return allows(constraints, type, name) &&
+               (!has(name, ":") || allows(constraints, LQ_DER_NAME_URI, name));
+    case LQ_DER_NAME_URI:
+        return allows(constraints, type, name) &&
+               (has(name, ":") || allows(constraints, LQ_DER_NAME_DNS, name));
+    case LQ_DER_NAME_IP:
+    case LQ_DER_NAME_DIRECTORY:
+        return allows(constraints, type, name);
+    default: /* Loquet does not use other names */
+        return true;
     }
 }
 
-/* Checks the CN of a certificate without DNS names. */
-static enum lq_names_verdict check_common_name(gnutls_x509_name_constraints_t all,
+/* Checks the CN of a certificate without DNS names. A root CA may issue any plain CN, because the
+ * operator trusts it directly. */
+static enum lq_names_verdict check_common_name(const struct constraints *constraints,
                                                gnutls_x509_crt_t cert, bool is_identity)
 {
     uint8_t text[LQ_CERTIFICATE_NAME_BYTES];
-    gnutls_datum_t name = {text, (unsigned)lq_certificate_common_name(cert, text)};
-    text[name.size] = '\0';
+    struct lq_der name = {text, lq_certificate_common_name(cert, text)};
     if (has(name, "://")) {
-        return !is_identity || allows(all, GNUTLS_SAN_URI, name) ? LQ_NAMES_ALLOWED
-                                                                 : LQ_NAMES_FORBIDDEN;
+        return !is_identity || allows(constraints, LQ_DER_NAME_URI, name) ? LQ_NAMES_ALLOWED
+                                                                          : LQ_NAMES_FORBIDDEN;
     }
-    if (name.size == 0 || allows(all, GNUTLS_SAN_DNSNAME, name)) {
+    if (name.len == 0 || allows(constraints, LQ_DER_NAME_DNS, name)) {
         return LQ_NAMES_ALLOWED;
     }
     if (has(name, ".") && !has(name, " ") && !has(name, "@")) {
         return LQ_NAMES_FORBIDDEN;
     }
-    return is_identity ? LQ_NAMES_PLAIN_CN : LQ_NAMES_ALLOWED;
+    return is_identity && !constraints->is_root ? LQ_NAMES_PLAIN_CN : LQ_NAMES_ALLOWED;
 }
 
-static enum lq_names_verdict check_names(gnutls_x509_name_constraints_t all, gnutls_x509_crt_t cert,
-                                         bool is_leaf)
+static bool allows_subject(const struct constraints *constraints, gnutls_x509_crt_t cert)
 {
     gnutls_datum_t subject = {0};
-    int code = gnutls_x509_crt_get_dn3(cert, &subject, 0);
-    bool has_dns = false, has_uri = false;
-    bool is_allowed = code < 0 ? code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE
-                               : allows(all, GNUTLS_SAN_DN, subject);
+    bool is_allowed = gnutls_x509_crt_get_raw_dn(cert, &subject) >= 0 &&
+                      (subject.size <= 2 || allows(constraints, LQ_DER_NAME_DIRECTORY,
+                                                   (struct lq_der){subject.data, subject.size}));
     gnutls_free(subject.data);
-    for (unsigned i = 0; is_allowed; i++) {
-        uint8_t text[LQ_CERTIFICATE_NAMES_SIZE];
-        size_t len = sizeof text;
-        int type = gnutls_x509_crt_get_subject_alt_name(cert, i, text, &len, NULL);
-        if (type == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE) {
-            return is_leaf && !has_dns ? check_common_name(all, cert, !has_uri) : LQ_NAMES_ALLOWED;
-        }
-        is_allowed = allows_alternative(all, type, (gnutls_datum_t){text, (unsigned)len});
-        has_dns = has_dns || type == GNUTLS_SAN_DNSNAME;
-        has_uri = has_uri || type == GNUTLS_SAN_URI;
+    return is_allowed;
+}
+
+/* Reads an extension that is a SEQUENCE, and treats a missing one as empty. The caller frees
+ * `ret_bytes`, which must start zeroed. */
+static bool read_extension(gnutls_x509_crt_t cert, const char *oid, gnutls_datum_t *ret_bytes,
+                           struct lq_der *ret_items)
+{
+    unsigned is_critical;
+    int code = gnutls_x509_crt_get_extension_by_oid2(cert, oid, 0, ret_bytes, &is_critical);
+    *ret_items = (struct lq_der){0};
+    return code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE ||
+           (code >= 0 && lq_der_take(&(struct lq_der){ret_bytes->data, ret_bytes->size},
+                                     LQ_DER_SEQUENCE, ret_items));
+}
+
+static enum lq_names_verdict check_names(const struct constraints *constraints,
+                                         gnutls_x509_crt_t cert, bool is_leaf)
+{
+    gnutls_datum_t bytes = {0};
+    struct lq_der names, name;
+    bool has_dns = false, has_uri = false;
+    bool is_allowed = read_extension(cert, GNUTLS_X509EXT_OID_SAN, &bytes, &names);
+    while (is_allowed && names.len > 0) {
+        uint8_t type = 0;
+        is_allowed =
+            lq_der_next(&names, &type, &name) && allows_alternative(constraints, type, name);
+        has_dns = has_dns || type == LQ_DER_NAME_DNS;
+        has_uri = has_uri || type == LQ_DER_NAME_URI;
     }
-    return LQ_NAMES_FORBIDDEN;
+    gnutls_free(bytes.data);
+    if (!is_allowed || !allows_subject(constraints, cert)) {
+        return LQ_NAMES_FORBIDDEN;
+    }
+    return is_leaf && !has_dns ? check_common_name(constraints, cert, !has_uri) : LQ_NAMES_ALLOWED;
 }
 
 enum lq_names_verdict lq_name_constraints_check(gnutls_x509_crt_t ca, gnutls_x509_crt_t cert,
                                                 bool is_leaf)
 {
-    gnutls_x509_name_constraints_t all;
-    enum lq_names_verdict verdict = LQ_NAMES_ALLOWED;
-    int code;
-    LQ_CHECK(gnutls_x509_name_constraints_init(&all) == 0);
-    code = gnutls_x509_crt_get_name_constraints(ca, all, 0, NULL);
+    struct constraints constraints = {0};
+    gnutls_datum_t bytes = {0};
+    struct lq_der lists;
+    bool is_read = read_extension(ca, GNUTLS_X509EXT_OID_NAME_CONSTRAINTS, &bytes, &lists);
+    enum lq_names_verdict verdict = is_read ? LQ_NAMES_ALLOWED : LQ_NAMES_FORBIDDEN;
     /* RFC 5280 exempts a certificate that a CA has issued to itself to change its key. */
-    if (code != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE &&
-        (is_leaf || !lq_certificate_is_self_issued(cert))) {
-        verdict = code < 0 ? LQ_NAMES_FORBIDDEN : check_names(all, cert, is_leaf);
+    if (is_read && lists.len > 0 && (is_leaf || !lq_certificate_is_self_issued(cert))) {
+        constraints.is_root = lq_certificate_is_self_issued(ca);
+        (void)lq_der_take(&lists, PERMITTED_TAG, &constraints.permitted);
+        (void)lq_der_take(&lists, EXCLUDED_TAG, &constraints.excluded);
+        verdict = lists.len == 0 ? check_names(&constraints, cert, is_leaf) : LQ_NAMES_FORBIDDEN;
     }
-    gnutls_x509_name_constraints_deinit(all);
-    /* A root CA may issue any plain CN, because the operator trusts it directly. */
-    return verdict == LQ_NAMES_PLAIN_CN && lq_certificate_is_self_issued(ca) ? LQ_NAMES_ALLOWED
-                                                                             : verdict;
+    gnutls_free(bytes.data);
+    return verdict;
 }

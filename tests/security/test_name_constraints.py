@@ -59,6 +59,17 @@ class Constraints(DifferentialCase):
             "a CA's name": (root, [misnamed.leaf(), misnamed], ""),
         })
 
+    def test_an_empty_directory_name_hides_nothing(self):
+        empty = x509.DirectoryName(x509.Name([]))
+        uris = {"permitted": [empty, URI("team.example")]}
+        self.assertVerdicts({
+            "a permitted URI": issued(uris, names=[URI("spiffe://team.example/job")]),
+        }, {
+            "another URI": issued(uris, names=[URI("spiffe://prod.example/job")]),
+            "another host": issued({"permitted": [empty, TEAM]}, names=[DNS("prod.example")]),
+            "a later name": issued({"permitted": [TEAM]}, names=[TEAM, empty, DNS("prod.example")]),
+        })
+
     def test_directory_names(self):
         def below(base, *subject, **options):
             return issued({"permitted": [x509.DirectoryName(base)]}, name=directory(*subject, {"CN": "worker"}), **options)
