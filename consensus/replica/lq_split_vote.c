@@ -38,7 +38,10 @@ static enum lq_ballot ballot_of(struct lq_replica *replica, uint32_t node)
     if (node == replica->options.node) {
         return LQ_BALLOT_GRANTED;
     }
-    if (peer != NULL && peer->ballot_term == replica->term) {
+    if (peer == NULL) {
+        return LQ_BALLOT_ABSENT;
+    }
+    if (peer->ballot_term == replica->term) {
         return peer->ballot;
     }
     return lq_health_is_responsive(replica, peer) && !peer->report.is_hung && !peer->report.is_full
