@@ -12,7 +12,7 @@ import loquet.internal.io.Driver;
  * <p>If anybody else completes it, as cancel and orTimeout do, the operation is abandoned. That happens before the dependent stages run,
  * since they may block.
  */
-final class OperationFuture<T> extends CompletableFuture<T> {
+final class OperationFuture<T> extends AbandonableFuture<T> {
     private final Driver driver;
     private final Operation<?> operation;
     /** Decides a race between delivering the outcome and abandoning the operation. */
@@ -44,24 +44,7 @@ final class OperationFuture<T> extends CompletableFuture<T> {
     }
 
     @Override
-    public boolean cancel(boolean mayInterruptIfRunning) {
-        abandon();
-        return super.cancel(mayInterruptIfRunning);
-    }
-
-    @Override
-    public boolean complete(T value) {
-        abandon();
-        return super.complete(value);
-    }
-
-    @Override
-    public boolean completeExceptionally(Throwable error) {
-        abandon();
-        return super.completeExceptionally(error);
-    }
-
-    private void abandon() {
+    void abandon() {
         if (claimed.compareAndSet(false, true)) {
             driver.run(operation::abandon);
         }
@@ -72,13 +55,13 @@ final class OperationFuture<T> extends CompletableFuture<T> {
             return;
         }
         try {
-            if (!super.complete(outcome.get())) {
+            if (!succeed(outcome.get())) {
                 driver.run(operation::abandon);
                 onUndelivered.run();
             }
         } catch (RuntimeException | Error e) {
             driver.run(operation::abandon);
-            super.completeExceptionally(e);
+            fail(e);
         }
     }
 }

@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  * @param <H> the lock
  * @param <T> the result of the work
  */
-final class Scope<H extends LockHandle, T> extends CompletableFuture<T> {
+final class Scope<H extends LockHandle, T> extends AbandonableFuture<T> {
     private final CompletableFuture<H> acquired;
     private final Function<? super H, ? extends CompletionStage<T>> work;
     private final AtomicBoolean abandoned = new AtomicBoolean();
@@ -40,25 +40,7 @@ final class Scope<H extends LockHandle, T> extends CompletableFuture<T> {
     }
 
     @Override
-    public boolean cancel(boolean mayInterruptIfRunning) {
-        abandon();
-        return super.cancel(mayInterruptIfRunning);
-    }
-
-    @Override
-    public boolean complete(T value) {
-        abandon();
-        return super.complete(value);
-    }
-
-    @Override
-    public boolean completeExceptionally(Throwable error) {
-        abandon();
-        return super.completeExceptionally(error);
-    }
-
-    /** Runs before the dependent stages, since they may block. */
-    private void abandon() {
+    void abandon() {
         if (!isDone() && abandoned.compareAndSet(false, true)) {
             acquired.cancel(false);
             acquired.thenAccept(LockHandle::cancel);
@@ -96,9 +78,9 @@ final class Scope<H extends LockHandle, T> extends CompletableFuture<T> {
             return; // The caller is about to set the outcome.
         }
         if (error == null) {
-            super.complete(value);
+            succeed(value);
         } else {
-            super.completeExceptionally(error);
+            fail(error);
         }
     }
 }
