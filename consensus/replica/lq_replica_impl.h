@@ -102,6 +102,9 @@ uint64_t lq_health_deadline(const struct lq_replica *replica);
 
 /* ---- lq_timeouts.c */
 
+/* Returns whether the disk is neither full nor hung. Returns false for NULL. */
+bool lq_report_can_write(const struct lq_report *report);
+
 /* Resets the timeouts for a node that starts in `term`. */
 void lq_timeouts_start(struct lq_replica *replica, uint64_t term);
 

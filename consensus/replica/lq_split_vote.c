@@ -44,7 +44,7 @@ static enum lq_ballot ballot_of(struct lq_replica *replica, uint32_t node)
     if (peer->ballot_term == replica->term) {
         return peer->ballot;
     }
-    return lq_health_is_responsive(replica, peer) && !peer->report.is_hung && !peer->report.is_full
+    return lq_health_is_responsive(replica, peer) && lq_report_can_write(&peer->report)
                ? LQ_BALLOT_PENDING
                : LQ_BALLOT_ABSENT;
 }

@@ -38,7 +38,7 @@ static void insert(struct sorted *sorted, uint64_t ms)
     sorted->ms[at] = ms;
 }
 
-static bool can_write(const struct lq_report *report)
+bool lq_report_can_write(const struct lq_report *report)
 {
     return report != NULL && !report->is_full && !report->is_hung;
 }
@@ -69,14 +69,15 @@ static void measure_quorum(struct lq_replica *replica)
     size_t last = lq_members_n_voters(members) / 2;
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_report *report = report_of(replica, members->items[i].node, &own);
-        if (members->items[i].role == LQ_ROLE_VOTER && can_write(report)) {
+        if (members->items[i].role == LQ_ROLE_VOTER && lq_report_can_write(report)) {
             insert(&expected, report->expected_sync_ms);
             insert(&usual, report->usual_sync_ms);
         }
     }
     timeouts->expected_sync_ms = expected.n > last ? expected.ms[last] : 0;
     timeouts->usual_sync_ms = usual.n > last ? usual.ms[last] : 0;
-    timeouts->own_sync_ms = expected.n > last && can_write(&own) ? own.expected_sync_ms : 0;
+    timeouts->own_sync_ms =
+        expected.n > last && lq_report_can_write(&own) ? own.expected_sync_ms : 0;
 }
 
 /* Limits `ms` to the allowed range. Rounds it up to a multiple of the configured timeout, because
