@@ -46,6 +46,7 @@ nav:
       - guarantees.md
       - command-line.md
       - configuration.md
+      - clients.md
       - client-library.md
       - api/loquet.md
       - api/loquet_uv.md
