@@ -62,6 +62,7 @@ nav:
       - protocol.md
       - locks-api.md
       - metrics.md
+      - compatibility.md
       - comparison.md
       - benchmarks.md
       - glossary.md
