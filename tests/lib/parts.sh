@@ -5,6 +5,8 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 cd "$root"
+# shellcheck source=tests/lib/reports.sh
+. tests/lib/reports.sh
 out=${LQ_BUILD:-$root/build}
 jobs=${LQ_JOBS:-2}
 long=${LQ_LONG:-}
