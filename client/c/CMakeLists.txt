@@ -1,17 +1,21 @@
 # The C client library. Each part is compiled once, for both the static and the shared libraries:
 #   lq_client_core     the sans-I/O core (core/)
-#   lq_client_driver   sockets and TLS (tls/); both libraries contain this and the core
-#   lq_client_block    the blocking client of loquet.h, loquet_election.h and loquet_set.h
-#   lq_client_uv       the client of loquet_uv.h, the only part that needs libuv
-#   lq_client_testing  the test double of loquet_testing.h
+#   lq_client_driver   what both clients share (api/ os/ tls/ net/ held/); both libraries contain this and the core
+#   lq_client_block    the blocking client of loquet.h, loquet_election.h and loquet_set.h (blocking/)
+#   lq_client_uv       the client of loquet_uv.h (uv/), the only part that needs libuv
+#   lq_client_testing  the test double of loquet_testing.h (testing/)
 add_subdirectory(core)
 
 add_library(lq_client_driver OBJECT
-    lq_server_set.c lq_poll_driver.c lq_endpoints.c lq_error_text.c lq_fork.c lq_lock_state.c lq_holder_description.c
-    lq_api_args.c lq_printable.c lq_socket.c lq_time.c lq_error_class.c lq_events.c lq_held_keys.c lq_name_lookup.c
-    lq_claim_pool.c lq_held_set.c lq_held_acquire.c)
+    api/lq_api_args.c api/lq_error_class.c api/lq_error_text.c api/lq_holder_description.c api/lq_printable.c
+    os/lq_claim_pool.c os/lq_fork.c os/lq_time.c
+    net/lq_endpoints.c net/lq_name_lookup.c net/lq_server_set.c net/lq_socket.c
+    held/lq_events.c held/lq_held_acquire.c held/lq_held_keys.c held/lq_held_set.c held/lq_lock_state.c
+    blocking/lq_poll_driver.c)
 # Only include/ is public. The other headers are for the CLI and the tests, and are not installed.
-target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+set(private_headers api os tls net held blocking)
+list(TRANSFORM private_headers PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+target_include_directories(lq_client_driver PUBLIC ${private_headers})
 target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)
 add_library(lq_client_openssl INTERFACE)
 if(LOQUET_OPENSSL_FOUND)
@@ -27,9 +31,9 @@ if(LOQUET_TESTS) # build the stub anyway, so that compilers and linters check it
     target_link_libraries(lq_client_no_tls PRIVATE lq_client_driver)
 endif()
 
-add_library(lq_client_block OBJECT loquet.c lq_blocking_client.c lq_open_with_tls.c
-    lq_blocking_lock_handle.c lq_background_thread.c lq_blocking_acquire.c lq_blocking_cancel.c
-    lq_blocking_election.c lq_blocking_observer.c lq_blocking_set.c)
+add_library(lq_client_block OBJECT blocking/loquet.c blocking/lq_blocking_client.c blocking/lq_open_with_tls.c
+    blocking/lq_blocking_lock_handle.c blocking/lq_background_thread.c blocking/lq_blocking_acquire.c
+    blocking/lq_blocking_cancel.c blocking/lq_blocking_election.c blocking/lq_blocking_observer.c blocking/lq_blocking_set.c)
 target_link_libraries(lq_client_block PUBLIC lq_client_driver)
 
 if(UV_FOUND)
@@ -49,7 +53,7 @@ set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<T
 add_library(loquet_client STATIC $<TARGET_OBJECTS:lq_client_block> ${core})
 set_target_properties(loquet_client PROPERTIES OUTPUT_NAME loquet)
 target_include_directories(loquet_client PUBLIC
-    ${CMAKE_CURRENT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/core ${CMAKE_CURRENT_SOURCE_DIR})
+    ${CMAKE_CURRENT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/core ${private_headers})
 target_link_libraries(loquet_client PUBLIC lq_protocol Threads::Threads PRIVATE lq_client_openssl)
 if(UV_FOUND)
     add_library(loquet_client_uv STATIC $<TARGET_OBJECTS:lq_client_uv>)
