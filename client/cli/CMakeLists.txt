@@ -1,30 +1,30 @@
 # The command line. main.c has the command table, and commands/ has one file per command. Code that needs no process,
 # socket or terminal is built as a separate library, so that unit tests can link it.
 add_library(lq_cli_core STATIC
-    lq_latency_histogram.c lq_number.c admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_limit_report.c
-    admin/lq_locks_parser.c admin/lq_member_report.c admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c
-    backup/lq_backup_verify.c output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_lock_tables.c
-    output/lq_loss_reason.c output/lq_release_preview.c output/lq_safe_text.c output/lq_state_format.c
-    output/lq_top_view.c output/lq_wait_status.c run/lq_min_hold.c run/lq_signal_queue.c)
-target_include_directories(lq_cli_core PUBLIC . admin backup output run)
+    admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_limit_report.c admin/lq_locks_parser.c admin/lq_member_report.c
+    admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c files/lq_backup_verify.c options/lq_number.c
+    output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_latency_histogram.c output/lq_lock_tables.c
+    output/lq_loss_reason.c output/lq_release_preview.c output/lq_safe_text.c output/lq_state_format.c output/lq_top_view.c
+    output/lq_wait_status.c run/lq_min_hold.c run/lq_signal_queue.c)
+target_include_directories(lq_cli_core PUBLIC . admin files locks options output run)
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON
     PRIVATE lq_unistring OpenSSL::Crypto PkgConfig::LZ4 PkgConfig::XXHASH)
 
 add_executable(loquet
-    lq_acquisition.c lq_args.c lq_blocking_request.c lq_cli_tls.c lq_client_name.c lq_conf_file.c lq_config_defaults.c
-    lq_enclosing_runs.c lq_exit.c lq_fence_file.c lq_flag_parsers.c lq_flags.c lq_help.c lq_prompt.c
-    lq_server_addresses.c lq_signals.c lq_single_request.c lq_wait_display.c lq_wait_notes.c main.c
-    admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_fetch.c admin/lq_member_change.c
-    admin/lq_member_rejoin.c admin/lq_status_poll.c backup/lq_atomic_file.c backup/lq_snapshot_download.c
-    admin/lq_change_failure.c admin/lq_cluster_join.c backup/lq_backup_result.c
-    backup/lq_snapshot_retention.c backup/lq_snapshot_stream.c commands/cmd_acquire.c commands/cmd_bench.c
-    commands/cmd_cluster.c commands/cmd_cluster_init.c commands/cmd_completion.c commands/cmd_fence.c
-    commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_leader.c commands/cmd_locks.c
-    commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_run.c
-    commands/cmd_show.c commands/cmd_snapshot.c commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c
-    commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c commands/cmd_why.c output/lq_error_exit.c
-    output/lq_lock_query_output.c output/lq_output.c output/lq_screen.c run/lq_descendants.c run/lq_process_group.c
-    run/lq_process.c run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
+    lq_exit.c lq_signals.c main.c admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_change_failure.c
+    admin/lq_cluster_join.c admin/lq_fetch.c admin/lq_member_change.c admin/lq_member_rejoin.c admin/lq_status_poll.c
+    commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_cluster.c commands/cmd_cluster_init.c commands/cmd_completion.c
+    commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_leader.c
+    commands/cmd_locks.c commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c
+    commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_run.c commands/cmd_show.c commands/cmd_snapshot.c
+    commands/cmd_status.c commands/cmd_token.c commands/cmd_top.c commands/cmd_version.c commands/cmd_watch.c commands/cmd_who.c
+    commands/cmd_why.c files/lq_atomic_file.c files/lq_backup_result.c files/lq_fence_file.c files/lq_snapshot_download.c
+    files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c
+    locks/lq_client_name.c locks/lq_enclosing_runs.c locks/lq_single_request.c locks/lq_wait_display.c locks/lq_wait_notes.c
+    options/lq_args.c options/lq_cli_tls.c options/lq_conf_file.c options/lq_config_defaults.c options/lq_flag_parsers.c
+    options/lq_flags.c options/lq_help.c options/lq_server_addresses.c output/lq_error_exit.c output/lq_lock_query_output.c
+    output/lq_output.c output/lq_prompt.c output/lq_screen.c run/lq_descendants.c run/lq_process.c run/lq_process_group.c
+    run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
     run/lq_supervisor_release.c run/lq_supervisor_signals.c run/lq_tty.c run/lq_witness.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
