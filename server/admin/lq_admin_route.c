@@ -110,7 +110,7 @@ static struct lq_admin_response refuse_path(const struct lq_admin_request *reque
 {
     return lq_admin_error(LQ_STATUS_NOT_FOUND, "not_found",
                           "there is no '%s' endpoint. Valid paths include / (the web UI), /livez, "
-                          "/readyz, /metrics, /v1/status and /v1/locks; see docs/operations.md",
+                          "/readyz, /metrics, /v1/status and /v1/locks; see docs/locks-api.md",
                           request->path);
 }
 

@@ -1,4 +1,4 @@
-/* Read-only handlers: health probes, members and status. docs/operations.md lists every field. */
+/* Read-only handlers: health probes, members and status. docs/locks-api.md lists every field. */
 #include "lq_admin_backups.h"
 #include "lq_admin_drift.h"
 #include "lq_admin_http_api_stats.h"

@@ -174,11 +174,11 @@ class CommandLine(Case):
 
 
 class WithoutAClient(Case):
-    @covers("docs/locks-api.md", "Admin API for locks", "Forced release")
+    @covers("docs/locks-api.md", "Locks", "Forced release")
     @isolated
     def test_http(self):
         shell = single_server("docs/locks-api.md")
-        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API for locks"))
+        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Locks"))
         shell.filled[TOKEN] = shell.type("loquet acquire --lease 10m nightly").strip()
         shell.section("Forced release")
         self.assertIn("web-3 hangs", shell.type("loquet why nightly"))

@@ -1,4 +1,4 @@
-// What the page reads of the server's answers: docs/locks-api.md, and "Status fields" in docs/operations.md.
+// What the page reads of the server's answers: docs/locks-api.md.
 
 interface AsOf { index: number; wall_ms: number; role: string }
 
