@@ -255,7 +255,7 @@
 #define LQ_ACTIVE_HANDSHAKES_MAX 256
 
 /* Any connection may start its handshake while fewer than this many wait for their clients. The
- * rest of LQ_ACTIVE_HANDSHAKES_MAX is a reserve (server/lq_handshake_scheduler.h). */
+ * rest of LQ_ACTIVE_HANDSHAKES_MAX is a reserve (server/net/lq_handshake_scheduler.h). */
 #define LQ_SHARED_HANDSHAKES_MAX 192
 
 /* Like LQ_SHARED_HANDSHAKES_MAX, for the newest connections of an address that has stalled. */
@@ -268,7 +268,7 @@
 /* Maximum length of the name of a bearer token, which leaves room for its address in LQ_NAME_MAX. */
 #define LQ_BEARER_NAME_MAX 150
 
-/* ---- Eviction of unauthenticated connections (server/lq_eviction.h). */
+/* ---- Eviction of unauthenticated connections (server/net/lq_eviction.h). */
 
 /* The longest grace period for a TLS handshake or a client's first frame. */
 #define LQ_GRACE_MS 1000
