@@ -99,10 +99,8 @@ def write_docs(root: pathlib.Path, results: dict[str, dict]) -> None:
     blocks = {name: SECTIONS[name].render(data) for name, data in results.items() if name in ON_THE_PAGE}
     keeping_rows = [name for name in blocks if hasattr(SECTIONS[name], "KEEPS_ROWS")]
     docs_writer.replace_blocks(root / "docs/benchmarks.md", blocks, keeping_rows)
-    summary = {"progress": blocks["progress"]} if "progress" in blocks else {}
     if "throughput" in results:
-        summary["summary"] = docs_writer.summary(results["throughput"])
-    docs_writer.replace_blocks(root / "README.md", summary, keeping_rows)
+        docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(results["throughput"])})
     write_pictures(root / "docs", results)
 
 

@@ -27,7 +27,7 @@ class Measure(unittest.TestCase):
             (root / folder).mkdir()
         page, readme, out = root / "docs/benchmarks.md", root / "README.md", root / "out"
         page.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in measure.ON_THE_PAGE))
-        readme.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in ("summary", "progress")))
+        readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
         options = (*TINY, "--baseline", clusters.find_loquetd(), "--baseline-source", lqbench.ROOT, "--out", out, "--dir", root / "data",
                    "--write-docs", root)  # fmt: skip
 
@@ -37,7 +37,7 @@ class Measure(unittest.TestCase):
         self.assertEqual(os.listdir(root / "data"), [], "server data was left behind")
         self.assertNotIn("\nold\n", page.read_text() + readme.read_text())
         self.assertRegex(readme.read_text(), r"\| Pairs/s, pipelined \| [\d,.]+ \| failed \|")
-        self.assertRegex(readme.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
+        self.assertRegex(page.read_text(), r"\| Python \| [\d,.]+ / [\d,.]+ \|  \| [\d,.]+ / [\d,.]+ \| \d+ \| 1 / 1 \|")
         self.assertRegex(page.read_text(), r"\| Python library \| [\d,.]+ \| \d\.\d\d \|")
         self.assertRegex(page.read_text(), r"\| Python \| \d+ / \d+ \| [\d.]+ / [\d.]+ \| [\d.]+ / [\d.]+ \|\n")
         self.assertTrue((root / "docs/cluster-latency.svg").exists())

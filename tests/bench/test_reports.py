@@ -183,7 +183,7 @@ class Docs(unittest.TestCase):
             self.assertEqual(self.page.read_text(), text % reports.table(["", head], rows))
 
     def test_the_manual_has_every_mark(self):
-        for path, names in (("docs/benchmarks.md", measure.ON_THE_PAGE), ("README.md", ["summary", "progress"])):
+        for path, names in (("docs/benchmarks.md", measure.ON_THE_PAGE), ("README.md", ["summary"])):
             self.page.write_text(pathlib.Path(lqbench.ROOT, path).read_text())
             docs_writer.replace_blocks(self.page, dict.fromkeys(names, "REPLACED"))
             self.assertEqual(self.page.read_text().count("REPLACED"), len(names))
