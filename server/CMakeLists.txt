@@ -1,5 +1,6 @@
 # The I/O layer around the core: libuv, sockets, files, clocks, configuration and logging. It is split into libraries so that
-# tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the server.
+# tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the client
+# connections; the server. Each library sees only the headers of those that it links.
 add_library(lq_base STATIC
     os/lq_clock.c os/lq_clock_drift.c os/lq_file.c os/lq_log.c os/lq_log_rate_limit.c os/lq_loop_stats.c os/lq_privileges.c
     os/lq_reload_request.c os/lq_thread.c
@@ -21,13 +22,12 @@ add_subdirectory(disk)
 add_subdirectory(peers)
 add_subdirectory(admin)
 add_subdirectory(node)
+add_subdirectory(clients)
 
 add_library(lq_server STATIC
-    clients/lq_client_conn.c clients/lq_client_listener.c clients/lq_client_protocol.c clients/lq_client_strangers.c
     lq_server.c lq_server_reload.c lq_server_admin_adapter.c lq_server_http_adapter.c lq_server_quota.c
     lq_server_revocations.c lq_server_start.c lq_server_stop.c lq_server_tls_config.c)
-target_include_directories(lq_server PUBLIC .)
-target_link_libraries(lq_server PUBLIC lq_node)
+target_link_libraries(lq_server PUBLIC lq_clients lq_node)
 
 add_executable(loquetd main.c)
 target_link_libraries(loquetd PRIVATE lq_server)

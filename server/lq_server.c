@@ -1,4 +1,4 @@
-/* The server's main loop: iterations, liveness checks of client connections, and signals. Startup
+/* The server's main loop: iterations and signals. Startup
  * is in lq_server_start.c and shutdown in lq_server_stop.c. */
 #include "lq_server.h"
 
@@ -16,25 +16,7 @@
  * and run up to 10% slow or fast while NTP slews the system clock. */
 #define SLEEP_MAX_MS 1000
 
-/* Interval between liveness checks of a client connection (see lq_server_watch). */
-#define WATCH_MS 1000
-
-/* A client is assumed to be alive for this long after a write to it. */
-#define UNACKED_GRACE_MS 4000
-
 /* ---- Event loop iterations. */
-
-static void close_lingering(struct lq_server *server, uint64_t now_ms)
-{
-    while (!lq_list_is_empty(&server->lingering) && server->n_calls < LQ_ITERATION_CALLS) {
-        struct lq_client_conn *conn =
-            LQ_CONTAINER(server->lingering.next, struct lq_client_conn, in_lingering);
-        if (conn->linger_until_ms > now_ms) {
-            return;
-        }
-        lq_client_conn_close(conn);
-    }
-}
 
 static void on_timer(uv_timer_t *timer);
 static void on_idle(uv_idle_t *idle);
@@ -42,15 +24,8 @@ static void on_idle(uv_idle_t *idle);
 /* Schedules a wakeup at the next deadline, or immediately if work is left over. */
 static void arm(struct lq_server *server, uint64_t now_ms)
 {
-    uint64_t at_ms = lq_earlier(lq_hub_deadline(server->hub), server->stop_at_ms);
-    if (server->http != NULL) {
-        at_ms = lq_earlier(at_ms, lq_http_deadline(server->http));
-    }
-    if (!lq_list_is_empty(&server->lingering)) {
-        at_ms = lq_earlier(at_ms,
-                           LQ_CONTAINER(server->lingering.next, struct lq_client_conn, in_lingering)
-                               ->linger_until_ms);
-    }
+    uint64_t at_ms = lq_earlier(lq_earlier(lq_hub_deadline(server->hub), server->stop_at_ms),
+                                lq_clients_deadline(server->clients));
     server->wake_at_ms = at_ms;
     if (at_ms <= now_ms) {
         lq_server_wake(server);
@@ -71,22 +46,6 @@ static bool has_failed(const struct lq_server *server)
     return server->node != NULL && lq_node_has_failed(server->node);
 }
 
-/* Serves the next connection of the hub and the next one of the HTTP lock API, so that neither can
- * starve the other. Returns false if none needed attention. */
-static bool serve_touched(struct lq_server *server, uint64_t now_ms)
-{
-    struct lq_session *session = lq_hub_take_touched(server->hub);
-    struct lq_client_conn *conn;
-    if (session != NULL) {
-        lq_client_conn_serve(lq_session_link(session));
-    }
-    conn = server->http == NULL ? NULL : lq_http_take_touched(server->http, now_ms);
-    if (conn != NULL) {
-        lq_client_conn_serve(conn);
-    }
-    return session != NULL || conn != NULL;
-}
-
 /* Processes new input and due timers, then writes the responses. If the node fails along the way,
  * no more responses are written. */
 static void work(struct lq_server *server, uint64_t now_ms)
@@ -103,14 +62,15 @@ static void work(struct lq_server *server, uint64_t now_ms)
     if (server->reserve != NULL) {
         lq_token_reserve_refill(server->reserve, server->backend, now_ms);
     }
-    server->n_calls = 0;
-    while (has_more && server->n_calls < LQ_ITERATION_CALLS && !has_failed(server)) {
-        has_more = serve_touched(server, now_ms);
+    lq_clients_reset_budget(server->clients);
+    while (has_more && !has_failed(server)) {
+        has_more = lq_clients_serve_next(server->clients, now_ms);
     }
 }
 
-static void run_iteration(struct lq_server *server)
+void lq_server_iterate(void *context)
 {
+    struct lq_server *server = context;
     uint64_t now_ms = lq_clock_ms();
     if (uv_is_closing((uv_handle_t *)&server->check)) {
         return;
@@ -119,24 +79,15 @@ static void run_iteration(struct lq_server *server)
         work(server, now_ms);
     }
     lq_mem_consolidate();
-    server->n_calls = 0;
+    lq_clients_reset_budget(server->clients);
     lq_server_check_quota_level(server);
-    close_lingering(server, now_ms);
-    lq_strangers_evict(server);
+    lq_clients_expire(server->clients, now_ms);
     lq_server_advance_shutdown(server, now_ms);
-    server->n_calls = 0;
+    lq_clients_reset_budget(server->clients);
     if (!uv_is_closing((uv_handle_t *)&server->check)) {
         arm(server, now_ms);
     }
     lq_loop_stats_record(&server->turns);
-}
-
-void lq_server_flush_if_full(struct lq_server *server)
-{
-    if (lq_hub_input_work(server->hub) + server->n_calls * LQ_ITERATION_CALL_COST >=
-        LQ_ITERATION_WORK) {
-        run_iteration(server);
-    }
 }
 
 /* Runs the server's work for one event loop iteration, after libuv has polled.
@@ -150,7 +101,7 @@ static void on_check(uv_check_t *check)
     struct lq_server *server = LQ_CONTAINER(check, struct lq_server, check);
     bool has_polled = uv_is_active((uv_handle_t *)&server->idle);
     if (has_polled || lq_clock_ms() < server->wake_at_ms) {
-        run_iteration(server);
+        lq_server_iterate(server);
     } else {
         lq_server_wake(server);
     }
@@ -173,78 +124,6 @@ static void on_idle(uv_idle_t *idle)
     (void)idle;
 }
 
-/* ---- Liveness checks for connections whose failure the kernel may not report. */
-
-static bool needs_watch(const struct lq_client_conn *conn)
-{
-    return conn->is_blocked || conn->interest == 0 || conn->is_unacked;
-}
-
-/* Returns true if the connection is active and the server has recently written to it. The liveness
- * check of such a connection is postponed. The client will probably send more input, and that input
- * proves it alive without extra system calls. */
-static bool is_in_grace_period(const struct lq_client_conn *conn)
-{
-    return !conn->is_blocked && conn->interest != 0 &&
-           uv_now(&conn->server->loop) < conn->unacked_since_ms + UNACKED_GRACE_MS;
-}
-
-static void check_alive(struct lq_client_conn *conn)
-{
-    if (lq_stream_is_unresponsive(&conn->stream)) {
-        lq_client_conn_close(conn);
-    } else if (conn->is_unacked && lq_stream_is_all_acknowledged(&conn->stream)) {
-        conn->is_unacked = false;
-    }
-}
-
-static void on_watch(uv_timer_t *timer);
-
-static void watch_again(struct lq_server *server, uint64_t in_ms)
-{
-    LQ_CHECK(uv_timer_start(&server->watch, on_watch, in_ms, 0) == 0);
-}
-
-/* Runs the liveness checks of client connections that are due. A checked connection moves to the
- * end of the list, so the first one in the list has waited longest. If many clients go silent
- * together, the checks are spread over several event loop iterations. */
-static void on_watch(uv_timer_t *timer)
-{
-    struct lq_server *server = LQ_CONTAINER(timer, struct lq_server, watch);
-    uint64_t now_ms = uv_now(&server->loop);
-    unsigned n_checks = 0;
-    while (!lq_list_is_empty(&server->watched) && n_checks < LQ_ITERATION_CALLS) {
-        struct lq_client_conn *conn =
-            LQ_CONTAINER(server->watched.next, struct lq_client_conn, in_watched);
-        if (now_ms < conn->checked_at_ms + WATCH_MS) {
-            break;
-        }
-        lq_list_remove(&conn->in_watched);
-        if (needs_watch(conn)) {
-            conn->checked_at_ms = now_ms;
-            lq_list_append(&server->watched, &conn->in_watched);
-            if (!is_in_grace_period(conn)) {
-                n_checks++;
-                check_alive(conn);
-            }
-        }
-    }
-    if (!lq_list_is_empty(&server->watched)) {
-        watch_again(server, n_checks == LQ_ITERATION_CALLS ? 1 : WATCH_MS);
-    }
-}
-
-void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn)
-{
-    if (lq_list_is_empty(&conn->in_watched)) {
-        conn->checked_at_ms = uv_now(&server->loop);
-        lq_list_append(&server->watched, &conn->in_watched);
-    }
-    if (!uv_is_active((uv_handle_t *)&server->watch)) {
-        watch_again(server, WATCH_MS);
-    }
-}
-
 /* ---- Loop setup and signals. */
 
 static void on_drift_timer(uv_timer_t *timer)
@@ -265,7 +144,8 @@ void lq_server_log_counters(const struct lq_server *server, const char *msg)
            LQ_NUMBER("granted", counters.granted), LQ_NUMBER("timeouts", counters.timeouts),
            LQ_NUMBER("busy", counters.busy), LQ_NUMBER("errors", counters.errors),
            LQ_NUMBER("taken_back", counters.taken_back), LQ_NUMBER("keys", table.keys),
-           LQ_NUMBER("waiters", table.waiters), LQ_NUMBER("connections", server->n_conns));
+           LQ_NUMBER("waiters", table.waiters),
+           LQ_NUMBER("connections", lq_clients_counts(server->clients).open));
 }
 
 static void on_signal(uv_signal_t *handle, int signum)
@@ -304,7 +184,6 @@ bool lq_server_init_loop(struct lq_server *server)
     LQ_CHECK(uv_check_init(&server->loop, &server->check) == 0);
     LQ_CHECK(uv_idle_init(&server->loop, &server->idle) == 0);
     LQ_CHECK(uv_timer_init(&server->loop, &server->timer) == 0);
-    LQ_CHECK(uv_timer_init(&server->loop, &server->watch) == 0);
     LQ_CHECK(uv_timer_init(&server->loop, &server->drift_timer) == 0);
     LQ_CHECK(uv_check_start(&server->check, on_check) == 0);
     LQ_CHECK(uv_timer_start(&server->drift_timer, on_drift_timer, LQ_CLOCK_DRIFT_MS,
@@ -317,7 +196,7 @@ bool lq_server_init_loop(struct lq_server *server)
 
 void lq_server_close(struct lq_server *server)
 {
-    lq_listeners_stop(server);
+    lq_clients_close(server->clients);
     lq_admin_stop(server->admin);
     server->admin = NULL;
     if (server->security != NULL) {
@@ -331,7 +210,6 @@ void lq_server_close(struct lq_server *server)
     uv_close((uv_handle_t *)&server->check, NULL);
     uv_close((uv_handle_t *)&server->idle, NULL);
     uv_close((uv_handle_t *)&server->timer, NULL);
-    uv_close((uv_handle_t *)&server->watch, NULL);
     uv_close((uv_handle_t *)&server->drift_timer, NULL);
     for (size_t i = 0; i < sizeof server->signals / sizeof *server->signals; i++) {
         uv_close((uv_handle_t *)&server->signals[i], NULL);

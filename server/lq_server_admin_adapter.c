@@ -33,13 +33,13 @@ static struct lq_links *links_of(const struct lq_server *server)
 static void fill_ports(const struct lq_server *server, struct lq_node_view *view)
 {
     const struct lq_links *links = links_of(server);
-    for (size_t i = 0; i < LQ_LISTENERS; i++) {
-        const struct lq_listener *listener = &server->listeners[i];
-        view->evictions[listener->protocol->port] = listener->evictions.count;
-        view->is_public[listener->protocol->port] = lq_listen_is_public(listener->fd);
+    for (enum lq_listener_kind kind = 0; kind < LQ_LISTENERS; kind++) {
+        struct lq_listener_status listener = lq_clients_listener(server->clients, kind);
+        view->evictions[listener.port] = listener.evictions;
+        view->is_public[listener.port] = listener.is_public;
     }
     if (server->http != NULL) {
-        view->http_address = server->listeners[LQ_LISTENER_HTTP].address;
+        view->http_address = lq_clients_listener(server->clients, LQ_LISTENER_HTTP).address;
         view->http = lq_http_counters(server->http);
     }
     if (links != NULL) {
@@ -74,12 +74,12 @@ static const struct lq_node_view *get_view(void *context)
     view->connection_quota = lq_config_quota(&server->config->connection_quota);
     view->table = lq_table_counts(view->locks);
     view->hub = lq_hub_counters(server->hub);
-    view->connections = server->n_conns;
-    view->plain_connections = server->n_plain_conns;
+    view->connections = lq_clients_counts(server->clients).open;
+    view->plain_connections = lq_clients_counts(server->clients).plain;
     view->security = server->security;
     view->revocations = lq_server_revocations(server);
     view->reload = &server->reload_status;
-    view->max_connections = server->max_conns;
+    view->max_connections = lq_clients_counts(server->clients).max;
     fill_ports(server, view);
     view->turns = server->turns;
     lq_server_wake(server); /* the admin request may queue work, so schedule an iteration */

@@ -1,5 +1,5 @@
 /* Connects the server to the HTTP lock API (server/http). Its connections are client connections
- * like those of the binary protocol; see lq_client_protocol.c. */
+ * like those of the binary protocol; see lq_clients.h. */
 #include "lq_clock.h"
 #include "lq_local_backend.h"
 #include "lq_server_impl.h"
@@ -38,22 +38,13 @@ static void on_refused(void *context, const char *address, const char *why)
     lq_security_refused(server->security, LQ_PORT_HTTP, address, "", why);
 }
 
-static enum lq_http_delivery delivery(void *link)
-{
-    const struct lq_client_conn *conn = link;
-    if (lq_stream_is_dead(&conn->stream)) {
-        return LQ_HTTP_RESET;
-    }
-    return lq_stream_is_all_acknowledged(&conn->stream) ? LQ_HTTP_ACKNOWLEDGED : LQ_HTTP_IN_FLIGHT;
-}
-
 void lq_server_set_http_credentials(struct lq_server *server)
 {
     lq_http_set_tokens(server->http, server->security->trust->http_tokens);
     lq_http_set_revocations(server->http, lq_revoked_subjects_set(server->security->revoked));
 }
 
-bool lq_server_start_http(struct lq_server *server)
+void lq_server_init_http(struct lq_server *server)
 {
     const struct lq_config *config = server->config;
     struct lq_http_options options = {.requires_tls = !lq_security_allows_plain(server->security),
@@ -64,14 +55,13 @@ bool lq_server_start_http(struct lq_server *server)
                                       .is_ready = is_ready,
                                       .is_known_host = is_known_host,
                                       .on_refused = on_refused,
-                                      .delivery = delivery,
+                                      .delivery = lq_client_conn_delivery,
                                       .date = lq_clock_http_date};
     if (config->http[0] == '\0') {
-        return true;
+        return;
     }
     server->http = lq_http_new(&options, server->hub, server->backend);
     if (server->security != NULL) {
         lq_server_set_http_credentials(server);
     }
-    return lq_listener_start(&server->listeners[LQ_LISTENER_HTTP], config->http);
 }

@@ -1,5 +1,6 @@
 /* Connects the server to its revocations. A node has them in its log (lq_revocation_log.h). A
  * standalone server has them in its data directory, and enforces a change once it is durable. */
+#include "lq_address.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_revocation_log.h"

@@ -53,6 +53,22 @@ static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
     return wanted == 0 ? allowed : lq_earlier(wanted, allowed);
 }
 
+static uint64_t reserved_descriptors(const struct lq_config *config)
+{
+    uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
+    /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and for
+     * the admin connections. A full port thus never takes descriptors from another port. */
+    if (config->cert[0] != '\0') {
+        reserved += 2 * lq_server_handshakes_max() + lq_server_admin_conns_max();
+    } else if (config->node_id == 0) {
+        reserved += lq_server_admin_conns_max();
+    }
+    if (config->http[0] != '\0') {
+        reserved += HTTP_RESERVED_DESCRIPTORS;
+    }
+    return reserved;
+}
+
 static void read_secret(uint8_t ret_secret[16])
 {
     LQ_CHECK(getrandom(ret_secret, 16, 0) == 16);
@@ -121,7 +137,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .name = config->name,
                                  .on_bad_frame = lq_log_rate_limit_bad_frame,
                                  .context = &server->notices,
-                                 .on_denied = lq_server_denied,
+                                 .on_denied = lq_client_conn_denied,
                                  .connection_quota = lq_config_quota(&config->connection_quota),
                                  .lock_quota = lq_config_quota(&config->lock_quota),
                                  .on_quota = lq_server_log_quota,
@@ -160,6 +176,7 @@ static void persist_last_token(struct lq_server *server)
 static void free_server(struct lq_server *server)
 {
 #ifdef LOQUET_FREES_ALL
+    lq_clients_free(server->clients);
     lq_http_free(server->http);
     lq_hub_free(server->hub);
     if (server->node != NULL) {
@@ -173,10 +190,6 @@ static void free_server(struct lq_server *server)
     }
     lq_revocations_done(&server->revocations.stored);
     lq_free(server->reload);
-    lq_eviction_done(&server->unproven);
-    for (size_t i = 0; i < LQ_STRANGER_KINDS; i++) {
-        lq_eviction_done(&server->strangers[i]);
-    }
     lq_monitor_done(&server->monitor);
     lq_free(server);
 #else
@@ -187,23 +200,7 @@ static void free_server(struct lq_server *server)
 static struct lq_server *new_server(const struct lq_config *config)
 {
     struct lq_server *server = lq_calloc(1, sizeof *server);
-    uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
-    /* Reserve descriptors for pending TLS handshakes on the peer and admin ports, and for
-     * the admin connections. A full port thus never takes descriptors from another port. */
-    if (config->cert[0] != '\0') {
-        reserved += 2 * lq_server_handshakes_max() + lq_server_admin_conns_max();
-    } else if (config->node_id == 0) {
-        reserved += lq_server_admin_conns_max();
-    }
-    if (config->http[0] != '\0') {
-        reserved += HTTP_RESERVED_DESCRIPTORS;
-    }
-    lq_list_init(&server->conns);
-    lq_list_init(&server->lingering);
-    lq_list_init(&server->watched);
-    lq_listeners_init(server);
     server->stop_at_ms = LQ_NEVER;
-    server->max_conns = raise_descriptor_limit(config->max_connections, reserved);
     server->config = config;
     server->options = *config;
     server->started_ms = lq_clock_ms();
@@ -217,11 +214,23 @@ static struct lq_server *new_server(const struct lq_config *config)
 /* Opens the HTTP, client and admin ports. Configured ports are opened before the client port, so
  * that they are reachable once "listening" is logged. The default admin port is opened last,
  * because another option may name it and must take precedence. */
-static bool open_ports(struct lq_server *server, const struct lq_config *config)
+static bool open_ports(struct lq_server *server, const struct lq_config *config, uint64_t max_conns)
 {
     bool is_admin_first = lq_config_is_given(config, "admin");
-    return (!is_admin_first || lq_server_start_admin(server)) && lq_server_start_http(server) &&
-           lq_listener_start(&server->listeners[LQ_LISTENER_BINARY], config->listen) &&
+    lq_server_init_http(server);
+    server->clients =
+        lq_clients_new(&(struct lq_clients_options){.loop = &server->loop,
+                                                    .hub = server->hub,
+                                                    .http = server->http,
+                                                    .security = server->security,
+                                                    .requires_identity = config->ca[0] != '\0',
+                                                    .max_conns = max_conns,
+                                                    .iterate = lq_server_iterate,
+                                                    .context = server});
+    return (!is_admin_first || lq_server_start_admin(server)) &&
+           (server->http == NULL ||
+            lq_clients_listen(server->clients, LQ_LISTENER_HTTP, config->http)) &&
+           lq_clients_listen(server->clients, LQ_LISTENER_BINARY, config->listen) &&
            (is_admin_first || lq_server_start_admin(server));
 }
 
@@ -241,6 +250,8 @@ static int exit_status(const struct lq_server *server, bool is_started)
  * restart does not undo them. */
 static int run_once(struct lq_config *config, struct lq_reload_status *reload_status)
 {
+    uint64_t max_conns =
+        raise_descriptor_limit(config->max_connections, reserved_descriptors(config));
     struct lq_server *server = new_server(config);
     bool is_started;
     int status;
@@ -249,8 +260,8 @@ static int run_once(struct lq_config *config, struct lq_reload_status *reload_st
         free_server(server);
         return 1;
     }
-    is_started =
-        lq_server_start_security(server) && make_core(server, config) && open_ports(server, config);
+    is_started = lq_server_start_security(server) && make_core(server, config) &&
+                 open_ports(server, config, max_conns);
     lq_loop_stats_init(&server->turns, config->turn_stats);
     if (is_started) {
         lq_server_start_notify(server);

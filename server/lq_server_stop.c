@@ -58,7 +58,7 @@ static bool step_timed_out(struct lq_server *server, uint64_t now_ms)
 static void start_responding(struct lq_server *server, uint64_t now_ms)
 {
     begin_step(server, LQ_STOP_RESPONDING, now_ms, RESPOND_MS);
-    lq_listeners_stop(server);
+    lq_clients_stop_listening(server->clients);
     lq_hub_stop(server->hub);
     if (server->http != NULL) {
         lq_http_stop(server->http);
@@ -81,7 +81,7 @@ void lq_server_stop(struct lq_server *server, int signum)
         return;
     }
     lq_log(LQ_LOG_INFO, "stopping", LQ_TEXT("signal", sigabbrev_np(signum)),
-           LQ_NUMBER("connections", server->n_conns));
+           LQ_NUMBER("connections", lq_clients_counts(server->clients).open));
     lq_sd_notify_stopping(&server->notify);
     if (server->node == NULL) {
         start_responding(server, now_ms);
@@ -90,16 +90,6 @@ void lq_server_stop(struct lq_server *server, int signum)
     begin_step(server, LQ_STOP_TRANSFERRING, now_ms, 0);
     lq_hub_announce_shutdown(server->hub);
     lq_node_transfer_leadership(server->node);
-}
-
-/* Closes as many connections as the system call budget of this event loop iteration allows. Returns
- * true when none is left. */
-static bool close_conns(struct lq_server *server)
-{
-    while (!lq_list_is_empty(&server->conns) && server->n_calls < LQ_ITERATION_CALLS) {
-        lq_client_conn_close(LQ_CONTAINER(server->conns.next, struct lq_client_conn, in_conns));
-    }
-    return lq_list_is_empty(&server->conns);
 }
 
 static void advance_transferring(struct lq_server *server, uint64_t now_ms)
@@ -120,10 +110,10 @@ static void advance_responding(struct lq_server *server, uint64_t now_ms)
 
 static void advance_flushing(struct lq_server *server, uint64_t now_ms)
 {
-    if (!lq_list_is_empty(&server->conns) && !step_timed_out(server, now_ms)) {
+    if (lq_clients_counts(server->clients).open > 0 && !step_timed_out(server, now_ms)) {
         return;
     }
-    if (!close_conns(server)) {
+    if (!lq_clients_disconnect(server->clients)) {
         /* Close the remaining connections in the next event loop iteration. */
         server->stop_at_ms = now_ms;
     } else if (server->node == NULL) {
@@ -154,8 +144,8 @@ void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms)
 {
     if (server->node != NULL && lq_node_has_failed(server->node)) {
         lq_sd_notify_close(&server->notify); /* a failed node has no status to report */
-        lq_listeners_stop(server);
-        if (close_conns(server)) {
+        lq_clients_stop_listening(server->clients);
+        if (lq_clients_disconnect(server->clients)) {
             lq_server_close(server);
         } else {
             /* Schedule another event loop iteration to close the remaining connections. Without

@@ -5,19 +5,6 @@
 
 #include <sys/resource.h>
 
-/* If the certificate has only expired, the requests that it has authorized keep their places. */
-static void recheck_client(struct lq_client_conn *conn)
-{
-    struct lq_security *security = conn->server->security;
-    enum lq_port_kind port = conn->protocol->port;
-    bool has_expired = false;
-    if (lq_security_recheck_client(security, port, &conn->stream, &has_expired) != NULL ||
-        (has_expired && !conn->protocol->drain(conn) &&
-         lq_security_recheck(security, port, &conn->stream) != NULL)) {
-        conn->protocol->revoke(conn);
-    }
-}
-
 /* Applies a new trust store and ACL in a single step, so that no request sees a partial update.
  * This is cheap because it needs no cryptography. */
 static void on_change(void *context)
@@ -27,11 +14,8 @@ static void on_change(void *context)
     if (server->http != NULL) {
         lq_server_set_http_credentials(server);
     }
-    for (struct lq_list *at = server->conns.next; at != &server->conns; at = at->next) {
-        struct lq_client_conn *conn = LQ_CONTAINER(at, struct lq_client_conn, in_conns);
-        if (conn->protocol != NULL) {
-            recheck_client(conn);
-        }
+    if (server->clients != NULL) {
+        lq_clients_check_certificates(server->clients);
     }
     if (server->node != NULL && !lq_node_has_failed(server->node)) {
         lq_links_check_certificates(lq_node_links(server->node));
@@ -62,14 +46,4 @@ size_t lq_server_handshakes_max(void)
     struct rlimit limit;
     LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     return (size_t)lq_earlier(limit.rlim_max / 16 + 1, LQ_HANDSHAKES_MAX);
-}
-
-void lq_server_denied(void *connection, const struct lq_need *need)
-{
-    const struct lq_client_conn *conn = connection;
-    const char *names = conn->protocol->names(conn);
-    char address[LQ_STREAM_ADDRESS];
-    LQ_CHECK(names != NULL);
-    lq_stream_address(conn->stream.fd, address);
-    lq_security_denied(conn->server->security, address, names, need);
 }

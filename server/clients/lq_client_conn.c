@@ -7,9 +7,9 @@
  * therefore always knows exactly how many bytes the kernel has accepted, which determines whether
  * an undelivered grant can be released. */
 #include "lq_check.h"
+#include "lq_clients_impl.h"
 #include "lq_clock.h"
 #include "lq_mem.h"
-#include "lq_server_impl.h"
 
 static void on_event(uv_poll_t *poll, int status, int events);
 static void read_up_to(struct lq_client_conn *conn, int n_reads);
@@ -26,7 +26,7 @@ static bool identify_client(struct lq_client_conn *conn)
     char address[LQ_STREAM_ADDRESS];
     lq_stream_address(conn->stream.fd, address);
     if (identity == NULL) {
-        lq_eviction_add(&conn->server->unproven, &conn->in_unproven, address,
+        lq_eviction_add(&conn->clients->unproven, &conn->in_unproven, address,
                         conn->stream.tls != NULL
                             ? lq_clock_ms()
                             : lq_stream_last_send_ms(&conn->stream, lq_clock_ms()));
@@ -34,15 +34,35 @@ static bool identify_client(struct lq_client_conn *conn)
     return conn->protocol->open(conn, address, identity == NULL ? NULL : identity->names);
 }
 
+/* Excess connections may occupy one in this many of the server's connections. */
+#define EXCESS_SHARE 8
+
+/* An excess connection stays open for at most LQ_LINGER_MS, so that the server can read the first
+ * frame and respond with the reason. If too many are open, a new one is closed at once. Otherwise
+ * an identity that connects quickly enough could still occupy every connection. Returns false if it closed `conn`. */
+static bool keep_excess(struct lq_client_conn *conn)
+{
+    struct lq_clients *clients = conn->clients;
+    if (clients->n_excess_conns > clients->with.max_conns / EXCESS_SHARE) {
+        lq_client_conn_close(conn);
+        return false;
+    }
+    conn->is_excess = true;
+    clients->n_excess_conns++;
+    conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
+    lq_list_append(&clients->lingering, &conn->in_lingering);
+    return true;
+}
+
 void lq_client_conn_open(struct lq_listener *listener, struct lq_stream stream)
 {
-    struct lq_server *server = listener->server;
+    struct lq_clients *clients = listener->clients;
     struct lq_client_conn *conn = lq_calloc(1, sizeof *conn);
-    conn->server = server;
+    conn->clients = clients;
     conn->listener = listener;
     conn->protocol = listener->protocol;
     conn->stream = stream;
-    if (uv_poll_init_socket(&server->loop, &conn->poll, stream.fd) != 0) {
+    if (uv_poll_init_socket(clients->with.loop, &conn->poll, stream.fd) != 0) {
         conn->stream.ops->close(&conn->stream); /* the kernel cannot poll any more descriptors */
         lq_free(conn);
         return;
@@ -50,10 +70,10 @@ void lq_client_conn_open(struct lq_listener *listener, struct lq_stream stream)
     lq_stream_limit_unsent(&stream);
     lq_list_init(&conn->in_lingering);
     lq_list_init(&conn->in_watched);
-    lq_list_append(&server->conns, &conn->in_conns);
-    server->n_conns++;
-    server->n_plain_conns += stream.tls == NULL;
-    if (!identify_client(conn) && !lq_server_keep_excess(server, conn)) {
+    lq_list_append(&clients->conns, &conn->in_conns);
+    clients->n_conns++;
+    clients->n_plain_conns += stream.tls == NULL;
+    if (!identify_client(conn) && !keep_excess(conn)) {
         return;
     }
     lq_client_conn_serve(conn);
@@ -70,7 +90,7 @@ static void on_closed(uv_handle_t *handle)
 
 void lq_client_conn_close(struct lq_client_conn *conn)
 {
-    struct lq_server *server = conn->server;
+    struct lq_clients *clients = conn->clients;
     if (uv_is_closing((uv_handle_t *)&conn->poll)) {
         return;
     }
@@ -81,15 +101,15 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     lq_list_remove(&conn->in_conns);
     lq_list_remove(&conn->in_lingering);
     lq_list_remove(&conn->in_watched);
-    server->n_conns--;
-    server->n_excess_conns -= conn->is_excess;
-    server->n_plain_conns -= conn->stream.tls == NULL;
-    server->n_calls++;
+    clients->n_conns--;
+    clients->n_excess_conns -= conn->is_excess;
+    clients->n_plain_conns -= conn->stream.tls == NULL;
+    clients->n_calls++;
     uv_close((uv_handle_t *)&conn->poll, on_closed);
     conn->stream.ops->close(&conn->stream);
-    lq_eviction_remove(&server->unproven, &conn->in_unproven);
+    lq_eviction_remove(&clients->unproven, &conn->in_unproven);
     lq_strangers_update(conn, 0);
-    lq_listeners_resume(server);
+    lq_listeners_resume(clients);
 }
 
 /* ---- Poll events. */
@@ -102,7 +122,7 @@ static void set_interest(struct lq_client_conn *conn, int interest)
     conn->interest = interest;
     if (interest == 0) {
         LQ_CHECK(uv_poll_stop(&conn->poll) == 0);
-        lq_server_watch(conn->server, conn);
+        lq_liveness_watch(conn);
     } else {
         LQ_CHECK(uv_poll_start(&conn->poll, interest, on_event) == 0);
     }
@@ -137,7 +157,7 @@ static void linger(struct lq_client_conn *conn)
     }
     if (lq_list_is_empty(&conn->in_lingering)) {
         conn->linger_until_ms = lq_clock_ms() + LQ_LINGER_MS;
-        lq_list_append(&conn->server->lingering, &conn->in_lingering);
+        lq_list_append(&conn->clients->lingering, &conn->in_lingering);
     }
     set_interest(conn, UV_READABLE);
 }
@@ -147,8 +167,8 @@ static void expect_ack(struct lq_client_conn *conn)
 {
     if (!conn->is_unacked) {
         conn->is_unacked = true;
-        conn->unacked_since_ms = uv_now(&conn->server->loop);
-        lq_server_watch(conn->server, conn);
+        conn->unacked_since_ms = uv_now(conn->clients->with.loop);
+        lq_liveness_watch(conn);
     }
 }
 
@@ -173,7 +193,7 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
     bool has_more = false;
     /* Every session action costs at least one system call, so count it toward the work limit of
      * this event loop iteration. */
-    conn->server->n_calls++;
+    conn->clients->n_calls++;
     if (action == LQ_SESSION_ACTION_ABORT) {
         lq_client_conn_close(conn);
         return;
@@ -182,7 +202,7 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
         close_broken(conn);
         return;
     }
-    /* If output is left unsent, the connection needs liveness checks (lq_server_watch). write_once
+    /* If output is left unsent, the connection needs liveness checks (lq_liveness_watch). write_once
      * has already started them. */
     conn->is_blocked = has_more;
     if (action == LQ_SESSION_ACTION_CLOSE && !has_more) {
@@ -197,13 +217,13 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
 /* Reads once and returns true if any data arrived. May close the connection. */
 static bool read_once(struct lq_client_conn *conn)
 {
-    struct lq_server *server = conn->server;
+    struct lq_clients *clients = conn->clients;
     size_t len = 0;
-    server->n_calls++;
-    switch (conn->stream.ops->read(&conn->stream, server->buffer, sizeof server->buffer, &len)) {
+    clients->n_calls++;
+    switch (conn->stream.ops->read(&conn->stream, clients->buffer, sizeof clients->buffer, &len)) {
     case LQ_STREAM_OK:
         conn->is_unacked = false;
-        conn->protocol->input(conn, server->buffer, len);
+        conn->protocol->input(conn, clients->buffer, len);
         break;
     case LQ_STREAM_BLOCKED:
         return false;
@@ -212,7 +232,7 @@ static bool read_once(struct lq_client_conn *conn)
         conn->protocol->on_end(conn, LQ_INPUT_EOF);
         break;
     case LQ_STREAM_BROKEN:
-        lq_security_broken(server->security, conn->protocol->port, &conn->stream);
+        lq_security_broken(clients->with.security, conn->protocol->port, &conn->stream);
         lq_client_conn_close(conn);
         return false;
     }
@@ -238,7 +258,7 @@ static void read_up_to(struct lq_client_conn *conn, int n_reads)
             break;
         }
         if (i > 0) {
-            lq_server_flush_if_full(conn->server);
+            lq_clients_flush_if_full(conn->clients);
         }
     }
 }
@@ -261,7 +281,7 @@ static void close_broken(struct lq_client_conn *conn)
 static void read_available(struct lq_client_conn *conn)
 {
     while (read_once(conn) && conn->stream.has_input) {
-        lq_server_flush_if_full(conn->server);
+        lq_clients_flush_if_full(conn->clients);
         if (conn->protocol == NULL || !conn->protocol->wants_input(conn)) {
             return;
         }
@@ -271,11 +291,11 @@ static void read_available(struct lq_client_conn *conn)
 /* Reads and discards input on a lingering connection until the client closes it. */
 static void drain(struct lq_client_conn *conn)
 {
-    struct lq_server *server = conn->server;
+    struct lq_clients *clients = conn->clients;
     size_t len = 0;
     enum lq_stream_result result =
-        conn->stream.ops->read(&conn->stream, server->buffer, sizeof server->buffer, &len);
-    server->n_calls++;
+        conn->stream.ops->read(&conn->stream, clients->buffer, sizeof clients->buffer, &len);
+    clients->n_calls++;
     if (result == LQ_STREAM_EOF || result == LQ_STREAM_BROKEN) {
         lq_client_conn_close(conn);
     }
@@ -314,9 +334,9 @@ static void on_ready(struct lq_client_conn *conn, int events)
 static void on_event(uv_poll_t *poll, int status, int events)
 {
     struct lq_client_conn *conn = LQ_CONTAINER(poll, struct lq_client_conn, poll);
-    lq_server_flush_if_full(conn->server);
+    lq_clients_flush_if_full(conn->clients);
     if (uv_is_closing((uv_handle_t *)poll)) {
-        return; /* lq_server_flush_if_full has closed this connection */
+        return; /* lq_clients_flush_if_full has closed this connection */
     }
     if (status < 0) { /* usually a connection reset */
         close_broken(conn);
@@ -325,4 +345,25 @@ static void on_event(uv_poll_t *poll, int status, int events)
     } else {
         on_ready(conn, events);
     }
+}
+
+/* ---- Callbacks of the protocols. */
+
+void lq_client_conn_denied(void *link, const struct lq_need *need)
+{
+    const struct lq_client_conn *conn = link;
+    const char *names = conn->protocol->names(conn);
+    char address[LQ_STREAM_ADDRESS];
+    LQ_CHECK(names != NULL);
+    lq_stream_address(conn->stream.fd, address);
+    lq_security_denied(conn->clients->with.security, address, names, need);
+}
+
+enum lq_http_delivery lq_client_conn_delivery(void *link)
+{
+    const struct lq_client_conn *conn = link;
+    if (lq_stream_is_dead(&conn->stream)) {
+        return LQ_HTTP_RESET;
+    }
+    return lq_stream_is_all_acknowledged(&conn->stream) ? LQ_HTTP_ACKNOWLEDGED : LQ_HTTP_IN_FLIGHT;
 }

@@ -4,10 +4,11 @@
  * A waiting connection replaces one that has neither presented a certificate nor sent a valid request
  * (lq_eviction.h), on either port. Other connections are never evicted. */
 #include "lq_check.h"
+#include "lq_clients_impl.h"
 #include "lq_clock.h"
 #include "lq_listen_socket.h"
 #include "lq_log.h"
-#include "lq_server_impl.h"
+#include "lq_session_quota.h"
 
 #include <errno.h>
 #include <string.h>
@@ -39,10 +40,10 @@ static void resume_accepting(struct lq_listener *listener)
     LQ_CHECK(uv_poll_start(&listener->poll, UV_READABLE, on_ready) == 0);
 }
 
-void lq_listeners_resume(struct lq_server *server)
+void lq_listeners_resume(struct lq_clients *clients)
 {
     for (size_t i = 0; i < LQ_LISTENERS; i++) {
-        resume_accepting(&server->listeners[i]);
+        resume_accepting(&clients->listeners[i]);
     }
 }
 
@@ -62,40 +63,51 @@ static bool may_warn(struct lq_listener *listener)
     return true;
 }
 
+static void log_full(const struct lq_clients *clients)
+{
+    const struct lq_ranked *top[LQ_RANKING_TOP_MAX];
+    bool has_user = lq_hub_top_identities(clients->with.hub, top, 1) > 0;
+    struct lq_log_field end = {.key = NULL};
+    lq_log(LQ_LOG_WARN, "all connections taken, further ones wait; see --max-connections",
+           LQ_NUMBER("connections", clients->n_conns),
+           has_user ? lq_log_bytes("largest_identity", top[0]->name, top[0]->name_len) : end,
+           LQ_NUMBER("largest_connections", has_user ? top[0]->count : 0));
+}
+
 /* ---- Eviction. */
 
 /* Evicts one unproven connection. Returns false if none has used up its grace period. */
 static bool evict(struct lq_listener *listener)
 {
     uint64_t now_ms = lq_clock_ms();
-    struct lq_evictable *victim = lq_eviction_victim(&listener->server->unproven);
+    struct lq_evictable *victim = lq_eviction_victim(&listener->clients->unproven);
     struct lq_client_conn *conn;
     char address[LQ_STREAM_ADDRESS];
-    if (lq_eviction_due_ms(&listener->server->unproven, now_ms) > now_ms) {
+    if (lq_eviction_due_ms(&listener->clients->unproven, now_ms) > now_ms) {
         return false;
     }
     conn = LQ_CONTAINER(victim, struct lq_client_conn, in_unproven);
     lq_stream_address(conn->stream.fd, address);
     lq_eviction_log_record(&conn->listener->evictions, address);
-    lq_eviction_evict(&listener->server->unproven, victim, now_ms);
+    lq_eviction_evict(&listener->clients->unproven, victim, now_ms);
     lq_client_conn_close(conn);
     return true;
 }
 
 /* Asks the handshakers of both ports to evict up to `n` connections. */
-static void evict_handshakes(struct lq_server *server, size_t n)
+static void evict_handshakes(struct lq_clients *clients, size_t n)
 {
     for (size_t i = 0; i < LQ_LISTENERS; i++) {
-        if (server->listeners[i].handshaker != NULL) {
-            lq_handshaker_make_room(server->listeners[i].handshaker, n);
+        if (clients->listeners[i].handshaker != NULL) {
+            lq_handshaker_make_room(clients->listeners[i].handshaker, n);
         }
     }
 }
 
-static size_t count_all_handshakes(const struct lq_server *server)
+static size_t count_all_handshakes(const struct lq_clients *clients)
 {
-    return lq_handshaker_count(server->listeners[LQ_LISTENER_BINARY].handshaker) +
-           lq_handshaker_count(server->listeners[LQ_LISTENER_HTTP].handshaker);
+    return lq_handshaker_count(clients->listeners[LQ_LISTENER_BINARY].handshaker) +
+           lq_handshaker_count(clients->listeners[LQ_LISTENER_HTTP].handshaker);
 }
 
 /* Stops accepting until a connection closes, but at most until `retry_at_ms`. Meanwhile the
@@ -104,7 +116,7 @@ static void wait_for_room(struct lq_listener *listener, uint64_t retry_at_ms)
 {
     uint64_t now_ms = lq_clock_ms();
     if (listener->handshaker != NULL) {
-        evict_handshakes(listener->server, lq_later(lq_listen_waiting(listener->fd), 1));
+        evict_handshakes(listener->clients, lq_later(lq_listen_waiting(listener->fd), 1));
     }
     pause_accepting(listener);
     if (retry_at_ms != LQ_NEVER) {
@@ -117,10 +129,10 @@ static void wait_for_room(struct lq_listener *listener, uint64_t retry_at_ms)
  * if the backlog is known not to be empty. */
 static bool make_room(struct lq_listener *listener, bool is_waiting)
 {
-    struct lq_server *server = listener->server;
-    size_t n_handshakes = count_all_handshakes(server);
+    struct lq_clients *clients = listener->clients;
+    size_t n_handshakes = count_all_handshakes(clients);
     if (n_handshakes < LQ_CLIENT_HANDSHAKES_MAX &&
-        server->n_conns + n_handshakes < server->max_conns) {
+        clients->n_conns + n_handshakes < clients->with.max_conns) {
         return true;
     }
     if (!is_waiting && lq_listen_waiting(listener->fd) == 0) {
@@ -134,9 +146,9 @@ static bool make_room(struct lq_listener *listener, bool is_waiting)
         return true;
     }
     if (may_warn(listener)) {
-        lq_server_log_full(server);
+        log_full(clients);
     }
-    wait_for_room(listener, lq_eviction_due_ms(&listener->server->unproven, lq_clock_ms()));
+    wait_for_room(listener, lq_eviction_due_ms(&listener->clients->unproven, lq_clock_ms()));
     return false;
 }
 
@@ -153,12 +165,12 @@ static void on_accept_failed(struct lq_listener *listener, int error)
     }
     if (may_warn(listener)) {
         lq_log(LQ_LOG_WARN, "cannot accept connections for now", LQ_TEXT("reason", strerror(error)),
-               LQ_NUMBER("connections", listener->server->n_conns));
+               LQ_NUMBER("connections", listener->clients->n_conns));
     }
     pause_accepting(listener);
     LQ_CHECK(uv_timer_start(&listener->retry, on_retry, RETRY_MS, 0) == 0);
     if (listener->handshaker != NULL) {
-        evict_handshakes(listener->server, lq_listen_waiting(listener->fd));
+        evict_handshakes(listener->clients, lq_listen_waiting(listener->fd));
     }
 }
 
@@ -177,9 +189,9 @@ static void on_handshake_done(void *context)
     struct lq_stream stream;
     while (listener->handshaker != NULL && lq_handshaker_take(listener->handshaker, &stream)) {
         lq_client_conn_open(listener, stream);
-        lq_server_flush_if_full(listener->server);
+        lq_clients_flush_if_full(listener->clients);
     }
-    lq_listeners_resume(listener->server);
+    lq_listeners_resume(listener->clients);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
@@ -192,7 +204,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     }
     for (int i = 0; i < ACCEPTS; i++) {
         int fd;
-        lq_server_flush_if_full(listener->server);
+        lq_clients_flush_if_full(listener->clients);
         if (listener->fd < 0 || !make_room(listener, i == 0)) {
             return;
         }
@@ -204,33 +216,33 @@ static void on_ready(uv_poll_t *poll, int status, int events)
             on_accept_failed(listener, errno);
             return;
         }
-        listener->server->n_calls++;
+        listener->clients->n_calls++;
         admit(listener, fd);
     }
 }
 
-void lq_listeners_init(struct lq_server *server)
+void lq_listeners_init(struct lq_clients *clients)
 {
     for (size_t i = 0; i < LQ_LISTENERS; i++) {
-        struct lq_listener *listener = &server->listeners[i];
-        listener->server = server;
+        struct lq_listener *listener = &clients->listeners[i];
+        listener->clients = clients;
         listener->protocol = i == LQ_LISTENER_HTTP ? &lq_http_protocol : &lq_binary_protocol;
         listener->fd = -1;
         listener->evictions.port = lq_port_name(listener->protocol->port);
     }
-    lq_eviction_init(&server->unproven, LQ_GRACE_MS, lq_clock_wall_us());
+    lq_eviction_init(&clients->unproven, LQ_GRACE_MS, lq_clock_wall_us());
     for (size_t i = 0; i < LQ_STRANGER_KINDS; i++) {
-        lq_eviction_init(&server->strangers[i], LQ_GRACE_MS, lq_clock_wall_us());
+        lq_eviction_init(&clients->strangers[i], LQ_GRACE_MS, lq_clock_wall_us());
     }
 }
 
-bool lq_listener_start(struct lq_listener *listener, const char *address)
+bool lq_clients_listen(struct lq_clients *clients, enum lq_listener_kind kind, const char *address)
 {
-    struct lq_server *server = listener->server;
-    if (server->security != NULL) {
+    struct lq_listener *listener = &clients->listeners[kind];
+    if (clients->with.security != NULL) {
         listener->handshaker =
-            lq_handshaker_start(server->security, listener->protocol->port, &listener->evictions,
-                                on_handshake_done, listener);
+            lq_handshaker_start(clients->with.security, listener->protocol->port,
+                                &listener->evictions, on_handshake_done, listener);
         if (listener->handshaker == NULL) {
             return false;
         }
@@ -239,8 +251,8 @@ bool lq_listener_start(struct lq_listener *listener, const char *address)
     if (listener->fd < 0) {
         return false;
     }
-    LQ_CHECK(uv_timer_init(&server->loop, &listener->retry) == 0);
-    LQ_CHECK(uv_poll_init_socket(&server->loop, &listener->poll, listener->fd) == 0);
+    LQ_CHECK(uv_timer_init(clients->with.loop, &listener->retry) == 0);
+    LQ_CHECK(uv_poll_init_socket(clients->with.loop, &listener->poll, listener->fd) == 0);
     listener->is_paused = true;
     resume_accepting(listener);
     lq_listen_address(listener->fd, listener->address);
@@ -261,9 +273,19 @@ static void stop_listener(struct lq_listener *listener)
     listener->fd = -1;
 }
 
-void lq_listeners_stop(struct lq_server *server)
+void lq_clients_stop_listening(struct lq_clients *clients)
 {
     for (size_t i = 0; i < LQ_LISTENERS; i++) {
-        stop_listener(&server->listeners[i]);
+        stop_listener(&clients->listeners[i]);
     }
+}
+
+struct lq_listener_status lq_clients_listener(const struct lq_clients *clients,
+                                              enum lq_listener_kind kind)
+{
+    const struct lq_listener *listener = &clients->listeners[kind];
+    return (struct lq_listener_status){.port = listener->protocol->port,
+                                       .address = listener->address,
+                                       .is_public = lq_listen_is_public(listener->fd),
+                                       .evictions = listener->evictions.count};
 }

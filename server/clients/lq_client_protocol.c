@@ -1,8 +1,8 @@
 /* The two protocols of client connections. With the binary protocol, the connection talks to a
  * session directly. With HTTP, it talks to an lq_http_conn, which has the session. */
+#include "lq_clients_impl.h"
 #include "lq_clock.h"
 #include "lq_frame.h"
-#include "lq_server_impl.h"
 #include "lq_session_quota.h"
 
 /* ---- The binary protocol. */
@@ -10,8 +10,8 @@
 /* Ends the session if the connection is plaintext and TLS is required. */
 static bool binary_open(struct lq_client_conn *conn, const char *address, const char *names)
 {
-    struct lq_security *security = conn->server->security;
-    conn->session = lq_session_new(conn->server->hub, conn);
+    struct lq_security *security = conn->clients->with.security;
+    conn->session = lq_session_new(conn->clients->with.hub, conn);
     if (names != NULL) {
         lq_session_set_names(conn->session, names, address);
     } else {
@@ -37,7 +37,7 @@ static void check_first_frame(struct lq_client_conn *conn, const uint8_t *bytes,
     size_t used;
     lq_buffer_add(first, bytes, lq_earlier(len, LQ_FRAME_MAX - first->len));
     if (lq_request_decode(first->bytes, first->len, &frame, &used) == LQ_DECODED_FRAME) {
-        lq_eviction_authenticated(&conn->server->unproven, &conn->in_unproven);
+        lq_eviction_authenticated(&conn->clients->unproven, &conn->in_unproven);
         lq_buffer_done(first);
     }
 }
@@ -117,7 +117,7 @@ static bool http_open(struct lq_client_conn *conn, const char *address, const ch
 {
     struct lq_http_peer peer = {
         .address = address, .names = names, .is_encrypted = conn->stream.tls != NULL};
-    conn->http = lq_http_conn_new(conn->server->http, conn, &peer, lq_clock_ms());
+    conn->http = lq_http_conn_new(conn->clients->with.http, conn, &peer, lq_clock_ms());
     return !lq_http_conn_is_excess(conn->http);
 }
 
@@ -129,17 +129,17 @@ static bool http_wants_input(const struct lq_client_conn *conn)
 /* Counts the work of parsing, and updates whether the connection may be evicted. */
 static void http_after_parsing(struct lq_client_conn *conn)
 {
-    struct lq_server *server = conn->server;
-    server->n_calls += lq_http_take_work(server->http) / LQ_ITERATION_CALL_COST;
+    struct lq_clients *clients = conn->clients;
+    clients->n_calls += lq_http_take_work(clients->with.http) / LQ_ITERATION_CALL_COST;
     if (lq_http_conn_is_proven(conn->http)) {
-        lq_eviction_authenticated(&server->unproven, &conn->in_unproven);
+        lq_eviction_authenticated(&clients->unproven, &conn->in_unproven);
         lq_list_remove(&conn->in_lingering); /* an excess connection may await a slow renewal */
     } else if (!lq_eviction_is_member(&conn->in_unproven) &&
                lq_tls_identity(&conn->stream) == NULL) {
         char address[LQ_STREAM_ADDRESS];
         lq_stream_address(conn->stream.fd, address);
-        lq_eviction_add(&server->unproven, &conn->in_unproven, address, lq_clock_ms());
-        lq_listeners_resume(server);
+        lq_eviction_add(&clients->unproven, &conn->in_unproven, address, lq_clock_ms());
+        lq_listeners_resume(clients);
     }
     lq_strangers_update(conn, lq_http_conn_buffered(conn->http));
 }

@@ -4,8 +4,8 @@
  *
  * Each kind of stranger has a limit. Beyond it, the oldest from the address that has the most is
  * closed (lq_eviction.h). There is no grace period, because the memory is already in use. */
+#include "lq_clients_impl.h"
 #include "lq_http_limits.h"
-#include "lq_server_impl.h"
 
 static const size_t limits[LQ_STRANGER_KINDS] = {[LQ_STRANGER_ENCRYPTED] = LQ_HTTP_STRANGERS_MAX,
                                                  [LQ_STRANGER_BUFFERING] =
@@ -14,15 +14,15 @@ static const size_t limits[LQ_STRANGER_KINDS] = {[LQ_STRANGER_ENCRYPTED] = LQ_HT
 /* Without a CA, an idle connection is no stranger, because any request would make it a client. */
 static struct lq_eviction_set *set_for(const struct lq_client_conn *conn, size_t buffered)
 {
-    struct lq_server *server = conn->server;
+    struct lq_clients *clients = conn->clients;
     if (!lq_eviction_is_member(&conn->in_unproven)) {
         return NULL;
     }
     if (buffered > LQ_HTTP_STRANGER_BYTES) {
-        return &server->strangers[LQ_STRANGER_BUFFERING];
+        return &clients->strangers[LQ_STRANGER_BUFFERING];
     }
-    return conn->stream.tls != NULL && server->config->ca[0] != '\0'
-               ? &server->strangers[LQ_STRANGER_ENCRYPTED]
+    return conn->stream.tls != NULL && clients->with.requires_identity
+               ? &clients->strangers[LQ_STRANGER_ENCRYPTED]
                : NULL;
 }
 
@@ -41,11 +41,11 @@ void lq_strangers_update(struct lq_client_conn *conn, size_t buffered)
     }
 }
 
-void lq_strangers_evict(struct lq_server *server)
+void lq_strangers_evict(struct lq_clients *clients)
 {
     for (size_t kind = 0; kind < LQ_STRANGER_KINDS; kind++) {
-        while (server->strangers[kind].count > limits[kind]) {
-            struct lq_evictable *victim = lq_eviction_victim(&server->strangers[kind]);
+        while (clients->strangers[kind].count > limits[kind]) {
+            struct lq_evictable *victim = lq_eviction_victim(&clients->strangers[kind]);
             struct lq_client_conn *conn = LQ_CONTAINER(victim, struct lq_client_conn, in_strangers);
             lq_eviction_log_record(&conn->listener->evictions, lq_eviction_address(victim));
             lq_client_conn_close(conn);
