@@ -29,12 +29,11 @@ static void add_escaped(struct lq_buffer *page, const char *text)
 static const char *advice_for(const char *error)
 {
     if (strcmp(error, "certificate") == 0) {
-        return "<p>To sign in:</p><ol><li>Ask an administrator for a browser certificate, such as "
-               "one "
-               "from <code>loquet-certificates --browser NAME</code>.</li><li>Import its "
-               "<code>browser.p12</code> in the browser's certificate settings.</li><li>Restart "
-               "the "
-               "browser, open this page, and select the certificate.</li></ol>";
+        return "<p>To sign in:</p><ol>"
+               "<li>Ask an administrator for a browser certificate, such as one from "
+               "<code>loquet-certificates --browser NAME</code>.</li>"
+               "<li>Import its <code>browser.p12</code> in the browser's certificate settings.</li>"
+               "<li>Restart the browser, open this page, and select the certificate.</li></ol>";
     }
     if (strcmp(error, "right") == 0) {
         return "<p>Ask an administrator for an ACL rule, or restart the browser and select another "

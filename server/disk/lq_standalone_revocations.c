@@ -37,41 +37,21 @@ int lq_standalone_revocations_read(const char *data_dir, struct lq_revocations *
     return error == ENOENT ? 0 : error;
 }
 
-static int write_temporary(int dir_fd, const struct lq_revocations *set)
+int lq_standalone_revocations_write(const char *data_dir, const struct lq_revocations *set)
 {
     struct lq_buffer bytes = {0};
     struct lq_writer writer;
     uint64_t checksum;
-    int fd = -1, error = lq_file_open(dir_fd, TEMPORARY, O_WRONLY | O_CREAT | O_TRUNC, &fd);
-    if (error != 0) {
-        return error;
+    int error, dir_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir_fd < 0) {
+        return errno;
     }
     lq_revocations_put(&bytes, set);
     checksum = XXH3_64bits(bytes.bytes, bytes.len);
     writer = lq_writer_of(lq_buffer_extend(&bytes, sizeof checksum), sizeof checksum);
     lq_write_u64(&writer, checksum);
-    error = lq_file_write(fd, bytes.bytes, bytes.len, 0);
-    if (error == 0) {
-        error = lq_file_sync(fd);
-    }
+    error = lq_file_replace(dir_fd, LQ_STANDALONE_REVOCATIONS, TEMPORARY, bytes.bytes, bytes.len);
     lq_buffer_done(&bytes);
-    lq_file_close(&fd);
-    return error;
-}
-
-int lq_standalone_revocations_write(const char *data_dir, const struct lq_revocations *set)
-{
-    int error, dir_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir_fd < 0) {
-        return errno;
-    }
-    error = write_temporary(dir_fd, set);
-    if (error == 0) {
-        error = lq_file_rename(dir_fd, TEMPORARY, LQ_STANDALONE_REVOCATIONS);
-    }
-    if (error == 0) {
-        error = lq_file_sync(dir_fd);
-    }
     lq_file_close(&dir_fd);
     return error;
 }
