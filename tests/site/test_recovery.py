@@ -1,5 +1,7 @@
 """Runs the general part of docs/disaster-recovery.md. tests/containers and tests/packages run the platform-specific parts."""
 
+import re
+
 import doc_blocks
 from doc_blocks import covers
 from lqshell import Case, Shell, isolated
@@ -36,6 +38,24 @@ class Recovery(Case):
         self.shell.section("Quarantine")
         self.machines.wait(1, 2, 3)
         self.shell.type("loquet release --endpoints 10.0.0.2 kept $token")
+
+    @isolated
+    def test_restore_as_release_0_3_0_described_it(self):
+        """Its Debian procedure set cluster_id for the first start only, and added the nodes one by one."""
+        self.lose_cluster()
+        output = self.shell.type(doc_blocks.commands_under(PAGE, "Restore a backup")[0])
+        cluster = re.search(r"new cluster is (\w{16})", output)[1]
+        members = re.search("initial_cluster.*", doc_blocks.block("docs/operations.md", "node_id").text)[0]
+        self.machines.start(1, 1)
+        self.wait_for_quarantine()
+        for node in (2, 3):
+            self.machines.start(node, node, f'node_id = {node}; peer = "10.0.0.{node}:7312"; cluster_id = "{cluster}"; {members}')
+            self.shell.type(f"loquet member add {node} 10.0.0.{node}:7312 && loquet member promote --wait 60 {node}")
+            self.machines.shell.type(f"sed -i 's/cluster_id = [^;]*;//' node{node}/loquetd.conf")
+            self.machines.shell.type(f"loquetd --reload $(pgrep -g $node{node} -x loquetd)")
+        self.shell.section("Quarantine")
+        self.machines.wait(1, 2, 3)
+        self.shell.type("loquet release --endpoints 10.0.0.3 kept $token")
 
     @covers(PAGE, "Recover from a surviving disk")
     @isolated
