@@ -73,37 +73,47 @@ offboard_names() {
 
 # ---- The cluster's revocations.
 
+is_refused() {
+    [[ -n $members && $(as_operator revocations --json 2>&1 | jq -r '.revocations[]?.subject' | grep -cxF "$1") != 0 ]]
+}
+
 reinstate_names() {
-    local name output
+    local name output result
     for name in "${reinstated[@]}"; do
         [ -z "${settings[cluster]:-}" ] || require_leader reinstate
-        if [[ -n $members && $level -ge 4 ]]; then
-            output=$(as_operator unrevoke "$name" 2>&1) || die 1 "$output"
-        fi
+        result="the name $name is not revoked"
+        ! is_refused "$name" || result="reinstated $name; it was not offboarded here, so its earlier certificates and tokens can work again"
+        ! is_offboarded "$name" || result="reinstated $name; its earlier certificates and tokens stay revoked"
+        [[ -z $members || $level -lt 4 ]] || output=$(as_operator unrevoke "$name" 2>&1) || die 1 "$output"
         drop_lines "$name" .revoked 1
-        echo "reinstated $name; its earlier certificates and tokens stay revoked"
+        echo "$result"
     done
 }
 
-# Nodes' certificates are left to the files: the cluster refuses to revoke the key that a member still uses.
+# Fails with 75 if only nodes' certificates are left. The cluster refuses a key that a member still uses, and closes the
+# peer port only while all members are connected.
 send_revocations() {
-    local subject file
+    local subject file status=0
     while read -r subject; do
-        as_operator revoke --reason loquet-setup "$subject" || return
+        as_operator revoke --reason loquet-setup "$subject" || return 1
     done <"$pki/.revoked"
     awk -v to="$work/revoked" '/^-----BEGIN CERT/ { close(to n); n++ } /^-----BEGIN CERT/, /^-----END/ { print >(to n) }' "$pki/revoked.pem"
     for file in "$work"/revoked[0-9]*; do
         openssl x509 -noout -checkend 0 -in "$file" &>/dev/null || continue
-        [[ $(openssl x509 -noout -ext extendedKeyUsage -in "$file") != *Server* ]] || continue
-        as_operator revoke --reason loquet-setup --certificate "$file" || return
+        if [[ $(openssl x509 -noout -ext extendedKeyUsage -in "$file") == *Server* ]]; then
+            [[ $(as_operator revoke --json --reason loquet-setup --certificate "$file" | jq .covers_peers) == true ]] || status=75
+        else
+            as_operator revoke --reason loquet-setup --certificate "$file" || return 1
+        fi
     done
+    return $status
 }
 
 commit_revocations() {
     local digest output
     touch "$pki/.revoked"
     digest=$(cat - "$pki/"{.revoked,revoked.pem} <<<"${settings[cluster]:-}" | short_digest)
-    [[ -n ${settings[cluster]:-} && $digest != "${settings[committed]:-}" ]] || return 0
+    [ "$digest" != "${settings[committed]:-}" ] || return 0
     [ -s "$pki/.revoked" ] || grep -q '^-----BEGIN CERT' "$pki/revoked.pem" || return 0
     if [ -z "$members" ]; then
         uncommitted="no leader responded"
@@ -114,6 +124,8 @@ commit_revocations() {
         settings[committed]=$digest
         write_state
         echo "the cluster has stored the revocations, so they also bind nodes that are down"
+    elif [ $? -eq 75 ]; then
+        warn "the cluster has stored all revocations but those of nodes: run loquet-setup again once every member runs with its new bundle"
     else
         uncommitted=$output
     fi
@@ -136,7 +148,6 @@ report_access() {
         echo "its locks remain until their leases end, or until you run: loquet force-release --holder $name"
     done
     for name in "${added[@]}"; do
-        [[ -z $members || $(as_operator revocations --json 2>&1 | jq -r '.revocations[]?.subject' | grep -cxF "$name") == 0 ]] ||
-            warn "the cluster refuses the name $name: to lift that, use --reinstate $name"
+        ! is_refused "$name" || warn "the cluster refuses the name $name: to lift that, use --reinstate $name"
     done
 }

@@ -53,6 +53,27 @@ class Access(test_setup.SetupCase):
         self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
         self.assertLockedOut("billing")
 
+    @isolated
+    def test_what_is_reported_is_in_force(self):
+        self.create("--client billing --client search")
+        self.shell.type(f"cp -r {PKI}/billing {PKI}/node1 .")
+        # The directory has not seen the cluster yet, and a node's certificate does not get its status.
+        self.shell.type("cp -r loquet-cluster cut-off && cp node1/{cert,key}.pem cut-off/certificates/operator/")
+        self.assertIn("the offboarding is not complete", self.shell.type("loquet-setup --dir cut-off --offboard search", 1))
+
+        self.assertIn("is not revoked", self.shell.type("loquet-setup --reinstate biling"))
+        self.shell.type("loquet revoke billing")
+        self.assertIn("work again", self.shell.type("loquet-setup --reinstate billing"))
+        self.shell.type("loquet acquire --config billing/loquet.conf --wait 30 billing/a")
+
+        output = self.shell.type("loquet-setup --revoke node1 --ssh root")
+        self.assertIn("but those of nodes", output)
+        self.assertNotIn("has stored the revocations", output)
+        self.reload()
+        self.shell.until("loquet-setup | grep 'has stored the revocations'")
+        self.shell.type("loquet revocations --json | jq -e '[.revocations[].covers_peers] == [true]'")
+        self.shell.until("loquet status")
+
     def restore(self):
         for host in HOSTS:
             self.stop(host)
