@@ -21,7 +21,7 @@ add_executable(loquet
     commands/cmd_why.c files/lq_atomic_file.c files/lq_backup_result.c files/lq_fence_file.c files/lq_snapshot_download.c
     files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c
     locks/lq_client_name.c locks/lq_enclosing_runs.c locks/lq_single_request.c locks/lq_wait_display.c locks/lq_wait_notes.c
-    options/lq_args.c options/lq_cli_tls.c options/lq_conf_file.c options/lq_config_defaults.c options/lq_flag_parsers.c
+    options/lq_args.c options/lq_cli_tls.c options/lq_conf_file.c options/lq_config_defaults.c
     options/lq_flags.c options/lq_help.c options/lq_server_addresses.c output/lq_error_exit.c output/lq_lock_query_output.c
     output/lq_output.c output/lq_prompt.c output/lq_screen.c run/lq_descendants.c run/lq_process.c run/lq_process_group.c
     run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
@@ -35,9 +35,9 @@ if(NOT can_run_programs)
 endif()
 function(loquet_completion shell file folder)
     add_custom_command(OUTPUT completion/${file}
-        COMMAND ${CMAKE_COMMAND} -E make_directory completion
-        COMMAND loquet completion ${shell} > completion/${file}
-        DEPENDS loquet VERBATIM)
+       COMMAND ${CMAKE_COMMAND} -E make_directory completion
+       COMMAND loquet completion ${shell} > completion/${file}
+       DEPENDS loquet VERBATIM)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/completion/${file} DESTINATION ${CMAKE_INSTALL_DATADIR}/${folder})
 endfunction()
 loquet_completion(bash loquet bash-completion/completions)

@@ -78,7 +78,7 @@ struct lq_cli {
     const char *also[LOQUET_KEYS_MAX - 1]; /* the keys of --also */
     size_t n_also;
     uint32_t keep_ms;              /* --keep-at-least, or 0 if not given */
-    uint16_t limit;                /* --limit, or 0 if not given */
+    uint32_t limit;                /* --limit, or 0 if not given */
     bool is_shared;                /* --shared */
     const char *name;              /* --name, or NULL if not given */
     uint32_t seconds, connections; /* options of `bench` */
@@ -118,7 +118,7 @@ static inline const char *lq_cli_key(const struct lq_cli *cli, size_t i)
 /* Returns the maximum number of holders that the options allow; 0 means 1. */
 static inline uint16_t lq_cli_limit(const struct lq_cli *cli)
 {
-    return cli->is_shared ? UINT16_MAX : cli->limit;
+    return cli->is_shared ? UINT16_MAX : (uint16_t)cli->limit;
 }
 
 /* Option groups. Each command lists the groups that it accepts. */

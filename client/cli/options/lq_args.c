@@ -76,7 +76,7 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
         } else if (option == NULL || value != NULL) {
             continue;
         } else if (strcmp(option->name, "json") == 0 || strcmp(option->name, "no-json") == 0) {
-            (void)option->parse(cli, NULL);
+            (void)lq_flags_parse(cli, option, NULL);
         } else if (option->value != NULL) {
             at++;
         }
@@ -197,7 +197,7 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
         }
         ++*at;
     }
-    problem = option->parse(cli, value);
+    problem = lq_flags_parse(cli, option, value);
     return problem == NULL || reject_value(cli, option, value, problem);
 }
 
@@ -286,6 +286,8 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
                            .grace_ms = LQ_CLI_GRACE_MS,
                            .conflict_exit = LQ_EXIT_NOT_ACQUIRED,
                            .value = "",
+                           .endpoints_origin = "--endpoints",
+                           .admin_origin = "--admin",
                            .seconds = LQ_CLI_BENCH_S,
                            .connections = 1,
                            .interval_ms = LQ_CLI_INTERVAL_MS,

@@ -1,134 +1,369 @@
 #include "lq_flags.h"
 
 #include "lq_check.h"
-#include "lq_flag_parsers.h"
+#include "lq_duration.h"
+#include "lq_key.h"
+#include "lq_limits.h"
+#include "lq_locks_parser.h"
+#include "lq_number.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
+
+#define DAY_MS 86400000 /* the longest wait and lease (lq_limits.h) */
+
+/* A quarantine must outlast the longest lease. */
+#define QUARANTINE_MAX_MS (2 * DAY_MS)
+
+#define EXPECTED_TIME "expected seconds or a duration with a unit, such as 90, 0.5, 30s, 10m or 2h"
+#define EXPECTED_KEY  "expected 1 to 1024 bytes of UTF-8 without line feeds"
+#define AT_MOST_A_DAY "the maximum is one day"
+#define OR_FOREVER    "; acquire and run also accept forever"
+
+/* ---- Parsing by type. Each parser returns NULL or an error message. */
+
+static const char *check_range(const struct lq_cli_option *option, uint64_t amount)
+{
+    if (amount < option->min && option->too_small != NULL) {
+        return option->too_small;
+    }
+    return amount < option->min || amount > option->max ? option->invalid : NULL;
+}
+
+static const char *parse_text(const struct lq_cli_option *option, const char *value,
+                              const char **ret_text)
+{
+    size_t len = strlen(value);
+    const char *problem = check_range(option, len);
+    bool is_malformed =
+        (option->type == LQ_FLAG_UTF8 && !lq_key_is_utf8((const uint8_t *)value, len)) ||
+        (option->type == LQ_FLAG_LINE && !lq_key_is_valid((const uint8_t *)value, len));
+
+    *ret_text = len == 0 && problem == NULL ? NULL : value;
+    return problem == NULL && is_malformed ? option->invalid : problem;
+}
+
+static const char *parse_count(const struct lq_cli_option *option, const char *value,
+                               uint32_t *ret_count)
+{
+    static char range[64];
+    uint64_t count;
+
+    if (lq_number_read(value, option->max, &count) && count >= option->min) {
+        *ret_count = (uint32_t)count;
+        return NULL;
+    }
+    (void)snprintf(range, sizeof range, "expected an integer from %" PRIu32 " to %" PRIu32,
+                   option->min, option->max);
+    return option->invalid != NULL ? option->invalid : range;
+}
+
+static const char *parse_time(const struct lq_cli_option *option, const char *value,
+                              uint32_t *ret_ms)
+{
+    uint64_t time_ms;
+
+    if (!lq_duration_parse(value, LQ_DURATION_MAX_MS, &time_ms)) {
+        return EXPECTED_TIME;
+    }
+    *ret_ms = (uint32_t)time_ms;
+    return check_range(option, time_ms);
+}
+
+const char *lq_flags_parse(struct lq_cli *cli, const struct lq_cli_option *option,
+                           const char *value)
+{
+    void *field = (char *)cli + option->offset;
+
+    switch (option->type) {
+    case LQ_FLAG_SWITCH:
+        *(bool *)field = true;
+        return NULL;
+    case LQ_FLAG_BYTES:
+    case LQ_FLAG_UTF8:
+    case LQ_FLAG_LINE:
+        return parse_text(option, value, field);
+    case LQ_FLAG_COUNT:
+        return parse_count(option, value, field);
+    case LQ_FLAG_TIME:
+        return parse_time(option, value, field);
+    case LQ_FLAG_OWN:
+        break;
+    }
+    return option->parse(cli, value);
+}
+
+/* ---- Options with rules of their own. */
+
+static const char *parse_wait(struct lq_cli *cli, const char *value)
+{
+    uint64_t wait_ms = DAY_MS;
+
+    cli->is_wait_endless = lq_number_is_forever(value);
+    if (!cli->is_wait_endless && !lq_duration_parse(value, LQ_DURATION_MAX_MS, &wait_ms)) {
+        return EXPECTED_TIME OR_FOREVER;
+    }
+    if (wait_ms > DAY_MS) {
+        return AT_MOST_A_DAY OR_FOREVER;
+    }
+    cli->wait_ms = (uint32_t)wait_ms;
+    return NULL;
+}
+
+static const char *parse_value(struct lq_cli *cli, const char *value)
+{
+    cli->value = value;
+    return strlen(value) <= LOQUET_VALUE_MAX ? NULL : "expected at most 1024 bytes";
+}
+
+static const char *parse_also(struct lq_cli *cli, const char *value)
+{
+    if (cli->n_also == LOQUET_KEYS_MAX - 1) {
+        return "the maximum is 64 keys in all";
+    }
+    cli->also[cli->n_also++] = value;
+    return NULL;
+}
+
+static const char *parse_seconds(struct lq_cli *cli, const char *value)
+{
+    uint64_t time_ms;
+    if (!lq_duration_parse(value, LQ_CLI_BENCH_MAX * 1000, &time_ms) || time_ms == 0 ||
+        time_ms % 1000 != 0) {
+        return "expected whole seconds from 1 to 1000";
+    }
+    cli->seconds = (uint32_t)(time_ms / 1000);
+    return NULL;
+}
+
+static const char *parse_sort(struct lq_cli *cli, const char *value)
+{
+    cli->is_by_waiters = strcasecmp(value, "waiters") == 0;
+    return cli->is_by_waiters || strcasecmp(value, "age") == 0 ? NULL : "expected age or waiters";
+}
+
+static const char *parse_up_to(struct lq_cli *cli, const char *value)
+{
+    const char *problem = lq_number_token(value, &cli->up_to);
+    return problem == NULL && cli->up_to == 0 ? "tokens are never 0" : problem;
+}
+
+static const char *parse_on_lost(struct lq_cli *cli, const char *value)
+{
+    static const char *const names[] = {
+        [LQ_CLI_KILL] = "kill", [LQ_CLI_SIGNAL] = "signal", [LQ_CLI_WARN] = "warn"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(value, names[i]) == 0) {
+            cli->on_lost = (enum lq_cli_on_lost)i;
+            return NULL;
+        }
+    }
+    return "expected kill, signal or warn";
+}
+
+static const char *parse_command(struct lq_cli *cli, const char *value)
+{
+    if (cli->shell_command != NULL) {
+        return "only one is allowed; join commands with && or ;";
+    }
+    cli->shell_command = value;
+    return value[strspn(value, " \t\r\n")] == '\0' ? "expected a shell command" : NULL;
+}
+
+static const char *parse_forward_to(struct lq_cli *cli, const char *value)
+{
+    bool is_command = lq_number_is_word(value, "command");
+
+    cli->forward_to = is_command ? LQ_CLI_TO_COMMAND : LQ_CLI_TO_GROUP;
+    return is_command || lq_number_is_word(value, "group") ? NULL : "expected group or command";
+}
+
+static const char *parse_json(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->json = true;
+    cli->no_json = false;
+    return NULL;
+}
+
+static const char *parse_no_json(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->json = false;
+    cli->no_json = true;
+    return NULL;
+}
+
+static const char *parse_grace(struct lq_cli *cli, const char *value)
+{
+    static const struct lq_cli_option day = {.max = DAY_MS, .invalid = AT_MOST_A_DAY};
+    return lq_number_is_forever(value) ? AT_MOST_A_DAY : parse_time(&day, value, &cli->grace_ms);
+}
+
+/* ---- The table. */
+
+/* The offset of a field. It does not compile if the field has another type. */
+#define AT(field, c_type)                                                                          \
+    .offset = _Generic(((struct lq_cli *)NULL)->field, __typeof__(c_type)                          \
+                       : offsetof(struct lq_cli, field))
+#define RANGE(kind, least, most) .type = (kind), .min = (least), .max = (most)
+
+#define SWITCH(field)          .type = LQ_FLAG_SWITCH, AT(field, bool)
+#define COUNT(field, min, max) RANGE(LQ_FLAG_COUNT, min, max), AT(field, uint32_t)
+#define TIME(field, min, max, message)                                                             \
+    RANGE(LQ_FLAG_TIME, min, max), AT(field, uint32_t), .invalid = (message)
+#define BYTES(field, min, max, message)                                                            \
+    RANGE(LQ_FLAG_BYTES, min, max), AT(field, const char *), .invalid = (message)
+#define UTF8(field, max, message)                                                                  \
+    RANGE(LQ_FLAG_UTF8, 0, max), AT(field, const char *), .invalid = (message)
+#define LINE(field, max, message)                                                                  \
+    RANGE(LQ_FLAG_LINE, 1, max), AT(field, const char *), .invalid = (message)
+#define OWN(function) .type = LQ_FLAG_OWN, .parse = (function)
+
+#define PATH(field)      BYTES(field, 1, UINT32_MAX, "expected a file path")
+#define ADDRESSES(field) BYTES(field, 1, UINT32_MAX, "expected HOST:PORT[,HOST:PORT...]")
+#define LEASE(field)                                                                               \
+    TIME(field, LQ_LEASE_MIN_MS, DAY_MS, AT_MOST_A_DAY),                                           \
+        .too_small = "a lease must be at least 1 second"
 
 const struct lq_cli_option lq_cli_options[] = {
     {"wait", "TIME",
      "how long to wait, in seconds or as 30s, 10m, 2h: for a lock (default: one attempt; forever "
      "also retries through outages), for a cluster change or a snapshot (default 60), or for the "
      "fence state file (default: no limit)",
-     LQ_CLI_WAIT, lq_flag_wait},
-    {"no-wait", NULL, "do not wait for the change to take effect", LQ_CLI_NO_WAIT, lq_flag_no_wait},
+     LQ_CLI_WAIT, OWN(parse_wait)},
+    {"no-wait", NULL, "do not wait for the change to take effect", LQ_CLI_NO_WAIT, SWITCH(no_wait)},
     {"lease", "TIME",
      "lease (TTL): the lock expires after this time unless it is renewed (default 30)",
-     LQ_CLI_LEASE, lq_flag_lease},
+     LQ_CLI_LEASE, LEASE(lease_ms)},
     {"shared", NULL,
      "take the read side of a read-write lock, together with all other --shared holders",
-     LQ_CLI_SHARED, lq_flag_shared},
+     LQ_CLI_SHARED, SWITCH(is_shared)},
     {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
-     LQ_CLI_LIMIT_QUIET, lq_flag_limit},
+     LQ_CLI_LIMIT_QUIET, COUNT(limit, 1, UINT16_MAX)},
     {"value", "TEXT", "publish up to 1024 bytes with the lock, such as the leader's address",
-     LQ_CLI_VALUE, lq_flag_value},
+     LQ_CLI_VALUE, OWN(parse_value)},
     {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,
-     lq_flag_also},
+     OWN(parse_also)},
     {"keep-at-least", "TIME",
      "hold the lock for at least this long after the grant, even if the command exits sooner",
-     LQ_CLI_RUN, lq_flag_keep},
+     LQ_CLI_RUN, LEASE(keep_ms)},
     {"no-renew", NULL, "do not renew the lease: the command must finish before it expires",
-     LQ_CLI_RUN, lq_flag_no_renew},
+     LQ_CLI_RUN, SWITCH(no_renew)},
     {"on-lost", "kill|signal|warn",
      "when the lock is lost: terminate the command (default), send it TERM once, or only print a "
      "warning",
-     LQ_CLI_RUN, lq_flag_on_lost},
+     LQ_CLI_RUN, OWN(parse_on_lost)},
     {"command", "TEXT", "run TEXT with $SHELL -c, in place of COMMAND", LQ_CLI_RUN,
-     lq_flag_command},
+     OWN(parse_command)},
     {"conflict-exit-code", "N",
      "exit with N, from 0 to 255, if the lock is held (default 75); other failures keep their "
      "codes",
-     LQ_CLI_RUN, lq_flag_conflict_exit_code},
+     LQ_CLI_RUN, COUNT(conflict_exit, 0, UINT8_MAX)},
     {"forward-to", "group|command",
      "forward signals to the command's process group (default), or only to its main process",
-     LQ_CLI_RUN, lq_flag_forward_to},
+     LQ_CLI_RUN, OWN(parse_forward_to)},
     {"grace", "TIME",
      "time from TERM to KILL for processes that outlive the command (default 5); a lost lock cuts "
      "it short",
-     LQ_CLI_RUN, lq_flag_grace},
+     LQ_CLI_RUN, OWN(parse_grace)},
     {"leave-daemons", NULL,
      "when the command exits on its own, release the lock and leave its other processes running",
-     LQ_CLI_RUN, lq_flag_leave_daemons},
+     LQ_CLI_RUN, SWITCH(leaves_daemons)},
     {"name", "TEXT",
      "holder name shown to other clients (default: LOQUET_NAME, then the configuration, then host, "
      "PID and program)",
-     LQ_CLI_NAME, lq_flag_name},
-    {"waiting", NULL, "list only locks that have waiters", LQ_CLI_LOCKS, lq_flag_waiting},
+     LQ_CLI_NAME, LINE(name, LOQUET_KEY_MAX, EXPECTED_KEY)},
+    {"waiting", NULL, "list only locks that have waiters", LQ_CLI_LOCKS, SWITCH(is_waiting)},
     {"sort", "age|waiters",
      "sort by longest held (default) or by longest queue, which implies --waiting", LQ_CLI_LOCKS,
-     lq_flag_sort},
-    {"after", "CURSOR", "continue from this pagination cursor", LQ_CLI_LOCKS, lq_flag_after},
-    {"all", NULL, "print all pages", LQ_CLI_LOCKS, lq_flag_all},
-    {"rows", "N", "maximum number of rows per list, 1 to 250", LQ_CLI_ROWS, lq_flag_rows},
-    {"offset", "N", "skip the first N holders and waiters", LQ_CLI_OFFSET, lq_flag_offset},
-    {"interval", "TIME", "time between refreshes (default 1)", LQ_CLI_TOP, lq_flag_interval},
-    {"count", "N", "print N reports in sequence, then exit", LQ_CLI_TOP, lq_flag_count},
-    {"prefix", "TEXT", "release the keys that start with TEXT", LQ_CLI_FORCE, lq_flag_prefix},
+     OWN(parse_sort)},
+    {"after", "CURSOR", "continue from this pagination cursor", LQ_CLI_LOCKS,
+     BYTES(after, 0, LQ_LOCKS_JSON_CURSOR_MAX, "expected the cursor printed by the previous page")},
+    {"all", NULL, "print all pages", LQ_CLI_LOCKS, SWITCH(all)},
+    {"rows", "N", "maximum number of rows per list, 1 to 250", LQ_CLI_ROWS,
+     COUNT(rows, 1, LQ_LOCKS_JSON_ROWS_MAX)},
+    {"offset", "N", "skip the first N holders and waiters", LQ_CLI_OFFSET,
+     COUNT(offset, 0, LQ_CLI_OFFSET_MAX)},
+    {"interval", "TIME", "time between refreshes (default 1)", LQ_CLI_TOP,
+     TIME(interval_ms, LQ_CLI_INTERVAL_MIN_MS, DAY_MS, AT_MOST_A_DAY),
+     .too_small = "the minimum is 0.1 seconds"},
+    {"count", "N", "print N reports in sequence, then exit", LQ_CLI_TOP,
+     COUNT(count, 1, UINT32_MAX)},
+    {"prefix", "TEXT", "release the keys that start with TEXT", LQ_CLI_FORCE,
+     LINE(prefix, LOQUET_KEY_MAX, EXPECTED_KEY),
+     .too_small = "an empty prefix would match every key; if you mean that, use --all-keys"},
     {"holder", "IDENTITY",
      "select the locks of this client: its exact address or certificate name, optionally followed "
      "by a space and its self-reported name",
-     LQ_CLI_HOLDER, lq_flag_holder},
-    {"all-keys", NULL, "release every lock of every client", LQ_CLI_FORCE, lq_flag_all_keys},
+     LQ_CLI_HOLDER,
+     LINE(holder, LQ_NAME_MAX,
+          "expected an address, a certificate name or a whole holder name, up to 200 bytes")},
+    {"all-keys", NULL, "release every lock of every client", LQ_CLI_FORCE, SWITCH(is_all_keys)},
     {"up-to", "TOKEN", "keep grants with a higher token (default: the last one at the preview)",
-     LQ_CLI_FORCE, lq_flag_up_to},
-    {"dry-run", NULL, "only show what would be released", LQ_CLI_FORCE, lq_flag_dry_run},
+     LQ_CLI_FORCE, OWN(parse_up_to)},
+    {"dry-run", NULL, "only show what would be released", LQ_CLI_FORCE, SWITCH(is_dry_run)},
     {"reason", "TEXT", "reason for the forced release or revocation, which the servers record",
-     LQ_CLI_REASON, lq_flag_reason},
+     LQ_CLI_REASON, UTF8(reason, LQ_CLI_REASON_BYTES, "expected at most 200 bytes of UTF-8")},
     {"certificate", "FILE", "select the key of the first certificate in this PEM file",
-     LQ_CLI_CERTIFICATE, lq_flag_certificate},
-    {"yes", NULL, "do not prompt for confirmation", LQ_CLI_FORCE, lq_flag_yes},
+     LQ_CLI_CERTIFICATE, PATH(certificate)},
+    {"yes", NULL, "do not prompt for confirmation", LQ_CLI_FORCE, SWITCH(yes)},
     {"quarantine", "TIME",
      "init: grant no locks for this long, because clients may still hold locks of an earlier "
      "server or cluster",
-     LQ_CLI_QUARANTINE, lq_flag_quarantine},
+     LQ_CLI_QUARANTINE, TIME(quarantine_ms, 0, QUARANTINE_MAX_MS, "the maximum is two days")},
     {"force", NULL,
      "end-quarantine: proceed even if another cluster responds, and never probe the former members "
      "again",
-     LQ_CLI_END_QUARANTINE, lq_flag_force},
+     LQ_CLI_END_QUARANTINE, SWITCH(is_forced)},
     {"state", "FILE", "file that stores the highest token seen; created if missing", LQ_CLI_STATE,
-     lq_flag_state},
+     PATH(state)},
     {"keep", "N", "save a timestamped file in a directory and keep the newest N", LQ_CLI_KEEP,
-     lq_flag_kept},
-    {"seconds", "S", "how long to measure, 1 to 1000 (default 5)", LQ_CLI_BENCH, lq_flag_seconds},
+     COUNT(keep, 1, UINT32_MAX), .invalid = "expected an integer of at least 1"},
+    {"seconds", "S", "how long to measure, 1 to 1000 (default 5)", LQ_CLI_BENCH,
+     OWN(parse_seconds)},
     {"connections", "N", "number of concurrent clients, 1 to 1000 (default 1)", LQ_CLI_BENCH,
-     lq_flag_connections},
+     COUNT(connections, 1, LQ_CLI_BENCH_MAX)},
     {"key-prefix", "TEXT", "prefix of the benchmark keys (default loquet-bench)", LQ_CLI_BENCH,
-     lq_flag_key_prefix},
+     LINE(key_prefix, LQ_CLI_PREFIX_BYTES, "expected 1 to 900 bytes of UTF-8 without line feeds")},
     {"endpoints", "HOST:PORT[,...]",
      "servers to connect to (default: LOQUET_ENDPOINTS, then the configuration, then "
      "127.0.0.1:7311)",
-     LQ_CLI_SERVER, lq_flag_endpoints},
+     LQ_CLI_SERVER, ADDRESSES(endpoints)},
     {"admin", "HOST:PORT[,...]",
      "admin addresses of the nodes (default: LOQUET_ADMIN, then the configuration, then "
      "127.0.0.1:7313; commands that inspect locks try that port on the hosts of the endpoints)",
-     LQ_CLI_ADMIN, lq_flag_admin},
+     LQ_CLI_ADMIN, ADDRESSES(admin)},
     {"tls", NULL,
      "use TLS even without --ca or --cert (default: LOQUET_TLS, then the configuration)",
-     LQ_CLI_CONFIG, lq_flag_tls},
+     LQ_CLI_CONFIG, SWITCH(tls)},
     {"ca", "FILE",
      "use TLS and verify servers against these CAs (default: LOQUET_TLS_CA, then the "
      "configuration, then the system trust store)",
-     LQ_CLI_CONFIG, lq_flag_ca},
+     LQ_CLI_CONFIG, PATH(ca)},
     {"cert", "FILE",
      "use mTLS and present this client certificate (default: LOQUET_TLS_CERT, then the "
      "configuration)",
-     LQ_CLI_CONFIG, lq_flag_cert},
+     LQ_CLI_CONFIG, PATH(cert)},
     {"key", "FILE",
      "private key of the client certificate (default: LOQUET_TLS_KEY, then the configuration, then "
      "the certificate file)",
-     LQ_CLI_CONFIG, lq_flag_key},
+     LQ_CLI_CONFIG, PATH(key)},
     {"config", "FILE",
      "read this configuration file (default: LOQUET_CONFIG, then the user and system files)",
-     LQ_CLI_CONFIG, lq_flag_config},
-    {"json", NULL, "print one JSON object instead of text", LQ_CLI_COMMON, lq_flag_json},
+     LQ_CLI_CONFIG,
+     BYTES(config, 1, UINT32_MAX, "expected a file path; use /dev/null for no configuration")},
+    {"json", NULL, "print one JSON object instead of text", LQ_CLI_COMMON, OWN(parse_json)},
     {"quiet", NULL, "print nothing if the lock is held; rely on the exit code", LQ_CLI_LIMIT_QUIET,
-     lq_flag_quiet},
+     SWITCH(quiet)},
     {"no-json", NULL, "print text even if the configuration enables JSON", LQ_CLI_CONFIG,
-     lq_flag_no_json},
+     OWN(parse_no_json)},
     {"verbose", NULL, "print notes and details on standard error, even if it is not a terminal",
-     LQ_CLI_COMMON, lq_flag_verbose},
-    {"help", NULL, "print this help", LQ_CLI_COMMON, lq_flag_help},
-    {NULL, NULL, NULL, 0, NULL},
+     LQ_CLI_COMMON, SWITCH(verbose)},
+    {"help", NULL, "print this help", LQ_CLI_COMMON, SWITCH(help)},
+    {.name = NULL},
 };
 
 const struct lq_cli_option *lq_flags_find(const char *name, size_t len)
@@ -145,5 +380,5 @@ const char *lq_flags_set(struct lq_cli *cli, const char *name, const char *value
 {
     const struct lq_cli_option *option = lq_flags_find(name, strlen(name));
     LQ_CHECK(option != NULL);
-    return option->parse(cli, value);
+    return lq_flags_parse(cli, option, value);
 }

@@ -5,12 +5,27 @@
 
 #include "lq_cli.h"
 
+/* How a value is parsed, and the type of the field of struct lq_cli that stores it. */
+enum lq_flag_type {
+    LQ_FLAG_SWITCH, /* bool; the option has no value */
+    LQ_FLAG_BYTES,  /* const char *, which is NULL for an empty value */
+    LQ_FLAG_UTF8,   /* the same, and must be UTF-8 */
+    LQ_FLAG_LINE,   /* the same, and must be UTF-8 without line feeds */
+    LQ_FLAG_COUNT,  /* uint32_t */
+    LQ_FLAG_TIME,   /* uint32_t, in milliseconds */
+    LQ_FLAG_OWN,    /* `parse` validates and stores the value */
+};
+
 struct lq_cli_option {
     const char *name;  /* without the leading dashes */
     const char *value; /* placeholder shown in the help; NULL for a flag without a value */
     const char *help;
     unsigned set; /* the option's group (enum lq_cli_option_set) */
-    /* Parses and stores `value`, which is NULL for a flag. Returns NULL or an error message. */
+    enum lq_flag_type type;
+    size_t offset;       /* of the field in struct lq_cli */
+    uint32_t min, max;   /* of a number, or of the length of a text */
+    const char *invalid; /* the error message; for a count, NULL means one that states the range */
+    const char *too_small; /* if set, replaces `invalid` below `min` */
     const char *(*parse)(struct lq_cli *cli, const char *value);
 };
 
@@ -20,7 +35,12 @@ extern const struct lq_cli_option lq_cli_options[];
 /* Returns the option whose name is the first `len` bytes of `name`, or NULL if there is none. */
 const struct lq_cli_option *lq_flags_find(const char *name, size_t len);
 
-/* Sets an option from a source other than argv. Returns NULL or an error message. */
+/* Validates `value`, which is NULL for a switch, and stores it in `cli`, which may keep the pointer.
+ * Returns NULL or an error message. After an error, the option's field is undefined. */
+const char *lq_flags_parse(struct lq_cli *cli, const struct lq_cli_option *option,
+                           const char *value);
+
+/* Like lq_flags_parse, for an option from a source other than argv. */
 const char *lq_flags_set(struct lq_cli *cli, const char *name, const char *value);
 
 #endif
