@@ -10,7 +10,7 @@ add_library(lq_base STATIC
     config/lq_option_parse.c
     config/lq_option_quota.c config/lq_option_table.c)
 target_include_directories(lq_base PUBLIC os net config)
-target_link_libraries(lq_base PUBLIC lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::CONFIG PkgConfig::XXHASH)
+target_link_libraries(lq_base PUBLIC lq_common lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::XXHASH)
 
 if(LOQUET_PLANTED)
     target_sources(lq_base PRIVATE os/lq_test_hooks.c)

@@ -7,7 +7,7 @@ add_library(lq_cli_core STATIC
     output/lq_loss_reason.c output/lq_release_preview.c output/lq_safe_text.c output/lq_state_format.c output/lq_top_view.c
     output/lq_wait_status.c run/lq_min_hold.c run/lq_signal_queue.c)
 target_include_directories(lq_cli_core PUBLIC . admin files locks options output run)
-target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON
+target_link_libraries(lq_cli_core PUBLIC lq_common loquet_client
     PRIVATE lq_unistring OpenSSL::Crypto PkgConfig::LZ4 PkgConfig::XXHASH)
 
 add_executable(loquet
@@ -21,12 +21,12 @@ add_executable(loquet
     commands/cmd_why.c files/lq_atomic_file.c files/lq_backup_result.c files/lq_fence_file.c files/lq_snapshot_download.c
     files/lq_snapshot_retention.c files/lq_snapshot_stream.c locks/lq_acquisition.c locks/lq_blocking_request.c
     locks/lq_client_name.c locks/lq_enclosing_runs.c locks/lq_single_request.c locks/lq_wait_display.c locks/lq_wait_notes.c
-    options/lq_args.c options/lq_cli_tls.c options/lq_conf_file.c options/lq_config_defaults.c
+    options/lq_args.c options/lq_cli_tls.c options/lq_config_defaults.c
     options/lq_flags.c options/lq_help.c options/lq_server_addresses.c output/lq_error_exit.c output/lq_lock_query_output.c
     output/lq_output.c output/lq_prompt.c output/lq_screen.c run/lq_descendants.c run/lq_process.c run/lq_process_group.c
     run/lq_run.c run/lq_run_frontend.c run/lq_run_output.c run/lq_supervisor.c run/lq_supervisor_lock.c
     run/lq_supervisor_release.c run/lq_supervisor_signals.c run/lq_tty.c run/lq_witness.c)
-target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
+target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # Generate the completion scripts by running the program, and install them where the shells look for them.

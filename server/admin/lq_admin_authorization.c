@@ -132,20 +132,20 @@ json_t *lq_admin_security(const struct lq_node_view *view)
     }
     trust = security->trust;
     object = json_object();
-    lq_admin_set_bool(object, "authenticates", trust->clients.n > 0);
-    lq_admin_set_bool(object, "rights", trust->rights != NULL);
-    lq_admin_set_bool(object, "plain", lq_security_allows_plain(security));
-    lq_admin_set_number(object, "plain_connections", view->plain_connections);
-    lq_admin_set(object, "certificate_days", json_integer(lq_security_days(trust->expiry.ends_s)));
-    lq_admin_set(object, "ca_days",
-                 trust->clients.n == 0
-                     ? json_null()
-                     : json_integer(lq_security_days(lq_expiry_of_cas(trust).ends_s)));
+    lq_json_set_bool(object, "authenticates", trust->clients.n > 0);
+    lq_json_set_bool(object, "rights", trust->rights != NULL);
+    lq_json_set_bool(object, "plain", lq_security_allows_plain(security));
+    lq_json_set_number(object, "plain_connections", view->plain_connections);
+    lq_json_set(object, "certificate_days", json_integer(lq_security_days(trust->expiry.ends_s)));
+    lq_json_set(object, "ca_days",
+                trust->clients.n == 0
+                    ? json_null()
+                    : json_integer(lq_security_days(lq_expiry_of_cas(trust).ends_s)));
     lq_admin_set_tls_files(object, security);
     if (security->reload_error.text[0] == '\0') {
-        lq_admin_set(object, "reload_error", json_null());
+        lq_json_set(object, "reload_error", json_null());
     } else {
-        lq_admin_set_text(object, "reload_error", security->reload_error.text);
+        lq_json_set_text(object, "reload_error", security->reload_error.text);
     }
     return object;
 }
@@ -153,9 +153,9 @@ json_t *lq_admin_security(const struct lq_node_view *view)
 static json_t *permission_of(const struct lq_acl_permission *permission)
 {
     json_t *object = json_object();
-    lq_admin_set_text(object, "right", lq_right_name(permission->right));
-    lq_admin_set(object, permission->is_prefix ? "prefix" : "key",
-                 json_stringn((const char *)permission->key, permission->key_len));
+    lq_json_set_text(object, "right", lq_right_name(permission->right));
+    lq_json_set(object, permission->is_prefix ? "prefix" : "key",
+                json_stringn((const char *)permission->key, permission->key_len));
     return object;
 }
 
@@ -168,8 +168,8 @@ static void set_permissions(json_t *object, const struct lq_acl *acl, const char
     for (size_t i = 0; i < n && i < PERMISSIONS_SHOWN; i++) {
         (void)json_array_append_new(list, permission_of(&permissions[i]));
     }
-    lq_admin_set(object, "permissions", list);
-    lq_admin_set_bool(object, "more", n > PERMISSIONS_SHOWN);
+    lq_json_set(object, "permissions", list);
+    lq_json_set_bool(object, "more", n > PERMISSIONS_SHOWN);
 }
 
 void lq_admin_set_caller(json_t *status, const struct lq_admin_request *request)
@@ -184,9 +184,9 @@ void lq_admin_set_caller(json_t *status, const struct lq_admin_request *request)
     now_s = lq_trust_store_now_s();
     object = json_object();
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(identity->names, " "), identity->names);
-    lq_admin_set_text(object, "name", name);
-    lq_admin_set(object, "left_s", json_integer(identity->expiry.ends_s - now_s));
-    lq_admin_set_bool(object, "expiring", now_s >= identity->expiry.warn_s);
+    lq_json_set_text(object, "name", name);
+    lq_json_set(object, "left_s", json_integer(identity->expiry.ends_s - now_s));
+    lq_json_set_bool(object, "expiring", now_s >= identity->expiry.warn_s);
     set_permissions(object, request->user->security->trust->rights, identity->names);
-    lq_admin_set(status, "caller", object);
+    lq_json_set(status, "caller", object);
 }

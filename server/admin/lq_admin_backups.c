@@ -9,7 +9,7 @@ static struct lq_admin_response record(const struct lq_admin_request *request,
     if (request->user->backed_up != NULL) {
         request->user->backed_up(request->user->context, result);
     }
-    lq_admin_set_text(response.json, "result", "done");
+    lq_json_set_text(response.json, "result", "done");
     return response;
 }
 

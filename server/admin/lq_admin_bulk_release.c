@@ -54,11 +54,11 @@ static struct lq_admin_response respond(const struct lq_admin_scan *scan,
     struct lq_admin_response response = lq_admin_success(LQ_STATUS_OK, problem != NULL ? "stopped"
                                                                        : next != NULL  ? "more"
                                                                                       : "released");
-    lq_admin_set_number(response.json, "released", force->counts[LQ_FORCE_RELEASE_RELEASED]);
-    lq_admin_set_number(response.json, "not_held", force->counts[LQ_FORCE_RELEASE_NOT_HELD]);
-    lq_admin_set_number(response.json, "unknown", count_unknown(force));
+    lq_json_set_number(response.json, "released", force->counts[LQ_FORCE_RELEASE_RELEASED]);
+    lq_json_set_number(response.json, "not_held", force->counts[LQ_FORCE_RELEASE_NOT_HELD]);
+    lq_json_set_number(response.json, "unknown", count_unknown(force));
     lq_admin_scan_set_next(response.json, next);
-    lq_admin_set_text(response.json, "message", problem == NULL ? "" : problem);
+    lq_json_set_text(response.json, "message", problem == NULL ? "" : problem);
     audit(scan);
     return response;
 }

@@ -36,13 +36,13 @@ static json_t *creation_of(const struct lq_node_view *view)
         return json_null();
     }
     object = json_object();
-    lq_admin_set_text(object, "state", state_of(creation->state));
-    lq_admin_set_bool(object, "initialized", creation->is_initialized);
+    lq_json_set_text(object, "state", state_of(creation->state));
+    lq_json_set_bool(object, "initialized", creation->is_initialized);
     lq_admin_set_id(object, "members_hash", view->members_hash);
-    lq_admin_set_number(object, "listen_left_ms", creation->listen_left_ms);
+    lq_json_set_number(object, "listen_left_ms", creation->listen_left_ms);
     lq_admin_set_id(object, "existing_cluster", creation->existing_cluster);
-    lq_admin_set_number(object, "holders_left_ms", creation->holders_left_ms);
-    lq_admin_set_number(object, "quarantine_ms", creation->quarantine_ms);
+    lq_json_set_number(object, "holders_left_ms", creation->holders_left_ms);
+    lq_json_set_number(object, "quarantine_ms", creation->quarantine_ms);
     return object;
 }
 
@@ -51,13 +51,13 @@ static json_t *quarantine_of(const struct lq_quarantine_status *quarantine)
     json_t *object = json_object(), *other = json_null();
     if (quarantine->other_address != NULL) {
         other = json_object();
-        lq_admin_set_text(other, "address", quarantine->other_address);
+        lq_json_set_text(other, "address", quarantine->other_address);
         lq_admin_set_id(other, "cluster_id", quarantine->other_cluster);
     }
-    lq_admin_set_bool(object, "active", quarantine->is_active);
-    lq_admin_set_number(object, "left_ms", quarantine->left_ms);
-    lq_admin_set_number(object, "former_members", quarantine->n_former);
-    lq_admin_set(object, "other_instance", other);
+    lq_json_set_bool(object, "active", quarantine->is_active);
+    lq_json_set_number(object, "left_ms", quarantine->left_ms);
+    lq_json_set_number(object, "former_members", quarantine->n_former);
+    lq_json_set(object, "other_instance", other);
     return object;
 }
 
@@ -65,15 +65,15 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
 {
     lq_admin_set_id(object, "instance_id", view->replica.instance);
     lq_admin_set_id(object, "replaced_by", view->probed_by);
-    lq_admin_set_bool(object, "drill", view->quarantine.is_drill);
-    lq_admin_set_bool(object, "bootstrap", view->has_bootstrap);
-    lq_admin_set_text(object, "peer", view->peer_address == NULL ? "" : view->peer_address);
-    lq_admin_set_bool(object, "address_mismatch", view->has_address_mismatch);
-    lq_admin_set_bool(object, "empty", view->is_empty);
+    lq_json_set_bool(object, "drill", view->quarantine.is_drill);
+    lq_json_set_bool(object, "bootstrap", view->has_bootstrap);
+    lq_json_set_text(object, "peer", view->peer_address == NULL ? "" : view->peer_address);
+    lq_json_set_bool(object, "address_mismatch", view->has_address_mismatch);
+    lq_json_set_bool(object, "empty", view->is_empty);
     lq_admin_set_node(object, "replaces", view->replaces);
     lq_admin_set_node(object, "next_node", view->next_node);
-    lq_admin_set(object, "creation", creation_of(view));
-    lq_admin_set(object, "quarantine", quarantine_of(&view->quarantine));
+    lq_json_set(object, "creation", creation_of(view));
+    lq_json_set(object, "quarantine", quarantine_of(&view->quarantine));
 }
 
 /* ---- Parsing request bodies. */

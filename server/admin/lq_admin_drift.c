@@ -65,8 +65,8 @@ json_t *lq_admin_drift(const struct lq_node_view *view)
             for (size_t i = 0; i < drift.n_nodes; i++) {
                 (void)json_array_append_new(nodes, json_integer(drift.nodes[i]));
             }
-            lq_admin_set_text(object, "setting", lq_shared_setting_name(setting));
-            lq_admin_set(object, "nodes", nodes);
+            lq_json_set_text(object, "setting", lq_shared_setting_name(setting));
+            lq_json_set(object, "nodes", nodes);
             lq_admin_set_node(object, "reference", drift.reference);
             (void)json_array_append_new(list, object);
         }

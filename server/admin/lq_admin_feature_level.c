@@ -26,12 +26,12 @@ json_t *lq_admin_level(const struct lq_node_view *view)
     for (size_t i = 0; i < view->n_unready; i++) {
         json_t *member = json_object();
         lq_admin_set_node(member, "node", view->unready[i].node);
-        lq_admin_set_text(member, "reason", text_of(view->unready[i].blocker));
+        lq_json_set_text(member, "reason", text_of(view->unready[i].blocker));
         (void)json_array_append_new(list, member);
     }
-    lq_admin_set_number(object, "active", view->replica.level);
-    lq_admin_set_number(object, "highest", LQ_LEVEL_MAX);
-    lq_admin_set(object, "not_ready", list);
+    lq_json_set_number(object, "active", view->replica.level);
+    lq_json_set_number(object, "highest", LQ_LEVEL_MAX);
+    lq_json_set(object, "not_ready", list);
     return object;
 }
 

@@ -22,7 +22,7 @@ struct lq_admin_response lq_admin_ping(const struct lq_admin_request *request)
         return query.fault;
     }
     response.json = json_object();
-    lq_admin_set_bool(response.json, "seen", lq_hub_was_pinged(request->view->sessions, nonce));
+    lq_json_set_bool(response.json, "seen", lq_hub_was_pinged(request->view->sessions, nonce));
     return response;
 }
 

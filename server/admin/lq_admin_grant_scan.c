@@ -116,17 +116,17 @@ bool lq_admin_scan_is_due(const struct lq_admin_scan *scan, const struct lq_node
 
 void lq_admin_scan_set_next(json_t *object, const struct lq_grant_cursor *cursor)
 {
-    lq_admin_set(object, "next",
-                 cursor == NULL ? json_null()
-                                : json_sprintf("%" PRIu64 "-%" PRIu64, cursor->lock_token,
-                                               cursor->grant_token));
+    lq_json_set(object, "next",
+                cursor == NULL ? json_null()
+                               : json_sprintf("%" PRIu64 "-%" PRIu64, cursor->lock_token,
+                                              cursor->grant_token));
 }
 
 void lq_admin_scan_set_table_id(json_t *object, const struct lq_node_view *view)
 {
     char id[TABLE_ID_SIZE];
     format_table_id(view, id);
-    lq_admin_set_text(object, "table_id", id);
+    lq_json_set_text(object, "table_id", id);
 }
 
 void lq_admin_scan_free(struct lq_admin_scan *scan)

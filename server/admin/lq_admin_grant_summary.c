@@ -75,11 +75,11 @@ static struct lq_admin_response summarize(struct lq_admin_job *job, const struct
     lq_admin_scan_set_table_id(response.json, view);
     lq_admin_set_u64_string(response.json, "up_to", scan->grants.filter.max_token);
     lq_admin_scan_set_next(response.json, is_done ? NULL : &scan->grants.next);
-    lq_admin_set_number(response.json, "grants", scan->summary.grants);
-    lq_admin_set_number(response.json, "keys", scan->summary.keys);
-    lq_admin_set_number(response.json, "waiters", scan->summary.waiters);
-    lq_admin_set(response.json, "holders", largest_holders(scan->identities));
-    lq_admin_set(response.json, "locks", json_incref(scan->rows));
+    lq_json_set_number(response.json, "grants", scan->summary.grants);
+    lq_json_set_number(response.json, "keys", scan->summary.keys);
+    lq_json_set_number(response.json, "waiters", scan->summary.waiters);
+    lq_json_set(response.json, "holders", largest_holders(scan->identities));
+    lq_json_set(response.json, "locks", json_incref(scan->rows));
     return response;
 }
 

@@ -31,7 +31,7 @@ static void set_times(json_t *object, const struct lq_event_fields *fields)
         kind->has_ended ? lq_deadline_renewed_ms(fields->since_ms, fields->end_ms, fields->lease_ms)
                         : LQ_NEVER;
     bool is_overdue = kind->has_ended && fields->end_ms <= fields->time_ms;
-    lq_admin_set_number(object, "lease_ms", fields->lease_ms == 0 ? LQ_NEVER : fields->lease_ms);
+    lq_json_set_number(object, "lease_ms", fields->lease_ms == 0 ? LQ_NEVER : fields->lease_ms);
     lq_admin_set_since(object, "held_ms", kind->was_held ? fields->since_ms : LQ_NEVER,
                        fields->time_ms);
     lq_admin_set_since(object, "renewed_before_ms", renewed_ms, fields->time_ms);
@@ -46,12 +46,12 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
 {
     const struct lq_event_fields *fields = &event->fields;
     json_t *object = json_object();
-    lq_admin_set_text(object, "event", kinds[fields->kind].name);
-    lq_admin_set_number(object, "index", fields->index);
-    lq_admin_set_number(object, "time_ms", fields->time_ms);
+    lq_json_set_text(object, "event", kinds[fields->kind].name);
+    lq_json_set_number(object, "index", fields->index);
+    lq_json_set_number(object, "time_ms", fields->time_ms);
     lq_admin_set_since(object, "ago_ms", fields->time_ms, now_ms);
     if (fields->token == 0 && kinds[fields->kind].has_waited) {
-        lq_admin_set(object, "token", json_null());
+        lq_json_set(object, "token", json_null());
     } else {
         lq_admin_set_u64_string(object, "token", fields->token);
     }
@@ -70,9 +70,9 @@ static json_t *gaps_of(const struct lq_monitor *monitor, uint64_t now_ms)
     for (size_t i = 0; i < monitor->n_gaps; i++) {
         const struct lq_gap *gap = &monitor->gaps[i];
         json_t *object = json_object();
-        lq_admin_set_number(object, "index", gap->index);
+        lq_json_set_number(object, "index", gap->index);
         lq_admin_set_since(object, "ago_ms", gap->time_ms, now_ms);
-        lq_admin_set_text(object, "reason", gap->kind == LQ_GAP_START ? "start" : "snapshot");
+        lq_json_set_text(object, "reason", gap->kind == LQ_GAP_START ? "start" : "snapshot");
         (void)json_array_append_new(array, object);
     }
     return array;
@@ -106,11 +106,11 @@ static struct lq_admin_response continue_search(struct lq_admin_job *job,
         (void)json_array_append_new(events, event_of(view, &event, job->as_of.time_ms));
     }
     lq_admin_set_bytes(response.json, "key", job->key, job->key_len);
-    lq_admin_set_bool(response.json, "enabled", history != NULL);
-    lq_admin_set_bool(response.json, "more", job->search.has_more);
+    lq_json_set_bool(response.json, "enabled", history != NULL);
+    lq_json_set_bool(response.json, "more", job->search.has_more);
     set_reach(response.json, view->monitor, job->as_of.time_ms);
-    lq_admin_set(response.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
-    lq_admin_set(response.json, "events", events);
+    lq_json_set(response.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
+    lq_json_set(response.json, "events", events);
     return response;
 }
 

@@ -11,14 +11,14 @@ void lq_admin_set_http_api(json_t *status, const struct lq_node_view *view)
     object = json_object();
     responses = json_object();
     for (enum lq_http_code code = 0; code < LQ_HTTP_CODES; code++) {
-        lq_admin_set_number(responses, lq_http_status_of(code)->code, view->http.responses[code]);
+        lq_json_set_number(responses, lq_http_status_of(code)->code, view->http.responses[code]);
     }
-    lq_admin_set_text(object, "address", view->http_address);
-    lq_admin_set_number(object, "connections", view->http.connections);
-    lq_admin_set_number(object, "watches", view->http.watches);
-    lq_admin_set_number(object, "tokens", tokens == NULL ? 0 : lq_bearer_tokens_count(tokens));
-    lq_admin_set(object, "responses", responses);
-    lq_admin_set(status, "http", object);
+    lq_json_set_text(object, "address", view->http_address);
+    lq_json_set_number(object, "connections", view->http.connections);
+    lq_json_set_number(object, "watches", view->http.watches);
+    lq_json_set_number(object, "tokens", tokens == NULL ? 0 : lq_bearer_tokens_count(tokens));
+    lq_json_set(object, "responses", responses);
+    lq_json_set(status, "http", object);
 }
 
 void lq_admin_expose_http_api(struct lq_prometheus_text *out, const struct lq_node_view *view)

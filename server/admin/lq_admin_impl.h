@@ -37,13 +37,13 @@
 #include "lq_http_head.h"
 #include "lq_http_parser.h"
 #include "lq_http_target.h"
+#include "lq_json.h"
 #include "lq_link_tiebreak_backoff.h"
 #include "lq_list.h"
 #include "lq_listing.h"
 #include "lq_stream.h"
 #include "lq_web_guard.h"
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -414,13 +414,6 @@ struct lq_admin_response lq_admin_revoke(const struct lq_admin_request *request)
 struct lq_admin_response lq_admin_lift(const struct lq_admin_request *request);
 
 /* ---- lq_admin_json.c */
-
-/* These functions set a field of a JSON object. Invalid UTF-8 text is replaced by a placeholder. A
- * number above 2^63-1, such as UINT64_MAX for "never", is written as null. */
-void lq_admin_set(json_t *object, const char *name, json_t *value); /* takes ownership of `value` */
-void lq_admin_set_text(json_t *object, const char *name, const char *text);
-void lq_admin_set_number(json_t *object, const char *name, uint64_t number);
-void lq_admin_set_bool(json_t *object, const char *name, bool value);
 
 /* Sets a 64-bit number as a decimal string, because parsers that use doubles would round it. */
 void lq_admin_set_u64_string(json_t *object, const char *name, uint64_t number);

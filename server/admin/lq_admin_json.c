@@ -8,41 +8,19 @@
 #include <sodium/utils.h>
 #include <stdarg.h>
 
-void lq_admin_set(json_t *object, const char *name, json_t *value)
-{
-    LQ_CHECK(json_object_set_new(object, name, value) == 0);
-}
-
-void lq_admin_set_text(json_t *object, const char *name, const char *text)
-{
-    json_t *value = json_string(text);
-    lq_admin_set(object, name, value == NULL ? json_string("(not UTF-8)") : value);
-}
-
-void lq_admin_set_number(json_t *object, const char *name, uint64_t number)
-{
-    lq_admin_set(object, name,
-                 number <= INT64_MAX ? json_integer((json_int_t)number) : json_null());
-}
-
-void lq_admin_set_bool(json_t *object, const char *name, bool value)
-{
-    lq_admin_set(object, name, json_boolean(value));
-}
-
 void lq_admin_set_u64_string(json_t *object, const char *name, uint64_t number)
 {
-    lq_admin_set(object, name, json_sprintf("%" PRIu64, number));
+    lq_json_set(object, name, json_sprintf("%" PRIu64, number));
 }
 
 void lq_admin_set_id(json_t *object, const char *name, uint64_t id)
 {
-    lq_admin_set(object, name, id == 0 ? json_null() : json_sprintf("%016" PRIx64, id));
+    lq_json_set(object, name, id == 0 ? json_null() : json_sprintf("%016" PRIx64, id));
 }
 
 void lq_admin_set_node(json_t *object, const char *name, uint32_t node)
 {
-    lq_admin_set(object, name, node == 0 ? json_null() : json_integer(node));
+    lq_json_set(object, name, node == 0 ? json_null() : json_integer(node));
 }
 
 void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, uint32_t node)
@@ -52,7 +30,7 @@ void lq_admin_set_client_node(json_t *object, const struct lq_node_view *view, u
 
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len)
 {
-    lq_admin_set(object, name, len == 0 ? json_null() : json_stringn((const char *)bytes, len));
+    lq_json_set(object, name, len == 0 ? json_null() : json_stringn((const char *)bytes, len));
 }
 
 void lq_admin_set_client(json_t *object, const uint8_t *name, size_t len)
@@ -74,7 +52,7 @@ void lq_admin_set_value(json_t *object, const uint8_t *value, size_t len)
     if (lq_key_is_utf8(value, len)) {
         lq_admin_set_bytes(object, "value", value, len);
     } else {
-        lq_admin_set_text(
+        lq_json_set_text(
             object, "value_base64",
             sodium_bin2base64(text, sizeof text, value, len, sodium_base64_VARIANT_ORIGINAL));
     }
@@ -82,8 +60,8 @@ void lq_admin_set_value(json_t *object, const uint8_t *value, size_t len)
 
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms)
 {
-    lq_admin_set_number(object, name,
-                        then_ms == LQ_NEVER ? LQ_NEVER : now_ms - lq_earlier(then_ms, now_ms));
+    lq_json_set_number(object, name,
+                       then_ms == LQ_NEVER ? LQ_NEVER : now_ms - lq_earlier(then_ms, now_ms));
 }
 
 json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_response *ret_error)
@@ -107,7 +85,7 @@ json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_re
 struct lq_admin_response lq_admin_success(unsigned status, const char *word)
 {
     struct lq_admin_response response = {.status = status, .json = json_object()};
-    lq_admin_set_text(response.json, "result", word);
+    lq_json_set_text(response.json, "result", word);
     return response;
 }
 
@@ -119,7 +97,7 @@ struct lq_admin_response lq_admin_error(unsigned status, const char *error, cons
     va_start(arguments, format);
     message = json_vsprintf(format, arguments);
     va_end(arguments);
-    lq_admin_set_text(response.json, "error", error);
-    lq_admin_set(response.json, "message", message == NULL ? json_string("(not UTF-8)") : message);
+    lq_json_set_text(response.json, "error", error);
+    lq_json_set(response.json, "message", message == NULL ? json_string("(not UTF-8)") : message);
     return response;
 }

@@ -85,8 +85,8 @@ static void measure(const struct lq_node_view *view, enum lq_quota_kind kind,
 static json_t *limit_of(uint64_t used, uint64_t limit)
 {
     json_t *object = json_object();
-    lq_admin_set_number(object, "used", used);
-    lq_admin_set_number(object, "limit", limit);
+    lq_json_set_number(object, "used", used);
+    lq_json_set_number(object, "limit", limit);
     return object;
 }
 
@@ -115,23 +115,23 @@ void lq_admin_set_limits(json_t *status, const struct lq_admin_request *request)
     struct lq_need see_all = {LQ_RIGHT_SEE, LQ_NEED_PREFIX, (const uint8_t *)"", 0};
     bool may_see_names = lq_admin_allows(request->user->security, request->names, &see_all);
     json_t *limits = json_object(), *largest = may_see_names ? json_object() : json_null();
-    lq_admin_set(limits, "max_keys", limit_of(view->table.keys, view->limits.keys));
-    lq_admin_set(limits, "max_waiters", limit_of(view->table.waiters, view->limits.waiters));
-    lq_admin_set(limits, "max_state_bytes",
-                 limit_of(view->table.state_bytes, view->limits.state_bytes));
-    lq_admin_set(limits, "max_connections", limit_of(view->connections, view->max_connections));
+    lq_json_set(limits, "max_keys", limit_of(view->table.keys, view->limits.keys));
+    lq_json_set(limits, "max_waiters", limit_of(view->table.waiters, view->limits.waiters));
+    lq_json_set(limits, "max_state_bytes",
+                limit_of(view->table.state_bytes, view->limits.state_bytes));
+    lq_json_set(limits, "max_connections", limit_of(view->connections, view->max_connections));
     for (enum lq_quota_kind kind = 0; kind < LQ_QUOTA_KINDS; kind++) {
         struct usage usage;
         measure(view, kind, &usage);
-        lq_admin_set(limits, quotas[kind],
-                     lq_quota_is_set(usage.quota) ? user_of(&usage.fullest, may_see_names)
-                                                  : json_null());
+        lq_json_set(limits, quotas[kind],
+                    lq_quota_is_set(usage.quota) ? user_of(&usage.fullest, may_see_names)
+                                                 : json_null());
         if (may_see_names) {
-            lq_admin_set(largest, kinds[kind], largest_of(&usage));
+            lq_json_set(largest, kinds[kind], largest_of(&usage));
         }
     }
-    lq_admin_set(status, "limits", limits);
-    lq_admin_set(status, "largest_users", largest);
+    lq_json_set(status, "limits", limits);
+    lq_json_set(status, "largest_users", largest);
 }
 
 /* ---- Metrics. */

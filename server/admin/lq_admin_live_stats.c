@@ -5,14 +5,14 @@
 static json_t *counters_of(const struct lq_monitor_counts *counts)
 {
     json_t *object = json_object();
-    lq_admin_set_number(object, "acquires", counts->acquires);
-    lq_admin_set_number(object, "grants", counts->grants);
-    lq_admin_set_number(object, "handovers", counts->handovers);
-    lq_admin_set_number(object, "releases", counts->releases);
-    lq_admin_set_number(object, "expiries", counts->expiries);
-    lq_admin_set_number(object, "forced", counts->forced);
-    lq_admin_set_number(object, "renewals", counts->renewals);
-    lq_admin_set_number(object, "late_renewals", counts->late_renewals);
+    lq_json_set_number(object, "acquires", counts->acquires);
+    lq_json_set_number(object, "grants", counts->grants);
+    lq_json_set_number(object, "handovers", counts->handovers);
+    lq_json_set_number(object, "releases", counts->releases);
+    lq_json_set_number(object, "expiries", counts->expiries);
+    lq_json_set_number(object, "forced", counts->forced);
+    lq_json_set_number(object, "renewals", counts->renewals);
+    lq_json_set_number(object, "late_renewals", counts->late_renewals);
     return object;
 }
 
@@ -28,8 +28,8 @@ static json_t *numbers_of(const uint64_t *numbers, size_t n)
 static json_t *histogram_of(const struct lq_histogram *histogram)
 {
     json_t *object = json_object();
-    lq_admin_set(object, "counts", numbers_of(histogram->counts, LQ_HISTOGRAM_BOUNDS + 1));
-    lq_admin_set_number(object, "sum_us", histogram->sum_us);
+    lq_json_set(object, "counts", numbers_of(histogram->counts, LQ_HISTOGRAM_BOUNDS + 1));
+    lq_json_set_number(object, "sum_us", histogram->sum_us);
     return object;
 }
 
@@ -37,11 +37,11 @@ static json_t *latency_of(const struct lq_node_view *view)
 {
     json_t *object = json_object();
     bool is_standalone = lq_admin_is_standalone(view);
-    lq_admin_set(object, "bounds_us", numbers_of(lq_histogram_bounds_us, LQ_HISTOGRAM_BOUNDS));
-    lq_admin_set(object, "wait", histogram_of(&view->hub.until_granted));
-    lq_admin_set(object, "commit",
-                 is_standalone ? json_null() : histogram_of(&view->record.commits));
-    lq_admin_set(object, "journal", is_standalone ? json_null() : histogram_of(&view->disk.times));
+    lq_json_set(object, "bounds_us", numbers_of(lq_histogram_bounds_us, LQ_HISTOGRAM_BOUNDS));
+    lq_json_set(object, "wait", histogram_of(&view->hub.until_granted));
+    lq_json_set(object, "commit",
+                is_standalone ? json_null() : histogram_of(&view->record.commits));
+    lq_json_set(object, "journal", is_standalone ? json_null() : histogram_of(&view->disk.times));
     return object;
 }
 
@@ -59,13 +59,13 @@ static json_t *hot_of(const struct lq_node_view *view, const char *names, uint64
         }
         key = json_object();
         lq_admin_set_bytes(key, "key", hottest.keys[i].key, hottest.keys[i].key_len);
-        lq_admin_set_number(key, "acquires", hottest.keys[i].acquires);
+        lq_json_set_number(key, "acquires", hottest.keys[i].acquires);
         (void)json_array_append_new(keys, key);
     }
-    lq_admin_set_number(object, "window_ms",
-                        lq_earlier(now_ms - hottest.from_ms, view->now_ms - view->started_ms));
-    lq_admin_set_bool(object, "exact", hottest.is_exact);
-    lq_admin_set(object, "keys", keys);
+    lq_json_set_number(object, "window_ms",
+                       lq_earlier(now_ms - hottest.from_ms, view->now_ms - view->started_ms));
+    lq_json_set_bool(object, "exact", hottest.is_exact);
+    lq_json_set(object, "keys", keys);
     return object;
 }
 
@@ -77,7 +77,7 @@ static json_t *leaders_of(const struct lq_node_view *view)
         const struct lq_leader_change *change = &view->record.leaders[i % LQ_LEADER_HISTORY];
         json_t *object = json_object();
         lq_admin_set_since(object, "ago_ms", change->from_ms, view->now_ms);
-        lq_admin_set_number(object, "term", change->term);
+        lq_json_set_number(object, "term", change->term);
         lq_admin_set_node(object, "leader", change->leader);
         (void)json_array_append_new(array, object);
     }
@@ -90,13 +90,13 @@ static struct lq_admin_response report_activity(struct lq_admin_job *job,
     struct lq_moment now = lq_admin_now(view);
     struct lq_admin_response response = lq_admin_response_as_of(view, now);
     lq_admin_set_since(response.json, "uptime_ms", view->started_ms, view->now_ms);
-    lq_admin_set_number(response.json, "keys", view->table.keys);
-    lq_admin_set_number(response.json, "waiters", view->table.waiters);
-    lq_admin_set_number(response.json, "connections", view->connections);
-    lq_admin_set(response.json, "counters", counters_of(&view->monitor->counts));
-    lq_admin_set(response.json, "latency", latency_of(view));
-    lq_admin_set(response.json, "hot", hot_of(view, job->names, now.time_ms));
-    lq_admin_set(response.json, "leaders", leaders_of(view));
+    lq_json_set_number(response.json, "keys", view->table.keys);
+    lq_json_set_number(response.json, "waiters", view->table.waiters);
+    lq_json_set_number(response.json, "connections", view->connections);
+    lq_json_set(response.json, "counters", counters_of(&view->monitor->counts));
+    lq_json_set(response.json, "latency", latency_of(view));
+    lq_json_set(response.json, "hot", hot_of(view, job->names, now.time_ms));
+    lq_json_set(response.json, "leaders", leaders_of(view));
     return response;
 }
 

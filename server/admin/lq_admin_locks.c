@@ -15,12 +15,12 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
     lq_admin_set_value(object, holder->value, holder->value_len);
     lq_admin_set_client_node(object, view, holder->node);
     lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
-    lq_admin_set_number(object, "lease_ms", holder->lease_ms);
-    lq_admin_set_number(object, "left_ms", lq_deadline_left_ms(holder->end_ms, now_ms));
+    lq_json_set_number(object, "lease_ms", holder->lease_ms);
+    lq_json_set_number(object, "left_ms", lq_deadline_left_ms(holder->end_ms, now_ms));
     lq_admin_set_since(object, "renewed_ago_ms",
                        lq_deadline_renewed_ms(holder->granted_ms, holder->end_ms, holder->lease_ms),
                        now_ms);
-    lq_admin_set_number(object, "limit", holder->own_limit);
+    lq_json_set_number(object, "limit", holder->own_limit);
     return object;
 }
 
@@ -28,9 +28,9 @@ static void set_lock(json_t *object, const uint8_t *key, size_t key_len,
                      const struct lq_holder *any)
 {
     lq_admin_set_bytes(object, "key", key, key_len);
-    lq_admin_set_number(object, "holders", any->n_holders);
-    lq_admin_set_number(object, "limit", any->n_holders == 0 ? LQ_NEVER : any->limit);
-    lq_admin_set_number(object, "waiters", any->n_waiters);
+    lq_json_set_number(object, "holders", any->n_holders);
+    lq_json_set_number(object, "limit", any->n_holders == 0 ? LQ_NEVER : any->limit);
+    lq_json_set_number(object, "waiters", any->n_waiters);
 }
 
 /* ---- Listing locks. */
@@ -76,15 +76,15 @@ static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_n
         const struct lq_row *row = listing->rows[n];
         json_t *lock = json_object();
         set_lock(lock, row->key, row->key_len, &row->holder);
-        lq_admin_set(lock, "holder", holder_of(view, &row->holder, listing->as_of.time_ms));
+        lq_json_set(lock, "holder", holder_of(view, &row->holder, listing->as_of.time_ms));
         (void)json_array_append_new(locks, lock);
         bytes += (size_t)row->key_len + row->holder.value_len;
     }
-    lq_admin_set_number(response.json, "keys", listing->counts.keys);
-    lq_admin_set_number(response.json, "waiters", listing->counts.waiters);
-    lq_admin_set(response.json, "next",
-                 n > 0 && n < listing->n ? cursor_of(listing->rows[n - 1]->place) : json_null());
-    lq_admin_set(response.json, "locks", locks);
+    lq_json_set_number(response.json, "keys", listing->counts.keys);
+    lq_json_set_number(response.json, "waiters", listing->counts.waiters);
+    lq_json_set(response.json, "next",
+                n > 0 && n < listing->n ? cursor_of(listing->rows[n - 1]->place) : json_null());
+    lq_json_set(response.json, "locks", locks);
     return response;
 }
 
@@ -94,7 +94,7 @@ json_t *lq_admin_match_row(const struct lq_node_view *view, const struct lq_gran
 {
     json_t *row = json_object();
     set_lock(row, match->key, match->key_len, &match->holder);
-    lq_admin_set(row, "holder", holder_of(view, &match->holder, lq_admin_now(view).time_ms));
+    lq_json_set(row, "holder", holder_of(view, &match->holder, lq_admin_now(view).time_ms));
     return row;
 }
 
@@ -120,13 +120,13 @@ static struct lq_admin_response list_by_holder(struct lq_admin_job *job,
         return response;
     }
     response = lq_admin_response_as_of(view, lq_admin_now(view));
-    lq_admin_set_number(response.json, "keys", view->table.keys);
-    lq_admin_set_number(response.json, "waiters", view->table.waiters);
-    lq_admin_set(response.json, "next",
-                 scan->page.has_more
-                     ? cursor_of((struct lq_listing_sort_key){.token = scan->last_lock_token})
-                     : json_null());
-    lq_admin_set(response.json, "locks", json_incref(scan->rows));
+    lq_json_set_number(response.json, "keys", view->table.keys);
+    lq_json_set_number(response.json, "waiters", view->table.waiters);
+    lq_json_set(response.json, "next",
+                scan->page.has_more
+                    ? cursor_of((struct lq_listing_sort_key){.token = scan->last_lock_token})
+                    : json_null());
+    lq_json_set(response.json, "locks", json_incref(scan->rows));
     return response;
 }
 
@@ -192,7 +192,7 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
     for (size_t i = 0, bytes = 0; i < n && bytes < LQ_PAGE_BYTES; i++) {
         const struct lq_waiting *waiter = &waiters[i];
         json_t *object = json_object();
-        lq_admin_set_number(object, "position", job->range.offset + i + 1);
+        lq_json_set_number(object, "position", job->range.offset + i + 1);
         lq_admin_set_client(object, waiter->name, waiter->name_len);
         lq_admin_set_value(object, waiter->value, waiter->value_len);
         lq_admin_set_client_node(object, view, waiter->node);
@@ -200,8 +200,8 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
         lq_admin_set_since(object, "wait_left_ms",
                            waiter->queued_ms == LQ_NEVER ? LQ_NEVER : now_ms,
                            waiter->queued_ms + waiter->wait_ms);
-        lq_admin_set_number(object, "lease_ms", waiter->lease_ms);
-        lq_admin_set_number(object, "limit", waiter->limit);
+        lq_json_set_number(object, "lease_ms", waiter->lease_ms);
+        lq_json_set_number(object, "limit", waiter->limit);
         (void)json_array_append_new(array, object);
         bytes += waiter->value_len;
     }
@@ -215,8 +215,8 @@ static struct lq_admin_response show(struct lq_admin_job *job, const struct lq_n
     struct lq_holder first;
     (void)lq_table_holder(view->locks, job->key, job->key_len, 0, &first);
     set_lock(response.json, job->key, job->key_len, &first);
-    lq_admin_set(response.json, "holding", holding_of(job, view, now.time_ms));
-    lq_admin_set(response.json, "queue", queue_of(job, view, now.time_ms));
+    lq_json_set(response.json, "holding", holding_of(job, view, now.time_ms));
+    lq_json_set(response.json, "queue", queue_of(job, view, now.time_ms));
     return response;
 }
 

@@ -133,7 +133,7 @@ static struct lq_admin_response not_leader(const struct lq_node_view *view)
 static struct lq_admin_response done_elsewhere(const struct lq_node_view *view)
 {
     struct lq_admin_response response = not_leader(view);
-    lq_admin_set_bool(response.json, "done", true);
+    lq_json_set_bool(response.json, "done", true);
     return response;
 }
 

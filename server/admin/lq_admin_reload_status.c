@@ -70,13 +70,13 @@ void lq_admin_set_expiring_clients(json_t *object, const struct lq_admin_request
         json_t *item = json_object();
         lq_admin_set_bytes(item, "identity", (const uint8_t *)record->name,
                            may_see_names ? strlen(record->name) : 0);
-        lq_admin_set_text(item, "port", lq_port_name(record->port));
-        lq_admin_set(item, "left_s", json_integer(record->expiry.ends_s - now_s));
-        lq_admin_set_bool(item, "presented",
-                          lq_client_expiry_use(record, now_s) == LQ_CLIENT_USE_PRESENTED);
+        lq_json_set_text(item, "port", lq_port_name(record->port));
+        lq_json_set(item, "left_s", json_integer(record->expiry.ends_s - now_s));
+        lq_json_set_bool(item, "presented",
+                         lq_client_expiry_use(record, now_s) == LQ_CLIENT_USE_PRESENTED);
         (void)json_array_append_new(list, item);
     }
-    lq_admin_set(object, "expiring_clients", list);
+    lq_json_set(object, "expiring_clients", list);
 }
 
 void lq_admin_set_pending_restart(json_t *status, const struct lq_node_view *view)
@@ -86,9 +86,9 @@ void lq_admin_set_pending_restart(json_t *status, const struct lq_node_view *vie
     for (size_t i = 0; reload != NULL && i < reload->pending_restart.n; i++) {
         (void)json_array_append_new(keys, json_string(reload->pending_restart.items[i]));
     }
-    lq_admin_set(status, "pending_restart", keys);
+    lq_json_set(status, "pending_restart", keys);
     if (reload != NULL && reload->config_error.text[0] != '\0') {
-        lq_admin_set_text(status, "config_error", reload->config_error.text);
+        lq_json_set_text(status, "config_error", reload->config_error.text);
     }
 }
 
@@ -100,7 +100,7 @@ void lq_admin_set_tls_files(json_t *object, const struct lq_security *security)
     json_t *expiring = json_object(), *pending = json_array();
     for (size_t i = 0; i < n; i++) {
         if (now_s >= items[i].expiry.warn_s) {
-            lq_admin_set(expiring, items[i].which, json_integer(items[i].expiry.ends_s - now_s));
+            lq_json_set(expiring, items[i].which, json_integer(items[i].expiry.ends_s - now_s));
         }
     }
     for (enum lq_tls_file_kind kind = LQ_FILE_REVOKED; kind < LQ_TLS_FILES; kind++) {
@@ -108,8 +108,8 @@ void lq_admin_set_tls_files(json_t *object, const struct lq_security *security)
             (void)json_array_append_new(pending, json_string(lq_tls_file_option(kind)));
         }
     }
-    lq_admin_set(object, "expiring", expiring);
-    lq_admin_set(object, "pending_reload", pending);
+    lq_json_set(object, "expiring", expiring);
+    lq_json_set(object, "pending_reload", pending);
 }
 
 static void expose_tls_files(struct lq_prometheus_text *out, const struct lq_security *security)

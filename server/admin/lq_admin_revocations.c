@@ -7,11 +7,11 @@
 static json_t *json_of(const struct lq_revocation *revocation)
 {
     json_t *object = json_object();
-    lq_admin_set_text(object, "subject", revocation->subject);
-    lq_admin_set_text(object, "by", revocation->by);
-    lq_admin_set_text(object, "reason", revocation->reason);
-    lq_admin_set_number(object, "at_ms", revocation->at_ms);
-    lq_admin_set_bool(object, "covers_peers", revocation->covers_peers);
+    lq_json_set_text(object, "subject", revocation->subject);
+    lq_json_set_text(object, "by", revocation->by);
+    lq_json_set_text(object, "reason", revocation->reason);
+    lq_json_set_number(object, "at_ms", revocation->at_ms);
+    lq_json_set_bool(object, "covers_peers", revocation->covers_peers);
     return object;
 }
 
@@ -29,7 +29,7 @@ struct lq_admin_response lq_admin_revocations(const struct lq_admin_request *req
     for (size_t i = 0; set != NULL && i < set->n; i++) {
         (void)json_array_append_new(list, json_of(&set->items[i]));
     }
-    lq_admin_set(response.json, "revocations", list);
+    lq_json_set(response.json, "revocations", list);
     return response;
 }
 
@@ -105,7 +105,7 @@ static struct lq_admin_response change(const struct lq_admin_request *request,
     response = lq_admin_result(request, result);
     found = lq_revocations_find(request->view->revocations, subject, strlen(subject));
     if (result == LQ_CHANGE_DONE && found != NULL) {
-        lq_admin_set(response.json, "revocation", json_of(found));
+        lq_json_set(response.json, "revocation", json_of(found));
     }
     return response;
 }

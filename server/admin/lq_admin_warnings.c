@@ -2,6 +2,7 @@
 
 #include "lq_admin_drift.h"
 #include "lq_sync_times.h"
+#include "lq_warning_texts.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -46,8 +47,8 @@ __attribute__((format(printf, 3, 4))) static void warn(json_t *warnings, const c
     va_start(arguments, format);
     (void)vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
-    lq_admin_set_text(warning, "code", code);
-    lq_admin_set_text(warning, "message", message);
+    lq_json_set_text(warning, "code", code);
+    lq_json_set_text(warning, "message", message);
     (void)json_array_append_new(warnings, warning);
 }
 
@@ -187,6 +188,16 @@ static void check_backup(json_t *warnings, const struct lq_node_view *view)
     }
 }
 
+static void check_address(json_t *warnings, const struct lq_node_view *view)
+{
+    const struct lq_member *self =
+        view->has_address_mismatch ? lq_members_find(view->members, view->node) : NULL;
+    if (self != NULL) {
+        warn(warnings, "address_mismatch", LQ_WARNING_ADDRESS, view->node, view->peer_address,
+             self->address, view->node, view->peer_address);
+    }
+}
+
 json_t *lq_admin_warnings(const struct lq_node_view *view)
 {
     json_t *warnings = json_array();
@@ -197,12 +208,7 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
     check_ports(warnings, view, who);
     check_reload(warnings, view, who);
     check_disk(warnings, view, who);
-    if (view->has_address_mismatch) {
-        warn(warnings, "address_mismatch",
-             "%s is not reachable at its member address: restart it there, or run loquet member "
-             "update %" PRIu32 " %s",
-             who, view->node, view->peer_address);
-    }
+    check_address(warnings, view);
     if (lq_admin_is_standalone(view) || !view->is_ready) {
         return warnings; /* a node that is not ready knows too little about the cluster */
     }
@@ -212,10 +218,7 @@ json_t *lq_admin_warnings(const struct lq_node_view *view)
     }
     check_backup(warnings, view);
     if (view->has_bootstrap) {
-        warn(warnings, "bootstrap",
-             "remove bootstrap from the configuration of %s: after a loss of all disks it would "
-             "create an empty cluster that grants locks that are still held",
-             who);
+        warn(warnings, "bootstrap", LQ_WARNING_BOOTSTRAP, who);
     }
     return warnings;
 }

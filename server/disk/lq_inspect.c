@@ -4,6 +4,7 @@
 #include "lq_check.h"
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
+#include "lq_json.h"
 #include "lq_offline_commands.h"
 #include "lq_random.h"
 
@@ -30,23 +31,18 @@ struct inspection {
 
 /* ---- Helpers that add JSON values. */
 
-static void put(json_t *object, const char *key, json_t *value)
-{
-    LQ_CHECK(value != NULL && json_object_set_new(object, key, value) == 0);
-}
-
 /* Jansson integers are signed, so the value is clamped. Only a corrupt file has numbers that large.
  */
 static void put_number(json_t *object, const char *key, uint64_t value)
 {
-    put(object, key, json_integer(value > INT64_MAX ? INT64_MAX : (json_int_t)value));
+    lq_json_set(object, key, json_integer(value > INT64_MAX ? INT64_MAX : (json_int_t)value));
 }
 
 /* `text` may contain a path that is not valid UTF-8. */
 static void put_text(json_t *object, const char *key, const char *text)
 {
     json_t *value = json_string(text);
-    put(object, key, value != NULL ? value : json_string("(invalid UTF-8)"));
+    lq_json_set(object, key, value != NULL ? value : json_string("(invalid UTF-8)"));
 }
 
 static json_t *add(json_t *object, const char *key)
@@ -54,7 +50,7 @@ static json_t *add(json_t *object, const char *key)
     json_t *array = json_object_get(object, key), *member = json_object();
     if (array == NULL) {
         array = json_array();
-        put(object, key, array);
+        lq_json_set(object, key, array);
     }
     LQ_CHECK(member != NULL && json_array_append_new(array, member) == 0);
     return member;

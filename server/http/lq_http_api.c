@@ -15,9 +15,9 @@ const struct lq_buffer *lq_http_description(struct lq_http *http)
     document = json_loads(lq_openapi, 0, NULL);
     LQ_CHECK(json_unpack(document, "{s:o, s:{s:{s:o, s:o}}}", "info", &info, "components",
                          "schemas", "Lease", &lease, "OptionalLease", &renewal) == 0);
-    lq_http_json_set(info, "version", json_string(LOQUET_VERSION));
-    lq_http_json_set(lease, "maximum", json_integer((json_int_t)http->options.max_lease_ms));
-    lq_http_json_set(renewal, "maximum", json_integer((json_int_t)http->options.max_lease_ms));
+    lq_json_set(info, "version", json_string(LOQUET_VERSION));
+    lq_json_set(lease, "maximum", json_integer((json_int_t)http->options.max_lease_ms));
+    lq_json_set(renewal, "maximum", json_integer((json_int_t)http->options.max_lease_ms));
     lq_http_json_dump(document, &http->openapi);
     lq_buffer_add(&http->openapi, "\n", 1);
     return &http->openapi;

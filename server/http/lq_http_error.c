@@ -61,13 +61,13 @@ bool lq_http_fail(struct lq_http_error *ret_error, enum lq_http_code code, const
 json_t *lq_http_error_json(const struct lq_http_error *error)
 {
     json_t *body = json_object();
-    lq_http_json_set(body, "error", json_string(statuses[error->code].code));
-    lq_http_json_set(body, "message", json_string(error->message));
+    lq_json_set(body, "error", json_string(statuses[error->code].code));
+    lq_json_set(body, "message", json_string(error->message));
     if (error->field[0] != '\0') {
-        lq_http_json_set(body, "field", json_string(error->field));
+        lq_json_set(body, "field", json_string(error->field));
     }
     if (error->reason != NULL) {
-        lq_http_json_set(body, "reason", json_string(error->reason));
+        lq_json_set(body, "reason", json_string(error->reason));
     }
     return body;
 }

@@ -7,11 +7,6 @@
 #include <inttypes.h>
 #include <sodium/utils.h>
 
-void lq_http_json_set(json_t *object, const char *name, json_t *value)
-{
-    LQ_CHECK(json_object_set_new_nocheck(object, name, value) == 0);
-}
-
 /* Returns the empty string for bytes that are not UTF-8. */
 static json_t *text_of(const uint8_t *bytes, size_t len)
 {
@@ -28,12 +23,12 @@ static void set_value(json_t *holder, const struct lq_frame *event)
 {
     char text[sodium_base64_ENCODED_LEN(LQ_VALUE_MAX, sodium_base64_VARIANT_ORIGINAL)];
     if (event->value_len == 0 || lq_key_is_utf8(event->value, event->value_len)) {
-        lq_http_json_set(holder, "value", text_of(event->value, event->value_len));
+        lq_json_set(holder, "value", text_of(event->value, event->value_len));
         return;
     }
     (void)sodium_bin2base64(text, sizeof text, event->value, event->value_len,
                             sodium_base64_VARIANT_ORIGINAL);
-    lq_http_json_set(holder, "value_base64", json_string_nocheck(text));
+    lq_json_set(holder, "value_base64", json_string_nocheck(text));
 }
 
 void lq_http_json_set_holder(json_t *object, const struct lq_frame *frame)
@@ -41,20 +36,20 @@ void lq_http_json_set_holder(json_t *object, const struct lq_frame *frame)
     json_t *holder = json_null();
     if (frame->holders > 0) {
         holder = json_object();
-        lq_http_json_set(holder, "name", text_of(frame->name, frame->name_len));
+        lq_json_set(holder, "name", text_of(frame->name, frame->name_len));
         set_value(holder, frame);
     }
-    lq_http_json_set(object, "holders", json_integer(frame->holders));
-    lq_http_json_set(object, "holder", holder);
+    lq_json_set(object, "holders", json_integer(frame->holders));
+    lq_json_set(object, "holder", holder);
 }
 
 json_t *lq_http_json_state(const struct lq_frame *event)
 {
     json_t *state = json_object();
-    lq_http_json_set(state, "key", lq_http_json_key(event));
+    lq_json_set(state, "key", lq_http_json_key(event));
     lq_http_json_set_holder(state, event);
-    lq_http_json_set(state, "instance", json_sprintf("%016" PRIx64, event->instance));
-    lq_http_json_set(state, "revision", json_sprintf("%" PRIu64, event->revision));
+    lq_json_set(state, "instance", json_sprintf("%016" PRIx64, event->instance));
+    lq_json_set(state, "revision", json_sprintf("%" PRIu64, event->revision));
     return state;
 }
 

@@ -4,11 +4,7 @@
 
 #include "lq_buffer.h"
 #include "lq_frame.h"
-
-#include <jansson.h>
-
-/* Sets a member, and takes ownership of `value`. */
-void lq_http_json_set(json_t *object, const char *name, json_t *value);
+#include "lq_json.h"
 
 /* Returns the key of a frame. The caller owns the result. */
 json_t *lq_http_json_key(const struct lq_frame *frame);

@@ -152,7 +152,7 @@ void lq_http_stream_state(struct lq_http_conn *conn, const struct lq_frame *even
     bool is_unrelated = event->instance != last->instance || event->revision < last->revision;
     if (is_unrelated || event->revision > last->revision) {
         json_t *state = lq_http_json_state(event);
-        lq_http_json_set(state, "reset", json_boolean(last->instance != 0 && is_unrelated));
+        lq_json_set(state, "reset", json_boolean(last->instance != 0 && is_unrelated));
         *last = (struct lq_http_event_id){event->instance, event->revision};
         add_id(text, last);
         add_data(text, state);

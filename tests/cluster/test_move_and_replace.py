@@ -99,6 +99,8 @@ class Move(MemberCase):
             port = free_port()
             self.member("update", node.id, "127.0.0.1:%d" % port)
             wait_until("the mismatch is reported", lambda: node.status()["address_mismatch"])
+            warnings = {warning["code"]: warning["message"] for warning in node.status()["warnings"]}
+            self.assertIn("runs at %s, but its member address is 127.0.0.1:%d" % (node.peer_text, port), warnings["address_mismatch"])
             self.move(node, port)
             self.cluster.wait_ready()
         self.assertGreater(self.nodes[0].status()["log"]["snapshot_index"], 0)

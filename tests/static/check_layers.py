@@ -32,9 +32,10 @@ SEES = {
     "session": ("session", "table", *PROTOCOL),
     "journal": ("journal", *PROTOCOL),
     "replica": REPLICA,
-    "server": ("server", *REPLICA),
+    "common": ("common", *PROTOCOL),
+    "server": ("server", "common", *REPLICA),
     "client": ("client", *PROTOCOL),
-    "cli": ("cli", "client", *PROTOCOL),
+    "cli": ("cli", "client", "common", *PROTOCOL),
     "tests": tree.LAYERS,
 }
 # base is compiled into the protocol's libraries, so only rule 1 separates the two.

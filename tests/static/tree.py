@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("protocol", "consensus", "server", "client", "tests")
+FOLDERS = ("protocol", "common", "consensus", "server", "client", "tests")
 NESTED = {"protocol/base": "base", "client/cli": "cli"}
 NESTED |= {f"consensus/{name}": name for name in ("table", "session", "journal", "replica")}
 LAYERS = (*FOLDERS, *NESTED.values())

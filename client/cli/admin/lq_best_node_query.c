@@ -70,14 +70,14 @@ static void begin(struct lq_fetch *http, struct lq_source *source, const char *p
 void lq_best_node_query_record_failure(struct lq_source *source)
 {
     const struct lq_fetch_call *call = &source->call;
-    const char *message = json_string_value(json_object_get(call->json, "message"));
+    const char *message = lq_json_text(call->json, "message");
 
     if (call->is_denied) {
         source->state = LQ_SOURCE_DENIED;
     } else if (call->json == NULL) {
         source->state = LQ_SOURCE_FAILED;
         source->matches_endpoints = false;
-    } else if (call->status == 404 && lq_locks_json_field_is(call->json, "error", "not_found")) {
+    } else if (call->status == 404 && lq_json_is_text(call->json, "error", "not_found")) {
         set_state(source, LQ_SOURCE_UNSUPPORTED,
                   "runs release 0.1.0, which cannot report on locks");
     } else if (call->status == 200 || message == NULL) {
@@ -91,10 +91,10 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
 {
     const struct lq_fetch_call *call = &source->call;
     if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
-        (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
+        (query->key != NULL && !lq_json_is_text(call->json, "key", query->key))) {
         lq_best_node_query_record_failure(source);
         if ((query->route == LQ_LOCKS_JSON_GRANTS && source->state == LQ_SOURCE_UNSUPPORTED) ||
-            lq_locks_json_field_is(call->json, "message", NO_HOLDER_FILTER)) {
+            lq_json_is_text(call->json, "message", NO_HOLDER_FILTER)) {
             set_state(source, LQ_SOURCE_UNSUPPORTED,
                       "runs a release before 0.3.0, which does not support --prefix, --holder or "
                       "--all-keys");

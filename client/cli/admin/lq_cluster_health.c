@@ -4,6 +4,7 @@
 #include "lq_locks_parser.h"
 #include "lq_member_report.h"
 #include "lq_security_report.h"
+#include "lq_warning_texts.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -105,17 +106,16 @@ static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, s
     char ids[LQ_REPLY_MEMBERS_MAX * 12] = "";
     size_t len = 0, n_ids = 0;
     for (size_t i = 0; i < n && len < sizeof ids; i++) {
-        if (json_is_true(json_object_get(nodes[i].json, "bootstrap")) &&
+        if (lq_json_is_true(nodes[i].json, "bootstrap") &&
             strcmp(nodes[i].status.role, "waiting") != 0) {
             len += (size_t)snprintf(ids + len, sizeof ids - len, "%s%" PRIu32,
                                     n_ids++ == 0 ? "" : ", ", nodes[i].status.node);
         }
     }
     if (n_ids > 0) {
-        add(notes,
-            "remove bootstrap from the configuration of node%s %s: after a loss of all disks it "
-            "would create an empty cluster that grants locks that are still held",
-            n_ids == 1 ? "" : "s", ids);
+        char who[sizeof "nodes " + sizeof ids];
+        (void)snprintf(who, sizeof who, "node%s %s", n_ids == 1 ? "" : "s", ids);
+        add(notes, LQ_WARNING_BOOTSTRAP, who);
     }
 }
 
@@ -137,9 +137,9 @@ static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size
         const json_t *warnings = json_object_get(nodes[i].json, "warnings");
         for (size_t at = 0; at < json_array_size(warnings); at++) {
             const json_t *warning = json_array_get(warnings, at);
-            const char *message = json_string_value(json_object_get(warning, "message"));
-            if (message != NULL && !lq_locks_json_field_is(warning, "code", "bootstrap") &&
-                !lq_locks_json_field_is(warning, "code", "address_mismatch")) {
+            const char *message = lq_json_text(warning, "message");
+            if (message != NULL && !lq_json_is_text(warning, "code", "bootstrap") &&
+                !lq_json_is_text(warning, "code", "address_mismatch")) {
                 lq_health_add_once(notes, json_sprintf("warning: %s", message));
             }
         }
@@ -162,7 +162,7 @@ static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, 
     bool is_active = false, sees_other = false;
     for (size_t i = 0; i < n; i++) {
         const json_t *quarantine = json_object_get(nodes[i].json, "quarantine");
-        is_active = is_active || json_is_true(json_object_get(quarantine, "active"));
+        is_active = is_active || lq_json_is_true(quarantine, "active");
         sees_other = sees_other || json_is_object(json_object_get(quarantine, "other_instance"));
     }
     if (sees_other) {
@@ -179,8 +179,8 @@ static void check_restores(struct lq_health *health, const struct lq_health_node
 {
     bool is_drill = false;
     for (size_t i = 0; i < n; i++) {
-        const char *other = json_string_value(json_object_get(nodes[i].json, "replaced_by"));
-        is_drill = is_drill || json_is_true(json_object_get(nodes[i].json, "drill"));
+        const char *other = lq_json_text(nodes[i].json, "replaced_by");
+        is_drill = is_drill || lq_json_is_true(nodes[i].json, "drill");
         if (other != NULL) {
             add(health->problems,
                 "the restored cluster %.16s has replaced the cluster of node %" PRIu32
@@ -285,7 +285,7 @@ static void check_logs(const struct lq_health *health, const struct lq_health_no
         const json_t *peer = json_array_get(peers, i);
         json_int_t node = json_integer_value(json_object_get(peer, "node"));
         for (size_t k = 0; k < sizeof faults / sizeof *faults; k++) {
-            if (lq_locks_json_field_is(peer, "health", faults[k].health) &&
+            if (lq_json_is_text(peer, "health", faults[k].health) &&
                 !is_reported_not_ready(nodes, n, node)) {
                 add(health->problems, "node %" JSON_INTEGER_FORMAT " is not healthy: %s", node,
                     faults[k].text);
@@ -327,7 +327,7 @@ static void check_level(struct lq_health *health, const struct lq_health_node *n
     unready = json_object_get(json_object_get(best->json, "level"), "not_ready");
     for (size_t i = 0; i < json_array_size(unready); i++) {
         const json_t *member = json_array_get(unready, i);
-        const char *reason = json_string_value(json_object_get(member, "reason"));
+        const char *reason = lq_json_text(member, "reason");
         add(health->notes, "node %" JSON_INTEGER_FORMAT " is not ready for feature level %u: %s",
             json_integer_value(json_object_get(member, "node")), health->highest_level,
             reason == NULL ? "" : reason);

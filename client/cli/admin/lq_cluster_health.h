@@ -3,9 +3,8 @@
 #ifndef LQ_CLUSTER_HEALTH_H
 #define LQ_CLUSTER_HEALTH_H
 
+#include "lq_json.h"
 #include "lq_status_parser.h"
-
-#include <jansson.h>
 
 /* The status reported by one node. */
 struct lq_health_node {

@@ -52,12 +52,10 @@ static enum step change(struct round *round, const char *path, const char *body)
 
 static enum step add(struct round *round, const struct lq_health_node *node)
 {
-    json_t *json = json_pack("{s:I, s:s}", "node", (json_int_t)node->status.node, "address",
-                             lq_member_report_peer(node));
-    char *body = json_dumps(json, JSON_COMPACT);
+    char *body = lq_json_dump(json_pack("{s:I, s:s}", "node", (json_int_t)node->status.node,
+                                        "address", lq_member_report_peer(node)));
     enum step step = change(round, "/v1/members", body);
     free(body);
-    json_decref(json);
     return step;
 }
 
@@ -92,7 +90,7 @@ static enum step advance(struct round *round, size_t at)
     const struct lq_reply_member *member =
         lq_member_report_find(&round->members, node->status.node);
     const struct lq_reply_member *place = lq_member_report_place_of(node, &round->members);
-    bool is_empty = json_is_true(json_object_get(node->json, "empty"));
+    bool is_empty = lq_json_is_true(node->json, "empty");
     bool has_id = strcmp(node->status.cluster_id, round->leader->status.cluster_id) == 0;
     if (place != NULL && (strcmp(place->role, "voter") == 0 || place != member ||
                           strcmp(place->address, lq_member_report_peer(node)) != 0)) {

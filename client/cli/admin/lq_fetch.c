@@ -198,12 +198,12 @@ static bool is_unsent(CURLcode code)
  * as a rejected Host header, do not count. */
 static void detect_denial(struct lq_fetch_call *call)
 {
-    if (lq_locks_json_field_is(call->json, "error", "tls")) {
+    if (lq_json_is_text(call->json, "error", "tls")) {
         call->handshake.why = LQ_WHY_NEEDS_TLS;
         lq_cli_tls_explain(&call->handshake, call->reason, sizeof call->reason);
         call->is_denied = true;
-    } else if (lq_locks_json_field_is(call->json, "error", "right") ||
-               lq_locks_json_field_is(call->json, "error", "certificate")) {
+    } else if (lq_json_is_text(call->json, "error", "right") ||
+               lq_json_is_text(call->json, "error", "certificate")) {
         lq_text_escape(call->reason, sizeof call->reason, lq_fetch_why(call));
         call->is_denied = true;
     }
@@ -419,7 +419,7 @@ void lq_fetch_survey(const struct lq_endpoints *endpoints, const char *path,
 
 const char *lq_fetch_why(const struct lq_fetch_call *call)
 {
-    const char *message = json_string_value(json_object_get(call->json, "message"));
+    const char *message = lq_json_text(call->json, "message");
     if (call->reason[0] != '\0') {
         return call->reason;
     }

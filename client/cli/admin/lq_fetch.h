@@ -6,8 +6,8 @@
 #include "lq_cli_tls.h"
 #include "lq_endpoints.h"
 #include "lq_interrupt.h"
+#include "lq_json.h"
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

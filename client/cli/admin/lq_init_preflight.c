@@ -25,18 +25,12 @@ static const json_t *creation_of(const struct lq_health_node *node)
     return json_object_get(node->json, "creation");
 }
 
-static uint64_t number_of(const json_t *object, const char *name)
-{
-    json_int_t number = json_integer_value(json_object_get(object, name));
-    return number < 0 ? 0 : (uint64_t)number;
-}
-
 /* Returns true if an earlier init reached this node but was interrupted before the
  * cluster formed. */
 static bool is_initialized(const struct lq_health_node *node)
 {
-    return lq_locks_json_field_is(creation_of(node), "state", "forming") &&
-           json_is_true(json_object_get(creation_of(node), "initialized"));
+    return lq_json_is_text(creation_of(node), "state", "forming") &&
+           lq_json_is_true(creation_of(node), "initialized");
 }
 
 /* ---- No node may already belong to a cluster. */
@@ -44,8 +38,7 @@ static bool is_initialized(const struct lq_health_node *node)
 static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *plan)
 {
     const struct lq_reply_status *status = &node->status;
-    const char *existing =
-        json_string_value(json_object_get(creation_of(node), "existing_cluster"));
+    const char *existing = lq_json_text(creation_of(node), "existing_cluster");
     if (status->is_standalone) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
@@ -67,8 +60,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
                            "stop all its nodes",
                            existing, status->node);
     }
-    if (!is_initialized(node) &&
-        !lq_locks_json_field_is(creation_of(node), "state", "awaits_init")) {
+    if (!is_initialized(node) && !lq_json_is_text(creation_of(node), "state", "awaits_init")) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
             "node %" PRIu32 " at %s was started with bootstrap or cluster_id, and is bound "
@@ -137,7 +129,7 @@ static bool check_resumable(const struct lq_health_node *node, struct lq_init_pl
         return set_verdict(plan, LQ_INIT_REFUSE,
                            "the nodes were initialized for different clusters: " START_OVER);
     }
-    if (number_of(creation_of(node), "quarantine_ms") < plan->quarantine_ms) {
+    if (lq_json_number(creation_of(node), "quarantine_ms") < plan->quarantine_ms) {
         return set_verdict(plan, LQ_INIT_REFUSE,
                            "node %" PRIu32 " was initialized with a shorter quarantine. To change "
                            "it, " START_OVER,
@@ -150,7 +142,7 @@ static bool check_resumable(const struct lq_health_node *node, struct lq_init_pl
 /* Any node counts, even if it is not an initial member. */
 static void check_holders(const struct lq_health_node *node, struct lq_init_plan *plan)
 {
-    uint64_t left_ms = number_of(creation_of(node), "holders_left_ms");
+    uint64_t left_ms = lq_json_number(creation_of(node), "holders_left_ms");
     if (left_ms > 0 && plan->quarantine_ms == 0) {
         (void)set_verdict(plan, LQ_INIT_REFUSE,
                           "clients have tried to renew or release locks of an earlier cluster at "
@@ -163,14 +155,14 @@ static void check_holders(const struct lq_health_node *node, struct lq_init_plan
 static void finish_plan(const struct lq_health_node *nodes, struct lq_init_plan *plan)
 {
     for (size_t i = 0; i < plan->n_members; i++) {
-        uint64_t wanted_ms = number_of(creation_of(&nodes[plan->members[i]]), "quarantine_ms");
+        uint64_t wanted_ms = lq_json_number(creation_of(&nodes[plan->members[i]]), "quarantine_ms");
         plan->quarantine_ms = wanted_ms > plan->quarantine_ms ? wanted_ms : plan->quarantine_ms;
     }
     for (size_t i = 0; i < plan->n_members && plan->verdict != LQ_INIT_REFUSE; i++) {
         const struct lq_health_node *node = &nodes[plan->members[i]];
         if (is_initialized(node)) {
             (void)check_resumable(node, plan);
-        } else if (number_of(creation_of(node), "listen_left_ms") > 0) {
+        } else if (lq_json_number(creation_of(node), "listen_left_ms") > 0) {
             (void)set_verdict(plan, LQ_INIT_WAIT,
                               "node %" PRIu32 " is still listening for an existing cluster",
                               node->status.node);
@@ -210,5 +202,5 @@ bool lq_init_is_running(const struct lq_health_node *node, const char *cluster_i
 {
     const json_t *quarantine = json_object_get(node->json, "quarantine");
     return node->json != NULL && strcmp(node->status.instance_id, cluster_id) == 0 &&
-           (node->status.is_ready || json_is_true(json_object_get(quarantine, "active")));
+           (node->status.is_ready || lq_json_is_true(quarantine, "active"));
 }

@@ -34,12 +34,6 @@ struct reading {
 
 /* ---- Reading the statuses, which are untrusted. */
 
-static uint64_t number_of(const json_t *object, const char *name)
-{
-    json_int_t number = json_integer_value(json_object_get(object, name));
-    return number < 0 ? 0 : (uint64_t)number;
-}
-
 static double fraction_of(struct reading reading)
 {
     return (double)reading.used / (double)reading.max;
@@ -58,7 +52,8 @@ static struct reading fullest(const struct limit *limit, const struct lq_health_
     struct reading best = {0};
     for (size_t i = 0; i < n; i++) {
         const json_t *json = json_object_get(json_object_get(nodes[i].json, "limits"), limit->name);
-        struct reading next = {&nodes[i], json, number_of(json, "used"), number_of(json, "limit")};
+        struct reading next = {&nodes[i], json, lq_json_number(json, "used"),
+                               lq_json_number(json, "limit")};
         if (next.max > 0 && (best.node == NULL || fraction_of(next) > fraction_of(best))) {
             best = next;
         }
@@ -76,7 +71,7 @@ static const json_t *users_of(const struct limit *limit, struct reading reading)
 /* Formats the identity in `user` within `width` columns, or "" if the server withheld it. */
 static struct lq_format identity_of(const json_t *user, size_t width)
 {
-    const char *name = json_string_value(json_object_get(user, "identity"));
+    const char *name = lq_json_text(user, "identity");
     struct lq_format identity = lq_format_text(name == NULL ? "" : name);
     lq_text_shorten(identity.text, width);
     return identity;
@@ -111,7 +106,7 @@ static void append_users(struct lq_format *line, const json_t *users)
         const json_t *user = json_array_get(users, i);
         struct lq_format count = {""}, identity = identity_of(user, LINE_COLUMNS);
         size_t taken;
-        APPEND(&count, " (%" PRIu64 ")", number_of(user, "used"));
+        APPEND(&count, " (%" PRIu64 ")", lq_json_number(user, "used"));
         taken = lq_text_width(line->text) + strlen(", ") + strlen(count.text);
         if (taken + (i == 0 ? strlen("a...z") : lq_text_width(identity.text)) > LINE_COLUMNS) {
             return;

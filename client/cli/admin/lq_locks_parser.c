@@ -50,7 +50,7 @@ static bool flag(bool *ok, const json_t *object, const char *name)
 
 static const char *text_or_none(bool *ok, const json_t *object, const char *name)
 {
-    const char *text = json_string_value(json_object_get(object, name));
+    const char *text = lq_json_text(object, name);
     need(ok, text != NULL || is_null(object, name));
     return text == NULL ? "" : text;
 }
@@ -59,8 +59,7 @@ static uint64_t token_of(bool *ok, const json_t *object)
 {
     const char *text = text_or_none(ok, object, "token");
     uint64_t token = 0;
-    need(ok,
-         lq_locks_json_field_is(object, "token", text) && lq_number_token(text, &token) == NULL);
+    need(ok, lq_json_is_text(object, "token", text) && lq_number_token(text, &token) == NULL);
     return token;
 }
 
@@ -81,13 +80,6 @@ static size_t length(bool *ok, const json_t *list, size_t max)
     return n <= max ? n : 0;
 }
 
-bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text)
-{
-    const json_t *value = json_object_get(object, name);
-    const char *actual = json_string_value(value);
-    return actual != NULL && json_string_length(value) == strlen(text) && strcmp(actual, text) == 0;
-}
-
 static struct lq_locks_json_as_of as_of(bool *ok, const json_t *json)
 {
     const json_t *object = json_object_get(json, "as_of");
@@ -103,7 +95,7 @@ static struct lq_locks_json_as_of as_of(bool *ok, const json_t *json)
 
 static const char *remote_address_of(const json_t *object)
 {
-    const char *address = json_string_value(json_object_get(object, "remote_address"));
+    const char *address = lq_json_text(object, "remote_address");
     return address == NULL ? "" : address;
 }
 
@@ -207,8 +199,7 @@ bool lq_locks_json_released(const json_t *json, struct lq_locks_json_released *r
                                                     .unknown = number(&ok, json, "unknown"),
                                                     .next = cursor_of(&ok, json),
                                                     .problem = text_or_none(&ok, json, "message")};
-    return ok &&
-           lq_locks_json_field_is(json, "result", "released") == (ret_released->next[0] == '\0');
+    return ok && lq_json_is_text(json, "result", "released") == (ret_released->next[0] == '\0');
 }
 
 bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
@@ -264,7 +255,7 @@ static enum lq_locks_json_kind kind_of(const json_t *object)
     };
     enum lq_locks_json_kind kind = LQ_LOCKS_JSON_GRANTED;
 
-    while (kind < LQ_LOCKS_JSON_OTHER && !lq_locks_json_field_is(object, "event", names[kind])) {
+    while (kind < LQ_LOCKS_JSON_OTHER && !lq_json_is_text(object, "event", names[kind])) {
         kind++;
     }
     return kind;
@@ -304,7 +295,7 @@ bool lq_locks_json_history(const json_t *json, struct lq_locks_json_history *ret
     ret_history->reach_ms = is_enabled ? number(&ok, json, "reach_ms") : 0;
     ret_history->loss_reach_ms = is_enabled ? number(&ok, json, "loss_reach_ms") : 0;
     ret_history->gap_ago_ms = gap == NULL ? LQ_LOCKS_JSON_NONE : number(&ok, gap, "ago_ms");
-    ret_history->is_gap_start = lq_locks_json_field_is(gap, "reason", "start");
+    ret_history->is_gap_start = lq_json_is_text(gap, "reason", "start");
     ret_history->n = length(&ok, events, LQ_LOCKS_JSON_ROWS_MAX);
     for (size_t i = 0; i < ret_history->n; i++) {
         ret_history->events[i] = event_of(&ok, json_array_get(events, i));

@@ -5,10 +5,11 @@
 #ifndef LQ_LOCKS_PARSER_H
 #define LQ_LOCKS_PARSER_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "lq_json.h"
 
 /* Marks a number that is unknown or not applicable. All other numbers except tokens are
  * below 2^63. */
@@ -213,8 +214,5 @@ enum lq_locks_json_route {
 /* Validates a whole response for `route`, and returns only its "as_of" field. */
 bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
                          struct lq_locks_json_as_of *ret_as_of);
-
-/* Returns true if the field `name` is exactly the string `text`. */
-bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include "lq_cli.h"
 #include "lq_endpoints.h"
+#include "lq_json.h"
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

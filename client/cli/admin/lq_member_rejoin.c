@@ -109,7 +109,7 @@ static bool is_id_taken(const struct lq_health_node *node, const struct survey *
 {
     const struct lq_reply_member *member =
         lq_member_report_find(&survey->members, node->status.node);
-    return json_is_true(json_object_get(node->json, "empty")) &&
+    return lq_json_is_true(node->json, "empty") &&
            (member == NULL ? node->status.node < node_field(survey->leader, "next_node")
                            : strcmp(member->address, lq_member_report_peer(node)) != 0);
 }
@@ -230,8 +230,7 @@ static bool needs_id(const struct lq_member_rejoin *rejoin, const struct survey 
     if (new != NULL && strcmp(new->role, "voter") == 0) {
         return false; /* that ID may have voted, so it must never start on an empty disk */
     }
-    return json_is_true(json_object_get(node->json, "empty")) &&
-           node->status.node != rejoin->new_node &&
+    return lq_json_is_true(node->json, "empty") && node->status.node != rejoin->new_node &&
            strcmp(lq_member_report_peer(node), rejoin->address) == 0;
 }
 

@@ -1,12 +1,14 @@
 /* Compares each node's status with the membership. */
 #include "lq_member_report.h"
 
+#include "lq_warning_texts.h"
+
 #include <inttypes.h>
 #include <string.h>
 
 const char *lq_member_report_peer(const struct lq_health_node *node)
 {
-    const char *peer = json_string_value(json_object_get(node->json, "peer"));
+    const char *peer = lq_json_text(node->json, "peer");
     return peer == NULL ? "" : peer;
 }
 
@@ -24,7 +26,7 @@ const struct lq_reply_member *lq_member_report_find(const struct lq_reply_member
 const struct lq_reply_member *lq_member_report_place_of(const struct lq_health_node *node,
                                                         const struct lq_reply_members *members)
 {
-    if (!json_is_true(json_object_get(node->json, "empty"))) {
+    if (!lq_json_is_true(node->json, "empty")) {
         return NULL;
     }
     for (size_t i = 0; i < members->n; i++) {
@@ -40,16 +42,14 @@ static void report_mismatch(json_t *problems, const struct lq_health_node *node)
     static struct lq_reply_members members;
     const struct lq_reply_member *self;
     const char *peer = lq_member_report_peer(node);
-    if (!json_is_true(json_object_get(node->json, "address_mismatch")) ||
+    if (!lq_json_is_true(node->json, "address_mismatch") ||
         !lq_reply_members(node->json, &members)) {
         return;
     }
     self = lq_member_report_find(&members, node->status.node);
     if (self != NULL) {
-        (void)json_array_append_new(
-            problems, json_sprintf("node %" PRIu32 " runs at %s, but its member address is %s: "
-                                   "restart it there, or run loquet member update %" PRIu32 " %s",
-                                   self->node, peer, self->address, self->node, peer));
+        (void)json_array_append_new(problems, json_sprintf(LQ_WARNING_ADDRESS, self->node, peer,
+                                                           self->address, self->node, peer));
     }
 }
 

@@ -48,11 +48,6 @@ static const json_t *security_of(const struct lq_health_node *node)
     return json_is_object(security) ? security : NULL;
 }
 
-static bool is_true(const json_t *security, const char *name)
-{
-    return json_is_true(json_object_get(security, name));
-}
-
 /* Returns the number of days in the JSON field `name`, capped at `most`. Returns `most` if the
  * field is missing. */
 static json_int_t days_of(const json_t *security, const char *name, json_int_t most)
@@ -86,14 +81,14 @@ static void add_expiring_clients(const struct lq_health *health, const json_t *c
 {
     for (size_t i = 0; i < json_array_size(clients); i++) {
         const json_t *client = json_array_get(clients, i);
-        const char *name = json_string_value(json_object_get(client, "identity"));
+        const char *name = lq_json_text(client, "identity");
         json_int_t left_s = json_integer_value(json_object_get(client, "left_s"));
         lq_health_add_once(
             health->notes,
             json_sprintf("warning: the certificate of %s%.200s %s: %s",
                          name == NULL ? "a client" : "the client ", name == NULL ? "" : name,
                          expiry_text(left_s / DAY_S).text,
-                         is_true(client, "presented")
+                         lq_json_is_true(client, "presented")
                              ? "it still connects with it, so give it a new one"
                              : "an open connection uses it, so check that it has a new one"));
     }
@@ -114,21 +109,21 @@ static void check_reload(const struct lq_health *health, const struct lq_health_
 static void check_node(const struct lq_health *health, const json_t *security, const char *who,
                        const struct summary *summary)
 {
-    const char *error = json_string_value(json_object_get(security, "reload_error"));
+    const char *error = lq_json_text(security, "reload_error");
 
     if (security == NULL) {
         ADD(health->notes, "warning: %s has no TLS", who);
         return;
     }
-    if (is_true(security, "plain")) {
+    if (lq_json_is_true(security, "plain")) {
         ADD(health->notes,
             "warning: %s also accepts plaintext connections and has %" JSON_INTEGER_FORMAT " open",
             who, json_integer_value(json_object_get(security, "plain_connections")));
     }
-    if (!is_true(security, "authenticates") && summary->n_authenticating > 0) {
+    if (!lq_json_is_true(security, "authenticates") && summary->n_authenticating > 0) {
         ADD(health->notes, "warning: %s does not require client certificates, unlike other nodes",
             who);
-    } else if (!is_true(security, "rights") && summary->n_with_rights > 0) {
+    } else if (!lq_json_is_true(security, "rights") && summary->n_with_rights > 0) {
         ADD(health->notes, "warning: %s does not enforce an ACL, unlike other nodes", who);
     }
     if (json_is_object(json_object_get(security, "expiring"))) {
@@ -174,8 +169,8 @@ void lq_security_report_add(const struct lq_health *health, const struct lq_heal
     for (size_t i = 0; i < n; i++) {
         const json_t *security = security_of(&nodes[i]);
         summary.n += security != NULL;
-        summary.n_authenticating += is_true(security, "authenticates");
-        summary.n_with_rights += is_true(security, "rights");
+        summary.n_authenticating += lq_json_is_true(security, "authenticates");
+        summary.n_with_rights += lq_json_is_true(security, "rights");
         summary.certificate_days = days_of(security, "certificate_days", summary.certificate_days);
         summary.ca_days = days_of(security, "ca_days", summary.ca_days);
     }

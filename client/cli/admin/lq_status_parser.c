@@ -103,7 +103,7 @@ bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status)
     *ret_status =
         (struct lq_reply_status){.cluster_id = "",
                                  .instance_id = "",
-                                 .is_standalone = lq_locks_json_field_is(json, "role", "single")};
+                                 .is_standalone = lq_json_is_text(json, "role", "single")};
     return parse_server(json, ret_status) &&
            (ret_status->is_standalone || parse_cluster(json, ret_status));
 }
@@ -217,7 +217,7 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
 enum lq_reply_force lq_reply_force(long status, const json_t *json)
 {
     const char *error;
-    if (status == 200 && lq_locks_json_field_is(json, "result", "released")) {
+    if (status == 200 && lq_json_is_text(json, "result", "released")) {
         return LQ_REPLY_FORCE_RELEASED;
     }
     if (!parse_text(json, "error", &error)) {

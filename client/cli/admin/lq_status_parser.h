@@ -4,10 +4,11 @@
 #ifndef LQ_STATUS_PARSER_H
 #define LQ_STATUS_PARSER_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "lq_json.h"
 
 /* Longest member list that is accepted. */
 #define LQ_REPLY_MEMBERS_MAX 64

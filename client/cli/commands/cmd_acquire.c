@@ -12,7 +12,7 @@ static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
 
     if (cli->json) {
         json_t *object = lq_out_object(cli, "acquired");
-        lq_out_set_text(object, "key", held->key);
+        lq_json_set_text(object, "key", held->key);
         lq_out_set_token(object, held->token);
         lq_out_set_lease(object, held->lease_ms);
         lq_out_set_end(object, held->ends_ms);

@@ -265,23 +265,23 @@ static enum lq_exit run_all(struct bench *bench)
 static void set_latency(json_t *object, const char *name, const struct lq_latency *latency)
 {
     json_t *value = json_object();
-    lq_out_set_number(value, "p50_us", lq_latency_percentile(latency, 50));
-    lq_out_set_number(value, "p99_us", lq_latency_percentile(latency, 99));
-    (void)json_object_set_new(object, name, value);
+    lq_json_set_number(value, "p50_us", lq_latency_percentile(latency, 50));
+    lq_json_set_number(value, "p99_us", lq_latency_percentile(latency, 99));
+    lq_json_set(object, name, value);
 }
 
 static enum lq_exit print_json(const struct bench *bench, const struct worker *sum)
 {
     json_t *object = lq_out_object(bench->cli, "ok");
-    lq_out_set_number(object, "connections", bench->n);
-    lq_out_set_number(object, "took_us", bench->took_us);
-    lq_out_set_number(object, "pairs", sum->acquire.n);
-    lq_out_set_number(object, "pairs_per_s", sum->acquire.n * 1000000 / (bench->took_us + 1));
+    lq_json_set_number(object, "connections", bench->n);
+    lq_json_set_number(object, "took_us", bench->took_us);
+    lq_json_set_number(object, "pairs", sum->acquire.n);
+    lq_json_set_number(object, "pairs_per_s", sum->acquire.n * 1000000 / (bench->took_us + 1));
     set_latency(object, "acquire", &sum->acquire);
     set_latency(object, "release", &sum->release);
-    lq_out_set_number(object, "errors", sum->n_errors);
+    lq_json_set_number(object, "errors", sum->n_errors);
     if (sum->n_errors > 0) {
-        lq_out_set_text(object, "message", sum->error);
+        lq_json_set_text(object, "message", sum->error);
     }
     return lq_out_end_json(object);
 }

@@ -47,9 +47,9 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
         return lq_out_end();
     }
     object = lq_out_object(cli, is_in_effect ? "done" : "begun");
-    lq_out_set_text(object, "action", action->name);
+    lq_json_set_text(object, "action", action->name);
     if (outcome->leader != 0) {
-        lq_out_set_number(object, "leader", outcome->leader);
+        lq_json_set_number(object, "leader", outcome->leader);
     }
     return lq_out_end_json(object);
 }

@@ -185,10 +185,10 @@ static enum lq_exit report_created(const struct init *init)
     json_t *object;
     if (init->cli->json) {
         object = lq_out_object(init->cli, init->cli->no_wait ? "begun" : "done");
-        lq_out_set_text(object, "action", "init");
-        lq_out_set_text(object, "cluster_id", plan->cluster_id);
-        lq_out_set_number(object, "members", plan->n_members);
-        lq_out_set_number(object, "quarantine_ms", plan->quarantine_ms);
+        lq_json_set_text(object, "action", "init");
+        lq_json_set_text(object, "cluster_id", plan->cluster_id);
+        lq_json_set_number(object, "members", plan->n_members);
+        lq_json_set_number(object, "quarantine_ms", plan->quarantine_ms);
         return lq_out_end_json(object);
     }
     lq_out_line("%s cluster %s with %zu node%s",

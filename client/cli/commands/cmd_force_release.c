@@ -192,7 +192,7 @@ static enum lq_exit choose(struct job *job)
     }
     job->token = holder->token;
     job->who = lq_format_client_at(holder->name, holder->address, "its holder");
-    lq_out_set_text(job->grant_fields, "key", job->key);
+    lq_json_set_text(job->grant_fields, "key", job->key);
     lq_out_set_token(job->grant_fields, job->token);
     lq_report_set(job->grant_fields, "holder",
                   json_array_get(holding, (size_t)(holder - lock->holding)));
@@ -204,12 +204,8 @@ static enum lq_exit choose(struct job *job)
 /* Returns the request body. The caller frees it with free(3). */
 static char *body_of(const struct job *job)
 {
-    json_t *object = json_pack("{so ss ss*}", "token", json_sprintf("%" PRIu64, job->token), "by",
-                               lq_client_name_user(), "reason", job->cli->reason);
-    char *body = json_dumps(object, JSON_COMPACT);
-    LQ_CHECK(body != NULL);
-    json_decref(object);
-    return body;
+    return lq_json_dump(json_pack("{so ss ss*}", "token", json_sprintf("%" PRIu64, job->token),
+                                  "by", lq_client_name_user(), "reason", job->cli->reason));
 }
 
 static enum lq_reply_force post(struct job *job)

@@ -175,12 +175,12 @@ static json_t *result_fields(const struct job *job)
     const struct lq_release_preview *preview = &job->preview;
     json_t *object = json_pack("{ss? ss? so}", "prefix", job->cli->prefix, "holder",
                                job->cli->holder, "up_to", json_sprintf("%" PRIu64, job->up_to));
-    lq_out_set_number(object, "grants", preview->grants);
-    lq_out_set_number(object, "keys", preview->keys);
-    lq_out_set_number(object, "waiters", preview->waiters);
+    lq_json_set_number(object, "grants", preview->grants);
+    lq_json_set_number(object, "keys", preview->keys);
+    lq_json_set_number(object, "waiters", preview->waiters);
     lq_report_set(object, "holders", preview->holders);
-    lq_out_set_number(object, "released", job->released);
-    lq_report_set(object, "exact", json_boolean(!job->is_uncertain));
+    lq_json_set_number(object, "released", job->released);
+    lq_json_set_bool(object, "exact", !job->is_uncertain);
     return object;
 }
 
@@ -245,12 +245,11 @@ static void post(struct job *job)
 {
     struct lq_query query =
         with_filter(job, (struct lq_query){.path = "/v1/grants/release"}, job->after);
-    json_t *object = json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason);
-    char *body = json_dumps(object, JSON_COMPACT);
+    char *body = lq_json_dump(
+        json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason));
     struct lq_fetch_call *call = &job->source->call;
     struct lq_fetch *http = lq_fetch_new(job->selector.interrupt);
 
-    LQ_CHECK(body != NULL);
     lq_query_text(&query, "all", job->cli->is_all_keys ? "true" : NULL);
     lq_fetch_done(call);
     *call = (struct lq_fetch_call){.body = body, .timeout_ms = LQ_FETCH_SLOW_MS};
@@ -258,7 +257,6 @@ static void post(struct job *job)
     (void)lq_fetch_next(http, LQ_NEVER); /* an abandoned call looks like a lost response */
     lq_fetch_free(http);
     free(body);
-    json_decref(object);
 }
 
 /* Handles a request that returned no counts. */

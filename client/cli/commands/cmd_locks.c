@@ -135,8 +135,8 @@ static bool print_page(struct listing *listing)
 
 static enum lq_exit end_json(const struct listing *listing, json_t *object)
 {
-    lq_out_set_number(object, "first_index", listing->first_index);
-    lq_report_set(object, "outdated", json_boolean(listing->outdated.text[0] != '\0'));
+    lq_json_set_number(object, "first_index", listing->first_index);
+    lq_json_set_bool(object, "outdated", listing->outdated.text[0] != '\0');
     (void)printf("], ");
     lq_report_print_members(object);
     (void)puts("}");
@@ -200,9 +200,9 @@ static enum lq_exit report_incomplete(const struct listing *listing)
 
     if (listing->cli->json) {
         json_t *object = lq_out_object(listing->cli, "incomplete");
-        lq_out_set_text(object, "message", failure.message);
-        lq_out_set_number(object, "exit", LQ_EXIT_UNAVAILABLE);
-        lq_out_set_text(object, "next", listing->after);
+        lq_json_set_text(object, "message", failure.message);
+        lq_json_set_number(object, "exit", LQ_EXIT_UNAVAILABLE);
+        lq_json_set_text(object, "next", listing->after);
         (void)end_json(listing, object);
     } else {
         lq_text_quote(after, listing->after, strlen(listing->after));

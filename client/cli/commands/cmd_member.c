@@ -101,18 +101,14 @@ static bool read_arguments(struct job *job)
 static char *body_of(const struct job *job)
 {
     json_t *object = json_object();
-    char *body;
     uint32_t node = job->action->verb != NULL ? job->new_node : job->node;
     if (node != 0) {
-        lq_out_set_number(object, "node", node);
+        lq_json_set_number(object, "node", node);
     }
     if (job->address != NULL) {
-        lq_out_set_text(object, "address", job->address);
+        lq_json_set_text(object, "address", job->address);
     }
-    body = json_dumps(object, JSON_COMPACT);
-    LQ_CHECK(body != NULL);
-    json_decref(object);
-    return body;
+    return lq_json_dump(object);
 }
 
 /* ---- Output. */
@@ -150,10 +146,10 @@ static void print_configuration(const struct job *job, const char *cluster_id)
 static void set_configuration(json_t *object, const struct job *job, const char *cluster_id)
 {
     json_t *configuration = json_object();
-    lq_out_set_number(configuration, "node_id", joining(job));
-    lq_out_set_text(configuration, "cluster_id", cluster_id);
-    lq_out_set_text(configuration, "peer", job->address);
-    (void)json_object_set_new(object, "configuration", configuration);
+    lq_json_set_number(configuration, "node_id", joining(job));
+    lq_json_set_text(configuration, "cluster_id", cluster_id);
+    lq_json_set_text(configuration, "peer", job->address);
+    lq_json_set(object, "configuration", configuration);
 }
 
 static void print_effect(const struct job *job, bool is_in_effect)
@@ -176,10 +172,10 @@ static enum lq_exit print_success(const struct job *job, const struct lq_member_
         return lq_out_end();
     }
     object = lq_out_object(job->cli, is_in_effect ? "done" : "begun");
-    lq_out_set_text(object, "action", job->action->name);
-    lq_out_set_number(object, "node", job->node);
+    lq_json_set_text(object, "action", job->action->name);
+    lq_json_set_number(object, "node", job->node);
     if (outcome->leader != 0) {
-        lq_out_set_number(object, "leader", outcome->leader);
+        lq_json_set_number(object, "leader", outcome->leader);
     }
     if (joining(job) != 0) {
         set_configuration(object, job, outcome->cluster_id);
@@ -355,7 +351,7 @@ static enum lq_exit run_transfer(struct job *job)
             job->node = lq_reply_most_caught_up(calls[i].json);
         }
     }
-    is_standalone = lq_locks_json_field_is(calls[0].json, "role", "single");
+    is_standalone = lq_json_is_text(calls[0].json, "role", "single");
     finish_all(job, calls);
     if (!has_leader && report_denial(job, calls)) {
         return LQ_EXIT_DENIED;
@@ -404,7 +400,7 @@ static enum lq_exit print_list(const struct job *job, const struct lq_reply_memb
         return lq_out_end();
     }
     object = lq_out_object(job->cli, "ok");
-    lq_out_set_text(object, "action", job->action->name);
+    lq_json_set_text(object, "action", job->action->name);
     (void)json_object_update_missing(object, response);
     return lq_out_end_json(object);
 }
@@ -435,7 +431,7 @@ static enum lq_exit run_list(struct job *job)
         code = print_list(job, &members[best], calls[best].json);
     } else if (report_denial(job, calls)) {
         code = LQ_EXIT_DENIED;
-    } else if (lq_locks_json_field_is(calls[0].json, "error", "single")) {
+    } else if (lq_json_is_text(calls[0].json, "error", "single")) {
         code = refuse_standalone(job);
     } else {
         lq_endpoints_text(&job->admins, 0, first, sizeof first);

@@ -6,8 +6,8 @@ static enum lq_exit print(const struct lq_cli *cli, const char *endpoint, uint64
 {
     if (cli->json) {
         json_t *object = lq_out_object(cli, "alive");
-        lq_out_set_text(object, "endpoint", endpoint);
-        lq_out_set_number(object, "round_trip_us", round_trip_us);
+        lq_json_set_text(object, "endpoint", endpoint);
+        lq_json_set_number(object, "round_trip_us", round_trip_us);
         return lq_out_end_json(object);
     }
     lq_out_line("%s answered in %.3f ms", endpoint, (double)round_trip_us / 1000);

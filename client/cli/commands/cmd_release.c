@@ -6,7 +6,7 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
 {
     if (cli->json) {
         json_t *object = lq_out_object(cli, "released");
-        lq_out_set_text(object, "key", held->key);
+        lq_json_set_text(object, "key", held->key);
         lq_out_set_token(object, held->token);
         return lq_out_end_json(object);
     }

@@ -14,7 +14,7 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
 
     if (cli->json) {
         json_t *object = lq_out_object(cli, "renewed");
-        lq_out_set_text(object, "key", held->key);
+        lq_json_set_text(object, "key", held->key);
         lq_out_set_token(object, held->token);
         if (is_known) {
             lq_out_set_lease(object, held->lease_ms);

@@ -4,27 +4,17 @@
 #include "lq_lock_query_output.h"
 #include "lq_output.h"
 
-static const char *text_of(const json_t *revocation, const char *name)
-{
-    return json_string_value(json_object_get(revocation, name));
-}
-
-static uint64_t number_of(const json_t *object, const char *name)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, name));
-}
-
 /* A subject can be as wide as the terminal, so this prints no table. */
 static void print_revocation(const json_t *revocation, uint64_t wall_ms)
 {
-    uint64_t at_ms = number_of(revocation, "at_ms");
-    const char *reason = text_of(revocation, "reason");
-    bool covers_peers = json_is_true(json_object_get(revocation, "covers_peers"));
+    uint64_t at_ms = lq_json_number(revocation, "at_ms");
+    const char *reason = lq_json_text(revocation, "reason");
+    bool covers_peers = lq_json_is_true(revocation, "covers_peers");
     char text[3 * sizeof(struct lq_format)] = "";
-    lq_out_line("%s", text_of(revocation, "subject"));
+    lq_out_line("%s", lq_json_text(revocation, "subject"));
     lq_format_append(text, sizeof text, "revoked %s ago by %s%s%s%s",
                      lq_format_duration(wall_ms > at_ms ? wall_ms - at_ms : 0).text,
-                     lq_format_client(text_of(revocation, "by"), "an unknown client").text,
+                     lq_format_client(lq_json_text(revocation, "by"), "an unknown client").text,
                      covers_peers ? "" : ", except on the peer port", reason[0] == '\0' ? "" : ": ",
                      reason);
     lq_columns_print_wrapped(stdout, 4, text);
@@ -41,7 +31,7 @@ static enum lq_exit list(const struct lq_cli *cli, struct lq_best_node_query *se
         return lq_report_fail(selector);
     }
     revocations = json_object_get(source->call.json, "revocations");
-    wall_ms = number_of(json_object_get(source->call.json, "as_of"), "wall_ms");
+    wall_ms = lq_json_number(json_object_get(source->call.json, "as_of"), "wall_ms");
     if (cli->json) {
         json_t *object = lq_report_object(cli, "ok", source);
         lq_report_set(object, "revocations", revocations);

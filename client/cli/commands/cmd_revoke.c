@@ -65,9 +65,9 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
 {
     if (cli->json) {
         json_t *object = lq_out_object(cli, "done");
-        lq_out_set_text(object, "subject", subject);
+        lq_json_set_text(object, "subject", subject);
         if (action == &revoking) {
-            (void)json_object_set_new(object, "covers_peers", json_boolean(!omits_peers));
+            lq_json_set_bool(object, "covers_peers", !omits_peers);
         }
         return lq_out_end_json(object);
     }
@@ -103,17 +103,14 @@ static enum lq_exit send_change(const struct lq_cli *cli, const struct action *a
                                       .wait_ms = lq_member_wait_ms(cli),
                                       .on_committed = on_committed,
                                       .context = &omits_peers};
-    json_t *fields;
     char *body;
     if (!lq_server_addresses_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
-    fields = json_pack("{s:s, s:s*}", "subject", subject, "reason", cli->reason);
-    change.body = body = json_dumps(fields, JSON_COMPACT);
-    LQ_CHECK(body != NULL);
+    change.body = body =
+        lq_json_dump(json_pack("{s:s, s:s*}", "subject", subject, "reason", cli->reason));
     lq_member_change_run(&change, &outcome);
     free(body);
-    json_decref(fields);
     return outcome.end == LQ_MEMBER_IN_EFFECT ? print_success(cli, action, subject, omits_peers)
                                               : print_failure(cli, action, &outcome);
 }

@@ -119,7 +119,7 @@ static enum lq_exit print_json(const struct view *view)
         history = json_object();
         lq_report_copy_fields(history, view->history_source.call.json, of_history);
     }
-    (void)json_object_set_new(object, "history", history);
+    lq_json_set(object, "history", history);
     return lq_report_end_json(object);
 }
 

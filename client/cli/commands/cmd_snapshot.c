@@ -33,26 +33,26 @@ static json_t *object_of(const struct lq_cli *cli, const char *result, const cha
 
     for (size_t i = 0; i < backup->n_members; i++) {
         json_t *member = json_object();
-        lq_out_set_number(member, "node", backup->members[i].node);
-        lq_out_set_text(member, "address", backup->members[i].address);
-        lq_out_set_text(member, "role", backup->members[i].role);
+        lq_json_set_number(member, "node", backup->members[i].node);
+        lq_json_set_text(member, "address", backup->members[i].address);
+        lq_json_set_text(member, "role", backup->members[i].role);
         (void)json_array_append_new(members, member);
     }
-    lq_out_set_text(object, "action", cli->arguments[0]);
-    lq_out_set_text(object, "file", path);
-    lq_out_set_number(object, "bytes", backup->len);
-    (void)json_object_set_new(object, "checksum", json_sprintf("%016" PRIx64, backup->check));
-    lq_out_set_text(object, "cluster_id", backup->cluster_id);
-    lq_out_set_text(object, "instance_id", backup->instance_id);
-    lq_out_set_number(object, "level", backup->level);
-    (void)json_object_set_new(
-        object, "max_lease_ms",
-        backup->max_lease_ms == 0 ? json_null() : json_integer((json_int_t)backup->max_lease_ms));
-    lq_out_set_number(object, "index", backup->index);
-    lq_out_set_number(object, "term", backup->term);
-    lq_out_set_number(object, "locks", backup->locks);
+    lq_json_set_text(object, "action", cli->arguments[0]);
+    lq_json_set_text(object, "file", path);
+    lq_json_set_number(object, "bytes", backup->len);
+    lq_json_set(object, "checksum", json_sprintf("%016" PRIx64, backup->check));
+    lq_json_set_text(object, "cluster_id", backup->cluster_id);
+    lq_json_set_text(object, "instance_id", backup->instance_id);
+    lq_json_set_number(object, "level", backup->level);
+    lq_json_set(object, "max_lease_ms",
+                backup->max_lease_ms == 0 ? json_null()
+                                          : json_integer((json_int_t)backup->max_lease_ms));
+    lq_json_set_number(object, "index", backup->index);
+    lq_json_set_number(object, "term", backup->term);
+    lq_json_set_number(object, "locks", backup->locks);
     lq_out_set_token(object, backup->last_token);
-    (void)json_object_set_new(object, "members", members);
+    lq_json_set(object, "members", members);
     return object;
 }
 
@@ -212,9 +212,9 @@ static enum lq_exit report_saved(const struct lq_cli *cli, const char *path,
 
     if (cli->json) {
         json_t *object = object_of(cli, "saved", path, backup);
-        lq_out_set_text(object, "admin", fetched->admin);
-        lq_out_set_number(object, "removed", pruned.n_removed);
-        lq_out_set_number(object, "other_instances", pruned.n_foreign);
+        lq_json_set_text(object, "admin", fetched->admin);
+        lq_json_set_number(object, "removed", pruned.n_removed);
+        lq_json_set_number(object, "other_instances", pruned.n_foreign);
         return lq_out_end_json(object);
     }
     lq_out_line("saved %s: %s of cluster %s as of index %" PRIu64 ", %" PRIu64 " bytes from %s",

@@ -121,11 +121,11 @@ static json_t *nodes_of(const struct lq_status_poll *view)
     json_t *nodes = json_array();
     for (size_t i = 0; i < view->n; i++) {
         json_t *node = json_object();
-        lq_out_set_text(node, "admin", view->nodes[i].admin);
+        lq_json_set_text(node, "admin", view->nodes[i].admin);
         if (view->nodes[i].json != NULL) {
             (void)json_object_set(node, "status", view->calls[i].json);
         } else {
-            lq_out_set_text(node, "reason", view->nodes[i].reason);
+            lq_json_set_text(node, "reason", view->nodes[i].reason);
         }
         (void)json_array_append_new(nodes, node);
     }
@@ -140,13 +140,12 @@ static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_status_
                                         : code == LQ_EXIT_DEGRADED ? "degraded"
                                         : code == LQ_EXIT_DENIED   ? "denied"
                                                                    : "unavailable");
-    (void)json_object_set_new(object, "leader",
-                              health->leader == 0 ? json_null() : json_integer(health->leader));
-    lq_out_set_number(object, "answered", health->n_answered);
-    lq_out_set_number(object, "exit", (uint64_t)code);
+    lq_json_set(object, "leader", health->leader == 0 ? json_null() : json_integer(health->leader));
+    lq_json_set_number(object, "answered", health->n_answered);
+    lq_json_set_number(object, "exit", (uint64_t)code);
     (void)json_object_set(object, "problems", health->problems);
     (void)json_object_set(object, "notes", health->notes);
-    (void)json_object_set_new(object, "nodes", nodes_of(view));
+    lq_json_set(object, "nodes", nodes_of(view));
     return lq_out_end_json(object);
 }
 

@@ -48,8 +48,8 @@ enum lq_exit lq_cmd_token(const struct lq_cli *cli)
     append_hex(line, digest, sizeof digest);
     if (cli->json) {
         json_t *object = lq_out_object(cli, "ok");
-        lq_out_set_text(object, "bearer_token", token);
-        lq_out_set_text(object, "line", line);
+        lq_json_set_text(object, "bearer_token", token);
+        lq_json_set_text(object, "line", line);
         return lq_out_end_json(object);
     }
     (void)printf("%s\n%s\n", token, line);

@@ -179,9 +179,8 @@ static json_t *rates_of(const struct lq_locks_json_totals *growth)
     }
     rates = json_object();
     for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
-        (void)json_object_set_new(
-            rates, lq_locks_json_counters[i],
-            json_real(lq_top_view_rate(growth->counters[i], growth->uptime_ms)));
+        lq_json_set(rates, lq_locks_json_counters[i],
+                    json_real(lq_top_view_rate(growth->counters[i], growth->uptime_ms)));
     }
     return rates;
 }
@@ -192,10 +191,10 @@ static enum lq_exit print_json(const struct top *top)
                                          "counters", "latency",   "hot",  NULL};
     json_t *object = lq_out_object(top->cli, "ok");
 
-    lq_out_set_text(object, "admin", top->view.address);
-    lq_report_set(object, "outdated", json_boolean(!top->view.activity.as_of.is_ready));
+    lq_json_set_text(object, "admin", top->view.address);
+    lq_json_set_bool(object, "outdated", !top->view.activity.as_of.is_ready);
     lq_report_copy_fields(object, top->activity, fields);
-    (void)json_object_set_new(object, "per_second", rates_of(&top->view.growth));
+    lq_json_set(object, "per_second", rates_of(&top->view.growth));
     lq_report_set(object, "longest_queues", json_object_get(top->queues, "locks"));
     lq_report_set(object, "longest_held", json_object_get(top->oldest, "locks"));
     return lq_report_end_json(object);

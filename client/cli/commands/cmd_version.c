@@ -6,7 +6,7 @@ enum lq_exit lq_cmd_version(const struct lq_cli *cli)
 {
     if (cli->json) {
         json_t *object = lq_out_object(cli, "ok");
-        lq_out_set_text(object, "version", loquet_version());
+        lq_json_set_text(object, "version", loquet_version());
         return lq_out_end_json(object);
     }
     (void)printf("loquet %s\n", loquet_version());

@@ -77,7 +77,7 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_key_state *s
 
     if (cli->json) {
         json_t *object = lq_out_object(cli, state->holder.holders > 0 ? "held" : "free");
-        lq_out_set_text(object, "key", cli->arguments[0]);
+        lq_json_set_text(object, "key", cli->arguments[0]);
         lq_state_format_set(object, state);
         return lq_out_end_json(object);
     }

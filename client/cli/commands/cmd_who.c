@@ -80,9 +80,9 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
         (void)json_array_append_new(list, lq_holder_format_object(&holders->items[i]));
     }
     lq_state_format_set_value(json_array_get(list, 0), &holders->oldest);
-    lq_out_set_text(object, "key", cli->arguments[0]);
+    lq_json_set_text(object, "key", cli->arguments[0]);
     lq_holder_format_count(object, &holders->items[0]);
-    (void)json_object_set_new(object, "held_by", list);
+    lq_json_set(object, "held_by", list);
     return lq_out_end_json(object);
 }
 

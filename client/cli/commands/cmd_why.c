@@ -146,8 +146,8 @@ static json_t *left_out(const struct lq_best_node_query *selector)
     for (size_t i = 0; i < selector->n; i++) {
         if (selector->items[i].state != LQ_SOURCE_ANSWERED) {
             json_t *node = json_object();
-            lq_out_set_text(node, "admin", selector->items[i].address);
-            lq_out_set_text(node, "reason", selector->items[i].call.reason);
+            lq_json_set_text(node, "admin", selector->items[i].address);
+            lq_json_set_text(node, "reason", selector->items[i].call.reason);
             (void)json_array_append_new(list, node);
         }
     }
@@ -168,11 +168,11 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     json_t *object =
         lq_report_object(inquiry->selector.cli, lq_loss_reason_code(loss->end), &inquiry->best);
 
-    lq_out_set_text(object, "key", inquiry->facts.key);
+    lq_json_set_text(object, "key", inquiry->facts.key);
     if (loss->token != 0) {
         lq_out_set_token(object, loss->token);
     }
-    lq_out_set_text(object, "message", loss->sentence);
+    lq_json_set_text(object, "message", loss->sentence);
     if (loss->holder != NULL) {
         lq_report_set(object, "holder",
                       json_array_get(holding, (size_t)(loss->holder - inquiry->lock.holding)));
@@ -180,9 +180,9 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     set_event(object, "event", loss->event);
     set_event(object, "late_renewal", loss->late);
     set_event(object, "next", loss->next);
-    (void)json_object_set_new(object, "left_out", left_out(&inquiry->selector));
+    lq_json_set(object, "left_out", left_out(&inquiry->selector));
     if (loss->end == LQ_LOSS_REASON_UNKNOWN) {
-        lq_out_set_number(object, "exit", LQ_EXIT_UNKNOWN);
+        lq_json_set_number(object, "exit", LQ_EXIT_UNKNOWN);
     }
     return lq_report_end_json(object);
 }

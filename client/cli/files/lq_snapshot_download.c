@@ -131,8 +131,8 @@ static void download(struct run *run, size_t at)
         record_failure(run, OLD, admin, "runs an earlier release, which cannot serve snapshots",
                        "");
     } else {
-        record_call_failure(
-            run, lq_locks_json_field_is(call.json, "error", "busy") ? BUSY : UNREADY, admin, &call);
+        record_call_failure(run, lq_json_is_text(call.json, "error", "busy") ? BUSY : UNREADY,
+                            admin, &call);
     }
     if (run->error != 0) {
         record_failure(run, UNWRITTEN, run->temp->path, "", strerrordesc_np(run->error));

@@ -1,33 +1,24 @@
-/* Reads configuration files of `key = value;` lines with libconfig.
- *
- * The system file is read first and the user's file second, into one set of values, so the user's
+/* The system file is read first and the user's file second, into one set of values, so the user's
  * file takes precedence. Each value then applies unless the corresponding option was given. A file
  * is always validated in full, so that a mistake does not stay hidden until the value is needed.
- *
- * lq_conf_preprocess.h works around libconfig's parsing bugs. Files named by `@include "path"` are read
- * separately and their values merged. A key may appear only once in a file and its includes, so
- * their order does not matter. */
+ * A key may appear only once in a file and its includes, so their order does not matter. */
 #include "lq_config_defaults.h"
 
 #include "lq_cli_tls.h"
 #include "lq_conf_file.h"
-#include "lq_conf_preprocess.h"
 #include "lq_endpoints.h"
 #include "lq_flags.h"
 #include "lq_limits.h"
-#include "lq_mem.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
 
-#include <errno.h>
-#include <libconfig.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define SYSTEM_FILE "/etc/loquet/loquet.conf"
+#define USER_FILE   "loquet/loquet.conf" /* relative to the user's configuration directory */
 
 #define PATH_MAX_BYTES 4096
 #define ORIGIN_MAX     (PATH_MAX_BYTES + 32)
@@ -40,330 +31,205 @@ struct list {
     char origin[ORIGIN_MAX];
 };
 
+enum key { ENDPOINTS, ADMIN, LEASE, WAIT, NAME, JSON, CA, CERT, KEY, TLS, N_KEYS };
+
+static const char *const keys[N_KEYS] = {"endpoints", "admin", "lease", "wait", "name",
+                                         "json",      "ca",    "cert",  "key",  "tls"};
+
 struct settings {
     struct list endpoints, admin;
     char name[LQ_KEY_MAX + 1];                                          /* empty if not set */
     char cert[PATH_MAX_BYTES], key[PATH_MAX_BYTES], ca[PATH_MAX_BYTES]; /* empty if not set */
-    bool is_key_from_this_file; /* `key` was set by the file being read */
-    struct lq_cli numbers;      /* holds the parsed `lease` and `wait` */
+    struct lq_cli numbers; /* holds the parsed `lease` and `wait` */
     bool json, tls, has_lease, has_wait;
-    unsigned seen; /* bitmap of the settings in the current file, indexed like the `keys` table */
+    bool is_seen[N_KEYS];    /* in the current file and its includes */
+    char origin[ORIGIN_MAX]; /* the file, line and key of the current setting */
+    char why[WHY_MAX];       /* error message */
 };
 
-/* A configuration file that is being read. */
-struct file {
-    const char *path;
-    char own_path[PATH_MAX_BYTES];   /* storage for `path` of user and included files */
-    unsigned depth;                  /* include nesting depth */
-    char text[LQ_CONF_FILE_MAX + 2]; /* sized as lq_conf_begin requires */
-    config_t config;
-    char why[WHY_MAX]; /* error message */
-};
-
-/* A value from a file, converted to the text form of an option, with its location. */
-struct value {
-    const char *name;
-    const char *path; /* the file that contains the value */
-    char text[LIST_MAX];
-    char origin[ORIGIN_MAX];
-    bool is_text; /* the value was a quoted string */
-};
-
-__attribute__((format(printf, 2, 3))) static bool fail(struct file *file, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static bool fail(struct settings *settings,
+                                                       const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(file->why, sizeof file->why, format, arguments);
+    (void)vsnprintf(settings->why, sizeof settings->why, format, arguments);
     va_end(arguments);
     return false;
 }
 
 /* ---- Value parsers. Each returns NULL or an error message. */
 
-static const char *parse_list(struct list *list, const struct value *value, const char *port)
+static const char *parse_list(struct list *list, const struct lq_conf_setting *setting,
+                              const char *origin, const char *port)
 {
     static struct lq_endpoints endpoints;
     static char why[256];
-    if (!value->is_text) {
+    if (setting->type != LQ_CONF_STRING) {
         return "expected \"HOST:PORT[,HOST:PORT...]\"";
     }
-    if (!lq_endpoints_parse(&endpoints, value->text, port, why, sizeof why)) {
+    if (!lq_endpoints_parse(&endpoints, setting->text, port, why, sizeof why)) {
         return why;
     }
-    memcpy(list->text, value->text, sizeof list->text);
-    memcpy(list->origin, value->origin, sizeof list->origin);
+    (void)snprintf(list->text, sizeof list->text, "%s", setting->text);
+    memcpy(list->origin, origin, sizeof list->origin);
     return NULL;
-}
-
-static const char *parse_endpoints(struct settings *settings, const struct value *value)
-{
-    return parse_list(&settings->endpoints, value, LQ_ENDPOINTS_PORT);
-}
-
-static const char *parse_admin(struct settings *settings, const struct value *value)
-{
-    return parse_list(&settings->admin, value, LQ_CLI_ADMIN_PORT);
-}
-
-static const char *parse_lease(struct settings *settings, const struct value *value)
-{
-    settings->has_lease = true;
-    return lq_flags_set(&settings->numbers, "lease", value->text);
-}
-
-static const char *parse_wait(struct settings *settings, const struct value *value)
-{
-    settings->has_wait = true;
-    return lq_flags_set(&settings->numbers, "wait", value->text);
-}
-
-static const char *parse_name(struct settings *settings, const struct value *value)
-{
-    const char *problem = lq_flags_set(&settings->numbers, "name", value->text);
-    if (problem == NULL) {
-        memcpy(settings->name, value->text, strlen(value->text) + 1);
-    }
-    return problem;
 }
 
 /* Parses a path setting. A relative path starts from the configuration file's directory. An empty
  * path unsets a value inherited from the system-wide file. */
-static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value *value)
+static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct lq_conf_setting *setting)
 {
-    const char *text = value->text, *slash = strrchr(value->path, '/');
+    const char *text = setting->text, *slash = strrchr(setting->path, '/');
     bool is_relative = text[0] != '/' && text[0] != '\0' && slash != NULL;
     int len = snprintf(ret_path, PATH_MAX_BYTES, "%.*s%s",
-                       is_relative ? (int)(slash + 1 - value->path) : 0, value->path, text);
-    return value->is_text && len < PATH_MAX_BYTES ? NULL : "expected a file path in quotes";
+                       is_relative ? (int)(slash + 1 - setting->path) : 0, setting->path, text);
+    return setting->type == LQ_CONF_STRING && len < PATH_MAX_BYTES
+               ? NULL
+               : "expected a file path in quotes";
 }
 
-static const char *parse_cert(struct settings *settings, const struct value *value)
+static const char *parse_bool(bool *ret_flag, const char *text)
 {
-    if (!settings->is_key_from_this_file) {
-        /* a private key from an earlier file does not match this certificate */
-        settings->key[0] = '\0';
-    }
-    return parse_path(settings->cert, value);
+    *ret_flag = strcmp(text, "true") == 0;
+    return *ret_flag || strcmp(text, "false") == 0 ? NULL : "expected true or false";
 }
 
-static const char *parse_key(struct settings *settings, const struct value *value)
+static const char *parse_value(struct settings *settings, enum key key,
+                               const struct lq_conf_setting *setting)
 {
-    settings->is_key_from_this_file = true;
-    return parse_path(settings->key, value);
-}
-
-static const char *parse_ca(struct settings *settings, const struct value *value)
-{
-    return parse_path(settings->ca, value);
-}
-
-static const char *parse_bool(bool *ret_flag, const struct value *value)
-{
-    *ret_flag = strcmp(value->text, "true") == 0;
-    return *ret_flag || strcmp(value->text, "false") == 0 ? NULL : "expected true or false";
-}
-
-static const char *parse_json(struct settings *settings, const struct value *value)
-{
-    return parse_bool(&settings->json, value);
-}
-
-static const char *parse_tls(struct settings *settings, const struct value *value)
-{
-    return parse_bool(&settings->tls, value);
-}
-
-static const struct key {
-    const char *name;
-    const char *(*parse)(struct settings *settings, const struct value *value);
-} keys[] = {
-    {"endpoints", parse_endpoints},
-    {"admin", parse_admin},
-    {"lease", parse_lease},
-    {"wait", parse_wait},
-    {"name", parse_name},
-    {"json", parse_json},
-    {"ca", parse_ca},
-    {"cert", parse_cert},
-    {"key", parse_key},
-    {"tls", parse_tls},
-};
-
-static const struct key *find_key(const char *name)
-{
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        if (strcmp(keys[i].name, name) == 0) {
-            return &keys[i];
+    switch (key) {
+    case ENDPOINTS:
+        return parse_list(&settings->endpoints, setting, settings->origin, LQ_ENDPOINTS_PORT);
+    case ADMIN:
+        return parse_list(&settings->admin, setting, settings->origin, LQ_CLI_ADMIN_PORT);
+    case LEASE:
+        settings->has_lease = true;
+        return lq_flags_set(&settings->numbers, "lease", setting->text);
+    case WAIT:
+        settings->has_wait = true;
+        return lq_flags_set(&settings->numbers, "wait", setting->text);
+    case NAME:
+        (void)snprintf(settings->name, sizeof settings->name, "%s", setting->text);
+        return lq_flags_set(&settings->numbers, "name", setting->text);
+    case JSON:
+        return parse_bool(&settings->json, setting->text);
+    case CA:
+        return parse_path(settings->ca, setting);
+    case CERT:
+        if (!settings->is_seen[KEY]) {
+            settings->key[0] =
+                '\0'; /* the key of an earlier file does not match this certificate */
         }
+        return parse_path(settings->cert, setting);
+    case KEY:
+        return parse_path(settings->key, setting);
+    case TLS:
+        return parse_bool(&settings->tls, setting->text);
+    case N_KEYS:
+        break;
     }
-    return NULL;
+    return "unknown key. Valid keys: endpoints, admin, lease, wait, name, json, ca, cert, key";
 }
 
 /* ---- Reading files. */
 
-/* Converts a scalar setting to text. Returns false for other types, or if the text is too long. */
-static bool read_value(const config_setting_t *setting, struct value *ret_value)
+/* Returns a setting whose value every parser rejects, to stand for one that cannot be represented. */
+static struct lq_conf_setting unusable(const char *path, unsigned line, const char *name)
 {
-    size_t cap = sizeof ret_value->text;
-    int len = -1;
-    ret_value->is_text = config_setting_type(setting) == CONFIG_TYPE_STRING;
-    switch (config_setting_type(setting)) {
-    case CONFIG_TYPE_STRING:
-        len = snprintf(ret_value->text, cap, "%s", config_setting_get_string(setting));
-        break;
-    case CONFIG_TYPE_BOOL:
-        len = snprintf(ret_value->text, cap, "%s",
-                       config_setting_get_bool(setting) ? "true" : "false");
-        break;
-    case CONFIG_TYPE_FLOAT:
-        len = snprintf(ret_value->text, cap, "%.9f", config_setting_get_float(setting));
-        break;
-    case CONFIG_TYPE_INT:
-    case CONFIG_TYPE_INT64:
-        len = snprintf(ret_value->text, cap, "%lld", config_setting_get_int64(setting));
-        break;
-    default:
-        break;
-    }
-    return len >= 0 && (size_t)len < cap;
+    return (struct lq_conf_setting){
+        .path = path, .name = name, .line = line, .type = LQ_CONF_COMPOUND, .text = ""};
 }
 
-/* Validates a value and stores it under its key. */
-static bool parse_value(struct settings *settings, struct file *file, const struct value *value)
+static bool on_setting(void *context, const struct lq_conf_setting *given)
 {
-    const struct key *key = find_key(value->name);
+    struct settings *settings = context;
+    struct lq_conf_setting setting =
+        strlen(given->text) < LIST_MAX ? *given : unusable(given->path, given->line, given->name);
+    enum key key = ENDPOINTS;
     const char *problem;
-    if (key == NULL) {
-        return fail(
-            file,
-            "%s: unknown key. Valid keys: endpoints, admin, lease, wait, name, json, ca, cert, key",
-            value->origin);
-    }
-    if ((settings->seen >> (key - keys) & 1) != 0) {
-        return fail(file, "%s: already set in this file or in a file included with it",
-                    value->origin);
-    }
-    settings->seen |= 1U << (key - keys);
-    problem = key->parse(settings, value);
-    return problem == NULL || fail(file, "%s: %s", value->origin, problem);
-}
 
-static void set_origin(struct value *value, const struct file *file, unsigned line)
-{
-    value->path = file->path;
-    (void)snprintf(value->origin, sizeof value->origin, "%s:%u: %.20s", file->path, line,
-                   value->name);
-}
-
-static bool read_setting(struct settings *settings, struct file *file,
-                         const config_setting_t *setting)
-{
-    static struct value value;
-    value.name = config_setting_name(setting);
-    set_origin(&value, file, config_setting_source_line(setting));
-    if (!read_value(setting, &value)) {
-        value.text[0] = '\0'; /* substitute a value that every setting's parser rejects */
-        value.is_text = false;
+    while (key < N_KEYS && strcmp(keys[key], setting.name) != 0) {
+        key++;
     }
-    return parse_value(settings, file, &value);
-}
-
-static bool read_settings(struct settings *settings, struct file *file)
-{
-    const config_setting_t *root = config_root_setting(&file->config);
-    for (int i = 0; i < config_setting_length(root); i++) {
-        if (!read_setting(settings, file, config_setting_get_elem(root, (unsigned)i))) {
-            return false;
-        }
+    (void)snprintf(settings->origin, sizeof settings->origin, "%s:%u: %.20s", setting.path,
+                   setting.line, setting.name);
+    problem = key < N_KEYS && settings->is_seen[key]
+                  ? "already set in this file or in a file included with it"
+                  : parse_value(settings, key, &setting);
+    if (problem != NULL) {
+        return fail(settings, "%s: %s", settings->origin, problem);
     }
+    settings->is_seen[key] = true;
     return true;
 }
 
-static bool read_file(struct settings *settings, struct file *file, bool is_required);
-
-/* Reads an included file. `path` is relative to the including file or, if nothing exists there, to
- * the current directory. */
-static bool read_included(struct settings *settings, struct file *file, const char *path)
+static void on_error(void *context, const struct lq_conf_error *error)
 {
-    const char *slash = strrchr(file->path, '/');
-    int folder_len = path[0] == '/' || slash == NULL ? 0 : (int)(slash + 1 - file->path);
-    struct file *other = lq_calloc(1, sizeof *other);
-    int len = snprintf(other->own_path, PATH_MAX_BYTES, "%.*s%s", folder_len, file->path, path);
-    bool is_read;
-    other->path =
-        len < PATH_MAX_BYTES && access(other->own_path, F_OK) == 0 ? other->own_path : path;
-    other->depth = file->depth + 1;
-    is_read =
-        file->depth == LQ_CONF_DEPTH
-            ? fail(other, "%s: includes itself, or includes are nested too deeply", file->path)
-            : read_file(settings, other, true);
-    memcpy(file->why, other->why, sizeof file->why);
-    lq_free(other);
-    return is_read;
-}
-
-/* Handles @include directives and oversized numbers before libconfig parses the text. libconfig
- * handles both incorrectly. */
-static bool prepare(struct settings *settings, struct file *file)
-{
-    static struct value value;
-    struct lq_conf conf;
-    enum lq_conf_result found;
-    lq_conf_begin(&conf, file->text);
-    while ((found = lq_conf_next(&conf)) == LQ_CONF_INCLUDE) {
-        if (!read_included(settings, file, conf.path)) {
-            return false;
-        }
-    }
-    if (found == LQ_CONF_TOO_LARGE) {
-        /* Pass an empty value in place of the oversized number, so that the setting is rejected. */
-        value.name = conf.name;
-        set_origin(&value, file, conf.line);
-        return parse_value(settings, file, &value);
-    }
-    return found == LQ_CONF_END ||
-           fail(file, "%s:%u: %s", file->path, conf.line, lq_conf_fault_text(found));
-}
-
-static bool parse(struct settings *settings, struct file *file)
-{
+    const char *path = error->path;
     char hint[LQ_TEXT_HINT_MAX];
-    bool is_read;
-    config_init(&file->config);
-    if (config_read_string(&file->config, file->text) == CONFIG_TRUE) {
-        is_read = read_settings(settings, file);
-    } else {
-        int line = config_error_line(&file->config);
-        lq_text_non_ascii_hint_for_line(hint, sizeof hint, file->text, line);
-        is_read = fail(file, "%s:%d: %s%s. Expected: key = value;", file->path, line,
-                       config_error_text(&file->config), hint);
+
+    switch (error->kind) {
+    case LQ_CONF_CANNOT_OPEN:
+    case LQ_CONF_CANNOT_READ:
+        (void)fail(context, "%s cannot be %s: %s. Fix this, or choose another file with --config",
+                   path, error->kind == LQ_CONF_CANNOT_OPEN ? "opened" : "read",
+                   strerrordesc_np(error->number));
+        break;
+    case LQ_CONF_UTF16:
+        (void)fail(context, "%s is encoded in UTF-16: save it as UTF-8", path);
+        break;
+    case LQ_CONF_NOT_TEXT:
+    case LQ_CONF_NOT_REGULAR:
+        (void)fail(context, "%s is not a configuration file: expected text of at most %d bytes",
+                   path, LQ_CONF_FILE_MAX);
+        break;
+    case LQ_CONF_TOO_DEEP:
+        (void)fail(context, "%s: includes itself, or includes are nested too deeply", path);
+        break;
+    case LQ_CONF_FAULT:
+        if (error->fault == LQ_CONF_TOO_LARGE) {
+            struct lq_conf_setting setting = unusable(path, error->line, error->detail);
+            (void)on_setting(context, &setting); /* its parser states the range */
+        } else {
+            (void)fail(context, "%s:%u: %s", path, error->line, lq_conf_fault_text(error->fault));
+        }
+        break;
+    case LQ_CONF_SYNTAX:
+        lq_text_non_ascii_hint_for_line(hint, sizeof hint, error->text, (int)error->line);
+        (void)fail(context, "%s:%u: %s%s. Expected: key = value;", path, error->line, error->detail,
+                   hint);
+        break;
     }
-    config_destroy(&file->config);
-    return is_read;
 }
 
-static bool read_file(struct settings *settings, struct file *file, bool is_required)
+/* Writes the path of the user's configuration file. Returns false if it cannot be determined. */
+static bool find_user_file(char ret_path[PATH_MAX_BYTES])
 {
-    return lq_conf_file_read(file->path, is_required, file->text, file->why, sizeof file->why) &&
-           prepare(settings, file) && parse(settings, file);
+    const char *folder = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
+    int len = 0;
+    if (folder != NULL && *folder == '/') {
+        len = snprintf(ret_path, PATH_MAX_BYTES, "%s/" USER_FILE, folder);
+    } else if (home != NULL && *home == '/') {
+        len = snprintf(ret_path, PATH_MAX_BYTES, "%s/.config/" USER_FILE, home);
+    }
+    return len > 0 && len < PATH_MAX_BYTES;
 }
 
-static bool read_all(const struct lq_cli *cli, struct settings *settings, struct file *file)
+static bool read_all(const struct lq_cli *cli, struct settings *settings)
 {
-    const char *variable = getenv("LOQUET_CONFIG");
-    file->path = cli->config != NULL ? cli->config : variable;
-    if (file->path != NULL && *file->path != '\0') {
-        return read_file(settings, file, true);
-    }
-    file->path = SYSTEM_FILE;
-    if (!read_file(settings, file, false)) {
+    const char *path = cli->config != NULL ? cli->config : getenv("LOQUET_CONFIG");
+    bool is_named = path != NULL && *path != '\0';
+    const struct lq_conf_reader reader = {.on_setting = on_setting,
+                                          .on_error = on_error,
+                                          .context = settings,
+                                          .is_optional = !is_named};
+    char user_path[PATH_MAX_BYTES];
+
+    if (!lq_conf_file_read(&reader, is_named ? path : SYSTEM_FILE)) {
         return false;
     }
-    file->path = file->own_path;
-    settings->seen = 0;
-    settings->is_key_from_this_file = false;
-    return !lq_conf_file_of_user(file->own_path, sizeof file->own_path) ||
-           read_file(settings, file, false);
+    memset(settings->is_seen, 0, sizeof settings->is_seen);
+    return is_named || !find_user_file(user_path) || lq_conf_file_read(&reader, user_path);
 }
 
 /* ---- Applying the settings. */
@@ -415,9 +281,9 @@ static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, cons
 
 /* Reads the configuration files. A `json` setting that precedes an error still applies, so that the
  * error is reported as JSON. */
-static bool read_for(struct lq_cli *cli, struct settings *settings, struct file *file)
+static bool read_for(struct lq_cli *cli, struct settings *settings)
 {
-    bool is_read = read_all(cli, settings, file);
+    bool is_read = read_all(cli, settings);
     cli->json = (cli->json || settings->json) && !cli->no_json;
     return is_read;
 }
@@ -425,18 +291,16 @@ static bool read_for(struct lq_cli *cli, struct settings *settings, struct file 
 void lq_settings_choose_json(struct lq_cli *cli)
 {
     static struct settings settings;
-    static struct file file;
     if (cli->command != NULL && (cli->command->options & LQ_CLI_CONFIG) != 0) {
-        (void)read_for(cli, &settings, &file);
+        (void)read_for(cli, &settings);
     }
 }
 
 enum lq_exit lq_settings_fill(struct lq_cli *cli)
 {
     static struct settings settings;
-    static struct file file;
-    if (!read_for(cli, &settings, &file)) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s", file.why);
+    if (!read_for(cli, &settings)) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s", settings.why);
     }
     fill_list(&settings.endpoints, "LOQUET_ENDPOINTS", &cli->endpoints, &cli->endpoints_origin);
     fill_list(&settings.admin, "LOQUET_ADMIN", &cli->admin, &cli->admin_origin);

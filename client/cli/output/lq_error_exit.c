@@ -138,7 +138,7 @@ static json_t *holder_fields(const struct lq_holder *holder)
     LQ_CHECK(fields != NULL);
     if (holder->is_known && holder->holders > 0) {
         lq_holder_format_count(fields, holder);
-        LQ_CHECK(json_object_set_new(fields, "holder", lq_holder_format_object(holder)) == 0);
+        lq_json_set(fields, "holder", lq_holder_format_object(holder));
     }
     return fields;
 }

@@ -48,17 +48,11 @@ void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder 
 
 /* ---- JSON output. */
 
-static void set(json_t *object, const char *name, json_t *value)
-{
-    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* fails only if out of memory */
-}
-
 /* Adds a string field unless `text` is empty. */
 static void set_text(json_t *object, const char *name, const char *text)
 {
     if (text[0] != '\0') {
-        json_t *value = json_string(text);
-        set(object, name, value == NULL ? json_string("(not UTF-8)") : value);
+        lq_json_set_text(object, name, text);
     }
 }
 
@@ -75,18 +69,18 @@ json_t *lq_holder_format_object(const struct lq_holder *holder)
     set_text(object, "remote_address", holder->remote_address);
     if (holder->held_ms != LQ_HELD_UNKNOWN) {
         lq_duration_approx(held_for, sizeof held_for, holder->held_ms);
-        set(object, "held_ms", json_integer((json_int_t)holder->held_ms));
+        lq_json_set(object, "held_ms", json_integer((json_int_t)holder->held_ms));
         set_text(object, "held_for", held_for);
     }
-    set(object, "left_ms", json_integer(holder->left_ms));
+    lq_json_set(object, "left_ms", json_integer(holder->left_ms));
     return object;
 }
 
 void lq_holder_format_count(json_t *object, const struct lq_holder *holder)
 {
-    set(object, "holders", json_integer(holder->holders));
+    lq_json_set(object, "holders", json_integer(holder->holders));
     if (holder->holders > 0) {
-        set(object, "limit", json_integer(holder->limit));
+        lq_json_set(object, "limit", json_integer(holder->limit));
     }
-    set(object, "waiters", json_integer(holder->waiters));
+    lq_json_set(object, "waiters", json_integer(holder->waiters));
 }

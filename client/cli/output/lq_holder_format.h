@@ -4,8 +4,7 @@
 #define LQ_HOLDER_FORMAT_H
 
 #include "lq_core.h"
-
-#include <jansson.h>
+#include "lq_json.h"
 
 /* Buffer size for the description of a holder. */
 #define LQ_HOLDER_FORMAT_MAX 400

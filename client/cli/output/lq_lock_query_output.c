@@ -100,9 +100,9 @@ json_t *lq_report_object(const struct lq_cli *cli, const char *result,
                          const struct lq_source *source)
 {
     json_t *object = lq_out_object(cli, result);
-    lq_out_set_text(object, "admin", source->address);
+    lq_json_set_text(object, "admin", source->address);
     lq_report_set(object, "as_of", json_object_get(source->call.json, "as_of"));
-    lq_report_set(object, "outdated", json_boolean(!source->as_of.is_ready));
+    lq_json_set_bool(object, "outdated", !source->as_of.is_ready);
     return object;
 }
 
@@ -110,7 +110,7 @@ json_t *lq_report_object(const struct lq_cli *cli, const char *result,
  * into the "holder" field. */
 static void convert_tokens(json_t *value)
 {
-    const char *text = json_string_value(json_object_get(value, "token"));
+    const char *text = lq_json_text(value, "token");
     json_t *holder = json_object_get(value, "holder");
     uint64_t token;
 
@@ -129,7 +129,7 @@ void lq_report_set(json_t *object, const char *name, const json_t *value)
 {
     json_t *copy = value == NULL ? json_null() : json_deep_copy(value);
     convert_tokens(copy);
-    LQ_CHECK(json_object_set_new(object, name, copy) == 0); /* fails only if out of memory */
+    lq_json_set(object, name, copy);
 }
 
 void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names)

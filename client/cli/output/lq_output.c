@@ -19,12 +19,6 @@
 /* Maximum length of an output line: enough for the longest key plus a message. */
 #define LINE_MAX_BYTES 1600
 
-static void set(json_t *object, const char *name, json_t *value)
-{
-    /* This fails only if memory runs out or a string is not valid UTF-8. */
-    LQ_CHECK(json_object_set_new(object, name, value) == 0);
-}
-
 /* Adds a warning about the first suspicious key, if there is one. */
 static void set_key_warning(json_t *object, const struct lq_cli *cli)
 {
@@ -35,7 +29,7 @@ static void set_key_warning(json_t *object, const struct lq_cli *cli)
         subject = "a key of --also";
     }
     if (warning != NULL) {
-        set(object, "warning", json_sprintf("%s %s", subject, warning));
+        lq_json_set(object, "warning", json_sprintf("%s %s", subject, warning));
     }
 }
 
@@ -43,36 +37,27 @@ json_t *lq_out_object(const struct lq_cli *cli, const char *result)
 {
     json_t *object = json_object();
     LQ_CHECK(object != NULL);
-    set(object, "command", cli->command == NULL ? json_null() : json_string(cli->command->name));
-    set(object, "result", json_string(result));
+    lq_json_set(object, "command",
+                cli->command == NULL ? json_null() : json_string(cli->command->name));
+    lq_json_set(object, "result", json_string(result));
     set_key_warning(object, cli);
     return object;
-}
-
-void lq_out_set_text(json_t *object, const char *name, const char *text)
-{
-    json_t *value = json_string(text);
-    set(object, name, value == NULL ? json_string("(not UTF-8)") : value);
-}
-
-void lq_out_set_number(json_t *object, const char *name, uint64_t number)
-{
-    set(object, name, json_integer((json_int_t)number));
 }
 
 void lq_out_set_token(json_t *object, uint64_t token)
 {
     if (token <= INT64_MAX) {
-        lq_out_set_number(object, "token", token);
+        lq_json_set_number(object, "token", token);
     } else {
-        set(object, "token", json_sprintf("%" PRIu64, token));
+        lq_json_set(object, "token", json_sprintf("%" PRIu64, token));
     }
 }
 
 void lq_out_set_lease(json_t *object, uint32_t lease_ms)
 {
-    set(object, "lease_s",
-        lease_ms % 1000 == 0 ? json_integer(lease_ms / 1000) : json_real(lease_ms / 1000.0));
+    lq_json_set(object, "lease_s",
+                lease_ms % 1000 == 0 ? json_integer(lease_ms / 1000)
+                                     : json_real(lease_ms / 1000.0));
 }
 
 /* Converts `ends_ms` to wall-clock time. The result is for display only. */
@@ -97,8 +82,8 @@ void lq_out_set_end(json_t *object, uint64_t ends_ms)
     if (gmtime_r(&when, &utc) != NULL) {
         (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
     }
-    lq_out_set_number(object, "ends_in_ms", left_ms(ends_ms));
-    lq_out_set_text(object, "ends_at", text);
+    lq_json_set_number(object, "ends_in_ms", left_ms(ends_ms));
+    lq_json_set_text(object, "ends_at", text);
 }
 
 void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size_t cap)
@@ -229,10 +214,10 @@ static void print_failure(const struct lq_cli *cli, const char *result, enum lq_
     const struct lq_cli_command *command = cli->command;
     json_t *object = lq_out_object(cli, result);
     if (cli->n_arguments > 0 && (command->has_key || command->action != NULL)) {
-        lq_out_set_text(object, command->has_key ? "key" : "action", cli->arguments[0]);
+        lq_json_set_text(object, command->has_key ? "key" : "action", cli->arguments[0]);
     }
-    lq_out_set_text(object, "message", message);
-    lq_out_set_number(object, "exit", (uint64_t)code);
+    lq_json_set_text(object, "message", message);
+    lq_json_set_number(object, "exit", (uint64_t)code);
     LQ_CHECK(more == NULL || json_object_update(object, more) == 0);
     if (command != NULL && command->runs_command) {
         (void)lq_out_print(stderr, object);

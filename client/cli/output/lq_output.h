@@ -3,15 +3,12 @@
 #define LQ_OUTPUT_H
 
 #include "lq_cli.h"
+#include "lq_json.h"
 
-#include <jansson.h>
 #include <stdio.h>
 
 /* Creates a JSON object with the fields "command" and "result". The caller owns it. */
 json_t *lq_out_object(const struct lq_cli *cli, const char *result);
-
-void lq_out_set_text(json_t *object, const char *name, const char *text);
-void lq_out_set_number(json_t *object, const char *name, uint64_t number);
 
 /* Adds "token" as a number, or as a string if it exceeds the 63 bits that JSON parsers
  * can handle. */

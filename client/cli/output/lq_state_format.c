@@ -65,11 +65,6 @@ void lq_state_format_value(char ret_text[LQ_STATE_FORMAT_MAX], const struct lq_k
 
 /* ---- JSON output. */
 
-static void set(json_t *object, const char *name, json_t *value)
-{
-    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* fails only if out of memory */
-}
-
 void lq_state_format_set_value(json_t *object, const struct lq_key_state *state)
 {
     unsigned char encoded[(LOQUET_VALUE_MAX + 2) / 3 * 4 + 1];
@@ -78,25 +73,25 @@ void lq_state_format_set_value(json_t *object, const struct lq_key_state *state)
         return;
     }
     if (lq_key_is_utf8(state->value, state->value_len)) {
-        set(object, "value", json_stringn((const char *)state->value, state->value_len));
+        lq_json_set(object, "value", json_stringn((const char *)state->value, state->value_len));
     } else {
         (void)EVP_EncodeBlock(encoded, state->value, state->value_len);
-        set(object, "value_base64", json_string((const char *)encoded));
+        lq_json_set(object, "value_base64", json_string((const char *)encoded));
     }
 }
 
 void lq_state_format_set(json_t *object, const struct lq_key_state *state)
 {
-    set(object, "holders", json_integer(state->holder.holders));
+    lq_json_set(object, "holders", json_integer(state->holder.holders));
     if (state->holder.holders > 0) {
         json_t *holder = lq_holder_format_object(&state->holder);
         (void)json_object_del(holder, "left_ms"); /* an event does not have it */
         lq_state_format_set_value(holder, state);
-        set(object, "holder", holder);
+        lq_json_set(object, "holder", holder);
     }
-    set(object, "instance", json_sprintf("%016" PRIx64, state->instance));
-    set(object, "revision",
-        state->revision <= INT64_MAX ? json_integer((json_int_t)state->revision)
-                                     : json_sprintf("%" PRIu64, state->revision));
-    set(object, "reset", json_boolean(state->is_reset));
+    lq_json_set(object, "instance", json_sprintf("%016" PRIx64, state->instance));
+    lq_json_set(object, "revision",
+                state->revision <= INT64_MAX ? json_integer((json_int_t)state->revision)
+                                             : json_sprintf("%" PRIu64, state->revision));
+    lq_json_set_bool(object, "reset", state->is_reset);
 }

@@ -3,9 +3,8 @@
 #define LQ_STATE_FORMAT_H
 
 #include "lq_core.h"
+#include "lq_json.h"
 #include "lq_safe_text.h"
-
-#include <jansson.h>
 
 /* Buffer size for a name, an address and a value in which every byte is escaped. */
 #define LQ_STATE_FORMAT_MAX (2 * LQ_TEXT_QUOTED_MAX)

@@ -226,7 +226,7 @@ static void print_text(const struct lq_run *run, const struct lq_run_report *rep
 
 static void set_grant(json_t *object, const struct lq_held_lock *held)
 {
-    lq_out_set_text(object, "key", held->key);
+    lq_json_set_text(object, "key", held->key);
     lq_out_set_token(object, held->token);
 }
 
@@ -235,10 +235,10 @@ static void set_release(json_t *object, const struct lq_run_report *report, size
     enum loquet_result release =
         is_kept_with_unknown_expiry(report, index) ? LOQUET_INDETERMINATE : report->releases[index];
 
-    lq_out_set_text(object, "release",
-                    report->held_until_ms > 0 && release == LOQUET_RENEWED
-                        ? "kept"
-                        : loquet_result_text(release));
+    lq_json_set_text(object, "release",
+                     report->held_until_ms > 0 && release == LOQUET_RENEWED
+                         ? "kept"
+                         : loquet_result_text(release));
 }
 
 static json_t *list_locks(const struct lq_run *run, const struct lq_run_report *report)
@@ -260,13 +260,13 @@ static json_t *describe_signaled(const struct lq_run_signaled *signaled)
 
     for (size_t i = 0; i < signaled->processes.n && i < LQ_DESCENDANTS_LISTED; i++) {
         json_t *process = json_object();
-        lq_out_set_number(process, "pid", (uint64_t)signaled->processes.items[i].pid);
-        lq_out_set_text(process, "name", signaled->processes.items[i].name);
+        lq_json_set_number(process, "pid", (uint64_t)signaled->processes.items[i].pid);
+        lq_json_set_text(process, "name", signaled->processes.items[i].name);
         (void)json_array_append_new(list, process);
     }
-    lq_out_set_text(object, "signal", lq_signals_name(signaled->number));
-    lq_out_set_number(object, "count", signaled->processes.n);
-    (void)json_object_set_new(object, "processes", list);
+    lq_json_set_text(object, "signal", lq_signals_name(signaled->number));
+    lq_json_set_number(object, "count", signaled->processes.n);
+    lq_json_set(object, "processes", list);
     return object;
 }
 
@@ -292,22 +292,22 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
 
     set_grant(object, &run->locks.items[report->subject]);
     if (report->end == LQ_RUN_EXITED) {
-        lq_out_set_number(object, "status", (uint64_t)report->number);
+        lq_json_set_number(object, "status", (uint64_t)report->number);
     } else if (report->end == LQ_RUN_KILLED || report->end == LQ_RUN_INTERRUPTED) {
-        lq_out_set_text(object, "signal", lq_signals_name(report->number));
+        lq_json_set_text(object, "signal", lq_signals_name(report->number));
     }
     set_release(object, report, report->subject);
     if (run->cli->n_also > 0) {
-        (void)json_object_set_new(object, "locks", list_locks(run, report));
+        lq_json_set(object, "locks", list_locks(run, report));
     }
     if (report->held_until_ms > 0) {
         lq_out_set_end(object, report->held_until_ms);
     }
     set_signaled(object, report);
     if (message[0] != '\0') {
-        lq_out_set_text(object, "message", message);
+        lq_json_set_text(object, "message", message);
     }
-    lq_out_set_number(object, "exit", (uint64_t)lq_run_exit_code(report));
+    lq_json_set_number(object, "exit", (uint64_t)lq_run_exit_code(report));
     (void)lq_out_print(stderr, object);
 }
 

@@ -1,0 +1,18 @@
+/* Formats of the warnings that both a node and `loquet status` produce. The command derives them from
+ * the status fields, so that it can combine the nodes, and so that it can warn about earlier releases. */
+#ifndef LQ_WARNING_TEXTS_H
+#define LQ_WARNING_TEXTS_H
+
+#include <inttypes.h>
+
+/* Takes the nodes: "node 1" or "nodes 1, 2". */
+#define LQ_WARNING_BOOTSTRAP                                                                       \
+    "remove bootstrap from the configuration of %s: after a loss of all disks it would create an " \
+    "empty cluster that grants locks that are still held"
+
+/* Takes the node ID, its `peer` option and its member address, then the first two again. */
+#define LQ_WARNING_ADDRESS                                                                         \
+    "node %" PRIu32 " runs at %s, but its member address is %s: restart it there, or run loquet "  \
+    "member update %" PRIu32 " %s"
+
+#endif
