@@ -183,6 +183,7 @@ enum lq_engine_role {
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine);
 bool lq_engine_is_pre_voting(const struct lq_engine *engine);
+bool lq_engine_has_voted(const struct lq_engine *engine); /* in the current term */
 uint64_t lq_engine_term(const struct lq_engine *engine);
 uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0 if no leader is known */
 uint64_t lq_engine_commit(const struct lq_engine *engine);

@@ -37,6 +37,11 @@ enum lq_engine_role lq_engine_role(const struct lq_engine *engine)
     return lq_libraft_is_candidate(&engine->raft) ? LQ_ENGINE_CANDIDATE : LQ_ENGINE_FOLLOWER;
 }
 
+bool lq_engine_has_voted(const struct lq_engine *engine)
+{
+    return raft_voted_for(&engine->raft) != 0;
+}
+
 bool lq_engine_is_pre_voting(const struct lq_engine *engine)
 {
     return lq_libraft_is_pre_voting(&engine->raft);

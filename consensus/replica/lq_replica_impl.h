@@ -332,6 +332,10 @@ uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
                           const struct lq_message *message);
 
+/* Returns whether this node has voted for nobody in its term, because the candidates that have asked
+ * are no better than itself. It need not wait for their election. */
+bool lq_split_vote_outranks_candidates(struct lq_replica *replica);
+
 void lq_split_vote_iterate(struct lq_replica *replica);
 
 /* ---- lq_apply.c */

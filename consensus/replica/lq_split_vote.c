@@ -49,17 +49,30 @@ static enum lq_ballot ballot_of(struct lq_replica *replica, uint32_t node)
                : LQ_BALLOT_ABSENT;
 }
 
-/* Returns whether this candidate is the best one of a split vote that a quorum took part in. */
-static bool must_retry(struct lq_replica *replica)
+static void count_ballots(struct lq_replica *replica, size_t n[LQ_BALLOTS])
 {
     const struct lq_members *members = lq_replica_members(replica);
-    size_t n[LQ_BALLOTS] = {0}, n_voters = lq_members_n_voters(members), quorum = n_voters / 2 + 1;
-    size_t most_for_rival;
     for (size_t i = 0; i < members->n; i++) {
         if (members->items[i].role == LQ_ROLE_VOTER) {
             n[ballot_of(replica, members->items[i].node)]++;
         }
     }
+}
+
+bool lq_split_vote_outranks_candidates(struct lq_replica *replica)
+{
+    size_t n[LQ_BALLOTS] = {0};
+    count_ballots(replica, n);
+    return !lq_engine_has_voted(replica->engine) && n[LQ_BALLOT_RIVAL] > 0 &&
+           n[LQ_BALLOT_BETTER_RIVAL] == 0;
+}
+
+/* Returns whether this candidate is the best one of a split vote that a quorum took part in. */
+static bool must_retry(struct lq_replica *replica)
+{
+    size_t n[LQ_BALLOTS] = {0}, n_voters = lq_members_n_voters(lq_replica_members(replica));
+    size_t quorum = n_voters / 2 + 1, most_for_rival;
+    count_ballots(replica, n);
     most_for_rival = 1 + n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
     return n[LQ_BALLOT_RIVAL] > 0 && n[LQ_BALLOT_BETTER_RIVAL] == 0 &&
            n_voters - n[LQ_BALLOT_ABSENT] >= quorum && most_for_rival < quorum &&

@@ -115,10 +115,11 @@ void lq_timeouts_start(struct lq_replica *replica, uint64_t term)
 
 /* Returns whether Raft's timer is waiting for a disk: a leader waits for acknowledgements, and in a
  * new term everyone waits for the votes. */
-static bool waits_for_disks(const struct lq_replica *replica)
+static bool waits_for_disks(struct lq_replica *replica)
 {
     return replica->role == LQ_ENGINE_LEADER || (replica->term != replica->timeouts.led_term &&
-                                                 !lq_engine_is_pre_voting(replica->engine));
+                                                 !lq_engine_is_pre_voting(replica->engine) &&
+                                                 !lq_split_vote_outranks_candidates(replica));
 }
 
 void lq_timeouts_iterate(struct lq_replica *replica)

@@ -272,6 +272,37 @@ START_TEST(a_split_vote_costs_one_more_election)
 }
 END_TEST
 
+static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
+                                                const struct lq_message *message)
+{
+    (void)to;
+    return message->kind == LQ_MESSAGE_VOTE && from != 1 ? LQ_NODES_DROP : LQ_NODES_PASS;
+}
+
+START_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
+{
+    uint64_t ms = 1000, term = lq_nodes_status(&nodes, 1).term;
+    struct lq_buffer request = {0};
+    set_sync_times(ms, ms, ms);
+    work(10 * ms);
+    nodes.filter = drop_other_candidates;
+    lq_message_put(&request,
+                   &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
+                                        .term = term + 1,
+                                        .last_index = 1,
+                                        .last_term = 1,
+                                        .is_disrupting = true},
+                   NULL, NULL);
+    ck_assert(lq_replica_receive(nodes.nodes[1].replica, 3, request.bytes + LQ_MESSAGE_LEN_BYTES,
+                                 request.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 1)));
+    lq_buffer_done(&request);
+    advance(7 * ms / 2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term + 2);
+    advance(3 * ms);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
+}
+END_TEST
+
 /* ---- The election timeout. */
 
 START_TEST(the_election_timeout_follows_the_sync_time)
@@ -331,6 +362,7 @@ int main(void)
     tcase_add_test(tcase, a_transfer_to_a_dead_node_does_not_wait_for_slow_disks);
     tcase_add_loop_test(tcase, slow_nodes_elect_a_leader, 0, sizeof slow_ms / sizeof *slow_ms);
     tcase_add_test(tcase, a_split_vote_costs_one_more_election);
+    tcase_add_test(tcase, a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it);
     tcase_add_test(tcase, the_election_timeout_follows_the_sync_time);
     tcase_add_test(tcase, the_election_timeout_backs_off_while_elections_fail);
     suite_add_tcase(suite, tcase);
