@@ -5,7 +5,6 @@
 #include "etcd_wire.h"
 #include "lq_test.h"
 
-static uint64_t seed;
 static uint8_t buffer[4096];
 static const struct lq_bench_etcd_buffer output = {buffer, sizeof buffer};
 
@@ -26,7 +25,7 @@ static struct lq_bench_etcd_key key_of(const char *text)
 
 /* ---- Requests. The length of a nested message is always a two-byte varint. */
 
-START_TEST(test_create)
+LQ_TEST(test_create)
 {
     static const char wanted[] = "\x0a\x8b\x00\x08\x00\x10\x01\x1a\x03"
                                  "a/1\x28\x00"
@@ -42,9 +41,8 @@ START_TEST(test_create)
                                  "a0\x18\x01\x28\x01\x30\x02";
     CHECK_MESSAGE(lq_bench_etcd_put_create(output, key_of("a/1"), key_of("a/"), 300), wanted);
 }
-END_TEST
 
-START_TEST(test_small_requests)
+LQ_TEST(test_small_requests)
 {
     CHECK_MESSAGE(lq_bench_etcd_put_before(output, key_of("a/"), 129),
                   "\x0a\x02"
@@ -57,9 +55,8 @@ START_TEST(test_small_requests)
                                                                    "a\x18\x05");
     CHECK_MESSAGE(lq_bench_etcd_put_unwatch(output, 7), "\x12\x82\x00\x08\x07");
 }
-END_TEST
 
-START_TEST(test_buffer_too_small)
+LQ_TEST(test_buffer_too_small)
 {
     size_t whole = lq_bench_etcd_put_create(output, key_of("a/1"), key_of("a/"), 300);
     ck_assert_uint_gt(whole, 0);
@@ -70,14 +67,13 @@ START_TEST(test_buffer_too_small)
         ck_assert_uint_eq(buffer[size], 0x55);
     }
 }
-END_TEST
 
 /* ---- Responses. */
 
 #define HEADER_5  "\x0a\x04\x08\x01\x18\x05"
 #define KV_A_AT_3 "\x0a\x01\x61\x10\x03"
 
-START_TEST(test_created)
+LQ_TEST(test_created)
 {
     struct lq_bench_etcd_created created;
     ck_assert_int_eq(
@@ -93,9 +89,8 @@ START_TEST(test_created)
     ck_assert_int_eq(created.oldest, 0);
     ck_assert_int_eq(lq_bench_etcd_get_created(AS_BYTES("\x10\x01"), &created), -1);
 }
-END_TEST
 
-START_TEST(test_small_responses)
+LQ_TEST(test_small_responses)
 {
     struct lq_bench_etcd_before before;
     uint64_t count;
@@ -115,9 +110,8 @@ START_TEST(test_small_responses)
     ck_assert_int_eq(lq_bench_etcd_get_granted(AS_BYTES(HEADER_5 "\x10\xac\x02"), &lease), 0);
     ck_assert_int_eq(lease, 300);
 }
-END_TEST
 
-START_TEST(test_watched)
+LQ_TEST(test_watched)
 {
     struct lq_bench_etcd_watched watched;
     ck_assert_int_eq(lq_bench_etcd_get_watched(AS_BYTES(HEADER_5 "\x10\x02\x18\x01"), &watched), 0);
@@ -131,12 +125,11 @@ START_TEST(test_watched)
     ck_assert_int_eq(lq_bench_etcd_get_watched(AS_BYTES("\x5a\x02\x12\x00\x20\x01"), &watched), 0);
     ck_assert(!watched.deleted && watched.canceled);
 }
-END_TEST
 
 /* Decodes random bytes from a heap buffer, so that a sanitizer detects reads past its end. */
-START_TEST(test_any_bytes)
+LQ_TEST(test_any_bytes)
 {
-    struct lq_rand rand = lq_rand_of(seed, 0);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 0);
     uint64_t rounds = lq_test_number("LQ_OPS", 20000);
     unsigned taken = 0;
     for (uint64_t i = 0; i < rounds; i++) {
@@ -158,22 +151,4 @@ START_TEST(test_any_bytes)
     }
     ck_assert_uint_gt(taken, 0);
     ck_assert_uint_lt(taken, rounds);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("etcd_wire");
-    TCase *requests = tcase_create("requests"), *responses = tcase_create("answers");
-    seed = lq_test_seed();
-    tcase_add_test(requests, test_create);
-    tcase_add_test(requests, test_small_requests);
-    tcase_add_test(requests, test_buffer_too_small);
-    tcase_add_test(responses, test_created);
-    tcase_add_test(responses, test_small_responses);
-    tcase_add_test(responses, test_watched);
-    tcase_add_test(responses, test_any_bytes);
-    suite_add_tcase(suite, requests);
-    suite_add_tcase(suite, responses);
-    return lq_test_run(suite);
 }

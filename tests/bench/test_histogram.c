@@ -6,7 +6,6 @@
 
 #define N 20000
 
-static uint64_t seed;
 static struct lq_bench_histogram histogram;
 
 static int compare(const void *a, const void *b)
@@ -21,10 +20,10 @@ static uint64_t draw(struct lq_rand *rand)
     return lq_rand_next(rand) >> (64 - 1 - lq_rand_below(rand, LQ_BENCH_HISTOGRAM_MAX_BITS));
 }
 
-START_TEST(test_percentiles)
+LQ_TEST(test_percentiles)
 {
     static uint64_t values[N];
-    struct lq_rand rand = lq_rand_of(seed, 0);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 0);
     lq_bench_histogram_init(&histogram);
     for (size_t i = 0; i < N; i++) {
         values[i] = draw(&rand);
@@ -40,9 +39,8 @@ START_TEST(test_percentiles)
         ck_assert_uint_le(got - exact, exact / 128);
     }
 }
-END_TEST
 
-START_TEST(test_edges)
+LQ_TEST(test_edges)
 {
     lq_bench_histogram_init(&histogram);
     ck_assert_uint_eq(lq_bench_histogram_percentile(&histogram, 50), 0);
@@ -52,16 +50,4 @@ START_TEST(test_edges)
     ck_assert_uint_eq(lq_bench_histogram_percentile(&histogram, 50), 0);
     ck_assert_uint_eq(lq_bench_histogram_percentile(&histogram, 99), UINT64_MAX);
     ck_assert_uint_eq(lq_bench_histogram_percentile(&histogram, 0), 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("histogram");
-    TCase *t = tcase_create("histogram");
-    seed = lq_test_seed();
-    tcase_add_test(t, test_percentiles);
-    tcase_add_test(t, test_edges);
-    suite_add_tcase(suite, t);
-    return lq_test_run(suite);
 }

@@ -42,6 +42,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 20);
+
 static void pause_ms(unsigned ms)
 {
     struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
@@ -66,7 +68,7 @@ static struct loquet_ticket *take(const char *key, uint32_t lease_s)
 
 /* ---- The results of acquire, release and renew calls. */
 
-START_TEST(acquire_and_release)
+LQ_TEST(acquire_and_release)
 {
     uint64_t before_ms = loquet_now_ms();
     struct loquet_ticket *ticket = take("k", 30);
@@ -95,9 +97,8 @@ START_TEST(acquire_and_release)
     ck_assert_str_ne(why.text, "");
     loquet_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(held_by_another)
+LQ_TEST(held_by_another)
 {
     struct loquet_ticket *ticket = take("k", 30), *other = NULL;
     uint64_t began_ms = lq_time_now_ms();
@@ -112,9 +113,8 @@ START_TEST(held_by_another)
     ck_assert_ptr_null(other);
     ck_assert_int_eq(acquire("k", 0, 30, &other), LOQUET_TIMEOUT);
 }
-END_TEST
 
-START_TEST(renewal)
+LQ_TEST(renewal)
 {
     struct loquet_ticket *ticket = take("k", 2);
     uint64_t ends_ms = loquet_ticket_ends_ms(ticket);
@@ -125,9 +125,8 @@ START_TEST(renewal)
     ck_assert_int_eq(loquet_release(ticket, NULL), LOQUET_RELEASED);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(ticket_of_another_process)
+LQ_TEST(ticket_of_another_process)
 {
     struct loquet_ticket *ticket = take("k", 30);
     struct loquet_ticket *copy = loquet_ticket_make(client, "k", 1, loquet_ticket_token(ticket));
@@ -143,9 +142,8 @@ START_TEST(ticket_of_another_process)
     loquet_ticket_free(copy);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(invalid_arguments)
+LQ_TEST(invalid_arguments)
 {
     struct loquet_ticket *ticket = NULL;
 
@@ -161,9 +159,8 @@ START_TEST(invalid_arguments)
     ck_assert_str_ne(why.text, "");
     ck_assert_ptr_null(loquet_open("no-such-host.invalid", NULL));
 }
-END_TEST
 
-START_TEST(ping)
+LQ_TEST(ping)
 {
     uint64_t round_trip_us = UINT64_MAX;
 
@@ -171,9 +168,8 @@ START_TEST(ping)
     ck_assert_uint_lt(round_trip_us, SLACK_MS * 1000);
     ck_assert_str_eq(why.endpoint, server.endpoint);
 }
-END_TEST
 
-START_TEST(no_server_listening)
+LQ_TEST(no_server_listening)
 {
     struct loquet_ticket *ticket = take("k", 30);
     struct loquet_ticket *other = NULL;
@@ -193,14 +189,13 @@ START_TEST(no_server_listening)
     ck_assert(!loquet_ticket_is_held(ticket)); /* the release continues, and may succeed any time */
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 static void *release_it(void *ticket)
 {
     return (void *)(uintptr_t)loquet_release(ticket, &why);
 }
 
-START_TEST(server_that_comes_back_while_a_lock_is_released)
+LQ_TEST(server_that_comes_back_while_a_lock_is_released)
 {
     struct loquet_ticket *ticket = take("k", 30);
     struct timespec moment = {.tv_nsec = 200 * 1000000};
@@ -216,24 +211,22 @@ START_TEST(server_that_comes_back_while_a_lock_is_released)
     ck_assert_int_eq((int)(uintptr_t)result, LOQUET_NOT_HELD);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 /* A request succeeds even if the server closed the connection while the client was idle. */
-START_TEST(request_succeeds_after_a_server_restart)
+LQ_TEST(request_succeeds_after_a_server_restart)
 {
     loquet_ticket_free(take("a", 30));
     server_kill(&server);
     server_start(&server);
     loquet_ticket_free(take("b", 30));
 }
-END_TEST
 
 /* Tries to acquire a lock from a frozen server. There are two cases:
  * - The client already has a connection for the request. The request is sent, so its outcome is
  *   unknown.
  * - The client needs a new connection. The handshake never completes, so the request is definitely
  *   not sent. */
-START_TEST(frozen_server)
+LQ_LOOP_TEST(frozen_server, 0, 2)
 {
     static const uint64_t least_ms[] = {2250, 1000};
     static const enum loquet_result results[] = {LOQUET_INDETERMINATE, LOQUET_TIMEOUT};
@@ -251,7 +244,6 @@ START_TEST(frozen_server)
     server_thaw(&server);
     loquet_ticket_free(take("b", 30));
 }
-END_TEST
 
 /* ---- Cancellation. */
 
@@ -274,7 +266,7 @@ static void *wait_long(void *argument)
     return NULL;
 }
 
-START_TEST(canceling_one_acquire_does_not_affect_others)
+LQ_TEST(canceling_one_acquire_does_not_affect_others)
 {
     struct loquet_ticket *holder = take("k", 30);
     struct loquet_cancel *cancel = loquet_cancel_new(client);
@@ -300,7 +292,6 @@ START_TEST(canceling_one_acquire_does_not_affect_others)
     loquet_ticket_free(other.ticket);
     loquet_ticket_free(holder);
 }
-END_TEST
 
 /* ---- Automatic renewal. */
 
@@ -332,7 +323,7 @@ static void await_loss(const struct loss *loss, unsigned limit_ms)
     }
 }
 
-START_TEST(auto_renewed_beyond_its_lease)
+LQ_TEST(auto_renewed_beyond_its_lease)
 {
     struct loquet_ticket *ticket = take("k", 1), *other = NULL;
     struct loss loss = {0};
@@ -349,9 +340,8 @@ START_TEST(auto_renewed_beyond_its_lease)
     loquet_ticket_free(other);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(lost_by_the_clock)
+LQ_TEST(lost_by_the_clock)
 {
     uint64_t ends_ms = lq_time_now_ms() + 1960;
     struct loquet_ticket *ticket = take("k", 2);
@@ -370,9 +360,8 @@ START_TEST(lost_by_the_clock)
     ck_assert_int_eq(loss.n, 1);
     server_thaw(&server);
 }
-END_TEST
 
-START_TEST(lost_by_server_response)
+LQ_TEST(lost_by_server_response)
 {
     struct loquet_ticket *ticket = take("k", 1);
     struct loquet_ticket *thief = loquet_ticket_make(client, "k", 0, loquet_ticket_token(ticket));
@@ -386,11 +375,10 @@ START_TEST(lost_by_server_response)
     ck_assert_int_eq(loss.n, 1);
     loquet_ticket_free(thief);
 }
-END_TEST
 
 /* ---- Closing and forking. */
 
-START_TEST(closing_with_locks_held)
+LQ_TEST(closing_with_locks_held)
 {
     struct loquet_ticket *ticket = take("k", 30), *kept = take("l", 30);
     struct loss loss = {0};
@@ -404,10 +392,9 @@ START_TEST(closing_with_locks_held)
     client = open_client(server.endpoint, NULL);
     ck_assert_int_eq(acquire("k", 0, 1, &ticket), LOQUET_TIMEOUT);
 }
-END_TEST
 
 #ifndef __SANITIZE_THREAD__ /* TSan does not allow threads in a forked child */
-START_TEST(fork_and_exec)
+LQ_TEST(fork_and_exec)
 {
     struct loquet_ticket *ticket = take("k", 30);
     int status;
@@ -435,34 +422,4 @@ START_TEST(fork_and_exec)
     ck_assert_int_eq(loquet_release(ticket, NULL), LOQUET_RELEASED);
     loquet_ticket_free(ticket);
 }
-END_TEST
 #endif
-
-int main(void)
-{
-    Suite *suite = suite_create("client_blocking");
-    TCase *tcase = tcase_create("results");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, acquire_and_release);
-    tcase_add_test(tcase, held_by_another);
-    tcase_add_test(tcase, renewal);
-    tcase_add_test(tcase, ticket_of_another_process);
-    tcase_add_test(tcase, invalid_arguments);
-    tcase_add_test(tcase, ping);
-    tcase_add_test(tcase, no_server_listening);
-    tcase_add_test(tcase, request_succeeds_after_a_server_restart);
-    tcase_add_test(tcase, server_that_comes_back_while_a_lock_is_released);
-    tcase_add_loop_test(tcase, frozen_server, 0, 2);
-    tcase_add_test(tcase, canceling_one_acquire_does_not_affect_others);
-    tcase_add_test(tcase, auto_renewed_beyond_its_lease);
-    tcase_add_test(tcase, lost_by_the_clock);
-    tcase_add_test(tcase, lost_by_server_response);
-    tcase_add_test(tcase, closing_with_locks_held);
-#ifndef __SANITIZE_THREAD__
-    tcase_add_test(tcase, fork_and_exec);
-#endif
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
-}

@@ -64,7 +64,9 @@ static void teardown(void)
     server_kill(&server);
 }
 
-START_TEST(looked_up_again_when_nobody_answers)
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 20);
+
+LQ_TEST(looked_up_again_when_nobody_answers)
 {
     struct loquet_client *client = open_by_name();
     struct loquet_request request = {.key = "k", .wait_ms = 10000, .lease_s = 5};
@@ -77,7 +79,6 @@ START_TEST(looked_up_again_when_nobody_answers)
     loquet_ticket_free(ticket);
     loquet_close(client);
 }
-END_TEST
 
 static void pause_ms(long ms)
 {
@@ -132,7 +133,7 @@ static void end_lookup(void)
 }
 
 /* Neither a call nor loquet_close waits for a hanging resolver. */
-START_TEST(lookup_that_hangs)
+LQ_TEST(lookup_that_hangs)
 {
     struct loquet_client *client;
     struct loquet_request request = {.key = "k", .wait_ms = 500, .lease_s = 5};
@@ -147,10 +148,9 @@ START_TEST(lookup_that_hangs)
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 3000);
     end_lookup();
 }
-END_TEST
 
 /* The slow name resolves only after the call has returned. */
-START_TEST(slow_name_delays_no_other)
+LQ_TEST(slow_name_delays_no_other)
 {
     struct loquet_client *client;
     char endpoints[128];
@@ -165,10 +165,9 @@ START_TEST(slow_name_delays_no_other)
     ck_assert_int_eq(sem_post(&let_go), 0);
     await_lookups();
 }
-END_TEST
 
 /* The name has moved while the client was not looking. */
-START_TEST(single_attempt_finds_a_moved_name)
+LQ_TEST(single_attempt_finds_a_moved_name)
 {
     struct loquet_client *client = open_by_name();
     uint64_t unused;
@@ -178,7 +177,6 @@ START_TEST(single_attempt_finds_a_moved_name)
     ck_assert_int_eq(loquet_ping(client, &unused, NULL), LOQUET_ALIVE);
     loquet_close(client);
 }
-END_TEST
 
 static void note_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
@@ -187,7 +185,7 @@ static void note_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void 
 }
 
 /* A hanging resolver does not delay the callback that reports a possibly lost lock. */
-START_TEST(lost_while_a_lookup_hangs)
+LQ_TEST(lost_while_a_lookup_hangs)
 {
     struct loquet_request request = {.key = "k", .lease_s = 1};
     struct loquet_client *client;
@@ -215,21 +213,4 @@ START_TEST(lost_while_a_lookup_hangs)
     loquet_ticket_free(ticket);
     loquet_close(client);
     end_lookup();
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_names");
-    TCase *tcase = tcase_create("names");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, looked_up_again_when_nobody_answers);
-    tcase_add_test(tcase, lookup_that_hangs);
-    tcase_add_test(tcase, slow_name_delays_no_other);
-    tcase_add_test(tcase, single_attempt_finds_a_moved_name);
-    tcase_add_test(tcase, lost_while_a_lookup_hangs);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

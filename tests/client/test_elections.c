@@ -46,6 +46,9 @@ static void teardown(void)
     loquet_fake_free(fake);
 }
 
+/* The timeout ends before the first regular renewal. */
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 30);
+
 /* The test's timeout bounds this wait. */
 static void await_count(const atomic_int *count, int n)
 {
@@ -78,7 +81,7 @@ static void expect_holders(struct loquet_observer *observer, uint32_t holders)
     ck_assert(state.holders == holders && state.revision > revision && !state.is_reset);
 }
 
-START_TEST(observer_follows_the_leader)
+LQ_LOOP_TEST(observer_follows_the_leader, 0, 2)
 {
     struct server server = {0};
     struct loquet_client *own = client;
@@ -107,9 +110,8 @@ START_TEST(observer_follows_the_leader)
         server_kill(&server);
     }
 }
-END_TEST
 
-START_TEST(observer_reports_an_outage_and_resumes)
+LQ_TEST(observer_reports_an_outage_and_resumes)
 {
     struct loquet_observer *observer = loquet_observe(client, "job", 0, election.cancel, NULL);
 
@@ -131,7 +133,6 @@ START_TEST(observer_reports_an_outage_and_resumes)
                  LOQUET_ERROR_CLOSED);
     loquet_observer_free(observer);
 }
-END_TEST
 
 /* The flag is relaxed, so that ThreadSanitizer sees no order between the closing and the next call. */
 static atomic_bool is_closed;
@@ -151,7 +152,7 @@ static void *follow(void *observer)
 }
 
 /* A thread that loops over the states may be between two calls when another closes the client. */
-START_TEST(observer_needs_no_synchronization_with_closing)
+LQ_LOOP_TEST(observer_needs_no_synchronization_with_closing, 0, 2)
 {
     pthread_t thread;
 
@@ -164,7 +165,6 @@ START_TEST(observer_needs_no_synchronization_with_closing)
     atomic_store_explicit(&is_closed, true, memory_order_relaxed);
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
 }
-END_TEST
 
 static void *count_wakeups(void *ret_count)
 {
@@ -178,7 +178,7 @@ static void *count_wakeups(void *ret_count)
 }
 
 /* If the waiting thread polled the sockets, it would have to hand over every response. */
-START_TEST(waiting_thread_sleeps_through_the_calls_of_others)
+LQ_TEST(waiting_thread_sleeps_through_the_calls_of_others)
 {
     const struct loquet_lock_request request = {
         .size = sizeof request, .key = "a", .lease_ms = LEASE_MS};
@@ -196,7 +196,6 @@ START_TEST(waiting_thread_sleeps_through_the_calls_of_others)
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     ck_assert_int_lt(n_wakeups, 100);
 }
-END_TEST
 
 static void block_when_connected(const struct loquet_event *event, void *context)
 {
@@ -207,7 +206,7 @@ static void block_when_connected(const struct loquet_event *event, void *context
     }
 }
 
-START_TEST(observer_polls_while_a_callback_runs)
+LQ_TEST(observer_polls_while_a_callback_runs)
 {
     struct loquet_observer *observer;
 
@@ -221,7 +220,6 @@ START_TEST(observer_polls_while_a_callback_runs)
     n_losses = 1;
     loquet_observer_free(observer);
 }
-END_TEST
 
 /* ---- Terms. */
 
@@ -242,7 +240,7 @@ static void *lead(void *ret_result)
     return NULL;
 }
 
-START_TEST(lead_campaigns_again_until_the_callback_returns)
+LQ_TEST(lead_campaigns_again_until_the_callback_returns)
 {
     enum loquet_result result;
     pthread_t thread;
@@ -258,9 +256,8 @@ START_TEST(lead_campaigns_again_until_the_callback_returns)
     expect_error(result, LOQUET_RELEASED, LOQUET_ERROR_NONE);
     ck_assert(n_terms == 3 && n_losses == 2 && loquet_fake_holders(fake, "job", NULL, 0) == 0);
 }
-END_TEST
 
-START_TEST(lead_resigns_when_it_is_ended)
+LQ_LOOP_TEST(lead_resigns_when_it_is_ended, 0, 2)
 {
     enum loquet_result result;
     pthread_t thread;
@@ -279,9 +276,8 @@ START_TEST(lead_resigns_when_it_is_ended)
                  _i == 0 ? LOQUET_ERROR_CANCELED : LOQUET_ERROR_CLOSED);
     ck_assert(n_terms == 1 && loquet_fake_holders(fake, "job", NULL, 0) == 0);
 }
-END_TEST
 
-START_TEST(watch_survives_manual_renewals)
+LQ_TEST(watch_survives_manual_renewals)
 {
     struct loquet_ticket *ticket;
     uint64_t until_ms = loquet_now_ms() + 1200;
@@ -296,7 +292,6 @@ START_TEST(watch_survives_manual_renewals)
     await_count(&n_losses, 1);
     expect_error(loquet_resign(ticket, &why), LOQUET_NOT_HELD, LOQUET_ERROR_LOST);
 }
-END_TEST
 
 /* ---- Sets of keys. */
 
@@ -304,7 +299,7 @@ static const char *const names[] = {"z\033", "job", "a", "job"};
 static const struct loquet_lock_request for_set = {
     .size = sizeof for_set, .lease_ms = LEASE_MS, .value = "v", .value_len = 1};
 
-START_TEST(set_is_lost_once_and_released_by_the_application)
+LQ_TEST(set_is_lost_once_and_released_by_the_application)
 {
     const struct loquet_keys keys = {.size = sizeof keys, .keys = names, .count = 4};
     struct loquet_fake_holder holder;
@@ -326,9 +321,8 @@ START_TEST(set_is_lost_once_and_released_by_the_application)
     ck_assert_uint_eq(loquet_fake_holders(fake, names[0], NULL, 0), 0);
     loquet_set_free(set);
 }
-END_TEST
 
-START_TEST(failed_set_names_its_key_and_frees_the_others)
+LQ_TEST(failed_set_names_its_key_and_frees_the_others)
 {
     size_t failed = 9;
     const struct loquet_keys keys = {
@@ -341,7 +335,6 @@ START_TEST(failed_set_names_its_key_and_frees_the_others)
     ck_assert_str_eq(why.text, "'z?': the lock is held by another client");
     ck_assert(set == NULL && failed == 0 && loquet_fake_holders(fake, "job", NULL, 0) == 0);
 }
-END_TEST
 
 /* ---- Structs, arguments and forks. */
 
@@ -352,7 +345,7 @@ static void count_max_hold(struct loquet_ticket *ticket, enum loquet_loss loss, 
 }
 
 /* Index 0 has automatic renewal, and index 1 does not. */
-START_TEST(renewal_does_not_extend_the_maximum_hold_time)
+LQ_LOOP_TEST(renewal_does_not_extend_the_maximum_hold_time, 0, 2)
 {
     const struct loquet_lock_request request = {
         .size = sizeof request, .key = "job", .lease_ms = LEASE_MS, .max_hold_ms = 500};
@@ -370,9 +363,8 @@ START_TEST(renewal_does_not_extend_the_maximum_hold_time)
     ck_assert_int_eq(loquet_release(ticket, &why), LOQUET_RELEASED);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(largest_maximum_hold_time_does_not_overflow)
+LQ_TEST(largest_maximum_hold_time_does_not_overflow)
 {
     struct loquet_ticket *ticket;
 
@@ -381,9 +373,8 @@ START_TEST(largest_maximum_hold_time_does_not_overflow)
     ck_assert(loquet_ticket_is_held(ticket));
     ck_assert_int_eq(loquet_resign(ticket, &why), LOQUET_RELEASED);
 }
-END_TEST
 
-START_TEST(structs_of_other_versions)
+LQ_TEST(structs_of_other_versions)
 {
     struct loquet_lock_request old = {.size = offsetof(struct loquet_lock_request, value),
                                       .key = "job",
@@ -399,9 +390,8 @@ START_TEST(structs_of_other_versions)
     state.size = 0;
     ck_assert_int_eq(loquet_leader(client, "job", 0, &state, &why), LOQUET_INVALID);
 }
-END_TEST
 
-START_TEST(invalid_arguments)
+LQ_TEST(invalid_arguments)
 {
     const char *const with_null[] = {"a", NULL};
     struct loquet_keys keys = {.size = sizeof keys, .keys = with_null, .count = 2};
@@ -418,9 +408,8 @@ START_TEST(invalid_arguments)
     election.value = NULL;
     expect_error(loquet_lead(client, &election, serve, &why), LOQUET_INVALID, LOQUET_ERROR_INVALID);
 }
-END_TEST
 
-START_TEST(child_process_is_refused)
+LQ_TEST(child_process_is_refused)
 {
     const struct loquet_keys keys = {.size = sizeof keys, .keys = names, .count = 4};
     struct loquet_observer *observer = loquet_observe(client, "job", 0, NULL, NULL);
@@ -445,31 +434,4 @@ START_TEST(child_process_is_refused)
     ck_assert_int_eq(loquet_set_release(set, NULL), LOQUET_RELEASED);
     loquet_set_free(set);
     loquet_observer_free(observer);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_elections");
-    TCase *tcase = tcase_create("elections");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 30); /* less than the time until the first regular renewal */
-    tcase_add_loop_test(tcase, observer_follows_the_leader, 0, 2);
-    tcase_add_test(tcase, observer_reports_an_outage_and_resumes);
-    tcase_add_loop_test(tcase, observer_needs_no_synchronization_with_closing, 0, 2);
-    tcase_add_test(tcase, waiting_thread_sleeps_through_the_calls_of_others);
-    tcase_add_test(tcase, observer_polls_while_a_callback_runs);
-    tcase_add_test(tcase, lead_campaigns_again_until_the_callback_returns);
-    tcase_add_loop_test(tcase, lead_resigns_when_it_is_ended, 0, 2);
-    tcase_add_test(tcase, watch_survives_manual_renewals);
-    tcase_add_test(tcase, set_is_lost_once_and_released_by_the_application);
-    tcase_add_test(tcase, failed_set_names_its_key_and_frees_the_others);
-    tcase_add_loop_test(tcase, renewal_does_not_extend_the_maximum_hold_time, 0, 2);
-    tcase_add_test(tcase, largest_maximum_hold_time_does_not_overflow);
-    tcase_add_test(tcase, structs_of_other_versions);
-    tcase_add_test(tcase, invalid_arguments);
-    tcase_add_test(tcase, child_process_is_refused);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -30,6 +30,8 @@ static void teardown(void)
     loquet_fake_free(fake);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static struct loquet_lock_request request_for(const char *key, uint32_t wait_ms)
 {
     return (struct loquet_lock_request){.size = sizeof(struct loquet_lock_request),
@@ -60,7 +62,7 @@ static void await_waiters(size_t n)
 
 /* ---- Controls. */
 
-START_TEST(failures_have_their_classes)
+LQ_TEST(failures_have_their_classes)
 {
     ck_assert_uint_ne(loquet_fake_hold(fake, "job", LEASE_MS), 0);
     ck_assert_uint_eq(loquet_fake_hold(fake, "job", LEASE_MS), 0);
@@ -78,10 +80,9 @@ START_TEST(failures_have_their_classes)
     (void)expect_lock(0, LOQUET_ERROR_UNKNOWN);
     ck_assert_uint_eq(loquet_fake_holders(fake, "job", NULL, 0), 1);
 }
-END_TEST
 
 /* The longest wait would outlast the test, so the call must end at once. */
-START_TEST(unknown_ends_the_call_and_leaves_its_grant)
+LQ_LOOP_TEST(unknown_ends_the_call_and_leaves_its_grant, 0, 4)
 {
     const bool waits = _i & 1, is_held = _i & 2;
     struct loquet_fake_holder holder;
@@ -98,18 +99,16 @@ START_TEST(unknown_ends_the_call_and_leaves_its_grant)
     ck_assert_str_eq(holder.name, is_held ? "other" : "me");
     ck_assert_uint_eq(loquet_fake_waiters(fake, "job"), 0);
 }
-END_TEST
 
-START_TEST(a_pending_failure_can_be_withdrawn)
+LQ_TEST(a_pending_failure_can_be_withdrawn)
 {
     loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
     loquet_fake_lose_next_response(fake);
     loquet_fake_fail_next(fake, LOQUET_ACQUIRED);
     loquet_ticket_free(expect_lock(0, LOQUET_ERROR_NONE));
 }
-END_TEST
 
-START_TEST(own_lock_is_named)
+LQ_TEST(own_lock_is_named)
 {
     struct loquet_ticket *ticket = expect_lock(0, LOQUET_ERROR_NONE);
     struct loquet_fake_holder holder;
@@ -121,9 +120,8 @@ START_TEST(own_lock_is_named)
     ck_assert_str_eq(holder.name, "me");
     loquet_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(lease_expires)
+LQ_TEST(lease_expires)
 {
     uint64_t token = loquet_fake_hold(fake, "job", 30);
     struct loquet_ticket *ticket = expect_lock(20000, LOQUET_ERROR_NONE);
@@ -131,7 +129,6 @@ START_TEST(lease_expires)
     ck_assert_uint_gt(loquet_ticket_token(ticket), token);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 static void *wait_and_release(void *ret_token)
 {
@@ -146,7 +143,7 @@ static void *wait_and_release(void *ret_token)
     return NULL;
 }
 
-START_TEST(waiters_are_served_in_order)
+LQ_TEST(waiters_are_served_in_order)
 {
     uint64_t first = loquet_fake_hold(fake, "job", LEASE_MS), tokens[10] = {0};
     pthread_t threads[10];
@@ -161,7 +158,6 @@ START_TEST(waiters_are_served_in_order)
         ck_assert_uint_eq(tokens[i], first + 1 + i);
     }
 }
-END_TEST
 
 /* ---- Events. */
 
@@ -202,7 +198,7 @@ static void expect_one_event_of_each(void)
     ck_assert_int_eq(n_events[LOQUET_EVENT_RELEASED], 1);
 }
 
-START_TEST(holder_learns_of_its_loss_at_once)
+LQ_TEST(holder_learns_of_its_loss_at_once)
 {
     struct loquet_ticket *ticket;
 
@@ -223,7 +219,6 @@ START_TEST(holder_learns_of_its_loss_at_once)
     ck_assert_int_eq(n_events[LOQUET_EVENT_RENEW_FAILED], 1);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 static void count_priority(const struct loquet_event *event, void *counts)
 {
@@ -231,7 +226,7 @@ static void count_priority(const struct loquet_event *event, void *counts)
     ck_assert_ptr_null(strchr(event->message, '\033'));
 }
 
-START_TEST(outages_do_not_flood_the_log)
+LQ_TEST(outages_do_not_flood_the_log)
 {
     struct loquet_lock_request request = request_for("\033[2J", 0);
     uint64_t began_ms = loquet_now_ms(), unused;
@@ -251,7 +246,6 @@ START_TEST(outages_do_not_flood_the_log)
     ck_assert_uint_le((unsigned)counts[6], 2 * (1 + (loquet_now_ms() - began_ms) / 9000));
     ck_assert_int_eq(counts[6] + counts[7], 60);
 }
-END_TEST
 
 static void on_uv_lost(struct loquet_uv_ticket *ticket, enum loquet_loss loss, void *context)
 {
@@ -270,7 +264,7 @@ static void on_uv_acquired(void *ret_ticket, enum loquet_result result,
     }
 }
 
-START_TEST(libuv_client)
+LQ_TEST(libuv_client)
 {
     struct loquet_lock_request request = request_for("job", 0);
     struct loquet_uv_ticket *ticket = NULL;
@@ -295,7 +289,6 @@ START_TEST(libuv_client)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
-END_TEST
 
 static void copy_release(const struct loquet_event *event, void *ret_token)
 {
@@ -305,7 +298,7 @@ static void copy_release(const struct loquet_event *event, void *ret_token)
     }
 }
 
-START_TEST(libuv_event_outlives_the_ticket)
+LQ_TEST(libuv_event_outlives_the_ticket)
 {
     uint64_t token = loquet_fake_hold(fake, "job", LEASE_MS), reported = 0;
     struct loquet_uv_ticket *ticket;
@@ -324,7 +317,6 @@ START_TEST(libuv_event_outlives_the_ticket)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
-END_TEST
 
 /* ---- The same random operations on the fake and on a real server. */
 
@@ -401,7 +393,7 @@ static uint64_t operate(struct side *side, struct lq_rand rand)
            (holder.address[0] != '\0');
 }
 
-START_TEST(fake_behaves_like_the_server)
+LQ_TEST(fake_behaves_like_the_server)
 {
     struct server server = {0};
     struct side sides[2] = {{.client = client}};
@@ -424,27 +416,4 @@ START_TEST(fake_behaves_like_the_server)
     loquet_observer_free(sides[1].observer);
     loquet_close(sides[1].client);
     server_kill(&server);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_fake");
-    TCase *tcase = tcase_create("fake");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, failures_have_their_classes);
-    tcase_add_loop_test(tcase, unknown_ends_the_call_and_leaves_its_grant, 0, 4);
-    tcase_add_test(tcase, a_pending_failure_can_be_withdrawn);
-    tcase_add_test(tcase, own_lock_is_named);
-    tcase_add_test(tcase, lease_expires);
-    tcase_add_test(tcase, waiters_are_served_in_order);
-    tcase_add_test(tcase, holder_learns_of_its_loss_at_once);
-    tcase_add_test(tcase, outages_do_not_flood_the_log);
-    tcase_add_test(tcase, libuv_client);
-    tcase_add_test(tcase, libuv_event_outlives_the_ticket);
-    tcase_add_test(tcase, fake_behaves_like_the_server);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

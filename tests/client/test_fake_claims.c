@@ -29,6 +29,8 @@ static void teardown(void)
     loquet_fake_free(fake);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* ---- Raw connections. */
 
 struct peer {
@@ -183,7 +185,7 @@ static void compare_round(const char *endpoint, unsigned round)
     }
 }
 
-START_TEST(claims_behave_as_on_the_server)
+LQ_TEST(claims_behave_as_on_the_server)
 {
     struct server server = {.is_bare = true};
 
@@ -193,9 +195,8 @@ START_TEST(claims_behave_as_on_the_server)
     }
     server_kill(&server);
 }
-END_TEST
 
-START_TEST(a_silent_waiter_leaves_and_returns_to_its_place)
+LQ_TEST(a_silent_waiter_leaves_and_returns_to_its_place)
 {
     struct side side = {.key = "job"};
     struct peer *silent = &side.peers[0], *later = &side.peers[1];
@@ -219,11 +220,10 @@ START_TEST(a_silent_waiter_leaves_and_returns_to_its_place)
     (void)close(silent->fd);
     (void)close(later->fd);
 }
-END_TEST
 
 /* ---- Through a client. */
 
-START_TEST(a_lost_response_does_not_block_the_key)
+LQ_LOOP_TEST(a_lost_response_does_not_block_the_key, 0, 2)
 {
     struct loquet_client *client = loquet_fake_open(fake, "me");
     const struct loquet_lock_request lock = {
@@ -238,19 +238,4 @@ START_TEST(a_lost_response_does_not_block_the_key)
     ck_assert_uint_eq(loquet_fake_holders(fake, "job", &holder, 1), _i == 0 ? 0 : 1);
     ck_assert_uint_eq(holder.token, _i == 0 ? 0 : loquet_ticket_token(ticket));
     loquet_ticket_free(ticket);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_fake_claims");
-    TCase *tcase = tcase_create("fake claims");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, claims_behave_as_on_the_server);
-    tcase_add_test(tcase, a_silent_waiter_leaves_and_returns_to_its_place);
-    tcase_add_loop_test(tcase, a_lost_response_does_not_block_the_key, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -39,6 +39,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* An assertion for child processes. The framework's assertions would be reported as
  * the parent's. */
 #define MUST(condition)                                                                            \
@@ -138,7 +140,7 @@ static void use_all(void *context)
     loquet_cancel_free(cancel);
 }
 
-START_TEST(calls_on_an_inherited_client_fail)
+LQ_TEST(calls_on_an_inherited_client_fail)
 {
     struct loquet_ticket *ticket = take("k");
 
@@ -148,7 +150,6 @@ START_TEST(calls_on_an_inherited_client_fail)
     ck_assert_int_eq(loquet_release(ticket, NULL), LOQUET_RELEASED);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 /* ---- A forked child that opens its own client and then forks again. */
 
@@ -177,11 +178,10 @@ static void open_another(void *unused)
     loquet_close(own);
 }
 
-START_TEST(a_child_can_open_its_own_client)
+LQ_TEST(a_child_can_open_its_own_client)
 {
     in_child(open_another, NULL);
 }
-END_TEST
 #endif
 
 /* ---- Forks while other threads are in calls. */
@@ -215,7 +215,7 @@ static void use_and_close(void *context)
     loquet_close(client);
 }
 
-START_TEST(fork_while_other_threads_are_in_calls)
+LQ_TEST(fork_while_other_threads_are_in_calls)
 {
     pthread_t threads[THREADS];
     int numbers[THREADS];
@@ -236,7 +236,6 @@ START_TEST(fork_while_other_threads_are_in_calls)
     ck_assert_int_eq(loquet_release(ticket, NULL), LOQUET_RELEASED);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 /* ---- daemon() and exec. */
 
@@ -254,7 +253,7 @@ static void become_daemon(void *context)
     MUST(write(fds[1], why.text, strlen(why.text)) > 0);
 }
 
-START_TEST(calls_fail_after_daemonizing)
+LQ_TEST(calls_fail_after_daemonizing)
 {
     int fds[2];
     char text[300] = "";
@@ -267,7 +266,6 @@ START_TEST(calls_fail_after_daemonizing)
     ck_assert_int_eq(read(fds[0], text, 1), 0); /* the daemon has exited */
     (void)close(fds[0]);
 }
-END_TEST
 #endif
 
 /* Counts the descriptors that would stay open across exec. */
@@ -286,7 +284,7 @@ static int count_kept_by_exec(void)
     return n;
 }
 
-START_TEST(no_descriptor_survives_exec)
+LQ_TEST(no_descriptor_survives_exec)
 {
     int before = count_kept_by_exec();
     struct loquet_client *other = open_client(server.endpoint, NULL);
@@ -298,7 +296,6 @@ START_TEST(no_descriptor_survives_exec)
     loquet_close(other);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 /* ---- A callback that forks. */
 
@@ -318,7 +315,7 @@ static void fork_when_lost(struct loquet_ticket *ticket, enum loquet_loss loss, 
     atomic_store(&child_of_callback, (int)pid);
 }
 
-START_TEST(a_callback_forks)
+LQ_TEST(a_callback_forks)
 {
     struct loquet_ticket *ticket = take("k");
     struct loquet_ticket *thief = loquet_ticket_make(client, "k", 0, loquet_ticket_token(ticket));
@@ -334,28 +331,4 @@ START_TEST(a_callback_forks)
     ck_assert_int_eq(WEXITSTATUS(status), 0);
     loquet_ticket_free(thief);
     loquet_ticket_free(ticket);
-}
-END_TEST
-
-static Suite *fork_suite(void)
-{
-    Suite *suite = suite_create("client_fork");
-    TCase *tcase = tcase_create("fork");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, calls_on_an_inherited_client_fail);
-#ifndef __SANITIZE_THREAD__
-    tcase_add_test(tcase, a_child_can_open_its_own_client);
-    tcase_add_test(tcase, calls_fail_after_daemonizing);
-#endif
-    tcase_add_test(tcase, fork_while_other_threads_are_in_calls);
-    tcase_add_test(tcase, no_descriptor_survives_exec);
-    tcase_add_test(tcase, a_callback_forks);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(fork_suite());
 }

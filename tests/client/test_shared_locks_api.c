@@ -44,6 +44,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 30);
+
 static struct loquet_lock_request request_of(uint32_t wait_ms, uint32_t lease_ms, uint32_t limit)
 {
     return (struct loquet_lock_request){.size = sizeof(struct loquet_lock_request),
@@ -87,7 +89,7 @@ static void give_back(struct loquet_ticket *ticket)
 
 /* ---- Semaphores and read-write locks. */
 
-START_TEST(semaphore)
+LQ_TEST(semaphore)
 {
     struct loquet_ticket *tickets[4];
 
@@ -104,9 +106,8 @@ START_TEST(semaphore)
     give_back(tickets[2]);
     ck_assert_uint_eq(who(0).holders, 0);
 }
-END_TEST
 
-START_TEST(readers_and_a_writer)
+LQ_TEST(readers_and_a_writer)
 {
     struct loquet_ticket *readers[10], *writer = NULL;
     struct loquet_request plain = {.key = "k", .lease_s = 30};
@@ -122,11 +123,10 @@ START_TEST(readers_and_a_writer)
     ck_assert_int_eq(lock(client, LOQUET_READER, &readers[0]), LOQUET_TIMEOUT);
     give_back(writer);
 }
-END_TEST
 
 /* ---- Waits and leases. */
 
-START_TEST(waits_and_leases_have_millisecond_precision)
+LQ_TEST(waits_and_leases_have_millisecond_precision)
 {
     struct loquet_ticket *ticket = take(1500, 1), *never = NULL;
     struct loquet_lock_request request = request_of(300, 30000, 1);
@@ -144,9 +144,8 @@ START_TEST(waits_and_leases_have_millisecond_precision)
     loquet_ticket_free(ticket);
     give_back(never);
 }
-END_TEST
 
-START_TEST(long_lease)
+LQ_TEST(long_lease)
 {
     struct loquet_ticket *ticket = take(HOUR_MS, 1), *copy;
 
@@ -168,11 +167,10 @@ START_TEST(long_lease)
     ck_assert_int_eq(loquet_renew_ms(ticket, 0, &why), LOQUET_NOT_HELD);
     loquet_ticket_free(ticket);
 }
-END_TEST
 
 /* The server's max_lease is one hour. A longer lease is rejected before the acquire starts
  * to wait. */
-START_TEST(lease_above_max_lease_is_rejected)
+LQ_TEST(lease_above_max_lease_is_rejected)
 {
     struct loquet_ticket *ticket = take(30000, 1), *none = NULL;
     struct loquet_lock_request request = request_of(60000, HOUR_MS + 1, 1);
@@ -186,7 +184,6 @@ START_TEST(lease_above_max_lease_is_rejected)
     ck_assert(loquet_ticket_is_held(ticket));
     give_back(ticket);
 }
-END_TEST
 
 /* ---- Holder queries. */
 
@@ -199,7 +196,7 @@ static void *wait_for_it(void *argument)
     return (void *)(uintptr_t)loquet_lock(client, &request, &ticket, NULL);
 }
 
-START_TEST(refusal_names_the_holder)
+LQ_LOOP_TEST(refusal_names_the_holder, 0, 2)
 {
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_lock_request request = request_of(_i == 0 ? 0 : 100, 30000, 1);
@@ -229,9 +226,8 @@ START_TEST(refusal_names_the_holder)
     loquet_cancel_free(cancel);
     give_back(ticket);
 }
-END_TEST
 
-START_TEST(holders_one_by_one)
+LQ_TEST(holders_one_by_one)
 {
     struct loquet_ticket *first = take(30000, 5), *second = NULL;
     struct loquet_holder holder;
@@ -248,11 +244,10 @@ START_TEST(holders_one_by_one)
     give_back(first);
     give_back(second);
 }
-END_TEST
 
 /* ---- Client names. */
 
-START_TEST(default_name_identifies_the_process)
+LQ_LOOP_TEST(default_name_identifies_the_process, 0, 2)
 {
     struct loquet_client *plain = _i == 0 ? open_client(server.endpoint, &why) : open_as(NULL);
     char host[HOST_NAME_MAX + 1], expected[HOST_NAME_MAX + 300];
@@ -266,9 +261,8 @@ START_TEST(default_name_identifies_the_process)
     give_back(ticket);
     loquet_close(plain);
 }
-END_TEST
 
-START_TEST(empty_multiline_and_non_ascii_names)
+LQ_LOOP_TEST(empty_multiline_and_non_ascii_names, 0, 3)
 {
     static const char *const names[] = {"", "two\nlines", "\xc3\xa9t\xc3\xa9"};
     static const char *const seen[] = {"", "two lines", "\xc3\xa9t\xc3\xa9"};
@@ -281,11 +275,10 @@ START_TEST(empty_multiline_and_non_ascii_names)
     give_back(ticket);
     loquet_close(named);
 }
-END_TEST
 
 /* ---- Argument validation. */
 
-START_TEST(wrong_arguments)
+LQ_LOOP_TEST(wrong_arguments, 0, 5)
 {
     static const struct {
         uint32_t wait_ms, lease_ms, limit;
@@ -305,10 +298,9 @@ START_TEST(wrong_arguments)
     ck_assert_msg(strstr(why.text, cases[_i].text) != NULL, "%s", why.text);
     ck_assert_ptr_null(ticket);
 }
-END_TEST
 
 /* Simulates programs that were built against other versions of the library. */
-START_TEST(structs_of_other_versions)
+LQ_TEST(structs_of_other_versions)
 {
     struct {
         struct loquet_lock_request known;
@@ -346,27 +338,4 @@ START_TEST(structs_of_other_versions)
     ck_assert_int_eq(loquet_who(client, "k", 0, 0, &holder, &why), LOQUET_INVALID);
     ck_assert_int_eq(loquet_who(client, "", 0, 0, &answer.known, &why), LOQUET_INVALID);
     ck_assert_int_eq(loquet_who(client, "k", 0, 1000, &answer.known, &why), LOQUET_INVALID);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_holders");
-    TCase *tcase = tcase_create("holders");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, semaphore);
-    tcase_add_test(tcase, readers_and_a_writer);
-    tcase_add_test(tcase, waits_and_leases_have_millisecond_precision);
-    tcase_add_test(tcase, long_lease);
-    tcase_add_test(tcase, lease_above_max_lease_is_rejected);
-    tcase_add_loop_test(tcase, refusal_names_the_holder, 0, 2);
-    tcase_add_test(tcase, holders_one_by_one);
-    tcase_add_loop_test(tcase, default_name_identifies_the_process, 0, 2);
-    tcase_add_loop_test(tcase, empty_multiline_and_non_ascii_names, 0, 3);
-    tcase_add_loop_test(tcase, wrong_arguments, 0, 5);
-    tcase_add_test(tcase, structs_of_other_versions);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -31,6 +31,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static size_t count_threads(void)
 {
     DIR *folder = opendir("/proc/self/task");
@@ -92,7 +94,7 @@ static void join_all(const pthread_t *threads, size_t n)
     }
 }
 
-START_TEST(thousand_threads)
+LQ_TEST(thousand_threads)
 {
     static pthread_t threads[1000];
     size_t n = lq_test_number("LQ_THREADS", 1000), before = count_threads();
@@ -117,7 +119,6 @@ START_TEST(thousand_threads)
         ck_assert_int_eq(locks[i].n, (int)(n / KEYS + (i < n % KEYS)));
     }
 }
-END_TEST
 
 /* ---- A few threads issue short requests of all kinds in a tight loop. */
 
@@ -153,7 +154,7 @@ static void *churn(void *argument)
     return NULL;
 }
 
-START_TEST(churning_threads)
+LQ_TEST(churning_threads)
 {
     pthread_t threads[8];
     struct timespec second = {.tv_sec = 1};
@@ -164,7 +165,6 @@ START_TEST(churning_threads)
     join_all(threads, 8);
     ck_assert_int_eq(trouble, 0);
 }
-END_TEST
 
 /* ---- Closing while other threads are in calls. */
 
@@ -217,25 +217,23 @@ static void close_in_flight(bool frozen)
     client = NULL;
 }
 
-START_TEST(close_with_requests_in_flight)
+LQ_TEST(close_with_requests_in_flight)
 {
     close_in_flight(false);
     ck_assert_int_eq(ended[LOQUET_TIMEOUT], 25);
     ck_assert_int_eq(ended[LOQUET_ALIVE], 5);
 }
-END_TEST
 
 /* Closes the client while the server is frozen. Requests that were sent on the existing connection
  * end with an unknown outcome. Waiting acquires need new connections, whose handshakes never
  * complete, so those acquires definitely fail. */
-START_TEST(close_with_requests_in_flight_to_a_frozen_server)
+LQ_TEST(close_with_requests_in_flight_to_a_frozen_server)
 {
     close_in_flight(true);
     ck_assert_int_eq(ended[LOQUET_INDETERMINATE], 10);
     ck_assert_int_eq(ended[LOQUET_TIMEOUT], 15);
     ck_assert_int_eq(ended[LOQUET_CLOSED], 5);
 }
-END_TEST
 
 /* ---- Lost locks and slow callbacks. */
 
@@ -280,6 +278,8 @@ static void setup_losses(void)
     ck_assert_int_eq(sem_init(&let_go, 0, 0), 0);
 }
 
+LQ_FIXTURE(.setup = setup_losses, .teardown = teardown, .timeout_s = 60);
+
 static void *free_it(void *ticket)
 {
     loquet_ticket_free(ticket);
@@ -293,7 +293,7 @@ static void *close_it(void *argument)
     return NULL;
 }
 
-START_TEST(freed_while_its_callback_runs)
+LQ_TEST(freed_while_its_callback_runs)
 {
     struct loquet_ticket *ticket = lose_one(be_slow);
     pthread_t thread;
@@ -304,9 +304,8 @@ START_TEST(freed_while_its_callback_runs)
     (void)sem_post(&let_go);
     (void)pthread_join(thread, NULL);
 }
-END_TEST
 
-START_TEST(closed_while_a_ticket_is_freed)
+LQ_TEST(closed_while_a_ticket_is_freed)
 {
     struct loquet_ticket *ticket = lose_one(be_slow);
     pthread_t threads[2];
@@ -320,9 +319,8 @@ START_TEST(closed_while_a_ticket_is_freed)
     join_all(threads, 2);
     client = NULL;
 }
-END_TEST
 
-START_TEST(lost_again_before_callback)
+LQ_TEST(lost_again_before_callback)
 {
     struct loquet_ticket *slow = lose_one(be_slow), *ticket;
     uint64_t unused;
@@ -342,9 +340,8 @@ START_TEST(lost_again_before_callback)
     loquet_ticket_free(ticket);
     ck_assert_int_eq(n_told, 1);
 }
-END_TEST
 
-START_TEST(released_before_loss_callback)
+LQ_TEST(released_before_loss_callback)
 {
     struct loquet_ticket *slow = lose_one(be_slow), *ticket;
 
@@ -355,28 +352,4 @@ START_TEST(released_before_loss_callback)
     loquet_ticket_free(slow);
     loquet_ticket_free(ticket);
     ck_assert_int_eq(n_told, 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_threads");
-    TCase *tcase = tcase_create("threads");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, thousand_threads);
-    tcase_add_test(tcase, churning_threads);
-    tcase_add_test(tcase, close_with_requests_in_flight);
-    tcase_add_test(tcase, close_with_requests_in_flight_to_a_frozen_server);
-    suite_add_tcase(suite, tcase);
-    tcase = tcase_create("losses");
-    tcase_add_checked_fixture(tcase, setup_losses, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, freed_while_its_callback_runs);
-    tcase_add_test(tcase, closed_while_a_ticket_is_freed);
-    tcase_add_test(tcase, lost_again_before_callback);
-    tcase_add_test(tcase, released_before_loss_callback);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

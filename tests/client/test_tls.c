@@ -35,6 +35,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static void expect_text(const char *fragment)
 {
     ck_assert_msg(strstr(why.text, fragment) != NULL, "'%s' is not in: %s", fragment, why.text);
@@ -121,30 +123,27 @@ static const struct {
     {"", "", "speaks only TLS"},
 };
 
-START_TEST(wrong_credentials_are_denied)
+LQ_TABLE_TEST(wrong_credentials_are_denied, wrong)
 {
     server_start(&server);
     options.cert = wrong[_i].cert;
     options.ca = wrong[_i].ca;
     expect_denied(LOQUET_CLOSED, wrong[_i].fragment);
 }
-END_TEST
 
-START_TEST(plain_server)
+LQ_TEST(plain_server)
 {
     server.is_bare = true;
     server_start(&server);
     expect_denied(LOQUET_CLOSED, "does not speak TLS");
 }
-END_TEST
 
-START_TEST(permission_denied)
+LQ_TEST(permission_denied)
 {
     server_start(&server);
     options.cert = "client guest";
     expect_denied(LOQUET_INVALID, "guest lacks the right 'lock' on 'job'");
 }
-END_TEST
 
 /* ---- Certificate files. */
 
@@ -166,7 +165,7 @@ static const struct {
     {{.ca = "ca"}, "no endpoints"},
 };
 
-START_TEST(unusable_options)
+LQ_TABLE_TEST(unusable_options, unusable)
 {
     options = unusable[_i].options;
     options.size = sizeof options;
@@ -175,7 +174,6 @@ START_TEST(unusable_options)
     expect_text(unusable[_i].fragment);
     ck_assert_ptr_null(loquet_uv_open_with(NULL, &options, NULL));
 }
-END_TEST
 
 static void point_at(const char *file)
 {
@@ -186,7 +184,7 @@ static void point_at(const char *file)
     ck_assert_int_eq(symlink(file, path), 0);
 }
 
-START_TEST(files_are_read_again)
+LQ_TEST(files_are_read_again)
 {
     struct loquet_client *client;
     uint64_t us;
@@ -209,10 +207,10 @@ START_TEST(files_are_read_again)
     ck_assert_int_eq(loquet_ping(client, &us, &why), LOQUET_ALIVE);
     loquet_close(client);
 }
-END_TEST
 
 /* ---- Forking while another thread uses TLS. */
 
+#if !IS_SANITIZED /* the sanitizer's malloc may deadlock in the child */
 static bool visit(void)
 {
     struct loquet_client *client = loquet_open_with(&options, NULL);
@@ -244,7 +242,7 @@ static void *end_pipe(void *unused)
     return unused;
 }
 
-START_TEST(fork_waits_for_a_thread_in_openssl)
+LQ_TEST(fork_waits_for_a_thread_in_openssl)
 {
     pthread_t reader, ender;
     int status = -1;
@@ -265,23 +263,4 @@ START_TEST(fork_waits_for_a_thread_in_openssl)
     ck_assert_int_eq(status, 0);
     ck_assert(pthread_join(reader, NULL) == 0 && pthread_join(ender, NULL) == 0 && visit());
 }
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client tls");
-    TCase *tcase = tcase_create("client tls");
-
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, wrong_credentials_are_denied, 0, sizeof wrong / sizeof *wrong);
-    tcase_add_test(tcase, plain_server);
-    tcase_add_test(tcase, permission_denied);
-    tcase_add_loop_test(tcase, unusable_options, 0, sizeof unusable / sizeof *unusable);
-    tcase_add_test(tcase, files_are_read_again);
-    if (!IS_SANITIZED) { /* the sanitizer's malloc may deadlock in this child */
-        tcase_add_test(tcase, fork_waits_for_a_thread_in_openssl);
-    }
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
-}
+#endif

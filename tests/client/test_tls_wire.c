@@ -133,6 +133,8 @@ static void teardown(void)
     SSL_free(peer.ssl);
 }
 
+LQ_FIXTURE(.teardown = teardown, .timeout_s = 60);
+
 static void submit(size_t key_len)
 {
     char key[LOQUET_KEY_MAX];
@@ -204,7 +206,7 @@ static const struct {
     {"node", "other.test", "does not match server_name"},
 };
 
-START_TEST(wrong_server_gets_only_an_alert)
+LQ_TABLE_TEST(wrong_server_gets_only_an_alert, wrong)
 {
     start(wrong[_i].file, wrong[_i].server_name);
     ck_assert_int_eq(try_once(), LOQUET_CLOSED);
@@ -214,24 +216,21 @@ START_TEST(wrong_server_gets_only_an_alert)
     }
     ck_assert(peer.is_alerted && peer.n_frames == 0);
 }
-END_TEST
 
-START_TEST(server_name_overrides_the_host)
+LQ_LOOP_TEST(server_name_overrides_the_host, 0, 2)
 {
     start("node other host", _i == 0 ? "other.test" : "OTHER.test.");
     ck_assert_int_eq(try_once(), LOQUET_TIMEOUT);
 }
-END_TEST
 
-START_TEST(server_may_send_one_byte_at_a_time)
+LQ_TEST(server_may_send_one_byte_at_a_time)
 {
     start("node", NULL);
     peer.chunk = 1;
     ck_assert_int_eq(try_once(), LOQUET_TIMEOUT);
 }
-END_TEST
 
-START_TEST(damaged_handshake)
+LQ_LOOP_TEST(damaged_handshake, 0, 6)
 {
     static const size_t places[] = {0, 5, 20, 50, 100, 300};
 
@@ -240,26 +239,23 @@ START_TEST(damaged_handshake)
     ck_assert_int_eq(try_once(), LOQUET_CLOSED);
     ck_assert_uint_eq(peer.n_frames, 0);
 }
-END_TEST
 
-START_TEST(corrupted_response_is_rejected)
+LQ_TEST(corrupted_response_is_rejected)
 {
     (void)start_connected();
     peer.damage_at = peer.n_sent + 8;
     ck_assert_int_eq(try_once(), LOQUET_INDETERMINATE);
     ck_assert_int_eq(outcome.why, LQ_WHY_BROKEN);
 }
-END_TEST
 
-START_TEST(broken_pipe_fails_request_without_sigpipe)
+LQ_TEST(broken_pipe_fails_request_without_sigpipe)
 {
     (void)signal(SIGPIPE, SIG_DFL);
     ck_assert_int_eq(shutdown(start_connected(), SHUT_WR), 0);
     ck_assert_int_eq(try_once(), LOQUET_CLOSED);
 }
-END_TEST
 
-START_TEST(full_socket_loses_nothing)
+LQ_LOOP_TEST(full_socket_loses_nothing, 0, 2)
 {
     flood(_i == 0 ? 1 : MANY);
     for (int i = 0; i < MANY; i++) {
@@ -267,11 +263,10 @@ START_TEST(full_socket_loses_nothing)
     }
     ck_assert_uint_eq(peer.n_acquires, MANY);
 }
-END_TEST
 
 /* When the connection is dropped, the outcome is unknown only for requests that reached the server
  * or are in a partially written TLS record. All other requests definitely were not executed. */
-START_TEST(unsent_requests_have_a_definite_outcome)
+LQ_LOOP_TEST(unsent_requests_have_a_definite_outcome, 0, 2)
 {
     size_t n_unknown = 0, batch = _i == 0 ? 1 : 15;
 
@@ -287,24 +282,4 @@ START_TEST(unsent_requests_have_a_definite_outcome)
     ck_assert(n_unknown > 0 && n_unknown < MANY);
     ck_assert_uint_ge(n_unknown, peer.n_acquires);
     ck_assert_uint_le(n_unknown, peer.n_acquires + batch);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client tls wire");
-    TCase *tcase = tcase_create("client tls wire");
-
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, NULL, teardown);
-    tcase_add_loop_test(tcase, wrong_server_gets_only_an_alert, 0, sizeof wrong / sizeof *wrong);
-    tcase_add_loop_test(tcase, server_name_overrides_the_host, 0, 2);
-    tcase_add_test(tcase, server_may_send_one_byte_at_a_time);
-    tcase_add_loop_test(tcase, damaged_handshake, 0, 6);
-    tcase_add_test(tcase, corrupted_response_is_rejected);
-    tcase_add_test(tcase, broken_pipe_fails_request_without_sigpipe);
-    tcase_add_loop_test(tcase, full_socket_loses_nothing, 0, 2);
-    tcase_add_loop_test(tcase, unsent_requests_have_a_definite_outcome, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -46,6 +46,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 20);
+
 static void note(enum loquet_result result, const struct loquet_why *why)
 {
     ck_assert(!inside);
@@ -106,7 +108,7 @@ static enum loquet_result release(struct loquet_uv_ticket *ticket)
     return seen.result;
 }
 
-START_TEST(acquire_and_release)
+LQ_TEST(acquire_and_release)
 {
     struct loquet_uv_ticket *ticket = take("k", 30);
 
@@ -119,9 +121,8 @@ START_TEST(acquire_and_release)
     ck_assert_int_eq(release(ticket), LOQUET_NOT_HELD);
     loquet_uv_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(invalid_arguments)
+LQ_TEST(invalid_arguments)
 {
     struct loquet_request keyless = {.key_len = 8, .lease_s = 30};
     struct loquet_request endless = {.key = "k", .key_len = SIZE_MAX, .lease_s = 30};
@@ -141,9 +142,8 @@ START_TEST(invalid_arguments)
     ck_assert_ptr_null(loquet_uv_open(&loop, "a:b", &seen.why));
     ck_assert_str_ne(seen.why.text, "");
 }
-END_TEST
 
-START_TEST(renewal)
+LQ_TEST(renewal)
 {
     struct loquet_uv_ticket *ticket = take("k", 2);
     uint64_t ends_ms = loquet_uv_ticket_ends_ms(ticket);
@@ -160,7 +160,6 @@ START_TEST(renewal)
     run(0);
     loquet_uv_ticket_free(take("k", 1));
 }
-END_TEST
 
 static void on_alive(void *context, enum loquet_result result, uint64_t round_trip_us,
                      const struct loquet_why *why)
@@ -170,16 +169,15 @@ static void on_alive(void *context, enum loquet_result result, uint64_t round_tr
     seen.number = round_trip_us;
 }
 
-START_TEST(ping)
+LQ_TEST(ping)
 {
     loquet_uv_ping(client, on_alive, NULL);
     run(1);
     ck_assert_int_eq(seen.result, LOQUET_ALIVE);
     ck_assert_uint_lt(seen.number, 1000000);
 }
-END_TEST
 
-START_TEST(host_name_is_resolved)
+LQ_TEST(host_name_is_resolved)
 {
     int closed = 0;
     const char *port = strrchr(server.endpoint, ':');
@@ -195,9 +193,8 @@ START_TEST(host_name_is_resolved)
     ck_assert_str_eq(seen.why.endpoint, endpoint);
     loquet_uv_ticket_free(seen.ticket);
 }
-END_TEST
 
-START_TEST(unresolvable_host_name_fails)
+LQ_TEST(unresolvable_host_name_fails)
 {
     int closed = 0;
 
@@ -209,9 +206,8 @@ START_TEST(unresolvable_host_name_fails)
     ck_assert_int_eq(seen.result, LOQUET_CLOSED);
     ck_assert_ptr_nonnull(strstr(seen.why.text, "no address is known for no-such-host.invalid"));
 }
-END_TEST
 
-START_TEST(canceling_an_acquire)
+LQ_TEST(canceling_an_acquire)
 {
     struct loquet_uv_ticket *holder = take("k", 30);
     struct loquet_uv_wait *wait = acquire("k", 60000, 30);
@@ -226,7 +222,6 @@ START_TEST(canceling_an_acquire)
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 1500);
     loquet_uv_ticket_free(holder);
 }
-END_TEST
 
 /* ---- Automatic renewal. */
 
@@ -246,7 +241,7 @@ static void on_timer(uv_timer_t *timer)
     uv_stop(&loop);
 }
 
-START_TEST(auto_renewed_then_lost_by_response)
+LQ_TEST(auto_renewed_then_lost_by_response)
 {
     struct loquet_uv_ticket *ticket = take("k", 1);
     struct loquet_uv_ticket *thief =
@@ -265,9 +260,8 @@ START_TEST(auto_renewed_then_lost_by_response)
     ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
     loquet_uv_ticket_free(thief);
 }
-END_TEST
 
-START_TEST(lock_is_lost_when_lease_expires)
+LQ_TEST(lock_is_lost_when_lease_expires)
 {
     struct loquet_uv_ticket *ticket = take("k", 2);
     uint64_t ends_ms = loquet_uv_ticket_ends_ms(ticket);
@@ -281,7 +275,6 @@ START_TEST(lock_is_lost_when_lease_expires)
     ck_assert_uint_lt(seen.at_ms, ends_ms + 1000);
     server_thaw(&server);
 }
-END_TEST
 
 /* ---- Closing. */
 
@@ -306,7 +299,7 @@ static void end_releaser(void *context)
 }
 
 /* Any callback on the loop may submit requests until the close has completed. */
-START_TEST(requests_may_be_submitted_while_closing)
+LQ_TEST(requests_may_be_submitted_while_closing)
 {
     int closed = 0;
 
@@ -319,7 +312,6 @@ START_TEST(requests_may_be_submitted_while_closing)
     loquet_uv_ticket_free(releaser.ticket);
     client = NULL;
 }
-END_TEST
 
 static void close_inside(void *context, enum loquet_result result, struct loquet_uv_ticket *ticket,
                          const struct loquet_why *why)
@@ -329,7 +321,7 @@ static void close_inside(void *context, enum loquet_result result, struct loquet
     loquet_uv_close(client, note_closed, context);
 }
 
-START_TEST(closing_in_a_callback_with_others_under_way)
+LQ_TEST(closing_in_a_callback_with_others_under_way)
 {
     struct loquet_request request = {.key = "k", .lease_s = 30};
     struct loquet_uv_ticket *held = take("held", 30);
@@ -345,7 +337,6 @@ START_TEST(closing_in_a_callback_with_others_under_way)
     loquet_uv_ticket_free(held);
     client = NULL;
 }
-END_TEST
 
 static bool is_stubborn;
 
@@ -369,7 +360,7 @@ static void give_in(uv_timer_t *timer)
 }
 
 /* A callback that always retries must not starve the loop. */
-START_TEST(closing_while_callback_always_retries)
+LQ_TEST(closing_while_callback_always_retries)
 {
     struct loquet_why none = {.text = ""};
     uv_timer_t timer;
@@ -383,28 +374,4 @@ START_TEST(closing_while_callback_always_retries)
     run(0);
     ck_assert_int_eq(closed, 1);
     client = NULL;
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_uv");
-    TCase *tcase = tcase_create("uv");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, acquire_and_release);
-    tcase_add_test(tcase, invalid_arguments);
-    tcase_add_test(tcase, renewal);
-    tcase_add_test(tcase, ping);
-    tcase_add_test(tcase, host_name_is_resolved);
-    tcase_add_test(tcase, unresolvable_host_name_fails);
-    tcase_add_test(tcase, canceling_an_acquire);
-    tcase_add_test(tcase, auto_renewed_then_lost_by_response);
-    tcase_add_test(tcase, lock_is_lost_when_lease_expires);
-    tcase_add_test(tcase, requests_may_be_submitted_while_closing);
-    tcase_add_test(tcase, closing_in_a_callback_with_others_under_way);
-    tcase_add_test(tcase, closing_while_callback_always_retries);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -32,9 +32,11 @@ static void end_lookups(void *context)
     }
 }
 
+LQ_FIXTURE(.timeout_s = 20);
+
 /* The thread pool runs only a few lookups at a time and queues the rest. Closing the client must
  * cancel the queued lookups. Otherwise the event loop could not exit until all of them had run. */
-START_TEST(closing_cancels_queued_lookups)
+LQ_TEST(closing_cancels_queued_lookups)
 {
     struct loquet_uv *client;
     uv_loop_t loop;
@@ -49,16 +51,4 @@ START_TEST(closing_cancels_queued_lookups)
     ck_assert_int_eq(closed, 1);
     ck_assert_int_lt(n_lookups, N_NAMES);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_uv_names");
-    TCase *tcase = tcase_create("uv_names");
-
-    tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, closing_cancels_queued_lookups);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -47,6 +47,9 @@ static void teardown(void)
     loquet_fake_free(fake);
 }
 
+/* The timeout ends before the first regular renewal. */
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 30);
+
 static void run_until(const int *count, int n)
 {
     while (*count < n) {
@@ -77,7 +80,7 @@ static void on_term(void *context, struct loquet_uv_candidate *candidate,
     n_stops += term == NULL;
 }
 
-START_TEST(next_term_waits_for_the_end_of_the_last)
+LQ_TEST(next_term_waits_for_the_end_of_the_last)
 {
     char key[] = "job";
     struct loquet_election temporary = election;
@@ -98,9 +101,8 @@ START_TEST(next_term_waits_for_the_end_of_the_last)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert(n_done == 1 && last_result == LOQUET_RELEASED && n_stops == 1);
 }
-END_TEST
 
-START_TEST(term_ends_at_its_maximum_hold_time)
+LQ_TEST(term_ends_at_its_maximum_hold_time)
 {
     struct loquet_election limited = election;
     struct loquet_uv_candidate *candidate;
@@ -115,7 +117,6 @@ START_TEST(term_ends_at_its_maximum_hold_time)
     loquet_uv_end_term(candidate);
     run_until(&n_done, 1);
 }
-END_TEST
 
 static void release_in_outage(void *context, enum loquet_result result,
                               struct loquet_uv_ticket *ticket, const struct loquet_why *why)
@@ -127,7 +128,7 @@ static void release_in_outage(void *context, enum loquet_result result,
     loquet_uv_ticket_free(ticket);
 }
 
-START_TEST(unfinished_release_keeps_no_loop_alive_and_closing_finishes_it)
+LQ_TEST(unfinished_release_keeps_no_loop_alive_and_closing_finishes_it)
 {
     (void)loquet_uv_campaign(client, &election, release_in_outage, NULL, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
@@ -138,10 +139,9 @@ START_TEST(unfinished_release_keeps_no_loop_alive_and_closing_finishes_it)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_uint_eq(loquet_fake_holders(fake, "job", NULL, 0), 0);
 }
-END_TEST
 
 /* Bit 0 of the index selects closing instead of canceling, and bit 1 a term instead of a wait. */
-START_TEST(lead_is_ended)
+LQ_LOOP_TEST(lead_is_ended, 0, 4)
 {
     bool closes = (_i & 1) != 0, leads = (_i & 2) != 0;
     struct loquet_uv_candidate *candidate;
@@ -168,9 +168,8 @@ START_TEST(lead_is_ended)
     ck_assert_int_eq(loquet_why_error(&last_why),
                      closes ? LOQUET_ERROR_CLOSED : LOQUET_ERROR_CANCELED);
 }
-END_TEST
 
-START_TEST(invalid_election_fails_later)
+LQ_TEST(invalid_election_fails_later)
 {
     struct loquet_election invalid = election;
 
@@ -180,7 +179,6 @@ START_TEST(invalid_election_fails_later)
     run_until(&n_done, 1);
     ck_assert_str_eq(last_why.text, "the value must be at most 1024 bytes");
 }
-END_TEST
 
 /* ---- Observers. */
 
@@ -200,7 +198,7 @@ static void on_state(void *free_on_state, enum loquet_result result,
     }
 }
 
-START_TEST(observer_ends_with_its_client)
+LQ_TEST(observer_ends_with_its_client)
 {
     struct loquet_uv_observer *observer = loquet_uv_observe(client, "job", 0, on_state, NULL);
     struct loquet_uv *closing = client;
@@ -218,16 +216,14 @@ START_TEST(observer_ends_with_its_client)
     ck_assert(n_done == 1 && last_result == LOQUET_CLOSED);
     loquet_uv_observer_free(observer);
 }
-END_TEST
 
-START_TEST(observer_is_freed_by_its_callback)
+LQ_TEST(observer_is_freed_by_its_callback)
 {
     struct loquet_uv_observer *observer = loquet_uv_observe(client, "job", 0, on_state, &observer);
 
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert(n_states == 1 && n_done == 0);
 }
-END_TEST
 
 /* ---- Sets of keys. */
 
@@ -247,7 +243,7 @@ static void release_and_free(struct loquet_uv_ticket *ticket, enum loquet_loss l
     loquet_uv_set_free(set);
 }
 
-START_TEST(set_is_lost_once)
+LQ_TEST(set_is_lost_once)
 {
     const char *const names[] = {"c", "b", "a"};
     size_t failed = 9;
@@ -271,24 +267,4 @@ START_TEST(set_is_lost_once)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert(n_stops == 1 && n_done == 3 && last_result == LOQUET_NOT_HELD);
     ck_assert_uint_eq(loquet_fake_holders(fake, "a", NULL, 0), 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_uv_elections");
-    TCase *tcase = tcase_create("elections");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 30); /* less than the time until the first regular renewal */
-    tcase_add_test(tcase, next_term_waits_for_the_end_of_the_last);
-    tcase_add_test(tcase, term_ends_at_its_maximum_hold_time);
-    tcase_add_test(tcase, unfinished_release_keeps_no_loop_alive_and_closing_finishes_it);
-    tcase_add_loop_test(tcase, lead_is_ended, 0, 4);
-    tcase_add_test(tcase, invalid_election_fails_later);
-    tcase_add_test(tcase, observer_ends_with_its_client);
-    tcase_add_test(tcase, observer_is_freed_by_its_callback);
-    tcase_add_test(tcase, set_is_lost_once);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -40,6 +40,8 @@ static void teardown(void)
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 20);
+
 static void on_acquired(void *context, enum loquet_result result, struct loquet_uv_ticket *ticket,
                         const struct loquet_why *why)
 {
@@ -100,7 +102,7 @@ static void reset_peer(void)
 }
 
 /* The server answers one of two requests and then dies, before the client reads anything. */
-START_TEST(reset_after_a_response)
+LQ_TEST(reset_after_a_response)
 {
     uint8_t bytes[2 * 13]; /* two ACQUIRE frames: opcode, wait, lease, owner, key, newline */
     uint8_t answer[LQ_FRAME_MAX];
@@ -123,7 +125,6 @@ START_TEST(reset_after_a_response)
     /* the client must notice the reset itself, without waiting 2 s to send a PING */
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 1000);
 }
-END_TEST
 
 static void see_the_end(void *context, enum loquet_result result, struct loquet_uv_ticket *ticket,
                         const struct loquet_why *why)
@@ -139,7 +140,7 @@ static void see_the_end(void *context, enum loquet_result result, struct loquet_
 }
 
 /* When a callback reports an unknown outcome, the connection has already been closed. */
-START_TEST(connection_closed_before_callback)
+LQ_TEST(connection_closed_before_callback)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
     struct loquet_uv_wait *wait = loquet_uv_acquire(client, &request, see_the_end, NULL);
@@ -151,7 +152,6 @@ START_TEST(connection_closed_before_callback)
     ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
     (void)close(peer);
 }
-END_TEST
 
 /* Sends frames to the client. */
 static void say(const struct lq_frame *frames, size_t n)
@@ -166,7 +166,7 @@ static void say(const struct lq_frame *frames, size_t n)
 
 /* If the server shuts down during a wait, the acquire transparently resumes on the
  * next connection. */
-START_TEST(waiting_acquire_is_retried)
+LQ_TEST(waiting_acquire_is_retried)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
     uint8_t bytes[13];
@@ -198,10 +198,9 @@ START_TEST(waiting_acquire_is_retried)
     ck_assert_int_eq(n_results[LOQUET_ACQUIRED], 1);
     (void)close(peer);
 }
-END_TEST
 
 /* An abandon that finds no server is retried for a lease, but the loop may end long before. */
-START_TEST(abandon_keeps_the_loop_alive_briefly)
+LQ_TEST(abandon_keeps_the_loop_alive_briefly)
 {
     const struct lq_frame info = {
         .op = LQ_OP_INFO, .level = 4, .ready = 1, .key = (const uint8_t *)""};
@@ -225,20 +224,4 @@ START_TEST(abandon_keeps_the_loop_alive_briefly)
     ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
     ck_assert_uint_gt(loquet_now_ms() - began_ms, 1000);
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 4000);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_uv_peer");
-    TCase *tcase = tcase_create("uv_peer");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, reset_after_a_response);
-    tcase_add_test(tcase, waiting_acquire_is_retried);
-    tcase_add_test(tcase, connection_closed_before_callback);
-    tcase_add_test(tcase, abandon_keeps_the_loop_alive_briefly);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -85,6 +85,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static void acquire(const char *key, uint32_t wait_ms)
 {
     struct loquet_request request = {.key = key, .wait_ms = wait_ms, .lease_s = 1};
@@ -162,7 +164,7 @@ static void on_exit_of_child(uv_signal_t *handle, int signum)
     seen.n++;
 }
 
-START_TEST(a_fork_does_not_affect_the_parent)
+LQ_TEST(a_fork_does_not_affect_the_parent)
 {
     struct loquet_uv_ticket *ticket;
     uv_signal_t signal;
@@ -195,21 +197,4 @@ START_TEST(a_fork_does_not_affect_the_parent)
     ck_assert(loquet_uv_ticket_is_held(seen.ticket));
     loquet_uv_ticket_free(seen.ticket);
     loquet_uv_ticket_free(ticket);
-}
-END_TEST
-
-static Suite *fork_suite(void)
-{
-    Suite *suite = suite_create("client_uv_fork");
-    TCase *tcase = tcase_create("fork");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_fork_does_not_affect_the_parent);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(fork_suite());
 }

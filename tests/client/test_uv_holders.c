@@ -37,6 +37,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 20);
+
 static void on_done(void *context, enum loquet_result result, const struct loquet_why *reason)
 {
     (void)context;
@@ -81,7 +83,7 @@ static enum loquet_result lock(uint32_t wait_ms, uint32_t lease_ms, uint32_t lim
     return run();
 }
 
-START_TEST(readers_share_a_lock_and_exclude_a_writer)
+LQ_LOOP_TEST(readers_share_a_lock_and_exclude_a_writer, 0, 2)
 {
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_uv_ticket *readers[2];
@@ -108,9 +110,8 @@ START_TEST(readers_share_a_lock_and_exclude_a_writer)
     ck_assert_int_eq(run(), LOQUET_ALIVE);
     ck_assert_uint_eq(told.holders, 0);
 }
-END_TEST
 
-START_TEST(long_lease)
+LQ_TEST(long_lease)
 {
     ck_assert_int_eq(lock(0, 1800000, 1, NULL), LOQUET_ACQUIRED);
     ck_assert_uint_eq(loquet_uv_ticket_lease_ms(ticket), 1800000);
@@ -124,9 +125,8 @@ START_TEST(long_lease)
     ck_assert(loquet_uv_ticket_is_held(ticket));
     loquet_uv_ticket_free(ticket);
 }
-END_TEST
 
-START_TEST(wrong_arguments)
+LQ_TEST(wrong_arguments)
 {
     struct loquet_holder holder = {.size = sizeof holder, .holders = 7};
     struct loquet_options options = {.size = sizeof options};
@@ -140,10 +140,9 @@ START_TEST(wrong_arguments)
     ck_assert_ptr_null(loquet_uv_open_with(&loop, &options, &why));
     ck_assert_str_ne(why.text, "");
 }
-END_TEST
 
 /* Every request in progress gets its callback when the client is closed. */
-START_TEST(closed_during_holder_query)
+LQ_TEST(closed_during_holder_query)
 {
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_lock_request request = {
@@ -157,20 +156,4 @@ START_TEST(closed_during_holder_query)
     teardown();
     ck_assert_int_eq(n_seen, 2);
     setup();
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_uv_holders");
-    TCase *tcase = tcase_create("uv_holders");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 20);
-    tcase_add_loop_test(tcase, readers_share_a_lock_and_exclude_a_writer, 0, 2);
-    tcase_add_test(tcase, long_lease);
-    tcase_add_test(tcase, wrong_arguments);
-    tcase_add_test(tcase, closed_during_holder_query);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

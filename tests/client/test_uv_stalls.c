@@ -157,13 +157,15 @@ static void teardown(void)
     loquet_fake_free(fake);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* ---- Tests. */
 
 static const uint64_t steps_ms[] = {1000, 2000, 5000, 8000, LEASE_MS / 3 - 100, LEASE_MS / 3};
 #define N_STEPS ((int)(sizeof steps_ms / sizeof *steps_ms))
 
 /* The lowest bit of `_i` selects a wait or none, and thus the connection of the grant. */
-START_TEST(steps_keep_the_lock)
+LQ_LOOP_TEST(steps_keep_the_lock, 0, 2 * N_STEPS)
 {
     acquire(_i % 2 == 0 ? 0 : 10000, 0);
     for (int i = 0; i < 70; i++) {
@@ -172,11 +174,10 @@ START_TEST(steps_keep_the_lock)
         expect_held();
     }
 }
-END_TEST
 
 /* The response to a renewal arrives during the callback, and must be read before the lease is
  * judged. */
-START_TEST(steps_in_callbacks_keep_the_lock)
+LQ_LOOP_TEST(steps_in_callbacks_keep_the_lock, 0, N_STEPS)
 {
     acquire(10000, 0);
     block(steps_ms[_i]);
@@ -187,16 +188,14 @@ START_TEST(steps_in_callbacks_keep_the_lock)
         expect_held();
     }
 }
-END_TEST
 
-START_TEST(steps_allow_connecting)
+LQ_LOOP_TEST(steps_allow_connecting, 0, N_STEPS)
 {
     acquire(120000, steps_ms[_i]);
     expect_held();
 }
-END_TEST
 
-START_TEST(loss_names_the_stall)
+LQ_LOOP_TEST(loss_names_the_stall, 0, 2)
 {
     acquire(0, 0);
     if (_i == 0) {
@@ -207,20 +206,4 @@ START_TEST(loss_names_the_stall)
     (void)uv_run(&loop, UV_RUN_NOWAIT);
     ck_assert_str_eq(loss, "may have lost 'job': this process was blocked for at least 39 s, so no "
                            "renewal was confirmed in time");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_uv_stalls");
-    TCase *tcase = tcase_create("uv_stalls");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, steps_keep_the_lock, 0, 2 * N_STEPS);
-    tcase_add_loop_test(tcase, steps_in_callbacks_keep_the_lock, 0, N_STEPS);
-    tcase_add_loop_test(tcase, steps_allow_connecting, 0, N_STEPS);
-    tcase_add_loop_test(tcase, loss_names_the_stall, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

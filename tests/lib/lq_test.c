@@ -1,4 +1,4 @@
-/* Helpers for all unit test programs: environment variables, random numbers and a suite runner. */
+/* Helpers for all C test programs: environment variables and random numbers. */
 #include "lq_test.h"
 
 #include <errno.h>
@@ -74,16 +74,4 @@ void lq_rand_fill(struct lq_rand *rand, uint8_t *ret_bytes, size_t len)
         memcpy(ret_bytes + at, &word, n);
         at += n;
     }
-}
-
-int lq_test_run(Suite *suite)
-{
-    SRunner *runner = srunner_create(suite);
-    int ran, failed;
-
-    srunner_run_all(runner, CK_ENV);
-    ran = srunner_ntests_run(runner);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return ran > 0 && failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -2,9 +2,11 @@
  * kind of violation must be reported by the right check. */
 #include "test_sim_rig.h"
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Log and model. */
 
-START_TEST(valid_history_passes)
+LQ_TEST(valid_history_passes)
 {
     uint64_t first = hold(1), second = send(LQ_OP_ACQUIRE, 2, 0), release;
     sim_checks_response(checks, first, LQ_OP_ACQUIRE, 1);
@@ -25,9 +27,8 @@ START_TEST(valid_history_passes)
     sim_checks_end(checks);
     passes();
 }
-END_TEST
 
-START_TEST(detects_diverging_commands)
+LQ_TEST(detects_diverging_commands)
 {
     struct lq_command other;
     struct lq_stamp stamp;
@@ -41,9 +42,8 @@ START_TEST(detects_diverging_commands)
     apply_on(2, last_index, &other, &stamp, NULL);
     fails("log: node 2");
 }
-END_TEST
 
-START_TEST(detects_entry_changed_after_restart)
+LQ_TEST(detects_entry_changed_after_restart)
 {
     struct lq_command other = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {3, 1}};
     struct lq_stamp stamp;
@@ -54,9 +54,8 @@ START_TEST(detects_entry_changed_after_restart)
     apply_on(1, 1, &other, &stamp, NULL);
     fails("log: node 1");
 }
-END_TEST
 
-START_TEST(detects_repeated_index)
+LQ_TEST(detects_repeated_index)
 {
     struct lq_command command = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {2, 1}};
     struct lq_stamp stamp = stamp_now();
@@ -64,9 +63,8 @@ START_TEST(detects_repeated_index)
     apply_on(1, 1, &command, &stamp, NULL);
     fails("log: node 1 applies entry 1 after entry 1");
 }
-END_TEST
 
-START_TEST(detects_diverging_state)
+LQ_TEST(detects_diverging_state)
 {
     struct lq_command command = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {3, 1}};
     struct lq_stamp stamp = stamp_now();
@@ -77,14 +75,13 @@ START_TEST(detects_diverging_state)
     open_origin();
     fails("digest: node 2");
 }
-END_TEST
 
 static void reuse_token(struct lq_outcome *outcome)
 {
     outcome->token--;
 }
 
-START_TEST(detects_outcome_unlike_model)
+LQ_TEST(detects_outcome_unlike_model)
 {
     struct lq_stamp stamp = stamp_now();
     struct lq_command command;
@@ -94,9 +91,8 @@ START_TEST(detects_outcome_unlike_model)
     apply_on(1, ++last_index, &command, &stamp, reuse_token);
     fails("model: entry 2: ACQUIRE produced GRANTED for 2.1 #1 token 0");
 }
-END_TEST
 
-START_TEST(detects_command_on_expired_holder)
+LQ_LOOP_TEST(detects_command_on_expired_holder, 0, 3)
 {
     static const uint8_t types[] = {LQ_COMMAND_ACQUIRE, LQ_COMMAND_RELEASE, LQ_COMMAND_WHO};
     (void)hold(1);
@@ -105,9 +101,8 @@ START_TEST(detects_command_on_expired_holder)
     apply(command_of(types[_i], 2, 1));
     fails("expired holders");
 }
-END_TEST
 
-START_TEST(detects_two_instance_ids)
+LQ_TEST(detects_two_instance_ids)
 {
     sim_checks_instance(checks, 1, 7);
     sim_checks_instance(checks, 2, 0);
@@ -116,7 +111,6 @@ START_TEST(detects_two_instance_ids)
     sim_checks_instance(checks, 3, 8);
     fails("instance: node 3");
 }
-END_TEST
 
 /* Applies several commands as a single entry on node 1. */
 static void apply_together(const struct lq_command *commands, size_t n)
@@ -159,29 +153,26 @@ static void hand_over(bool has_acquire)
     apply_together(commands, n);
 }
 
-START_TEST(detects_grant_to_canceled_waiter)
+LQ_TEST(detects_grant_to_canceled_waiter)
 {
     hand_over(false);
     fails("dead waiters");
 }
-END_TEST
 
-START_TEST(allows_grant_before_later_cancel)
+LQ_TEST(allows_grant_before_later_cancel)
 {
     hand_over(true);
     passes();
 }
-END_TEST
 
-START_TEST(detects_duplicate_acquire)
+LQ_TEST(detects_duplicate_acquire)
 {
     (void)hold(1);
     apply(command_of(LQ_COMMAND_ACQUIRE, 1, 0));
     fails("exactly once");
 }
-END_TEST
 
-START_TEST(detects_commit_without_quorum)
+LQ_TEST(detects_commit_without_quorum)
 {
     replicas[2].status.durable_index = replicas[3].status.durable_index = 1;
     sim_checks_node_iterated(checks, 2);
@@ -192,11 +183,10 @@ START_TEST(detects_commit_without_quorum)
     apply(command_of(LQ_COMMAND_ACQUIRE, 1, 0));
     fails("commit: node 1 applies entry 2");
 }
-END_TEST
 
 /* ---- Checks of lease expiry. */
 
-START_TEST(detects_early_expiry)
+LQ_TEST(detects_early_expiry)
 {
     struct lq_stamp stamp = stamp_now();
     struct lq_command command;
@@ -207,18 +197,16 @@ START_TEST(detects_early_expiry)
     apply_on(1, ++last_index, &command, &stamp, NULL);
     fails("leases: the lease of token 1");
 }
-END_TEST
 
-START_TEST(detects_late_expiry)
+LQ_TEST(detects_late_expiry)
 {
     (void)hold(1);
     sim.now_us += 13 * SIM_S;
     apply(expire_of(1));
     fails("dead holders: the lease of token 1");
 }
-END_TEST
 
-START_TEST(detects_missing_expiry)
+LQ_TEST(detects_missing_expiry)
 {
     sim.now_us = 100 * SIM_S;
     (void)hold(1);
@@ -227,11 +215,10 @@ START_TEST(detects_missing_expiry)
     sim_checks_end(checks);
     fails("dead holders: key 3 is still held at the end");
 }
-END_TEST
 
 /* A lease expires late because an earlier entry takes 2 s to commit. The checker allows this only
  * if that entry was a full batch of EXPIRE commands. */
-START_TEST(allows_late_expiry_only_after_full_batch)
+LQ_LOOP_TEST(allows_late_expiry_only_after_full_batch, 0, 2)
 {
     struct lq_command other;
     struct lq_stamp stamp;
@@ -248,7 +235,6 @@ START_TEST(allows_late_expiry_only_after_full_batch)
     apply(expire_of(98));
     _i == 0 ? passes() : fails("is still held at cluster time");
 }
-END_TEST
 
 /* A lease has ended, and the leader logs another entry 4 s later without expiring it. */
 static const struct {
@@ -262,7 +248,7 @@ static const struct {
     {.node = 2, .paused_ms = 3000}, /* a follower */
 };
 
-START_TEST(allows_late_expiry_only_for_leader_pause)
+LQ_TABLE_TEST(allows_late_expiry_only_for_leader_pause, pauses)
 {
     struct lq_command other = {.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {3, 1}};
     (void)hold(1);
@@ -278,43 +264,38 @@ START_TEST(allows_late_expiry_only_for_leader_pause)
     apply(other);
     pauses[_i].is_allowed ? passes() : fails("is still held at cluster time");
 }
-END_TEST
 
-START_TEST(detects_stalled_cluster_time)
+LQ_TEST(detects_stalled_cluster_time)
 {
     sim.now_us += SIM_S;
     replicas[1].status.cluster_ms += 900;
     sim_checks_node_iterated(checks, 1);
     fails("cluster time: advanced by 900 ms at leader 1, but real time by 11000 ms");
 }
-END_TEST
 
-START_TEST(detects_two_leaders_in_a_term)
+LQ_TEST(detects_two_leaders_in_a_term)
 {
     replicas[3].status.role = LQ_REPLICA_LEADER;
     sim_checks_node_iterated(checks, 3);
     fails("nodes: 1 and 3 both lead");
 }
-END_TEST
 
 /* ---- Checks of requests and their responses. */
 
-START_TEST(detects_response_before_commit)
+LQ_TEST(detects_response_before_commit)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     fails("no grant was committed");
 }
-END_TEST
 
-START_TEST(detects_wrong_token)
+LQ_TEST(detects_wrong_token)
 {
     sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 2);
     fails("token differs from the committed one");
 }
-END_TEST
 
-START_TEST(detects_duplicate_response)
+LQ_TEST(detects_duplicate_response)
 {
     uint64_t id = hold(1);
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
@@ -322,16 +303,14 @@ START_TEST(detects_duplicate_response)
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     fails("duplicate response");
 }
-END_TEST
 
-START_TEST(detects_timeout_after_grant)
+LQ_TEST(detects_timeout_after_grant)
 {
     sim_checks_response(checks, hold(1), LQ_OP_TIMEOUT, 0);
     fails("the acquire was granted");
 }
-END_TEST
 
-START_TEST(detects_grant_after_timeout)
+LQ_TEST(detects_grant_after_timeout)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     open_origin();
@@ -341,18 +320,16 @@ START_TEST(detects_grant_after_timeout)
     apply(command_of(LQ_COMMAND_ACQUIRE, 1, 0));
     fails("received response 'T'");
 }
-END_TEST
 
-START_TEST(detects_early_timeout)
+LQ_TEST(detects_early_timeout)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
     sim.now_us += 4900 * SIM_MS;
     sim_checks_response(checks, id, LQ_OP_TIMEOUT, 0);
     fails("the wait has not timed out yet");
 }
-END_TEST
 
-START_TEST(detects_stale_grant)
+LQ_TEST(detects_stale_grant)
 {
     uint64_t id = hold(1);
     sim.now_us += 700 * SIM_MS;
@@ -360,9 +337,8 @@ START_TEST(detects_stale_grant)
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     fails("stale");
 }
-END_TEST
 
-START_TEST(allows_grant_fresh_in_cluster_time)
+LQ_TEST(allows_grant_fresh_in_cluster_time)
 {
     uint64_t id = hold(1);
     /* The cluster has had no leader since the grant, so cluster time has stopped. */
@@ -371,17 +347,15 @@ START_TEST(allows_grant_fresh_in_cluster_time)
     sim_checks_response(checks, id, LQ_OP_ACQUIRE, 1);
     passes();
 }
-END_TEST
 
-START_TEST(detects_uncommitted_release)
+LQ_TEST(detects_uncommitted_release)
 {
     sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
     sim_checks_response(checks, send(LQ_OP_RELEASE, 0, 1), LQ_OP_RELEASE, 1);
     fails("no release was committed");
 }
-END_TEST
 
-START_TEST(detects_release_committed_before_request)
+LQ_TEST(detects_release_committed_before_request)
 {
     sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
     (void)send(LQ_OP_RELEASE, 0, 1);
@@ -390,15 +364,13 @@ START_TEST(detects_release_committed_before_request)
     sim_checks_response(checks, send(LQ_OP_RELEASE, 0, 1), LQ_OP_RELEASE, 1);
     fails("no release was committed");
 }
-END_TEST
 
-START_TEST(detects_unrequested_release)
+LQ_TEST(detects_unrequested_release)
 {
     sim_checks_response(checks, hold(1), LQ_OP_ACQUIRE, 1);
     apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
     fails("without a release request");
 }
-END_TEST
 
 /* ---- The simulated store that checks fencing tokens. */
 
@@ -408,7 +380,7 @@ static const char *add_belief(struct sim_store *store, uint32_t key, struct sim_
     return sim_store_believe(store, key, &belief, now_us);
 }
 
-START_TEST(detects_overlapping_exclusive_beliefs)
+LQ_TEST(detects_overlapping_exclusive_beliefs)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 200}, 100));
@@ -425,9 +397,8 @@ START_TEST(detects_overlapping_exclusive_beliefs)
     ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){4, 3, 1, 900}, 800));
     sim_store_done(&store);
 }
-END_TEST
 
-START_TEST(checks_shared_beliefs)
+LQ_TEST(checks_shared_beliefs)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 5, 3, 200}, 100));
@@ -443,7 +414,6 @@ START_TEST(checks_shared_beliefs)
     ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){6, 3, 9, 700}, 600));
     sim_store_done(&store);
 }
-END_TEST
 
 static const char *store_write(struct sim_store *store, struct sim_belief belief, uint64_t now_us,
                                bool expected)
@@ -454,7 +424,7 @@ static const char *store_write(struct sim_store *store, struct sim_belief belief
     return fault;
 }
 
-START_TEST(store_rejects_stale_tokens)
+LQ_TEST(store_rejects_stale_tokens)
 {
     struct sim_store store = {0};
     ck_assert_ptr_null(store_write(&store, (struct sim_belief){1, 5, 1, 0}, 100, true));
@@ -468,7 +438,6 @@ START_TEST(store_rejects_stale_tokens)
     ck_assert_ptr_null(store_write(&store, (struct sim_belief){4, 8, 5, 0}, 300, true));
     sim_store_done(&store);
 }
-END_TEST
 
 /* ---- Holders and waiters. */
 
@@ -482,7 +451,7 @@ static void fact(enum sim_fact_kind kind, uint64_t owner, uint16_t limit)
                                                 .arrival = owner});
 }
 
-START_TEST(detects_reader_overtaking_writer)
+LQ_TEST(detects_reader_overtaking_writer)
 {
     fact(SIM_FACT_GRANTED, 1, 9);
     fact(SIM_FACT_QUEUED, 2, 1);
@@ -494,9 +463,8 @@ START_TEST(detects_reader_overtaking_writer)
     fact(SIM_FACT_GRANTED, 5, 9);
     fails("fifo: owner 5 overtakes owner 4");
 }
-END_TEST
 
-START_TEST(returning_waiter_keeps_its_position)
+LQ_TEST(returning_waiter_keeps_its_position)
 {
     fact(SIM_FACT_QUEUED, 1, 9);
     fact(SIM_FACT_QUEUED, 3, 9);
@@ -506,7 +474,6 @@ START_TEST(returning_waiter_keeps_its_position)
     fact(SIM_FACT_GRANTED, 3, 9);
     fails("fifo: owner 3 overtakes owner 2");
 }
-END_TEST
 
 /* Commits an entry every `step_ms`, for `ms` in total. */
 static void keep_committing(uint64_t ms, uint64_t step_ms)
@@ -528,7 +495,7 @@ static const struct {
     {true, false, 2000, ""}, /* the quorum does not work */
 };
 
-START_TEST(detects_lost_grant_that_stays)
+LQ_TABLE_TEST(detects_lost_grant_that_stays, lost_grants)
 {
     uint64_t id = hold(1);
     sim_requests_at(checks, id)->is_recoverable = lost_grants[_i].is_recoverable;
@@ -541,9 +508,8 @@ START_TEST(detects_lost_grant_that_stays)
     fails(lost_grants[_i].fault);
     ck_assert_int_eq(sim_has_failed(&sim), lost_grants[_i].fault[0] != 0);
 }
-END_TEST
 
-START_TEST(detects_frozen_waiter_that_stays)
+LQ_TEST(detects_frozen_waiter_that_stays)
 {
     (void)hold(1);
     sim_checks_frozen(checks, send(LQ_OP_ACQUIRE, 2, 0), UINT64_MAX);
@@ -553,10 +519,9 @@ START_TEST(detects_frozen_waiter_that_stays)
     keep_committing(500, 500);
     fails("progress: owner 2 still waits");
 }
-END_TEST
 
 /* The leader learns that the waiter's node is dead before (0) or after (1) it proposes the expiry. */
-START_TEST(detects_grant_to_waiter_of_dead_node)
+LQ_LOOP_TEST(detects_grant_to_waiter_of_dead_node, 0, 2)
 {
     (void)hold(1);
     (void)send(LQ_OP_ACQUIRE, 2, 0);
@@ -573,9 +538,8 @@ START_TEST(detects_grant_to_waiter_of_dead_node)
         passes();
     }
 }
-END_TEST
 
-START_TEST(detects_too_many_holders)
+LQ_TEST(detects_too_many_holders)
 {
     fact(SIM_FACT_GRANTED, 1, 2);
     fact(SIM_FACT_GRANTED, 2, 3);
@@ -586,9 +550,8 @@ START_TEST(detects_too_many_holders)
     fact(SIM_FACT_GRANTED, 5, 9);
     fails("holders: key 3 has 4");
 }
-END_TEST
 
-START_TEST(detects_close_by_healthy_node)
+LQ_TEST(detects_close_by_healthy_node)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
@@ -596,9 +559,8 @@ START_TEST(detects_close_by_healthy_node)
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
     fails("service: healthy node 2 reset");
 }
-END_TEST
 
-START_TEST(allows_close_by_faulty_node)
+LQ_TEST(allows_close_by_faulty_node)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_ACQUIRE, 1, 0);
@@ -607,9 +569,8 @@ START_TEST(allows_close_by_faulty_node)
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
     passes();
 }
-END_TEST
 
-START_TEST(allows_close_during_outage)
+LQ_TEST(allows_close_during_outage)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
@@ -617,7 +578,6 @@ START_TEST(allows_close_during_outage)
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
     passes();
 }
-END_TEST
 
 /* Simulates two outages, in which nothing commits, of lengths `first_us` and `second_us`. Between
  * them, commands commit for `works_us`. Finally, the node resets a connection that has an
@@ -635,39 +595,35 @@ static void two_outages(uint64_t first_us, uint64_t works_us, uint64_t second_us
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
 }
 
-START_TEST(allows_close_during_briefly_interrupted_outage)
+LQ_TEST(allows_close_during_briefly_interrupted_outage)
 {
     two_outages(4 * SIM_S, 200 * SIM_MS, 2 * SIM_S);
     passes();
 }
-END_TEST
 
 /* A leader steps down, which causes a short pause. Its successor fails immediately, which causes a
  * long outage. */
-START_TEST(allows_close_when_short_pause_precedes_outage)
+LQ_TEST(allows_close_when_short_pause_precedes_outage)
 {
     two_outages(400 * SIM_MS, 0, 4500 * SIM_MS);
     passes();
 }
-END_TEST
 
 /* After an outage, the node must resubmit the request and wait for several more commits. On a slow
  * disk, that can take the rest of the request's time. */
-START_TEST(allows_close_just_after_outage)
+LQ_TEST(allows_close_just_after_outage)
 {
     two_outages(4800 * SIM_MS, 100 * SIM_MS, 0);
     passes();
 }
-END_TEST
 
-START_TEST(detects_close_soon_after_outage)
+LQ_TEST(detects_close_soon_after_outage)
 {
     two_outages(4800 * SIM_MS, 300 * SIM_MS, 0);
     fails("service: healthy node 2 reset");
 }
-END_TEST
 
-START_TEST(detects_close_after_only_short_pauses)
+LQ_TEST(detects_close_after_only_short_pauses)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
@@ -678,16 +634,14 @@ START_TEST(detects_close_after_only_short_pauses)
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
     fails("service: healthy node 2 reset");
 }
-END_TEST
 
-START_TEST(detects_close_after_outage_ended)
+LQ_TEST(detects_close_after_outage_ended)
 {
     two_outages(4 * SIM_S, SIM_S, 2 * SIM_S);
     fails("service: healthy node 2 reset");
 }
-END_TEST
 
-START_TEST(detects_missing_response)
+LQ_TEST(detects_missing_response)
 {
     (void)send(LQ_OP_RELEASE, 0, 1);
     sim.now_us += 12 * SIM_S;
@@ -699,7 +653,6 @@ START_TEST(detects_missing_response)
     sim_checks_node_iterated(checks, 1);
     fails("service: healthy node 2 neither responded");
 }
-END_TEST
 
 /* ---- Watches. The origin opens at entry 1, and the key is granted at 2 and released at 4. */
 
@@ -736,7 +689,7 @@ static const struct {
     {3, 6, 1, 0, "is not part of"},
 };
 
-START_TEST(checks_events)
+LQ_TABLE_TEST(checks_events, event_pairs)
 {
     watch_a_release();
     report(event_pairs[_i].first, event_pairs[_i].first_holders);
@@ -747,9 +700,8 @@ START_TEST(checks_events)
         fails(event_pairs[_i].error);
     }
 }
-END_TEST
 
-START_TEST(detects_missing_event)
+LQ_TEST(detects_missing_event)
 {
     watch_a_release();
     report(3, 1);
@@ -758,72 +710,4 @@ START_TEST(detects_missing_event)
     passes();
     sim_checks_watch_alive(checks, &watch, 2 * SIM_S);
     fails("has left a watch");
-}
-END_TEST
-
-static Suite *suite_of_checks(void)
-{
-    Suite *suite = suite_create("simulator checks");
-    TCase *tcase = tcase_create("histories");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, valid_history_passes);
-    tcase_add_test(tcase, detects_diverging_commands);
-    tcase_add_test(tcase, detects_entry_changed_after_restart);
-    tcase_add_test(tcase, detects_repeated_index);
-    tcase_add_test(tcase, detects_diverging_state);
-    tcase_add_loop_test(tcase, detects_command_on_expired_holder, 0, 3);
-    tcase_add_test(tcase, detects_two_instance_ids);
-    tcase_add_test(tcase, detects_outcome_unlike_model);
-    tcase_add_test(tcase, detects_grant_to_canceled_waiter);
-    tcase_add_test(tcase, allows_grant_before_later_cancel);
-    tcase_add_test(tcase, detects_duplicate_acquire);
-    tcase_add_test(tcase, detects_commit_without_quorum);
-    tcase_add_test(tcase, detects_early_expiry);
-    tcase_add_test(tcase, detects_late_expiry);
-    tcase_add_test(tcase, detects_missing_expiry);
-    tcase_add_loop_test(tcase, allows_late_expiry_only_after_full_batch, 0, 2);
-    tcase_add_loop_test(tcase, allows_late_expiry_only_for_leader_pause, 0,
-                        sizeof pauses / sizeof pauses[0]);
-    tcase_add_test(tcase, detects_stalled_cluster_time);
-    tcase_add_test(tcase, detects_two_leaders_in_a_term);
-    tcase_add_test(tcase, detects_response_before_commit);
-    tcase_add_test(tcase, detects_wrong_token);
-    tcase_add_test(tcase, detects_duplicate_response);
-    tcase_add_test(tcase, detects_timeout_after_grant);
-    tcase_add_test(tcase, detects_grant_after_timeout);
-    tcase_add_test(tcase, detects_early_timeout);
-    tcase_add_test(tcase, detects_stale_grant);
-    tcase_add_test(tcase, allows_grant_fresh_in_cluster_time);
-    tcase_add_test(tcase, detects_uncommitted_release);
-    tcase_add_test(tcase, detects_release_committed_before_request);
-    tcase_add_test(tcase, detects_unrequested_release);
-    tcase_add_test(tcase, detects_overlapping_exclusive_beliefs);
-    tcase_add_test(tcase, checks_shared_beliefs);
-    tcase_add_test(tcase, store_rejects_stale_tokens);
-    tcase_add_test(tcase, detects_reader_overtaking_writer);
-    tcase_add_test(tcase, returning_waiter_keeps_its_position);
-    tcase_add_loop_test(tcase, detects_lost_grant_that_stays, 0,
-                        (int)(sizeof lost_grants / sizeof *lost_grants));
-    tcase_add_test(tcase, detects_frozen_waiter_that_stays);
-    tcase_add_loop_test(tcase, detects_grant_to_waiter_of_dead_node, 0, 2);
-    tcase_add_test(tcase, detects_too_many_holders);
-    tcase_add_test(tcase, detects_close_by_healthy_node);
-    tcase_add_test(tcase, allows_close_by_faulty_node);
-    tcase_add_test(tcase, allows_close_during_outage);
-    tcase_add_test(tcase, allows_close_during_briefly_interrupted_outage);
-    tcase_add_test(tcase, allows_close_when_short_pause_precedes_outage);
-    tcase_add_test(tcase, allows_close_just_after_outage);
-    tcase_add_test(tcase, detects_close_soon_after_outage);
-    tcase_add_test(tcase, detects_close_after_only_short_pauses);
-    tcase_add_test(tcase, detects_close_after_outage_ended);
-    tcase_add_test(tcase, detects_missing_response);
-    tcase_add_loop_test(tcase, checks_events, 0, (int)(sizeof event_pairs / sizeof *event_pairs));
-    tcase_add_test(tcase, detects_missing_event);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_checks());
 }

@@ -29,6 +29,8 @@ static void teardown(void)
     sim_free(sim);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Peer connections. */
 
 /* Returns whether both nodes have accepted the same connection. */
@@ -64,7 +66,7 @@ static void run_until_redialed(uint32_t a, uint32_t b)
 }
 
 /* If a HELLO were lost, only one end would consider the link up, and neither would redial. */
-START_TEST(hello_on_blocked_path_is_delayed_not_lost)
+LQ_TEST(hello_on_blocked_path_is_delayed_not_lost)
 {
     for (int round = 0; round < 4; round++) {
         sim->network.drops_blocked = round % 2 == 0;
@@ -77,7 +79,6 @@ START_TEST(hello_on_blocked_path_is_delayed_not_lost)
     }
     ck_assert(!sim_has_failed(sim));
 }
-END_TEST
 
 /* ---- Lost disks. */
 
@@ -95,9 +96,11 @@ static void change_role(uint32_t node, enum sim_goal_kind kind)
     }
 }
 
+LQ_FIXTURE(.setup = setup_uniform, .teardown = teardown);
+
 /* A paused leader still lists three voters after its successor has demoted it. Losing a voter's disk
  * now would leave the cluster without a quorum forever. */
-START_TEST(no_disk_is_lost_while_the_leader_is_stale)
+LQ_TEST(no_disk_is_lost_while_the_leader_is_stale)
 {
     uint32_t deposed, successor, third;
 
@@ -121,11 +124,12 @@ START_TEST(no_disk_is_lost_while_the_leader_is_stale)
     }
     ck_assert(!sim_operator_can_lose(sim, third));
 }
-END_TEST
 
 /* ---- Coverage. */
 
-START_TEST(some_watches_outlive_the_installation_of_a_snapshot)
+LQ_FIXTURE(.timeout_s = 300);
+
+LQ_TEST(some_watches_outlive_the_installation_of_a_snapshot)
 {
     struct sim_options options = {
         .seed = lq_test_seed(), .n_nodes = 3, .seconds = 60, .profile = "outrun"};
@@ -135,28 +139,4 @@ START_TEST(some_watches_outlive_the_installation_of_a_snapshot)
         result = sim_run(&options);
         ck_assert(!result.has_failed);
     }
-}
-END_TEST
-
-static Suite *suite_of_world(void)
-{
-    Suite *suite = suite_create("simulated world");
-    TCase *tcase = tcase_create("links");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, hello_on_blocked_path_is_delayed_not_lost);
-    suite_add_tcase(suite, tcase);
-    tcase = tcase_create("disks");
-    tcase_add_checked_fixture(tcase, setup_uniform, teardown);
-    tcase_add_test(tcase, no_disk_is_lost_while_the_leader_is_stale);
-    suite_add_tcase(suite, tcase);
-    tcase = tcase_create("coverage");
-    tcase_set_timeout(tcase, 300);
-    tcase_add_test(tcase, some_watches_outlive_the_installation_of_a_snapshot);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_world());
 }

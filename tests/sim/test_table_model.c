@@ -427,7 +427,10 @@ static void print_coverage(const struct run *run, uint64_t n_ops)
            (unsigned long long)run->n_returned_in_snapshot);
 }
 
-START_TEST(table_matches_reference_model)
+/* No timeout, because the run time depends on LQ_OPS. */
+LQ_FIXTURE(.timeout_s = LQ_NO_TIMEOUT);
+
+LQ_TEST(table_matches_reference_model)
 {
     uint64_t n_ops = lq_test_number("LQ_OPS", OPS_DEFAULT), seed = lq_test_seed();
     static struct run run;
@@ -452,21 +455,4 @@ START_TEST(table_matches_reference_model)
     lq_buffer_done(&run.expected);
     lq_outcomes_done(&run.outcomes[0]);
     lq_outcomes_done(&run.outcomes[1]);
-}
-END_TEST
-
-static Suite *table_model_suite(void)
-{
-    Suite *suite = suite_create("table_model");
-    TCase *tcase = tcase_create("model");
-    tcase_set_timeout(tcase, 0); /* no timeout, because the run time depends on LQ_OPS */
-    tcase_add_test(tcase, table_matches_reference_model);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(table_model_suite());
 }

@@ -12,14 +12,15 @@ static void set_up(void)
     memset(&latency, 0, sizeof latency);
 }
 
-START_TEST(nothing_was_measured)
+LQ_FIXTURE(.setup = set_up);
+
+LQ_TEST(nothing_was_measured)
 {
     ck_assert_uint_eq(lq_latency_percentile(&latency, 50), 0);
     ck_assert_uint_eq(lq_latency_percentile(&latency, 100), 0);
 }
-END_TEST
 
-START_TEST(short_times_are_exact)
+LQ_TEST(short_times_are_exact)
 {
     for (uint64_t us = 1; us <= 60; us++) {
         lq_latency_add(&latency, us);
@@ -28,10 +29,9 @@ START_TEST(short_times_are_exact)
     ck_assert_uint_eq(lq_latency_percentile(&latency, 50), 30);
     ck_assert_uint_eq(lq_latency_percentile(&latency, 100), 60);
 }
-END_TEST
 
 /* A reported value is never below the sample, and at most 1/32 above it. */
-START_TEST(bucket_error_is_bounded)
+LQ_TEST(bucket_error_is_bounded)
 {
     for (uint64_t us = 1; us <= UINT32_MAX; us += us / 77 + 1) {
         uint64_t reported;
@@ -45,9 +45,8 @@ START_TEST(bucket_error_is_bounded)
     lq_latency_add(&latency, UINT64_MAX);
     ck_assert_uint_eq(lq_latency_percentile(&latency, 50), UINT32_MAX);
 }
-END_TEST
 
-START_TEST(percentiles_with_one_outlier)
+LQ_TEST(percentiles_with_one_outlier)
 {
     static struct lq_latency other;
     for (int i = 0; i < 50; i++) {
@@ -60,18 +59,4 @@ START_TEST(percentiles_with_one_outlier)
     ck_assert_uint_eq(lq_latency_percentile(&latency, 51), 11);
     ck_assert_uint_eq(lq_latency_percentile(&latency, 99), 11);
     ck_assert_uint_ge(lq_latency_percentile(&latency, 100), 20000);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli_latency");
-    TCase *tcase = tcase_create("cli_latency");
-    tcase_add_checked_fixture(tcase, set_up, NULL);
-    tcase_add_test(tcase, nothing_was_measured);
-    tcase_add_test(tcase, short_times_are_exact);
-    tcase_add_test(tcase, bucket_error_is_bounded);
-    tcase_add_test(tcase, percentiles_with_one_outlier);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

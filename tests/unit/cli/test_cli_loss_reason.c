@@ -28,6 +28,8 @@ static void set_up(void)
         .key = "k", .token = 7, .lock = &lock, .histories = histories, .n_histories = 2};
 }
 
+LQ_FIXTURE(.setup = set_up);
+
 /* Adds an event to the history of node 2, as its newest event. */
 static struct lq_locks_json_event *add(enum lq_locks_json_kind kind, uint64_t token,
                                        uint64_t ago_ms)
@@ -74,7 +76,7 @@ static void assert_contains(enum lq_loss_reason_end end, const char *fragment)
                   loss.sentence);
 }
 
-START_TEST(grant_still_in_the_table)
+LQ_TEST(grant_still_in_the_table)
 {
     struct lq_locks_json_holder *holder = hold(7, 21000);
     ck_assert_str_eq(explain(LQ_LOSS_REASON_HELD),
@@ -87,9 +89,8 @@ START_TEST(grant_still_in_the_table)
     add(LQ_LOCKS_JSON_EXPIRED, 7, 0); /* another node has already applied the expiry */
     explain(LQ_LOSS_REASON_EXPIRED);
 }
-END_TEST
 
-START_TEST(expired)
+LQ_TEST(expired)
 {
     struct lq_locks_json_event *expiry;
     add(LQ_LOCKS_JSON_RENEWED, 7, 91000)->by = BOB;
@@ -105,9 +106,8 @@ START_TEST(expired)
                      "its lease of 30 s expired: it was last renewed 30 s before, by bob (::2); a "
                      "renewal arrived 3 s too late; bob (::2) acquired it next, 6 s later");
 }
-END_TEST
 
-START_TEST(level_1_expiry_omits_renewal_details)
+LQ_TEST(level_1_expiry_omits_renewal_details)
 {
     struct lq_locks_json_event *expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
     assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
@@ -116,9 +116,8 @@ START_TEST(level_1_expiry_omits_renewal_details)
     ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
                      "a client lost 'k' (token 7) 60 s ago because its lease expired");
 }
-END_TEST
 
-START_TEST(the_next_holder_is_not_guessed)
+LQ_LOOP_TEST(the_next_holder_is_not_guessed, 0, 2)
 {
     add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
     add(LQ_LOCKS_JSON_GRANTED, 99, 1000);
@@ -126,9 +125,8 @@ START_TEST(the_next_holder_is_not_guessed)
     explain(LQ_LOSS_REASON_EXPIRED);
     ck_assert_ptr_null(loss.next);
 }
-END_TEST
 
-START_TEST(forced)
+LQ_TEST(forced)
 {
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_FORCED, 7, 60000);
     event->by = BOB;
@@ -142,9 +140,8 @@ START_TEST(forced)
     histories[1].events[1].overdue_ms = 2000;
     assert_contains(LQ_LOSS_REASON_FORCED, ", 2 s after its lease had expired; bob");
 }
-END_TEST
 
-START_TEST(released)
+LQ_TEST(released)
 {
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_RELEASED, 7, 60000);
     event->by = ANN;
@@ -156,9 +153,8 @@ START_TEST(released)
     event->overdue_ms = 40;
     assert_contains(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had expired");
 }
-END_TEST
 
-START_TEST(unknown)
+LQ_TEST(unknown)
 {
     add(LQ_LOCKS_JSON_EXPIRED, 8, 1000);
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "token 7 does not hold 'k', and it is unknown why");
@@ -180,9 +176,8 @@ START_TEST(unknown)
     facts.n_histories = 0;
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "no history could be read");
 }
-END_TEST
 
-START_TEST(without_a_token)
+LQ_TEST(without_a_token)
 {
     facts.token = 0;
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "'k' is not held");
@@ -199,9 +194,8 @@ START_TEST(without_a_token)
     hold(7, 0);
     assert_contains(LQ_LOSS_REASON_LEASE_OVER, "(token 7)");
 }
-END_TEST
 
-START_TEST(superseded)
+LQ_TEST(superseded)
 {
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_SUPERSEDED, 7, 60000);
     event->by = ANN;
@@ -213,10 +207,9 @@ START_TEST(superseded)
         "which replaced that grant after 0.2 s; ann (::1) acquired it next");
     ck_assert_str_eq(lq_loss_reason_code(loss.end), "superseded");
 }
-END_TEST
 
 /* A client's address can differ from node to node, so another name does not make this a loss. */
-START_TEST(abandoned)
+LQ_TEST(abandoned)
 {
     add(LQ_LOCKS_JSON_ABANDONED, 7, 60000)->by = "::3 ann";
     add(LQ_LOCKS_JSON_ABANDONED, 0, 50000); /* a waiter */
@@ -228,9 +221,8 @@ START_TEST(abandoned)
     (void)hold(8, 21000);
     assert_contains(LQ_LOSS_REASON_HELD, "(token 8)");
 }
-END_TEST
 
-START_TEST(long_names_do_not_truncate_the_sentence)
+LQ_TEST(long_names_do_not_truncate_the_sentence)
 {
     static char text[1025];
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_FORCED, 7, 60000);
@@ -238,26 +230,4 @@ START_TEST(long_names_do_not_truncate_the_sentence)
     facts.key = event->name = event->by = event->reason = text;
     add(LQ_LOCKS_JSON_GRANTED, 8, 59000)->name = text;
     assert_contains(LQ_LOSS_REASON_FORCED, "acquired it next, 1 s later");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli loss reason");
-    TCase *tcase = tcase_create("cli loss reason");
-
-    tcase_add_checked_fixture(tcase, set_up, NULL);
-    tcase_add_test(tcase, grant_still_in_the_table);
-    tcase_add_test(tcase, expired);
-    tcase_add_test(tcase, level_1_expiry_omits_renewal_details);
-    tcase_add_loop_test(tcase, the_next_holder_is_not_guessed, 0, 2);
-    tcase_add_test(tcase, forced);
-    tcase_add_test(tcase, released);
-    tcase_add_test(tcase, superseded);
-    tcase_add_test(tcase, abandoned);
-    tcase_add_test(tcase, unknown);
-    tcase_add_test(tcase, without_a_token);
-    tcase_add_test(tcase, long_names_do_not_truncate_the_sentence);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -7,17 +7,16 @@
 
 static struct lq_min_hold min_hold;
 
-START_TEST(no_minimum_leaves_the_lease_unchanged)
+LQ_TEST(no_minimum_leaves_the_lease_unchanged)
 {
     lq_min_hold_begin(&min_hold, 0, BEGAN, 30000);
     ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN), 0);
     ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 10000), 30000);
 }
-END_TEST
 
 /* A renewed lease never expires before the minimum hold time (--keep-at-least) is over. Each
  * renewal requests all of the remaining hold time, or the normal 30 s lease if that is longer. */
-START_TEST(renewals_cover_the_minimum)
+LQ_TEST(renewals_cover_the_minimum)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);
     ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 10000), KEEP - 10000);
@@ -30,12 +29,11 @@ START_TEST(renewals_cover_the_minimum)
     ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + 590000), 10000);
     ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + KEEP), 0);
 }
-END_TEST
 
 /* If the command exits before the minimum hold time is over, the lock is not released but left to
  * expire. A lease that would expire too late must be shortened first. That happens only if --lease
  * is longer than the minimum hold time. */
-START_TEST(remaining_time_is_rounded_up)
+LQ_TEST(remaining_time_is_rounded_up)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);
     ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + 1), KEEP);
@@ -43,16 +41,4 @@ START_TEST(remaining_time_is_rounded_up)
     ck_assert(lq_min_hold_expires_on_time(&min_hold));
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, 3600000);
     ck_assert(!lq_min_hold_expires_on_time(&min_hold));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli min hold");
-    TCase *tcase = tcase_create("cli min hold");
-    tcase_add_test(tcase, no_minimum_leaves_the_lease_unchanged);
-    tcase_add_test(tcase, renewals_cover_the_minimum);
-    tcase_add_test(tcase, remaining_time_is_rounded_up);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

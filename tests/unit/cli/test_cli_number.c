@@ -35,14 +35,13 @@ static const struct {
     {"\uff15", WRONG},
 };
 
-START_TEST(numbers_are_read)
+LQ_TABLE_TEST(numbers_are_read, numbers)
 {
     uint64_t value = WRONG;
     bool is_read = lq_number_read(numbers[_i].text, 1000, &value);
     ck_assert_msg(is_read == (numbers[_i].value != WRONG), "'%s'", numbers[_i].text);
     ck_assert_uint_eq(value, numbers[_i].value);
 }
-END_TEST
 
 static const struct {
     const char *text, *problem; /* a NULL `problem` means that the text parses as 4711 */
@@ -63,7 +62,7 @@ static const struct {
     {"18446744073709551616", "64 bits"},
 };
 
-START_TEST(tokens_are_read)
+LQ_TABLE_TEST(tokens_are_read, tokens)
 {
     uint64_t token = 0;
     const char *problem = lq_number_token(tokens[_i].text, &token);
@@ -77,33 +76,17 @@ START_TEST(tokens_are_read)
         ck_assert_uint_eq(token, 0);
     }
 }
-END_TEST
 
-START_TEST(greatest_token)
+LQ_TEST(greatest_token)
 {
     uint64_t token = 0;
     ck_assert_ptr_null(lq_number_token("18446744073709551615", &token));
     ck_assert_uint_eq(token, UINT64_MAX);
 }
-END_TEST
 
-START_TEST(forever)
+LQ_TEST(forever)
 {
     ck_assert(lq_number_is_forever("forever") && lq_number_is_forever(" FOREVER\r\n"));
     ck_assert(!lq_number_is_forever("") && !lq_number_is_forever("for"));
     ck_assert(!lq_number_is_forever("forever1") && !lq_number_is_forever("forever 1"));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli number");
-    TCase *tcase = tcase_create("cli number");
-
-    tcase_add_loop_test(tcase, numbers_are_read, 0, (int)(sizeof numbers / sizeof *numbers));
-    tcase_add_loop_test(tcase, tokens_are_read, 0, (int)(sizeof tokens / sizeof *tokens));
-    tcase_add_test(tcase, greatest_token);
-    tcase_add_test(tcase, forever);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

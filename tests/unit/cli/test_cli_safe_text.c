@@ -21,15 +21,14 @@ static const struct {
     {"\U0001F469\u200d\U0001F680", "\U0001F469\u200d\U0001F680"}, /* two emoji joined into one */
 };
 
-START_TEST(unsafe_characters_are_escaped)
+LQ_TABLE_TEST(unsafe_characters_are_escaped, texts)
 {
     char shown[100];
     lq_text_escape(shown, sizeof shown, texts[_i].text);
     ck_assert_str_eq(shown, texts[_i].shown);
 }
-END_TEST
 
-START_TEST(text_is_truncated_at_a_character_boundary)
+LQ_TEST(text_is_truncated_at_a_character_boundary)
 {
     char shown[8];
     lq_text_escape(shown, 6, "caf\u00e9s");
@@ -41,18 +40,16 @@ START_TEST(text_is_truncated_at_a_character_boundary)
     lq_text_escape(shown, 1, "a");
     ck_assert_str_eq(shown, "");
 }
-END_TEST
 
-START_TEST(width_counts_terminal_columns)
+LQ_TEST(width_counts_terminal_columns)
 {
     ck_assert_uint_eq(lq_text_width("abc"), 3);
     ck_assert_uint_eq(lq_text_width("caf\u00e9"), 4);
     ck_assert_uint_eq(lq_text_width("cafe\u0301"), 4);
     ck_assert_uint_eq(lq_text_width("\u9375"), 2);
 }
-END_TEST
 
-START_TEST(non_ascii_characters_are_named)
+LQ_TEST(non_ascii_characters_are_named)
 {
     char hint[LQ_TEXT_HINT_MAX];
     lq_text_non_ascii_hint(hint, sizeof hint, "127.0.0.1:7311 ~");
@@ -70,9 +67,8 @@ START_TEST(non_ascii_characters_are_named)
     lq_text_non_ascii_hint_for_line(hint, sizeof hint, "\u00e9\n15", 2);
     ck_assert_str_eq(hint, "");
 }
-END_TEST
 
-START_TEST(unicode_dashes_and_spaces_are_detected)
+LQ_TEST(unicode_dashes_and_spaces_are_detected)
 {
     ck_assert(lq_text_has_unicode_dash("\u2013\u2013wait"));
     ck_assert(!lq_text_has_unicode_dash("--wait"));
@@ -83,7 +79,6 @@ START_TEST(unicode_dashes_and_spaces_are_detected)
     ck_assert(lq_text_has_blank("\u200ba"));
     ck_assert(!lq_text_has_blank("m\u00fcller.local"));
 }
-END_TEST
 
 static const struct {
     const char *key, *expected;
@@ -94,7 +89,7 @@ static const struct {
     {"\u212bngstr", "NFC"},   {"\xff", NULL},
 };
 
-START_TEST(misleading_keys_get_a_warning)
+LQ_TABLE_TEST(misleading_keys_get_a_warning, keys)
 {
     const char *warning = lq_text_key_warning(keys[_i].key);
     if (keys[_i].expected == NULL) {
@@ -104,9 +99,8 @@ START_TEST(misleading_keys_get_a_warning)
         ck_assert_ptr_nonnull(strstr(warning, keys[_i].expected));
     }
 }
-END_TEST
 
-START_TEST(keys_are_shell_quoted)
+LQ_TEST(keys_are_shell_quoted)
 {
     static const char *const pairs[][2] = {{"jobs/caf\u00e9-1", "jobs/caf\u00e9-1"},
                                            {"a b\\", "'a b\\'"},
@@ -121,9 +115,8 @@ START_TEST(keys_are_shell_quoted)
     lq_text_quote(quoted, zeros, sizeof zeros);
     ck_assert_uint_eq(strlen(quoted), sizeof quoted - 1);
 }
-END_TEST
 
-START_TEST(shortening_elides_the_middle)
+LQ_TEST(shortening_elides_the_middle)
 {
     char plain[] = "0123456789";
 
@@ -137,23 +130,4 @@ START_TEST(shortening_elides_the_middle)
         ck_assert_uint_le(lq_text_width(wide), width);
         ck_assert_uint_ge(lq_text_width(wide), width - 2);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli text");
-    TCase *tcase = tcase_create("cli text");
-
-    tcase_add_loop_test(tcase, unsafe_characters_are_escaped, 0,
-                        (int)(sizeof texts / sizeof *texts));
-    tcase_add_test(tcase, text_is_truncated_at_a_character_boundary);
-    tcase_add_test(tcase, width_counts_terminal_columns);
-    tcase_add_test(tcase, non_ascii_characters_are_named);
-    tcase_add_test(tcase, unicode_dashes_and_spaces_are_detected);
-    tcase_add_loop_test(tcase, misleading_keys_get_a_warning, 0, (int)(sizeof keys / sizeof *keys));
-    tcase_add_test(tcase, keys_are_shell_quoted);
-    tcase_add_test(tcase, shortening_elides_the_middle);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

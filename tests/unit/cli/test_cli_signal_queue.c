@@ -13,6 +13,8 @@ static void reset(void)
     queue = (struct lq_signal_queue){0};
 }
 
+LQ_FIXTURE(.setup = reset);
+
 /* Returns the next signal, negated if it is a broadcast, or 0. */
 static int take(uint64_t now_ms)
 {
@@ -24,7 +26,7 @@ static int take(uint64_t now_ms)
     return item.is_broadcast ? -item.signal.number : item.signal.number;
 }
 
-START_TEST(cont_waits_behind_a_held_signal_and_copies_merge)
+LQ_TEST(cont_waits_behind_a_held_signal_and_copies_merge)
 {
     lq_signal_queue_add(&queue, term, NOW);
     lq_signal_queue_add(&queue, term, NOW + 1);
@@ -34,9 +36,8 @@ START_TEST(cont_waits_behind_a_held_signal_and_copies_merge)
     ck_assert_int_eq(take(NOW + HOLD), SIGCONT);
     ck_assert_int_eq(take(NOW + 2 * HOLD), 0);
 }
-END_TEST
 
-START_TEST(a_broadcast_counts_once_in_either_order)
+LQ_TEST(a_broadcast_counts_once_in_either_order)
 {
     lq_signal_queue_add(&queue, term, NOW);
     lq_signal_queue_witness(&queue, term, NOW);
@@ -47,18 +48,16 @@ START_TEST(a_broadcast_counts_once_in_either_order)
     lq_signal_queue_add(&queue, term, NOW);
     ck_assert_int_eq(take(NOW + HOLD), SIGTERM);
 }
-END_TEST
 
-START_TEST(another_sender_or_an_old_signal_is_no_broadcast)
+LQ_TEST(another_sender_or_an_old_signal_is_no_broadcast)
 {
     lq_signal_queue_witness(&queue, term, NOW - HOLD);
     lq_signal_queue_add(&queue, term, NOW);
     lq_signal_queue_witness(&queue, (struct lq_signal){SIGTERM, LQ_SIGNAL_FROM_PROCESS, 2}, NOW);
     ck_assert_int_eq(take(NOW + HOLD), SIGTERM);
 }
-END_TEST
 
-START_TEST(a_burst_loses_no_real_time_signal)
+LQ_TEST(a_burst_loses_no_real_time_signal)
 {
     int n = 0;
 
@@ -70,18 +69,4 @@ START_TEST(a_burst_loses_no_real_time_signal)
         n++;
     }
     ck_assert_int_eq(n, 200);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli signal queue");
-    TCase *tcase = tcase_create("cli signal queue");
-    tcase_add_checked_fixture(tcase, reset, NULL);
-    tcase_add_test(tcase, cont_waits_behind_a_held_signal_and_copies_merge);
-    tcase_add_test(tcase, a_broadcast_counts_once_in_either_order);
-    tcase_add_test(tcase, another_sender_or_an_old_signal_is_no_broadcast);
-    tcase_add_test(tcase, a_burst_loses_no_real_time_signal);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

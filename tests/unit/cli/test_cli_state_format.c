@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-START_TEST(a_reset_is_marked)
+LQ_TEST(a_reset_is_marked)
 {
     const struct lq_key_state state = {.is_reset = true};
     char line[LQ_STATE_FORMAT_MAX];
@@ -14,9 +14,8 @@ START_TEST(a_reset_is_marked)
     lq_state_format_line(line, &state);
     ck_assert_str_eq(line, "free reset=true");
 }
-END_TEST
 
-START_TEST(the_longest_line_is_complete)
+LQ_TEST(the_longest_line_is_complete)
 {
     struct lq_key_state state = {
         .holder = {.holders = UINT16_MAX}, .is_reset = true, .value_len = LOQUET_VALUE_MAX};
@@ -32,9 +31,8 @@ START_TEST(the_longest_line_is_complete)
     lq_state_format_value(line, &state);
     ck_assert_uint_eq(strlen(line), 4 * LOQUET_VALUE_MAX);
 }
-END_TEST
 
-START_TEST(json_keeps_all_bits)
+LQ_TEST(json_keeps_all_bits)
 {
     const struct lq_key_state state = {.holder = {.holders = 1, .held_ms = LQ_HELD_UNKNOWN},
                                        .instance = 0xab,
@@ -51,17 +49,4 @@ START_TEST(json_keeps_all_bits)
                            "\"revision\":\"18446744073709551615\",\"reset\":false}");
     free(text);
     json_decref(object);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("cli state format");
-    TCase *tcase = tcase_create("cli state format");
-
-    tcase_add_test(tcase, a_reset_is_marked);
-    tcase_add_test(tcase, the_longest_line_is_complete);
-    tcase_add_test(tcase, json_keeps_all_bits);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -31,6 +31,8 @@ static void teardown_lock(void)
     teardown();
 }
 
+LQ_FIXTURE(.setup = setup_lock, .teardown = teardown_lock);
+
 static void begin_release(uint64_t now_ms)
 {
     const struct lq_request_params params =
@@ -48,7 +50,7 @@ static void release_without_server(uint64_t now_ms)
     lq_lock_state_end_release(&lock, &outcome);
 }
 
-START_TEST(continues_for_a_lease_and_the_grace_period)
+LQ_LOOP_TEST(continues_for_a_lease_and_the_grace_period, 0, 2)
 {
     uint64_t last_ms = ENDED_MS + LEASE_MS + LQ_RELEASE_GRACE_MS - 1;
 
@@ -64,26 +66,23 @@ START_TEST(continues_for_a_lease_and_the_grace_period)
         ck_assert(lq_core_is_idle(core));
     }
 }
-END_TEST
 
-START_TEST(allows_for_an_unanswered_longer_renewal)
+LQ_TEST(allows_for_an_unanswered_longer_renewal)
 {
     lq_lock_state_begin_renewal(&lock, core, 3600000, 0);
     release_without_server(0);
     lq_core_tick(core, 3600000 + LQ_RELEASE_GRACE_MS);
     ck_assert(lq_core_has_cleanup(core));
 }
-END_TEST
 
-START_TEST(second_call_adds_no_second_release)
+LQ_TEST(second_call_adds_no_second_release)
 {
     release_without_server(0);
     release_without_server(ENDED_MS);
     expect_cleanup_release(connect_level_3(OLD, true, 10000), 10000);
 }
-END_TEST
 
-START_TEST(refusal_is_not_continued)
+LQ_TEST(refusal_is_not_continued)
 {
     struct lq_channel *channel;
 
@@ -96,9 +95,8 @@ START_TEST(refusal_is_not_continued)
     expect(LOQUET_INDETERMINATE, 100);
     ck_assert(!outcome.is_continued && lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(is_dropped_for_another_instance)
+LQ_TEST(is_dropped_for_another_instance)
 {
     struct lq_channel *channel;
 
@@ -108,9 +106,8 @@ START_TEST(is_dropped_for_another_instance)
     expect_no_dial(ENDED_MS);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(waits_until_the_server_knows_its_instance)
+LQ_TEST(waits_until_the_server_knows_its_instance)
 {
     struct lq_channel *channel;
 
@@ -121,9 +118,8 @@ START_TEST(waits_until_the_server_knows_its_instance)
     answer_frame(channel, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = OLD}, ENDED_MS);
     expect_cleanup_release(channel, ENDED_MS);
 }
-END_TEST
 
-START_TEST(enters_only_the_quarantine_of_its_instance)
+LQ_LOOP_TEST(enters_only_the_quarantine_of_its_instance, 0, 2)
 {
     struct lq_channel *channel;
 
@@ -136,9 +132,8 @@ START_TEST(enters_only_the_quarantine_of_its_instance)
         expect_silence(channel, ENDED_MS);
     }
 }
-END_TEST
 
-START_TEST(closing_skips_the_backoff_and_is_bounded)
+LQ_TEST(closing_skips_the_backoff_and_is_bounded)
 {
     release_without_server(0);
     lq_core_lost(core, dial(ENDED_MS), ENDED_MS, LQ_WHY_DIAL, 0);
@@ -148,9 +143,8 @@ START_TEST(closing_skips_the_backoff_and_is_bounded)
     lq_core_tick(core, ENDED_MS + LQ_CLEANUP_RELEASE_MS);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(many_are_sent_a_few_at_a_time)
+LQ_TEST(many_are_sent_a_few_at_a_time)
 {
     struct lq_request_params params = lq_lock_state_params(&lock, LQ_GOAL_RELEASE, 0);
     const uint64_t n = 3 * (uint64_t)LQ_RELEASES_STARTED_MAX;
@@ -171,24 +165,4 @@ START_TEST(many_are_sent_a_few_at_a_time)
         ck_assert_uint_le(channel->n_queued, LQ_RELEASES_STARTED_MAX);
     }
     ck_assert(lq_core_is_idle(core));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client background release");
-    TCase *tcase = tcase_create("client background release");
-
-    tcase_add_checked_fixture(tcase, setup_lock, teardown_lock);
-    tcase_add_loop_test(tcase, continues_for_a_lease_and_the_grace_period, 0, 2);
-    tcase_add_test(tcase, allows_for_an_unanswered_longer_renewal);
-    tcase_add_test(tcase, second_call_adds_no_second_release);
-    tcase_add_test(tcase, refusal_is_not_continued);
-    tcase_add_test(tcase, is_dropped_for_another_instance);
-    tcase_add_test(tcase, waits_until_the_server_knows_its_instance);
-    tcase_add_loop_test(tcase, enters_only_the_quarantine_of_its_instance, 0, 2);
-    tcase_add_test(tcase, closing_skips_the_backoff_and_is_bounded);
-    tcase_add_test(tcase, many_are_sent_a_few_at_a_time);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -19,7 +19,9 @@ static size_t write_acquires(struct lq_channel *channel, uint64_t now_ms,
     }
 }
 
-START_TEST(waits_share_connections)
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
+LQ_TEST(waits_share_connections)
 {
     struct lq_frame frames[3][LQ_CHANNEL_WAITS];
     struct lq_channel *channels[3];
@@ -51,9 +53,8 @@ START_TEST(waits_share_connections)
                           write_acquires(channels[2], 1100, frames[2]),
                       5);
 }
-END_TEST
 
-START_TEST(non_waiting_requests_share_one_connection)
+LQ_TEST(non_waiting_requests_share_one_connection)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING};
     struct lq_frame frames[4];
@@ -79,9 +80,8 @@ START_TEST(non_waiting_requests_share_one_connection)
     expect(LOQUET_NOT_HELD, 1001);
     ck_assert(lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(loss_affects_only_its_own_requests)
+LQ_TEST(loss_affects_only_its_own_requests)
 {
     struct lq_frame frames[2][LQ_CHANNEL_WAITS], release;
     struct lq_channel *channels[2], *common;
@@ -105,9 +105,8 @@ START_TEST(loss_affects_only_its_own_requests)
     expect(LOQUET_RELEASED, 1002);
     expect(LOQUET_ACQUIRED, 1002);
 }
-END_TEST
 
-START_TEST(unsent_request_moves_off_a_full_connection)
+LQ_TEST(unsent_request_moves_off_a_full_connection)
 {
     struct lq_frame frames[LQ_CHANNEL_WAITS];
     struct lq_channel *channel, *other;
@@ -125,9 +124,8 @@ START_TEST(unsent_request_moves_off_a_full_connection)
     write_some(channel, 1001, 11 + 4 - 3);
     expect_silence(channel, 1001);
 }
-END_TEST
 
-START_TEST(idle_connections_end)
+LQ_TEST(idle_connections_end)
 {
     struct lq_frame frames[3][LQ_CHANNEL_WAITS];
     struct lq_channel *channels[3];
@@ -153,11 +151,10 @@ START_TEST(idle_connections_end)
     lq_core_tick(core, 11115 + LQ_CHANNEL_IDLE_MS);
     ck_assert_uint_eq(closed(), 0); /* the channel is in use again */
 }
-END_TEST
 
 /* ---- Canceling one request. */
 
-START_TEST(cancel_timeout_fails_other_requests_on_channel)
+LQ_TEST(cancel_timeout_fails_other_requests_on_channel)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame), *other;
@@ -179,9 +176,8 @@ START_TEST(cancel_timeout_fails_other_requests_on_channel)
     expect_nothing(4250);
     ck_assert(lq_core_is_open(other));
 }
-END_TEST
 
-START_TEST(cancel_leaves_other_requests_alone)
+LQ_TEST(cancel_leaves_other_requests_alone)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_now(1000), *other;
@@ -208,9 +204,8 @@ START_TEST(cancel_leaves_other_requests_alone)
     expect(LOQUET_ACQUIRED, 1900);
     ck_assert(!lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(caller_gives_up)
+LQ_LOOP_TEST(caller_gives_up, 0, 2)
 {
     static const char answers[] = {'T', 'A'};
     struct lq_operation *request = acquire(5000, 30, 1000);
@@ -239,11 +234,10 @@ START_TEST(caller_gives_up)
     lq_core_cancel(core, request, 3002);
     expect(LOQUET_INDETERMINATE, 3002);
 }
-END_TEST
 
 /* The core waits for the response to CANCEL until the caller's deadline, then closes the
  * connection. */
-START_TEST(cancel_awaits_a_response_until_the_deadline)
+LQ_LOOP_TEST(cancel_awaits_a_response_until_the_deadline, 0, 2)
 {
     struct lq_operation *request = acquire(5000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
@@ -261,11 +255,10 @@ START_TEST(cancel_awaits_a_response_until_the_deadline)
         ck_assert(!lq_core_is_open(channel));
     }
 }
-END_TEST
 
 /* ---- Silent servers. */
 
-START_TEST(silent_server_is_pinged_then_abandoned)
+LQ_TEST(silent_server_is_pinged_then_abandoned)
 {
     struct lq_frame frame, ping;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -285,9 +278,8 @@ START_TEST(silent_server_is_pinged_then_abandoned)
     ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
     ck_assert(!lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(idle_connection_is_not_pinged)
+LQ_TEST(idle_connection_is_not_pinged)
 {
     struct lq_channel *channel;
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -302,11 +294,10 @@ START_TEST(idle_connection_is_not_pinged)
     lq_core_tick(core, 200900);
     expect_silence(channel, 200900);
 }
-END_TEST
 
 /* ---- Slow responses. */
 
-START_TEST(slow_release_moves_to_another_address)
+LQ_TEST(slow_release_moves_to_another_address)
 {
     struct lq_channel *slow, *other;
     struct lq_frame frame, zero, again;
@@ -333,9 +324,8 @@ START_TEST(slow_release_moves_to_another_address)
     expect(LOQUET_TIMEOUT, 2003);
     ck_assert(!lq_core_is_open(slow));
 }
-END_TEST
 
-START_TEST(slow_release_stays_at_the_only_address)
+LQ_TEST(slow_release_stays_at_the_only_address)
 {
     struct lq_channel *channel;
     struct lq_frame frame, ping;
@@ -351,9 +341,8 @@ START_TEST(slow_release_stays_at_the_only_address)
     expect(LOQUET_RELEASED, 2999);
     ck_assert(!outcome.repeated);
 }
-END_TEST
 
-START_TEST(dead_connection_to_the_only_address)
+LQ_TEST(dead_connection_to_the_only_address)
 {
     struct lq_channel *channel;
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -369,11 +358,10 @@ START_TEST(dead_connection_to_the_only_address)
     expect(LOQUET_INDETERMINATE, 4000);
     ck_assert(outcome.repeated);
 }
-END_TEST
 
 /* ---- Matching responses. */
 
-START_TEST(responses_for_one_token_match_in_send_order)
+LQ_TEST(responses_for_one_token_match_in_send_order)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -393,7 +381,6 @@ START_TEST(responses_for_one_token_match_in_send_order)
     answer(channel, frame, 'R', 2001); /* out of order: the renewal was sent first */
     ck_assert(!lq_core_is_open(channel));
 }
-END_TEST
 
 static const struct {
     char op;
@@ -403,7 +390,7 @@ static const struct {
                {'T', 1, 0, "key"},     {'B', 0, 0, "keys"},    {'R', 0, TOKEN, "key"},
                {'K', 0, TOKEN, "key"}, {'N', 0, TOKEN, "key"}, {'P', 1, 0, ""}};
 
-START_TEST(unsolicited_responses)
+LQ_TABLE_TEST(unsolicited_responses, unasked)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
@@ -425,41 +412,12 @@ START_TEST(unsolicited_responses)
     channel = connect_now(3000);
     ck_assert_int_eq(written(channel, 3000).op, 'A');
 }
-END_TEST
 
-START_TEST(undecodable_responses)
+LQ_TEST(undecodable_responses)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
     receive_bytes(channel, (const uint8_t *)"HTTP/1.1 400\r\n", 14, 1001);
     expect(LOQUET_INDETERMINATE, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_GARBAGE);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client channels");
-    TCase *tcase = tcase_create("client channels");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, waits_share_connections);
-    tcase_add_test(tcase, non_waiting_requests_share_one_connection);
-    tcase_add_test(tcase, loss_affects_only_its_own_requests);
-    tcase_add_test(tcase, unsent_request_moves_off_a_full_connection);
-    tcase_add_test(tcase, idle_connections_end);
-    tcase_add_test(tcase, cancel_timeout_fails_other_requests_on_channel);
-    tcase_add_test(tcase, cancel_leaves_other_requests_alone);
-    tcase_add_loop_test(tcase, caller_gives_up, 0, 2);
-    tcase_add_loop_test(tcase, cancel_awaits_a_response_until_the_deadline, 0, 2);
-    tcase_add_test(tcase, silent_server_is_pinged_then_abandoned);
-    tcase_add_test(tcase, idle_connection_is_not_pinged);
-    tcase_add_test(tcase, slow_release_moves_to_another_address);
-    tcase_add_test(tcase, slow_release_stays_at_the_only_address);
-    tcase_add_test(tcase, dead_connection_to_the_only_address);
-    tcase_add_test(tcase, responses_for_one_token_match_in_send_order);
-    tcase_add_loop_test(tcase, unsolicited_responses, 0, (int)(sizeof unasked / sizeof *unasked));
-    tcase_add_test(tcase, undecodable_responses);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -7,7 +7,7 @@
 
 #define N_CLAIMS (3 * (size_t)LQ_CLAIM_POOL_SIZE)
 
-START_TEST(claims_differ_across_batches)
+LQ_TEST(claims_differ_across_batches)
 {
     struct lq_claim_pool pool = {0};
     struct lq_claim claims[N_CLAIMS];
@@ -19,9 +19,8 @@ START_TEST(claims_differ_across_batches)
         }
     }
 }
-END_TEST
 
-START_TEST(a_child_does_not_continue_the_batch)
+LQ_TEST(a_child_does_not_continue_the_batch)
 {
     struct lq_claim_pool pool = {0};
     struct lq_claim own, childs;
@@ -41,16 +40,4 @@ START_TEST(a_child_does_not_continue_the_batch)
     (void)close(fds[0]);
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert(!lq_claim_matches(&own, &childs));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client claim pool");
-    TCase *tcase = tcase_create("client claim pool");
-
-    tcase_add_test(tcase, claims_differ_across_batches);
-    tcase_add_test(tcase, a_child_does_not_continue_the_batch);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

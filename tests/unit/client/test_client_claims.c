@@ -84,9 +84,11 @@ static struct lq_frame unknown_attempt(void)
     return frame;
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Claim each acquisition. */
 
-START_TEST(the_level_chooses_the_frame)
+LQ_LOOP_TEST(the_level_chooses_the_frame, 0, 3)
 {
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_frame frame;
@@ -101,9 +103,8 @@ START_TEST(the_level_chooses_the_frame)
     ck_assert(frame.wait_ms == 1400 && frame.lease_ms == 1500 && frame.limit == 3);
     ck_assert(frame.value_len == 2 && memcmp(frame.value, "me", 2) == 0);
 }
-END_TEST
 
-START_TEST(each_call_has_its_own_claim)
+LQ_TEST(each_call_has_its_own_claim)
 {
     struct lq_frame first, second;
     struct lq_channel *channel = first_attempt(0, &first);
@@ -112,9 +113,8 @@ START_TEST(each_call_has_its_own_claim)
     second = written(channel, 1000);
     ck_assert(second.claim.attempt == 1 && !lq_claim_matches(&first.claim, &second.claim));
 }
-END_TEST
 
-START_TEST(only_a_written_attempt_counts)
+LQ_LOOP_TEST(only_a_written_attempt_counts, 0, 2)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -129,11 +129,10 @@ START_TEST(only_a_written_attempt_counts)
     channel = connect_4(1100);
     ck_assert_uint_eq(written(channel, 1100).claim.attempt, frame.claim.attempt + (unsigned)_i);
 }
-END_TEST
 
 /* ---- Supersede an unknown attempt. */
 
-START_TEST(a_wait_continues_at_once_and_counts_its_lease_anew)
+LQ_TEST(a_wait_continues_at_once_and_counts_its_lease_anew)
 {
     struct lq_frame frame;
     struct lq_channel *channel = second_attempt(&frame);
@@ -144,9 +143,8 @@ START_TEST(a_wait_continues_at_once_and_counts_its_lease_anew)
     ck_assert_uint_eq(outcome.sent_ms, 1100);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(tls_does_not_delay_the_next_attempt)
+LQ_TEST(tls_does_not_delay_the_next_attempt)
 {
     struct lq_frame frame;
     struct lq_channel *channel = first_attempt(20000, &frame);
@@ -155,9 +153,8 @@ START_TEST(tls_does_not_delay_the_next_attempt)
     cut(channel, 1100);
     (void)next_attempt(connect_4(1100), frame, 1100);
 }
-END_TEST
 
-START_TEST(a_refusal_after_an_unknown_attempt_is_unknown)
+LQ_LOOP_TEST(a_refusal_after_an_unknown_attempt_is_unknown, 0, 4)
 {
     static const uint8_t reasons[] = {LQ_REASON_MAX_KEYS, LQ_REASON_NO_RIGHT};
     struct lq_frame frame;
@@ -174,9 +171,8 @@ START_TEST(a_refusal_after_an_unknown_attempt_is_unknown)
     ck_assert_ptr_nonnull(strstr(text, "; the client is abandoning the unanswered attempt"));
     expect_abandon(frame, 1200);
 }
-END_TEST
 
-START_TEST(superseded_is_unknown_and_silent_is_definite)
+LQ_LOOP_TEST(superseded_is_unknown_and_silent_is_definite, 0, 2)
 {
     struct lq_frame frame;
     struct lq_channel *channel = first_attempt(20000, &frame);
@@ -187,9 +183,8 @@ START_TEST(superseded_is_unknown_and_silent_is_definite)
     expect(_i == 0 ? LOQUET_INDETERMINATE : LOQUET_BUSY, 1200);
     ck_assert(lq_core_has_cleanup(core) == (_i == 0));
 }
-END_TEST
 
-START_TEST(repeated_rejections_back_off)
+LQ_TEST(repeated_rejections_back_off)
 {
     struct lq_frame frame;
     struct lq_channel *channel = first_attempt(20000, &frame);
@@ -201,9 +196,8 @@ START_TEST(repeated_rejections_back_off)
     lq_core_tick(core, 1000 + LQ_BACKOFF_MIN_MS);
     (void)next_attempt(channel, frame, 1000 + LQ_BACKOFF_MIN_MS);
 }
-END_TEST
 
-START_TEST(an_outage_until_the_deadline_is_unknown)
+LQ_TEST(an_outage_until_the_deadline_is_unknown)
 {
     struct lq_frame frame;
 
@@ -212,9 +206,8 @@ START_TEST(an_outage_until_the_deadline_is_unknown)
     expect(LOQUET_INDETERMINATE, 1500);
     expect_abandon(frame, 1500);
 }
-END_TEST
 
-START_TEST(a_caller_that_cancels_is_told_so)
+LQ_LOOP_TEST(a_caller_that_cancels_is_told_so, 0, 3)
 {
     struct lq_operation *request = acquire(20000, 30, 1000);
     struct lq_channel *channel = connect_4(1000);
@@ -235,9 +228,8 @@ START_TEST(a_caller_that_cancels_is_told_so)
     ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
     expect_abandon(frame, 1200);
 }
-END_TEST
 
-START_TEST(no_wait_is_one_attempt)
+LQ_LOOP_TEST(no_wait_is_one_attempt, 0, 2)
 {
     struct lq_frame frame;
     struct lq_channel *channel = first_attempt(0, &frame);
@@ -250,9 +242,8 @@ START_TEST(no_wait_is_one_attempt)
     expect(LOQUET_INDETERMINATE, 6000);
     expect_abandon(frame, 6000);
 }
-END_TEST
 
-START_TEST(another_instance_or_level_gets_nothing)
+LQ_LOOP_TEST(another_instance_or_level_gets_nothing, 0, 2)
 {
     struct lq_frame frame;
     struct lq_channel *channel;
@@ -268,9 +259,8 @@ START_TEST(another_instance_or_level_gets_nothing)
     lq_core_drop_all(core, 1200); /* the first instance returns */
     expect_abandon(frame, 1200);
 }
-END_TEST
 
-START_TEST(an_acquire_without_a_claim_is_not_superseded)
+LQ_TEST(an_acquire_without_a_claim_is_not_superseded)
 {
     struct lq_channel *channel;
 
@@ -281,9 +271,8 @@ START_TEST(an_acquire_without_a_claim_is_not_superseded)
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(an_accepted_grant_is_never_abandoned)
+LQ_TEST(an_accepted_grant_is_never_abandoned)
 {
     struct lq_frame frame;
     struct lq_channel *channel = second_attempt(&frame);
@@ -293,9 +282,8 @@ START_TEST(an_accepted_grant_is_never_abandoned)
     expect(LOQUET_INDETERMINATE, 17000);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(a_fork_leaves_the_claim_to_the_other_process)
+LQ_TEST(a_fork_leaves_the_claim_to_the_other_process)
 {
     struct lq_frame frame;
 
@@ -304,11 +292,10 @@ START_TEST(a_fork_leaves_the_claim_to_the_other_process)
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
-END_TEST
 
 /* ---- Abandon what stays unknown. */
 
-START_TEST(an_abandon_is_resent)
+LQ_LOOP_TEST(an_abandon_is_resent, 0, 4)
 {
     struct lq_frame attempt = unknown_attempt(), first;
     struct lq_channel *channel = connect_4(1100);
@@ -324,9 +311,8 @@ START_TEST(an_abandon_is_resent)
     }
     ck_assert_uint_ne(abandon_of(connect_4(now_ms + 20), attempt, now_ms + 20).owner, first.owner);
 }
-END_TEST
 
-START_TEST(a_permanent_refusal_ends_an_abandon)
+LQ_LOOP_TEST(a_permanent_refusal_ends_an_abandon, LQ_REASON_NO_RIGHT, LQ_REASON_LEVEL + 1)
 {
     struct lq_frame attempt = unknown_attempt();
     struct lq_channel *channel = connect_4(1100);
@@ -334,9 +320,8 @@ START_TEST(a_permanent_refusal_ends_an_abandon)
     refuse(channel, abandon_of(channel, attempt, 1100), (uint8_t)_i, 1100);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(an_abandon_lasts_one_lease_but_does_not_keep_the_process)
+LQ_TEST(an_abandon_lasts_one_lease_but_does_not_keep_the_process)
 {
     (void)unknown_attempt();
     ck_assert_uint_eq(lq_core_linger_ms(core), 1100 + LQ_CLEANUP_RELEASE_MS);
@@ -345,9 +330,8 @@ START_TEST(an_abandon_lasts_one_lease_but_does_not_keep_the_process)
     lq_core_tick(core, 31100);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(closing_abandons_a_wait_within_its_bound)
+LQ_TEST(closing_abandons_a_wait_within_its_bound)
 {
     const uint64_t cut_ms = 1100 + LQ_CANCEL_MARGIN_MS;
     struct lq_frame frame;
@@ -360,9 +344,8 @@ START_TEST(closing_abandons_a_wait_within_its_bound)
     lq_core_tick(core, 1100 + LQ_CLOSE_MS);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(abandons_are_bounded)
+LQ_TEST(abandons_are_bounded)
 {
     struct lq_frame frame;
     struct lq_channel *channel = first_attempt(0, &frame);
@@ -373,11 +356,10 @@ START_TEST(abandons_are_bounded)
     core->n_abandons -= LQ_ABANDONS_MAX;
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
-END_TEST
 
 /* ---- Campaigns. */
 
-START_TEST(a_campaign_asks_for_the_longest_wait)
+LQ_LOOP_TEST(a_campaign_asks_for_the_longest_wait, 0, 5)
 {
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_channel *channel;
@@ -398,37 +380,4 @@ START_TEST(a_campaign_asks_for_the_longest_wait)
         cut(channel, 1100);
         (void)next_attempt(connect_4(1200), frame, 1200);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client claims");
-    TCase *tcase = tcase_create("client claims");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, the_level_chooses_the_frame, 0, 3);
-    tcase_add_test(tcase, each_call_has_its_own_claim);
-    tcase_add_loop_test(tcase, only_a_written_attempt_counts, 0, 2);
-    tcase_add_test(tcase, a_wait_continues_at_once_and_counts_its_lease_anew);
-    tcase_add_test(tcase, tls_does_not_delay_the_next_attempt);
-    tcase_add_loop_test(tcase, a_refusal_after_an_unknown_attempt_is_unknown, 0, 4);
-    tcase_add_loop_test(tcase, superseded_is_unknown_and_silent_is_definite, 0, 2);
-    tcase_add_test(tcase, repeated_rejections_back_off);
-    tcase_add_test(tcase, an_outage_until_the_deadline_is_unknown);
-    tcase_add_loop_test(tcase, a_caller_that_cancels_is_told_so, 0, 3);
-    tcase_add_loop_test(tcase, no_wait_is_one_attempt, 0, 2);
-    tcase_add_loop_test(tcase, another_instance_or_level_gets_nothing, 0, 2);
-    tcase_add_test(tcase, an_acquire_without_a_claim_is_not_superseded);
-    tcase_add_test(tcase, an_accepted_grant_is_never_abandoned);
-    tcase_add_test(tcase, a_fork_leaves_the_claim_to_the_other_process);
-    tcase_add_loop_test(tcase, an_abandon_is_resent, 0, 4);
-    tcase_add_loop_test(tcase, a_permanent_refusal_ends_an_abandon, LQ_REASON_NO_RIGHT,
-                        LQ_REASON_LEVEL + 1);
-    tcase_add_test(tcase, an_abandon_lasts_one_lease_but_does_not_keep_the_process);
-    tcase_add_test(tcase, closing_abandons_a_wait_within_its_bound);
-    tcase_add_test(tcase, abandons_are_bounded);
-    tcase_add_loop_test(tcase, a_campaign_asks_for_the_longest_wait, 0, 5);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -13,7 +13,9 @@ static struct lq_channel *channel_with(size_t n_releases, uint64_t now_ms)
     return connect_now(now_ms);
 }
 
-START_TEST(nothing_is_sent_until_a_byte_is_written)
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
+LQ_TEST(nothing_is_sent_until_a_byte_is_written)
 {
     struct lq_channel *channel = channel_with(3, 1000);
     size_t len;
@@ -34,11 +36,10 @@ START_TEST(nothing_is_sent_until_a_byte_is_written)
     ck_assert_uint_eq(channel->n_sent, 3);
     ck_assert_ptr_null(lq_core_next_output(core));
 }
-END_TEST
 
 /* CANCEL and PING follow a partially written frame, but precede frames that have not
  * been started. */
-START_TEST(cancel_precedes_unstarted_frames)
+LQ_TEST(cancel_precedes_unstarted_frames)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
@@ -50,9 +51,8 @@ START_TEST(cancel_precedes_unstarted_frames)
     ck_assert_int_eq(written(channel, 1001).op, 'A');
     expect_silence(channel, 1001);
 }
-END_TEST
 
-START_TEST(writes_are_bounded)
+LQ_TEST(writes_are_bounded)
 {
     static uint8_t key[LQ_KEY_MAX];
     struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
@@ -77,10 +77,9 @@ START_TEST(writes_are_bounded)
     ck_assert_uint_eq(n, 100 * (9 + sizeof key + 1));
     ck_assert_uint_eq(channel->n_sent, 100);
 }
-END_TEST
 
 /* The output stays bounded when the server does not read, however many requests are canceled. */
-START_TEST(output_is_bounded_if_server_does_not_read)
+LQ_TEST(output_is_bounded_if_server_does_not_read)
 {
     struct lq_operation *requests[40];
     struct lq_channel *channel;
@@ -109,10 +108,9 @@ START_TEST(output_is_bounded_if_server_does_not_read)
     }
     ck_assert(!lq_core_is_open(channel));
 }
-END_TEST
 
 /* Receives a stream of maximum-size responses in chunks that do not align with the frames. */
-START_TEST(large_responses_arrive_in_unaligned_chunks)
+LQ_TEST(large_responses_arrive_in_unaligned_chunks)
 {
     static uint8_t stream[8 * LQ_FRAME_MAX], key[LQ_KEY_MAX];
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
@@ -148,9 +146,8 @@ START_TEST(large_responses_arrive_in_unaligned_chunks)
         ck_assert_uint_eq(outcome.owner, OWNER + 1 + i);
     }
 }
-END_TEST
 
-START_TEST(many_responses_may_arrive_in_any_order)
+LQ_TEST(many_responses_may_arrive_in_any_order)
 {
     enum { N = 5000 };
     struct lq_channel *channel = channel_with(N, 1000);
@@ -177,22 +174,4 @@ START_TEST(many_responses_may_arrive_in_any_order)
         ck_assert_uint_eq(outcome.token, frame.token);
     }
     ck_assert(lq_core_is_idle(core) && lq_core_is_open(channel));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client wire");
-    TCase *tcase = tcase_create("client wire");
-
-    (void)lq_test_seed();
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, nothing_is_sent_until_a_byte_is_written);
-    tcase_add_test(tcase, cancel_precedes_unstarted_frames);
-    tcase_add_test(tcase, writes_are_bounded);
-    tcase_add_test(tcase, output_is_bounded_if_server_does_not_read);
-    tcase_add_test(tcase, large_responses_arrive_in_unaligned_chunks);
-    tcase_add_test(tcase, many_responses_may_arrive_in_any_order);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

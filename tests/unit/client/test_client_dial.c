@@ -16,7 +16,9 @@ static void fail_dials(size_t n, uint64_t *now_ms)
     }
 }
 
-START_TEST(every_address_is_tried)
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
+LQ_TEST(every_address_is_tried)
 {
     bool seen[5] = {false};
     use_addresses(5);
@@ -34,9 +36,8 @@ START_TEST(every_address_is_tried)
     ck_assert(lq_core_wants_lookup(core));
     ck_assert(!lq_core_wants_lookup(core));
 }
-END_TEST
 
-START_TEST(backoff_grows_with_jitter)
+LQ_TEST(backoff_grows_with_jitter)
 {
     uint64_t now_ms = 1000, before_ms;
     bool differ = false;
@@ -55,9 +56,8 @@ START_TEST(backoff_grows_with_jitter)
     }
     ck_assert(differ);
 }
-END_TEST
 
-START_TEST(success_ends_the_backoff)
+LQ_TEST(success_ends_the_backoff)
 {
     uint64_t now_ms = 1000;
     struct lq_channel *channel;
@@ -71,9 +71,8 @@ START_TEST(success_ends_the_backoff)
     expect(LOQUET_RELEASED, now_ms);
     ck_assert_uint_eq(core->dial.backoff_ms, LQ_BACKOFF_MIN_MS);
 }
-END_TEST
 
-START_TEST(dial_times_out)
+LQ_TEST(dial_times_out)
 {
     (void)submit(LQ_GOAL_RELEASE, 1000);
     (void)dial(1000);
@@ -83,10 +82,9 @@ START_TEST(dial_times_out)
     ck_assert_uint_eq(closed(), 1);
     ck_assert_uint_gt(core->dial.not_before_ms, 3000);
 }
-END_TEST
 
 /* A server that accepts connections and then closes them counts as unreachable. */
-START_TEST(connection_without_an_answer_is_a_failure)
+LQ_TEST(connection_without_an_answer_is_a_failure)
 {
     struct lq_channel *channel;
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -98,9 +96,8 @@ START_TEST(connection_without_an_answer_is_a_failure)
     ck_assert_uint_eq(closed(), 1);
     ck_assert_uint_eq(lq_core_due_ms(core), core->dial.not_before_ms);
 }
-END_TEST
 
-START_TEST(stale_idle_connection_is_not_a_failure)
+LQ_TEST(stale_idle_connection_is_not_a_failure)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -118,9 +115,8 @@ START_TEST(stale_idle_connection_is_not_a_failure)
     ck_assert_uint_eq(dial(2000)->address, channel->address);
     (void)frame;
 }
-END_TEST
 
-START_TEST(broken_address_is_avoided)
+LQ_TEST(broken_address_is_avoided)
 {
     struct lq_channel *channel, *other;
     struct lq_frame frame;
@@ -141,10 +137,9 @@ START_TEST(broken_address_is_avoided)
     lq_core_lost(core, other, 1004, LQ_WHY_DIAL, 111); /* the first address is tried next */
     ck_assert_uint_eq(dial(1004)->address, channel->address);
 }
-END_TEST
 
 /* When many connections to one dead server fail at once, that counts as a single failure. */
-START_TEST(one_dead_server_is_one_failure)
+LQ_TEST(one_dead_server_is_one_failure)
 {
     struct lq_channel *channels[5];
     use_addresses(2);
@@ -162,9 +157,8 @@ START_TEST(one_dead_server_is_one_failure)
     ck_assert_uint_ne(dial(1001)->address, channels[0]->address);
     expect_no_dial(1001); /* back to one dial at a time */
 }
-END_TEST
 
-START_TEST(new_waiting_acquires_use_the_new_address)
+LQ_TEST(new_waiting_acquires_use_the_new_address)
 {
     struct lq_frame frame;
     struct lq_channel *old, *common;
@@ -185,9 +179,8 @@ START_TEST(new_waiting_acquires_use_the_new_address)
     expect(LOQUET_ACQUIRED, 2002);
     ck_assert(!lq_core_is_open(old));
 }
-END_TEST
 
-START_TEST(each_request_tries_every_address)
+LQ_TEST(each_request_tries_every_address)
 {
     struct lq_request_params params;
     use_addresses(3);
@@ -208,9 +201,8 @@ START_TEST(each_request_tries_every_address)
     expect(LOQUET_CLOSED, 1020);
     expect_nothing(1020);
 }
-END_TEST
 
-START_TEST(addresses_are_replaced)
+LQ_TEST(addresses_are_replaced)
 {
     struct lq_channel *channel, *other;
     struct lq_frame frame;
@@ -228,11 +220,10 @@ START_TEST(addresses_are_replaced)
     expect(LOQUET_TIMEOUT, 1002);
     ck_assert_uint_eq(outcome.address, SIZE_MAX); /* the old address is no longer in the list */
 }
-END_TEST
 
 /* The address list is replaced after two of its three addresses have failed. The acquire must then
  * try all three new addresses before it fails. */
-START_TEST(each_address_is_tried_after_a_replacement)
+LQ_TEST(each_address_is_tried_after_a_replacement)
 {
     use_addresses(3);
     (void)acquire(0, 30, 1000);
@@ -245,9 +236,8 @@ START_TEST(each_address_is_tried_after_a_replacement)
     }
     expect(LOQUET_CLOSED, 1000);
 }
-END_TEST
 
-START_TEST(last_error_of_pending_request)
+LQ_TEST(last_error_of_pending_request)
 {
     struct lq_operation_outcome trouble = {.token = 5};
     struct lq_operation *request = acquire(60000, 30, 1000);
@@ -270,11 +260,10 @@ START_TEST(last_error_of_pending_request)
     ck_assert_ptr_eq(lq_core_next_closed(core, &got), channel);
     ck_assert_ptr_eq(got, &io);
 }
-END_TEST
 
 /* The client switches to another address, and leaves an idle connection to the old address. The
  * core must schedule a timer that closes this connection. */
-START_TEST(idle_connection_to_previous_address)
+LQ_TEST(idle_connection_to_previous_address)
 {
     struct lq_frame frame;
     struct lq_channel *idle, *common, *other;
@@ -298,9 +287,8 @@ START_TEST(idle_connection_to_previous_address)
     lq_core_tick(core, 2003);
     ck_assert(!lq_core_is_open(idle));
 }
-END_TEST
 
-START_TEST(backoff_resets_for_new_request)
+LQ_TEST(backoff_resets_for_new_request)
 {
     uint64_t now_ms = 1000;
     (void)acquire(2000, 30, 1000);
@@ -312,30 +300,4 @@ START_TEST(backoff_resets_for_new_request)
     (void)acquire(100, 30, 3000);
     (void)dial(3000);
     ck_assert_uint_eq(core->dial.backoff_ms, LQ_BACKOFF_MIN_MS);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client dial");
-    TCase *tcase = tcase_create("client dial");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, every_address_is_tried);
-    tcase_add_test(tcase, backoff_grows_with_jitter);
-    tcase_add_test(tcase, success_ends_the_backoff);
-    tcase_add_test(tcase, dial_times_out);
-    tcase_add_test(tcase, connection_without_an_answer_is_a_failure);
-    tcase_add_test(tcase, stale_idle_connection_is_not_a_failure);
-    tcase_add_test(tcase, broken_address_is_avoided);
-    tcase_add_test(tcase, one_dead_server_is_one_failure);
-    tcase_add_test(tcase, new_waiting_acquires_use_the_new_address);
-    tcase_add_test(tcase, each_request_tries_every_address);
-    tcase_add_test(tcase, addresses_are_replaced);
-    tcase_add_test(tcase, each_address_is_tried_after_a_replacement);
-    tcase_add_test(tcase, last_error_of_pending_request);
-    tcase_add_test(tcase, idle_connection_to_previous_address);
-    tcase_add_test(tcase, backoff_resets_for_new_request);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

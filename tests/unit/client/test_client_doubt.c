@@ -61,7 +61,9 @@ static void expect_stayed(uint64_t now_ms)
     expect(LOQUET_BUSY, now_ms);
 }
 
-START_TEST(a_waiting_claim_pings_each_second_until_it_is_granted)
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
+LQ_TEST(a_waiting_claim_pings_each_second_until_it_is_granted)
 {
     start_waiting();
     for (uint64_t at_ms = 2000; at_ms <= 4000; at_ms += 1000) {
@@ -72,9 +74,8 @@ START_TEST(a_waiting_claim_pings_each_second_until_it_is_granted)
     expect(LOQUET_ACQUIRED, 4100);
     ck_assert_uint_eq(lq_core_due_ms(core), 4100 + LQ_CHANNEL_IDLE_MS);
 }
-END_TEST
 
-START_TEST(a_silent_server_loses_the_race)
+LQ_LOOP_TEST(a_silent_server_loses_the_race, 1, 3)
 {
     struct lq_channel *winner;
 
@@ -89,9 +90,8 @@ START_TEST(a_silent_server_loses_the_race)
     ck_assert((winner->address == waiting->address) == (_i == 1));
     expect_moved(winner, 3000);
 }
-END_TEST
 
-START_TEST(a_server_that_recovers_first_keeps_the_wait)
+LQ_TEST(a_server_that_recovers_first_keeps_the_wait)
 {
     struct lq_frame first, second;
     struct lq_channel *rival;
@@ -106,9 +106,8 @@ START_TEST(a_server_that_recovers_first_keeps_the_wait)
     ck_assert(lq_core_is_closed(rival));
     expect_stayed(3100);
 }
-END_TEST
 
-START_TEST(a_server_that_is_not_ready_has_one_second)
+LQ_LOOP_TEST(a_server_that_is_not_ready_has_one_second, 0, 2)
 {
     use_addresses(2);
     start_waiting();
@@ -126,9 +125,8 @@ START_TEST(a_server_that_is_not_ready_has_one_second)
     ck_assert(lq_core_is_open(waiting));
     expect_moved(connect_4(2600), 2600);
 }
-END_TEST
 
-START_TEST(other_connections_to_a_doubted_server_await_a_pong)
+LQ_TEST(other_connections_to_a_doubted_server_await_a_pong)
 {
     struct lq_channel *common;
     struct lq_frame ping;
@@ -147,9 +145,8 @@ START_TEST(other_connections_to_a_doubted_server_await_a_pong)
     ck_assert_int_eq(written(common, 3010).op, 'R');
     ck_assert(lq_core_is_open(waiting));
 }
-END_TEST
 
-START_TEST(a_slow_link_has_four_round_trips)
+LQ_TEST(a_slow_link_has_four_round_trips)
 {
     struct lq_frame probe;
 
@@ -168,9 +165,8 @@ START_TEST(a_slow_link_has_four_round_trips)
     run_at(4400);
     (void)dial(4400);
 }
-END_TEST
 
-START_TEST(a_stall_is_not_doubt)
+LQ_TEST(a_stall_is_not_doubt)
 {
     struct lq_frame ping;
 
@@ -182,9 +178,8 @@ START_TEST(a_stall_is_not_doubt)
     answer(waiting, ping, 'P', 6100);
     expect_stayed(6100);
 }
-END_TEST
 
-START_TEST(a_stalled_client_returns_to_the_queue_on_the_same_connection)
+LQ_TEST(a_stalled_client_returns_to_the_queue_on_the_same_connection)
 {
     use_addresses(2);
     start_waiting();
@@ -194,23 +189,4 @@ START_TEST(a_stalled_client_returns_to_the_queue_on_the_same_connection)
     attempt = written(waiting, 6000);
     lq_core_tick(core, 6000);
     expect_stayed(6000);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client doubt");
-    TCase *tcase = tcase_create("client doubt");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_waiting_claim_pings_each_second_until_it_is_granted);
-    tcase_add_loop_test(tcase, a_silent_server_loses_the_race, 1, 3);
-    tcase_add_test(tcase, a_server_that_recovers_first_keeps_the_wait);
-    tcase_add_loop_test(tcase, a_server_that_is_not_ready_has_one_second, 0, 2);
-    tcase_add_test(tcase, other_connections_to_a_doubted_server_await_a_pong);
-    tcase_add_test(tcase, a_slow_link_has_four_round_trips);
-    tcase_add_test(tcase, a_stall_is_not_doubt);
-    tcase_add_test(tcase, a_stalled_client_returns_to_the_queue_on_the_same_connection);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -47,7 +47,7 @@ static const struct {
     {"1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17", NULL, NULL, 0},
 };
 
-START_TEST(lists_of_endpoints)
+LQ_TABLE_TEST(lists_of_endpoints, lists)
 {
     static struct lq_endpoints endpoints;
     char error[200] = "";
@@ -62,15 +62,4 @@ START_TEST(lists_of_endpoints)
     } else {
         ck_assert_str_ne(error, "");
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client endpoints");
-    TCase *tcase = tcase_create("client endpoints");
-
-    tcase_add_loop_test(tcase, lists_of_endpoints, 0, (int)(sizeof lists / sizeof *lists));
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

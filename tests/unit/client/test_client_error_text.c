@@ -15,7 +15,7 @@ static const char *explain(struct lq_operation_outcome outcome)
     return text;
 }
 
-START_TEST(every_error_has_a_message)
+LQ_TEST(every_error_has_a_message)
 {
     for (int why = LQ_WHY_NOTHING + 1; why <= LQ_WHY_SILENT; why++) {
         ck_assert_str_ne(explain((struct lq_operation_outcome){.why = (enum lq_why)why}), "");
@@ -23,9 +23,8 @@ START_TEST(every_error_has_a_message)
     }
     ck_assert_str_eq(explain((struct lq_operation_outcome){.why = LQ_WHY_NOTHING}), "");
 }
-END_TEST
 
-START_TEST(only_successes_have_no_message)
+LQ_TEST(only_successes_have_no_message)
 {
     for (int result = LOQUET_ACQUIRED; result <= LOQUET_ALIVE; result++) {
         bool success = result == LOQUET_ACQUIRED || result == LOQUET_RELEASED ||
@@ -33,9 +32,8 @@ START_TEST(only_successes_have_no_message)
         ck_assert_int_eq(lq_error_text_is_success((enum loquet_result)result), success);
     }
 }
-END_TEST
 
-START_TEST(only_unavailability_counts_as_an_outage)
+LQ_TEST(only_unavailability_counts_as_an_outage)
 {
     static const enum lq_why outages[] = {LQ_WHY_DIAL,     LQ_WHY_EOF,       LQ_WHY_PING_TIMEOUT,
                                           LQ_WHY_NOT_SENT, LQ_WHY_NO_LEADER, LQ_WHY_STOPPING};
@@ -50,10 +48,9 @@ START_TEST(only_unavailability_counts_as_an_outage)
         ck_assert(!lq_error_text_is_outage(&(struct lq_operation_outcome){.why = decisions[i]}));
     }
 }
-END_TEST
 
 /* If a response is ambiguous, the message mentions the other possible cause. */
-START_TEST(messages_report_uncertainty)
+LQ_TEST(messages_report_uncertainty)
 {
     struct lq_operation_outcome held = {.why = LQ_WHY_HELD}, gone = {.why = LQ_WHY_NOT_HELD};
 
@@ -64,11 +61,10 @@ START_TEST(messages_report_uncertainty)
     gone.repeated = true;
     ck_assert_ptr_nonnull(strstr(explain(gone), "first request"));
 }
-END_TEST
 
 /* ---- Descriptions of a lock's holder. */
 
-START_TEST(holder_descriptions)
+LQ_LOOP_TEST(holder_descriptions, 0, 5)
 {
     static const struct {
         struct lq_holder holder;
@@ -88,10 +84,9 @@ START_TEST(holder_descriptions)
     lq_holder_describe(text, sizeof text, &cases[_i].holder);
     ck_assert_str_eq(text, cases[_i].words);
 }
-END_TEST
 
 /* Keys and names are untrusted, so they are sanitized, and truncated at a character boundary. */
-START_TEST(holders_are_safe_to_print)
+LQ_TEST(holders_are_safe_to_print)
 {
     struct lq_holder holder = {.holders = 1,
                                .held_ms = LQ_HELD_UNKNOWN,
@@ -113,20 +108,4 @@ START_TEST(holders_are_safe_to_print)
         lq_holder_explain(&holder, key, sizeof key - 1, text, cap);
         ck_assert_str_eq(text + strlen(text) - 3, "\xe2\x82\xac");
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client error text");
-    TCase *tcase = tcase_create("client error text");
-
-    tcase_add_test(tcase, every_error_has_a_message);
-    tcase_add_test(tcase, only_successes_have_no_message);
-    tcase_add_test(tcase, only_unavailability_counts_as_an_outage);
-    tcase_add_test(tcase, messages_report_uncertainty);
-    tcase_add_loop_test(tcase, holder_descriptions, 0, 5);
-    tcase_add_test(tcase, holders_are_safe_to_print);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

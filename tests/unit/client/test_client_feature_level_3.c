@@ -9,9 +9,11 @@ static void expect_why(enum loquet_result result, enum lq_why why, uint64_t now_
     ck_assert_int_eq(outcome.why, why);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Extend-only renewals. */
 
-START_TEST(renewal_is_resent_as_extend_only)
+LQ_TEST(renewal_is_resent_as_extend_only)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -27,7 +29,6 @@ START_TEST(renewal_is_resent_as_extend_only)
     expect(LOQUET_RENEWED, 110);
     ck_assert_uint_eq(outcome.n_stray, 0);
 }
-END_TEST
 
 /* Starts a renewal that shortens the lease. The client first sends EXTEND_ONLY, which the server
  * answers with "unchanged". `ret_frame` receives the plain renewal that the client sends next. */
@@ -45,7 +46,7 @@ static struct lq_channel *shortening(struct lq_frame *ret_frame)
     return channel;
 }
 
-START_TEST(unchanged_response_is_followed_by_a_shortening_renewal)
+LQ_TEST(unchanged_response_is_followed_by_a_shortening_renewal)
 {
     struct lq_frame frame;
     struct lq_channel *channel = shortening(&frame);
@@ -54,9 +55,8 @@ START_TEST(unchanged_response_is_followed_by_a_shortening_renewal)
     expect(LOQUET_RENEWED, 20);
     ck_assert(outcome.n_stray == 0 && outcome.ends_ms == 10 + 29400);
 }
-END_TEST
 
-START_TEST(shortening_is_not_resent_after_a_loss)
+LQ_TEST(shortening_is_not_resent_after_a_loss)
 {
     struct lq_frame frame;
     struct lq_channel *channel = shortening(&frame);
@@ -65,9 +65,8 @@ START_TEST(shortening_is_not_resent_after_a_loss)
     expect(LOQUET_INDETERMINATE, 20);
     ck_assert_uint_eq(outcome.n_stray, 1);
 }
-END_TEST
 
-START_TEST(shortening_does_not_fail_over)
+LQ_TEST(shortening_does_not_fail_over)
 {
     struct lq_frame frame;
 
@@ -78,9 +77,8 @@ START_TEST(shortening_does_not_fail_over)
     expect(LOQUET_INDETERMINATE, 3000);
     ck_assert_uint_eq(outcome.n_stray, 1);
 }
-END_TEST
 
-START_TEST(refused_shortening_changed_nothing)
+LQ_TEST(refused_shortening_changed_nothing)
 {
     struct lq_frame frame;
     struct lq_channel *channel = shortening(&frame);
@@ -90,9 +88,8 @@ START_TEST(refused_shortening_changed_nothing)
     expect_why(LOQUET_CLOSED, LQ_WHY_NO_LEADER, 3000);
     ck_assert_uint_eq(outcome.n_stray, 0);
 }
-END_TEST
 
-START_TEST(unchanged_response_to_a_plain_renewal_closes_the_channel)
+LQ_TEST(unchanged_response_to_a_plain_renewal_closes_the_channel)
 {
     struct lq_channel *channel;
 
@@ -101,7 +98,6 @@ START_TEST(unchanged_response_to_a_plain_renewal_closes_the_channel)
     answer(channel, written(channel, 0), 'X', 10);
     ck_assert(lq_core_is_closed(channel));
 }
-END_TEST
 
 /* ---- Connections to two different cluster instances. */
 
@@ -128,7 +124,7 @@ static void answer_ping(struct lq_channel *channel, uint64_t now_ms)
     expect_no_dial(now_ms);
 }
 
-START_TEST(two_live_instances_refuse_acquires)
+LQ_TEST(two_live_instances_refuse_acquires)
 {
     struct lq_channel *old, *new;
 
@@ -143,9 +139,8 @@ START_TEST(two_live_instances_refuse_acquires)
     answer(old, written(old, 200), 'K', 200);
     expect(LOQUET_RENEWED, 200);
 }
-END_TEST
 
-START_TEST(silent_instance_is_dropped)
+LQ_TEST(silent_instance_is_dropped)
 {
     struct lq_channel *old, *new;
 
@@ -159,9 +154,8 @@ START_TEST(silent_instance_is_dropped)
     answer_ping(new, 2100); /* the channel was quiet */
     ck_assert_int_eq(written(new, 2100).op, 'A');
 }
-END_TEST
 
-START_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
+LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
 {
     struct lq_channel *common, *waiting;
 
@@ -175,7 +169,6 @@ START_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
     answer_ping(waiting, 0);
     ck_assert(lq_core_is_open(common));
 }
-END_TEST
 
 /* ---- Servers that are not ready, because of a quarantine or an outage. */
 
@@ -190,18 +183,17 @@ static struct lq_channel *connect_unready(uint8_t reason, uint64_t now_ms)
     return channel;
 }
 
-START_TEST(acquire_fails_in_quarantine_without_being_sent)
+LQ_TEST(acquire_fails_in_quarantine_without_being_sent)
 {
     (void)acquire(0, 30, 0);
     expect_silence(connect_unready(LQ_REASON_QUARANTINE, 0), 0);
     expect_why(LOQUET_BUSY, LQ_WHY_QUARANTINE, 0);
     ck_assert(lq_error_text_is_outage(&outcome));
 }
-END_TEST
 
 /* The client sends a release even to a server that is in quarantine. When `_i` is 1, the client is
  * not permitted to learn why the server is not ready. It must send the release in that case too. */
-START_TEST(release_is_sent_during_quarantine)
+LQ_LOOP_TEST(release_is_sent_during_quarantine, 0, 2)
 {
     struct lq_channel *channel;
 
@@ -212,9 +204,8 @@ START_TEST(release_is_sent_during_quarantine)
     expect(LOQUET_RELEASED, 10);
     expect_silence(channel, 10);
 }
-END_TEST
 
-START_TEST(release_waits_for_a_leader)
+LQ_TEST(release_waits_for_a_leader)
 {
     struct lq_channel *channel;
 
@@ -224,9 +215,8 @@ START_TEST(release_waits_for_a_leader)
     inform(channel, true, 10);
     ck_assert_int_eq(written(channel, 10).op, 'R');
 }
-END_TEST
 
-START_TEST(server_becomes_ready_while_asked_why_it_is_not)
+LQ_TEST(server_becomes_ready_while_asked_why_it_is_not)
 {
     struct lq_channel *channel;
     struct lq_frame inquiry;
@@ -238,12 +228,11 @@ START_TEST(server_becomes_ready_while_asked_why_it_is_not)
     answer(channel, inquiry, 'N', 10);
     ck_assert_int_eq(written(channel, 10).op, 'A');
 }
-END_TEST
 
 /* A FAILED response arrives after the client has sent CANCEL. Bit 0 of the loop index `_i` selects
  * the reason in that response. Bit 1 selects whether the caller canceled the acquire or its wait
  * timed out. */
-START_TEST(failed_response_after_cancel_is_not_reported_as_lock_held)
+LQ_LOOP_TEST(failed_response_after_cancel_is_not_reported_as_lock_held, 0, 4)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;
     struct lq_operation *request = acquire(1000, 30, 0);
@@ -262,29 +251,4 @@ START_TEST(failed_response_after_cancel_is_not_reported_as_lock_held)
                                : LQ_WHY_NO_LEADER,
                1010);
     ck_assert(lq_error_text_is_outage(&outcome) == !is_given_up);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client level 3");
-    TCase *tcase = tcase_create("client level 3");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, renewal_is_resent_as_extend_only);
-    tcase_add_test(tcase, unchanged_response_is_followed_by_a_shortening_renewal);
-    tcase_add_test(tcase, shortening_is_not_resent_after_a_loss);
-    tcase_add_test(tcase, shortening_does_not_fail_over);
-    tcase_add_test(tcase, refused_shortening_changed_nothing);
-    tcase_add_test(tcase, unchanged_response_to_a_plain_renewal_closes_the_channel);
-    tcase_add_test(tcase, two_live_instances_refuse_acquires);
-    tcase_add_test(tcase, silent_instance_is_dropped);
-    tcase_add_test(tcase, unsent_acquire_is_requeued_on_an_instance_conflict);
-    tcase_add_test(tcase, acquire_fails_in_quarantine_without_being_sent);
-    tcase_add_loop_test(tcase, release_is_sent_during_quarantine, 0, 2);
-    tcase_add_test(tcase, release_waits_for_a_leader);
-    tcase_add_test(tcase, server_becomes_ready_while_asked_why_it_is_not);
-    tcase_add_loop_test(tcase, failed_response_after_cancel_is_not_reported_as_lock_held, 0, 4);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

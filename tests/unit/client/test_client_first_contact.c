@@ -45,6 +45,8 @@ static void teardown_cluster(void)
     lq_server_set_init(&cluster);
 }
 
+LQ_FIXTURE(.teardown = teardown_cluster);
+
 static int warnings_at(uint64_t now_ms)
 {
     lq_core_tick(core, now_ms);
@@ -54,7 +56,7 @@ static int warnings_at(uint64_t now_ms)
     return n_warnings;
 }
 
-START_TEST(names_each_endpoint_and_its_cause_once)
+LQ_TEST(names_each_endpoint_and_its_cause_once)
 {
     use_endpoints("127.0.0.1:1,missing.invalid:2,127.0.0.1:3,127.0.0.1:4,127.0.0.1:5");
     lq_core_lost(core, dial(0), 0, LQ_WHY_DIAL, ECONNREFUSED);
@@ -73,9 +75,8 @@ START_TEST(names_each_endpoint_and_its_cause_once)
     lq_core_lost(core, dial(4000), 4000, LQ_WHY_DIAL, ECONNREFUSED);
     ck_assert_int_eq(warnings_at(9000), 1);
 }
-END_TEST
 
-START_TEST(silent_once_a_server_was_ready)
+LQ_LOOP_TEST(silent_once_a_server_was_ready, 0, 2)
 {
     struct lq_channel *channel;
 
@@ -87,17 +88,4 @@ START_TEST(silent_once_a_server_was_ready)
     lq_core_lost(core, channel, 0, LQ_WHY_EOF, 0);
     lq_core_lost(core, dial(100), 100, LQ_WHY_DIAL, ECONNREFUSED);
     ck_assert_int_eq(warnings_at(9000), 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client first contact");
-    TCase *tcase = tcase_create("client first contact");
-
-    tcase_add_checked_fixture(tcase, NULL, teardown_cluster);
-    tcase_add_test(tcase, names_each_endpoint_and_its_cause_once);
-    tcase_add_loop_test(tcase, silent_once_a_server_was_ready, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

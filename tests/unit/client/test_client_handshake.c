@@ -8,6 +8,8 @@ static void setup_three(void)
     use_addresses(3);
 }
 
+LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
+
 /* Returns a connected channel whose handshake PINGs (probes) have not been answered yet. */
 static struct lq_channel *connect_probing(uint64_t now_ms)
 {
@@ -30,7 +32,7 @@ static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
     return ping;
 }
 
-START_TEST(requests_wait_for_the_handshake_response)
+LQ_LOOP_TEST(requests_wait_for_the_handshake_response, 0, 2)
 {
     static const uint32_t waits_ms[] = {0, 60000};
     struct lq_channel *channel;
@@ -50,9 +52,8 @@ START_TEST(requests_wait_for_the_handshake_response)
     answer(channel, frame, 'A', 2001);
     expect(LOQUET_ACQUIRED, 2001);
 }
-END_TEST
 
-START_TEST(silent_server_is_abandoned)
+LQ_TEST(silent_server_is_abandoned)
 {
     struct lq_channel *silent, *other;
     struct lq_frame frame;
@@ -77,11 +78,10 @@ START_TEST(silent_server_is_abandoned)
     lq_core_tick(core, 1000 + LQ_REQUEST_TIMEOUT_MS);
     expect(LOQUET_INDETERMINATE, 6000);
 }
-END_TEST
 
 /* No server answers the handshake. The acquire was therefore never sent, and it fails definitely
  * rather than with an unknown outcome. */
-START_TEST(acquire_fails_if_no_server_answers_the_handshake)
+LQ_TEST(acquire_fails_if_no_server_answers_the_handshake)
 {
     uint64_t now_ms = 1000;
     bool seen[3] = {false};
@@ -101,11 +101,10 @@ START_TEST(acquire_fails_if_no_server_answers_the_handshake)
     ck_assert(lq_core_wants_lookup(core));
     ck_assert_uint_gt(core->dial.not_before_ms, now_ms);
 }
-END_TEST
 
 /* The handshake fails if the server is shutting down, closes the connection, or sends a wrong
  * response. */
-START_TEST(probe_fails)
+LQ_LOOP_TEST(probe_fails, 0, 3)
 {
     struct lq_channel *channel, *other;
     struct lq_frame ping;
@@ -126,11 +125,10 @@ START_TEST(probe_fails)
     ck_assert_uint_ne(other->address, channel->address);
     ck_assert_uint_eq(written(other, 1001).owner, last_owner);
 }
-END_TEST
 
 /* A server that completes handshakes but answers no requests counts as failed, so the client still
  * backs off. */
-START_TEST(probe_response_does_not_reset_backoff)
+LQ_TEST(probe_response_does_not_reset_backoff)
 {
     struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
     params.redial_until_ms = 0;
@@ -144,9 +142,8 @@ START_TEST(probe_response_does_not_reset_backoff)
     expect(LOQUET_INDETERMINATE, 1000);
     ck_assert_uint_gt(core->dial.not_before_ms, 1000);
 }
-END_TEST
 
-START_TEST(canceled_while_probing)
+LQ_TEST(canceled_while_probing)
 {
     struct lq_operation *request = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_probing(1000);
@@ -162,9 +159,8 @@ START_TEST(canceled_while_probing)
     expect_no_dial(1300);
     ck_assert_int_eq(written(channel, 1300).op, 'A');
 }
-END_TEST
 
-START_TEST(deadline_while_probing)
+LQ_TEST(deadline_while_probing)
 {
     (void)acquire(500, 30, 1000);
     (void)expect_ping(connect_probing(1000), 1000);
@@ -172,9 +168,8 @@ START_TEST(deadline_while_probing)
     expect(LOQUET_TIMEOUT, 1500);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
-START_TEST(closed_while_probing)
+LQ_TEST(closed_while_probing)
 {
     (void)acquire(60000, 30, 1000);
     (void)expect_ping(connect_probing(1000), 1000);
@@ -184,9 +179,8 @@ START_TEST(closed_while_probing)
     ck_assert_uint_eq(closed(), 1);
     ck_assert(lq_core_is_idle(core) && !lq_core_is_waiting(core));
 }
-END_TEST
 
-START_TEST(new_addresses_while_probing)
+LQ_TEST(new_addresses_while_probing)
 {
     struct lq_channel *channel;
     (void)acquire(0, 30, 1000);
@@ -196,9 +190,8 @@ START_TEST(new_addresses_while_probing)
     channel = connect_now(1001);
     ck_assert_int_eq(written(channel, 1001).op, 'A');
 }
-END_TEST
 
-START_TEST(waiting_acquires_open_only_the_connections_needed)
+LQ_TEST(waiting_acquires_open_only_the_connections_needed)
 {
     struct lq_channel *channels[3];
     struct lq_frame pings[3];
@@ -221,10 +214,9 @@ START_TEST(waiting_acquires_open_only_the_connections_needed)
     answer(channels[2], pings[2], 'P', 1003);
     ck_assert_uint_eq(channels[1]->n_queued + channels[2]->n_queued, 12);
 }
-END_TEST
 
 /* With no other address to try, the handshake may take the full LQ_REQUEST_TIMEOUT_MS. */
-START_TEST(the_only_address_has_more_time)
+LQ_LOOP_TEST(the_only_address_has_more_time, 0, 2)
 {
     struct lq_channel *channel;
     struct lq_frame ping, frame;
@@ -244,11 +236,10 @@ START_TEST(the_only_address_has_more_time)
     }
     ck_assert(!lq_core_is_open(channel));
 }
-END_TEST
 
 /* The server never answers the handshake. The request was therefore never sent, and it fails
  * definitely rather than with an unknown outcome. */
-START_TEST(the_only_server_is_frozen)
+LQ_LOOP_TEST(the_only_server_is_frozen, 0, 2)
 {
     use_addresses(1);
     (void)(_i == 0 ? acquire(0, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
@@ -257,12 +248,11 @@ START_TEST(the_only_server_is_frozen)
     expect(LOQUET_CLOSED, 6000);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
 /* ---- The client's name. */
 
 /* The name precedes all requests, but is sent only to a server that supports it. */
-START_TEST(name_is_sent_once)
+LQ_LOOP_TEST(name_is_sent_once, 0, 2)
 {
     struct lq_channel *channel;
     struct lq_frame ping, frame;
@@ -283,10 +273,9 @@ START_TEST(name_is_sent_once)
     (void)submit(LQ_GOAL_RELEASE, 1002);
     ck_assert_int_eq(written(channel, 1002).op, 'R');
 }
-END_TEST
 
 /* The name is also sent to a server that is not ready, because the connection may be used later. */
-START_TEST(name_is_sent_to_unready_server)
+LQ_TEST(name_is_sent_to_unready_server)
 {
     struct lq_channel *channel;
     struct lq_frame ping;
@@ -300,9 +289,8 @@ START_TEST(name_is_sent_to_unready_server)
     inform(channel, true, 1002);
     ck_assert_int_eq(written(channel, 1002).op, 'A');
 }
-END_TEST
 
-START_TEST(long_names_are_cut_between_characters)
+LQ_TEST(long_names_are_cut_between_characters)
 {
     char name[2 * LQ_NAME_MAX];
     memset(name, 'x', sizeof name);
@@ -311,30 +299,4 @@ START_TEST(long_names_are_cut_between_characters)
     name[sizeof name - 1] = '\0';
     lq_core_set_name(core, name);
     ck_assert_uint_eq(strlen(core->name), LQ_NAME_MAX - 2);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client handshake");
-    TCase *tcase = tcase_create("client handshake");
-
-    tcase_add_checked_fixture(tcase, setup_three, teardown);
-    tcase_add_loop_test(tcase, requests_wait_for_the_handshake_response, 0, 2);
-    tcase_add_test(tcase, silent_server_is_abandoned);
-    tcase_add_test(tcase, acquire_fails_if_no_server_answers_the_handshake);
-    tcase_add_loop_test(tcase, probe_fails, 0, 3);
-    tcase_add_test(tcase, probe_response_does_not_reset_backoff);
-    tcase_add_test(tcase, canceled_while_probing);
-    tcase_add_test(tcase, deadline_while_probing);
-    tcase_add_test(tcase, closed_while_probing);
-    tcase_add_test(tcase, new_addresses_while_probing);
-    tcase_add_test(tcase, waiting_acquires_open_only_the_connections_needed);
-    tcase_add_loop_test(tcase, the_only_address_has_more_time, 0, 2);
-    tcase_add_loop_test(tcase, the_only_server_is_frozen, 0, 2);
-    tcase_add_loop_test(tcase, name_is_sent_once, 0, 2);
-    tcase_add_test(tcase, name_is_sent_to_unready_server);
-    tcase_add_test(tcase, long_names_are_cut_between_characters);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

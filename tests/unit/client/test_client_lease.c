@@ -17,9 +17,11 @@ static void teardown_lease(void)
     teardown();
 }
 
+LQ_FIXTURE(.setup = setup_lease, .teardown = teardown_lease);
+
 /* ---- Release and renew. */
 
-START_TEST(release_is_resent)
+LQ_TEST(release_is_resent)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -38,9 +40,8 @@ START_TEST(release_is_resent)
     expect(LOQUET_RELEASED, 2001);
     ck_assert(!outcome.repeated);
 }
-END_TEST
 
-START_TEST(renewed_lease_starts_when_the_renewal_is_sent)
+LQ_TEST(renewed_lease_starts_when_the_renewal_is_sent)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -54,9 +55,8 @@ START_TEST(renewed_lease_starts_when_the_renewal_is_sent)
     ck_assert_uint_eq(outcome.sent_ms, 1010);
     ck_assert_uint_eq(outcome.ends_ms, 1010 + 29400);
 }
-END_TEST
 
-START_TEST(unanswered_release_or_renewal_is_indeterminate)
+LQ_LOOP_TEST(unanswered_release_or_renewal_is_indeterminate, 0, 3)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING};
     struct lq_channel *channel;
@@ -72,9 +72,8 @@ START_TEST(unanswered_release_or_renewal_is_indeterminate)
     ck_assert(lq_core_is_idle(core));
     ck_assert(!lq_core_is_open(channel)); /* the slow connection is closed */
 }
-END_TEST
 
-START_TEST(server_without_renewals)
+LQ_TEST(server_without_renewals)
 {
     struct lq_channel *channel;
     (void)submit(LQ_GOAL_RENEW, 1000);
@@ -85,9 +84,8 @@ START_TEST(server_without_renewals)
     ck_assert_int_eq(outcome.error_code, LQ_WIRE_UNKNOWN_OP);
     ck_assert(!lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(error_with_several_pending_requests)
+LQ_TEST(error_with_several_pending_requests)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -107,7 +105,6 @@ START_TEST(error_with_several_pending_requests)
     frame = written(channel, 1100);
     ck_assert(frame.op == 'R' || frame.op == 'K');
 }
-END_TEST
 
 /* ---- A grant that arrives after a long wait is confirmed by a renewal, which restarts the lease.
  */
@@ -128,7 +125,7 @@ static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
     return frame;
 }
 
-START_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
+LQ_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
 {
     struct lq_channel *common;
     struct lq_frame frame = confirming(30, 15001, &common);
@@ -136,18 +133,16 @@ START_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
     expect(LOQUET_ACQUIRED, 16010);
     ck_assert_uint_eq(outcome.ends_ms, 16003 + 29400);
 }
-END_TEST
 
-START_TEST(grant_within_half_a_lease_needs_no_renewal)
+LQ_TEST(grant_within_half_a_lease_needs_no_renewal)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
     answer(channel, frame, 'A', 16000);
     expect(LOQUET_ACQUIRED, 16000);
 }
-END_TEST
 
-START_TEST(unconfirmed_grant_keeps_its_original_expiry)
+LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
 {
     struct lq_channel *common;
     (void)confirming(30, 16000, &common);
@@ -155,18 +150,16 @@ START_TEST(unconfirmed_grant_keeps_its_original_expiry)
     expect(LOQUET_ACQUIRED, 18250);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400);
 }
-END_TEST
 
-START_TEST(unconfirmed_expired_grant_is_released)
+LQ_TEST(unconfirmed_expired_grant_is_released)
 {
     struct lq_channel *common;
     (void)confirming(1, 16000, &common);
     lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
     expect_late(18250);
 }
-END_TEST
 
-START_TEST(grant_is_not_delivered_if_its_renewal_is_refused)
+LQ_TEST(grant_is_not_delivered_if_its_renewal_is_refused)
 {
     struct lq_channel *common;
     struct lq_frame frame = confirming(1, 16000, &common);
@@ -175,9 +168,8 @@ START_TEST(grant_is_not_delivered_if_its_renewal_is_refused)
     ck_assert_int_eq(outcome.why, LQ_WHY_LEASE_OVER);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(cancel_during_confirmation_releases_the_grant)
+LQ_TEST(cancel_during_confirmation_releases_the_grant)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(60000, 30, 1000);
@@ -190,7 +182,6 @@ START_TEST(cancel_during_confirmation_releases_the_grant)
     answer(channel, frame, 'K', 17001);
     expect_cleanup_release(NULL, 17002);
 }
-END_TEST
 
 /* ---- Automatic renewal. */
 
@@ -217,7 +208,7 @@ static void expect_no_loss(uint64_t now_ms)
     ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &loss));
 }
 
-START_TEST(auto_renewal_repeats)
+LQ_TEST(auto_renewal_repeats)
 {
     struct lq_channel *channel = NULL;
     uint64_t now_ms = 1000;
@@ -244,9 +235,8 @@ START_TEST(auto_renewal_repeats)
     ck_assert(lq_core_is_idle(core));
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
 }
-END_TEST
 
-START_TEST(refused_renewal_is_a_certain_loss)
+LQ_TEST(refused_renewal_is_a_certain_loss)
 {
     struct lq_channel *channel;
     keep(30, 1000);
@@ -256,9 +246,8 @@ START_TEST(refused_renewal_is_a_certain_loss)
     expect_loss(LOQUET_LOSS_CERTAIN, 11001);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(lock_is_lost_when_renewals_go_unanswered)
+LQ_TEST(lock_is_lost_when_renewals_go_unanswered)
 {
     uint64_t now_ms;
     struct lq_channel *channel;
@@ -283,17 +272,15 @@ START_TEST(lock_is_lost_when_renewals_go_unanswered)
     expect_loss(LOQUET_LOSS_POSSIBLE, now_ms);
     ck_assert(lq_core_is_idle(core)); /* a lost lock is no longer renewed */
 }
-END_TEST
 
-START_TEST(lease_expiry_is_reported_without_a_timer_tick)
+LQ_TEST(lease_expiry_is_reported_without_a_timer_tick)
 {
     keep(30, 1000);
     expect_no_loss(1000 + 28399);
     expect_loss(LOQUET_LOSS_POSSIBLE, 1000 + 28400);
 }
-END_TEST
 
-START_TEST(auto_renewal_stopped_during_renewal)
+LQ_TEST(auto_renewal_stopped_during_renewal)
 {
     struct lq_channel *channel;
     struct lq_frame renewal, release;
@@ -316,9 +303,8 @@ START_TEST(auto_renewal_stopped_during_renewal)
     expect_no_loss(11003);
     ck_assert(lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(auto_renewal_stopped_before_loss_is_reported)
+LQ_TEST(auto_renewal_stopped_before_loss_is_reported)
 {
     keep(30, 1000);
     lq_core_tick(core, 1000 + 28400);
@@ -326,11 +312,10 @@ START_TEST(auto_renewal_stopped_before_loss_is_reported)
     expect_no_loss(1000 + 28400);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
 /* ---- Shutting down the client with requests in progress. */
 
-START_TEST(shutdown_completes_all_requests)
+LQ_TEST(shutdown_completes_all_requests)
 {
     struct lq_frame waiting, zero, release;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &waiting), *common;
@@ -366,9 +351,8 @@ START_TEST(shutdown_completes_all_requests)
     ck_assert_uint_ge(closed(), 1);
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
 }
-END_TEST
 
-START_TEST(all_channels_are_dropped)
+LQ_TEST(all_channels_are_dropped)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame), *common;
@@ -382,34 +366,4 @@ START_TEST(all_channels_are_dropped)
     ck_assert_uint_eq(closed(), 2);
     common = connect_now(1001); /* the release is resent */
     ck_assert_int_eq(written(common, 1001).op, 'R');
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client lease");
-    TCase *tcase = tcase_create("client lease");
-
-    tcase_add_checked_fixture(tcase, setup_lease, teardown_lease);
-    tcase_add_test(tcase, release_is_resent);
-    tcase_add_test(tcase, renewed_lease_starts_when_the_renewal_is_sent);
-    tcase_add_loop_test(tcase, unanswered_release_or_renewal_is_indeterminate, 0, 3);
-    tcase_add_test(tcase, server_without_renewals);
-    tcase_add_test(tcase, error_with_several_pending_requests);
-    tcase_add_test(tcase, grant_after_a_long_wait_is_confirmed_by_a_renewal);
-    tcase_add_test(tcase, grant_within_half_a_lease_needs_no_renewal);
-    tcase_add_test(tcase, unconfirmed_grant_keeps_its_original_expiry);
-    tcase_add_test(tcase, unconfirmed_expired_grant_is_released);
-    tcase_add_test(tcase, grant_is_not_delivered_if_its_renewal_is_refused);
-    tcase_add_test(tcase, cancel_during_confirmation_releases_the_grant);
-    tcase_add_test(tcase, auto_renewal_repeats);
-    tcase_add_test(tcase, refused_renewal_is_a_certain_loss);
-    tcase_add_test(tcase, lock_is_lost_when_renewals_go_unanswered);
-    tcase_add_test(tcase, lease_expiry_is_reported_without_a_timer_tick);
-    tcase_add_test(tcase, auto_renewal_stopped_during_renewal);
-    tcase_add_test(tcase, auto_renewal_stopped_before_loss_is_reported);
-    tcase_add_test(tcase, shutdown_completes_all_requests);
-    tcase_add_test(tcase, all_channels_are_dropped);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -22,6 +22,8 @@ static void teardown_hold(void)
     teardown();
 }
 
+LQ_FIXTURE(.setup = setup_hold, .teardown = teardown_hold);
+
 /* Starts a manual renewal. */
 static void begin(uint32_t lease_s, uint64_t now_ms)
 {
@@ -72,7 +74,7 @@ static void expect_no_loss(uint64_t now_ms)
 
 /* ---- Manual renewals. */
 
-START_TEST(lease_counts_from_when_renewal_was_sent)
+LQ_TEST(lease_counts_from_when_renewal_was_sent)
 {
     struct lq_channel *channel;
 
@@ -83,10 +85,9 @@ START_TEST(lease_counts_from_when_renewal_was_sent)
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2010 + 98000);
     ck_assert_uint_eq(state.lease_ms, 100000);
 }
-END_TEST
 
 /* A shorter renewal may already have been executed while its response is still in transit. */
-START_TEST(shorter_renewal_applies_while_in_flight)
+LQ_TEST(shorter_renewal_applies_while_in_flight)
 {
     struct lq_channel *channel;
 
@@ -100,19 +101,17 @@ START_TEST(shorter_renewal_applies_while_in_flight)
     end(LOQUET_INDETERMINATE, 2, 2000, 7000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2000 + 1960);
 }
-END_TEST
 
-START_TEST(unsent_renewal_changes_nothing)
+LQ_TEST(unsent_renewal_changes_nothing)
 {
     begin(2, 2000);
     lq_core_tick(core, 7000);
     end(LOQUET_CLOSED, 2, 2000, 7000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
 }
-END_TEST
 
 /* An unanswered short renewal may be executed after a later, long one. */
-START_TEST(unanswered_renewal_limits_later_leases)
+LQ_TEST(unanswered_renewal_limits_later_leases)
 {
     struct lq_channel *channel;
 
@@ -124,11 +123,10 @@ START_TEST(unanswered_renewal_limits_later_leases)
     (void)closed();
     ck_assert_uint_eq(end_after_a_long_one(NULL, 8000), 8000 + 4900);
 }
-END_TEST
 
 /* A renewal is sent twice, and only the second copy gets a response. The client must assume that
  * the server may still execute the first copy. */
-START_TEST(first_copy_of_resent_renewal_may_still_execute)
+LQ_TEST(first_copy_of_resent_renewal_may_still_execute)
 {
     struct lq_channel *channel;
 
@@ -142,9 +140,8 @@ START_TEST(first_copy_of_resent_renewal_may_still_execute)
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
     ck_assert_uint_eq(end_after_a_long_one(channel, 3000), 3000 + 4900);
 }
-END_TEST
 
-START_TEST(resent_renewal_of_unknown_lease_is_indeterminate)
+LQ_TEST(resent_renewal_of_unknown_lease_is_indeterminate)
 {
     struct lq_channel *channel;
 
@@ -161,9 +158,8 @@ START_TEST(resent_renewal_of_unknown_lease_is_indeterminate)
     ck_assert_int_eq(outcome.why, LQ_WHY_STRAY_RENEWAL);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
 }
-END_TEST
 
-START_TEST(unanswered_extension_is_harmless)
+LQ_TEST(unanswered_extension_is_harmless)
 {
     struct lq_channel *channel;
 
@@ -176,9 +172,8 @@ START_TEST(unanswered_extension_is_harmless)
     (void)closed();
     ck_assert_uint_eq(end_after_a_long_one(NULL, 8000), 8000 + 98000);
 }
-END_TEST
 
-START_TEST(concurrent_renewals)
+LQ_TEST(concurrent_renewals)
 {
     struct lq_channel *channel;
     struct lq_frame first, second;
@@ -200,9 +195,8 @@ START_TEST(concurrent_renewals)
     ck_assert_uint_ge(lq_lock_state_ends_ms(&state), 2001 + 4900);
     ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both renewals were answered */
 }
-END_TEST
 
-START_TEST(not_held_is_final)
+LQ_TEST(not_held_is_final)
 {
     struct lq_channel *channel;
     struct lq_frame first, second;
@@ -224,11 +218,10 @@ START_TEST(not_held_is_final)
     ck_assert(!lq_lock_state_is_certain(&state, 2100));
     ck_assert(!lq_lock_state_start_auto_renew(&state, core, 2100));
 }
-END_TEST
 
 /* ---- Manual and automatic renewals together. */
 
-START_TEST(manual_renewal_pauses_auto_renewal)
+LQ_TEST(manual_renewal_pauses_auto_renewal)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -250,9 +243,8 @@ START_TEST(manual_renewal_pauses_auto_renewal)
     answer(channel, frame, 'K', 31000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 30900 + 58800);
 }
-END_TEST
 
-START_TEST(auto_renewal_resumes_after_failed_manual_one)
+LQ_TEST(auto_renewal_resumes_after_failed_manual_one)
 {
     struct lq_channel *channel;
     uint64_t now_ms;
@@ -267,9 +259,8 @@ START_TEST(auto_renewal_resumes_after_failed_manual_one)
     answer(channel, written(channel, now_ms), 'K', now_ms);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), now_ms + 29400);
 }
-END_TEST
 
-START_TEST(answered_auto_renewal_is_harmless)
+LQ_TEST(answered_auto_renewal_is_harmless)
 {
     struct lq_channel *channel;
     struct lq_frame own;
@@ -284,11 +275,10 @@ START_TEST(answered_auto_renewal_is_harmless)
     end(LOQUET_RENEWED, 100, 11001, 11003);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 11002 + 98000);
 }
-END_TEST
 
 /* A renewal for two seconds goes unanswered. If it was executed, the lease expires after those two
  * seconds, so the work must stop by then. */
-START_TEST(lost_when_shorter_renewal_may_expire)
+LQ_TEST(lost_when_shorter_renewal_may_expire)
 {
     ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     begin(2, 2000);
@@ -296,12 +286,11 @@ START_TEST(lost_when_shorter_renewal_may_expire)
     expect_loss(LOQUET_LOSS_POSSIBLE, 2000 + 1960 - 200);
     ck_assert(!lq_lock_state_is_certain(&state, 3960));
 }
-END_TEST
 
 /* An automatic renewal for a short lease gets no response and is sent again. The caller then renews
  * for a long lease. The server may still execute the unanswered first copy, so only the short lease
  * is guaranteed. */
-START_TEST(unanswered_auto_renewal_limits_later_leases)
+LQ_TEST(unanswered_auto_renewal_limits_later_leases)
 {
     struct lq_channel *channel;
 
@@ -314,12 +303,11 @@ START_TEST(unanswered_auto_renewal_limits_later_leases)
     answer(channel, written(channel, 11200), 'K', 11201);
     ck_assert_uint_eq(end_after_a_long_one(channel, 12000), 12000 + 29400);
 }
-END_TEST
 
 /* A grant arrives after a long wait, so the client sends a renewal to confirm that it still holds
  * the lock. The renewal gets no response, so the client must assume that the server may still
  * execute it. */
-START_TEST(unanswered_grant_confirmation_may_still_execute)
+LQ_TEST(unanswered_grant_confirmation_may_still_execute)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -333,11 +321,10 @@ START_TEST(unanswered_grant_confirmation_may_still_execute)
     lq_lock_state_granted(&state, 30000, &outcome);
     ck_assert_uint_eq(end_after_a_long_one(NULL, 18000), 18000 + 29400);
 }
-END_TEST
 
 /* ---- Releasing a grant while the client is closing. */
 
-START_TEST(grant_is_released_during_shutdown)
+LQ_TEST(grant_is_released_during_shutdown)
 {
     struct lq_request_params acquire_params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_channel *channel;
@@ -352,31 +339,4 @@ START_TEST(grant_is_released_during_shutdown)
     ck_assert_uint_eq(frame.token, TOKEN);
     answer(channel, frame, 'R', 1001);
     ck_assert(lq_core_is_idle(core));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client lock state");
-    TCase *tcase = tcase_create("client lock state");
-
-    tcase_add_checked_fixture(tcase, setup_hold, teardown_hold);
-    tcase_add_test(tcase, lease_counts_from_when_renewal_was_sent);
-    tcase_add_test(tcase, shorter_renewal_applies_while_in_flight);
-    tcase_add_test(tcase, unsent_renewal_changes_nothing);
-    tcase_add_test(tcase, unanswered_renewal_limits_later_leases);
-    tcase_add_test(tcase, first_copy_of_resent_renewal_may_still_execute);
-    tcase_add_test(tcase, resent_renewal_of_unknown_lease_is_indeterminate);
-    tcase_add_test(tcase, unanswered_extension_is_harmless);
-    tcase_add_test(tcase, concurrent_renewals);
-    tcase_add_test(tcase, not_held_is_final);
-    tcase_add_test(tcase, manual_renewal_pauses_auto_renewal);
-    tcase_add_test(tcase, auto_renewal_resumes_after_failed_manual_one);
-    tcase_add_test(tcase, answered_auto_renewal_is_harmless);
-    tcase_add_test(tcase, lost_when_shorter_renewal_may_expire);
-    tcase_add_test(tcase, unanswered_auto_renewal_limits_later_leases);
-    tcase_add_test(tcase, unanswered_grant_confirmation_may_still_execute);
-    tcase_add_test(tcase, grant_is_released_during_shutdown);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -31,9 +31,11 @@ static void keep(size_t first, size_t n, uint32_t lease_ms)
     }
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Renewals. */
 
-START_TEST(lease_closest_to_its_loss_gets_the_free_room)
+LQ_TEST(lease_closest_to_its_loss_gets_the_free_room)
 {
     connect_to(2);
     keep(0, LQ_RENEWALS_MAX + 5, 30000);
@@ -49,9 +51,8 @@ START_TEST(lease_closest_to_its_loss_gets_the_free_room)
     ck_assert_ptr_nonnull(leases[N_LEASES - 1].renewal);
     ck_assert_uint_eq(live->n_queued, LQ_RENEWALS_MAX);
 }
-END_TEST
 
-START_TEST(urgent_leases_have_room_of_their_own)
+LQ_TEST(urgent_leases_have_room_of_their_own)
 {
     connect_to(2);
     keep(0, LQ_RENEWALS_MAX, 30000);
@@ -60,9 +61,8 @@ START_TEST(urgent_leases_have_room_of_their_own)
     lq_core_tick(core, 10000);
     ck_assert_uint_eq(live->n_queued, 2 * LQ_RENEWALS_MAX);
 }
-END_TEST
 
-START_TEST(waiting_renewal_does_not_delay_the_loss)
+LQ_TEST(waiting_renewal_does_not_delay_the_loss)
 {
     enum loquet_loss loss;
     size_t n_lost = 0;
@@ -75,9 +75,8 @@ START_TEST(waiting_renewal_does_not_delay_the_loss)
     }
     ck_assert(n_lost == N_LEASES && core->n_renewals == 0 && lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(manual_renewal_pauses_a_waiting_one)
+LQ_TEST(manual_renewal_pauses_a_waiting_one)
 {
     struct lq_lease *last = &leases[LQ_RENEWALS_MAX];
 
@@ -93,7 +92,6 @@ START_TEST(manual_renewal_pauses_a_waiting_one)
     lq_core_tick(core, 10000);
     ck_assert_ptr_nonnull(last->renewal);
 }
-END_TEST
 
 /* ---- Watches. */
 
@@ -119,7 +117,7 @@ static struct lq_frame expect_frames(char op, size_t n, uint64_t now_ms)
     return frame;
 }
 
-START_TEST(freed_watch_goes_to_a_lock_without_one)
+LQ_TEST(freed_watch_goes_to_a_lock_without_one)
 {
     size_t watched = 0;
 
@@ -135,9 +133,8 @@ START_TEST(freed_watch_goes_to_a_lock_without_one)
     ck_assert_uint_eq(live->n_queued, LQ_HINTS_MAX);
     ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 1);
 }
-END_TEST
 
-START_TEST(refused_hint_is_not_replaced_by_the_next)
+LQ_TEST(refused_hint_is_not_replaced_by_the_next)
 {
     connect_to(3);
     keep(0, LQ_HINTS_MAX + 2, 255000);
@@ -146,9 +143,8 @@ START_TEST(refused_hint_is_not_replaced_by_the_next)
     lq_core_tick(core, 2000);
     ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 2);
 }
-END_TEST
 
-START_TEST(hints_make_room_once_for_observers_that_are_refused_together)
+LQ_TEST(hints_make_room_once_for_observers_that_are_refused_together)
 {
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
     struct lq_client_watch *observers[5];
@@ -171,9 +167,8 @@ START_TEST(hints_make_room_once_for_observers_that_are_refused_together)
     (void)expect_frames('U', 2, 1100);
     (void)expect_frames('O', 5, 1100);
 }
-END_TEST
 
-START_TEST(observer_fails_when_no_hint_is_left_and_hints_return_later)
+LQ_TEST(observer_fails_when_no_hint_is_left_and_hints_return_later)
 {
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
     struct lq_client_watch *observer;
@@ -192,23 +187,4 @@ START_TEST(observer_fails_when_no_hint_is_left_and_hints_return_later)
     ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 1);
     lq_core_tick(core, 1000 + LQ_HINTS_LOWERED_MS);
     ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_PAUSED), 1);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client many locks");
-    TCase *tcase = tcase_create("client many locks");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, lease_closest_to_its_loss_gets_the_free_room);
-    tcase_add_test(tcase, urgent_leases_have_room_of_their_own);
-    tcase_add_test(tcase, waiting_renewal_does_not_delay_the_loss);
-    tcase_add_test(tcase, manual_renewal_pauses_a_waiting_one);
-    tcase_add_test(tcase, freed_watch_goes_to_a_lock_without_one);
-    tcase_add_test(tcase, refused_hint_is_not_replaced_by_the_next);
-    tcase_add_test(tcase, hints_make_room_once_for_observers_that_are_refused_together);
-    tcase_add_test(tcase, observer_fails_when_no_hint_is_left_and_hints_return_later);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -34,7 +34,9 @@ static void refuse_connection(bool is_quota)
     expect_nothing(1000);
 }
 
-START_TEST(waits_are_spread_over_the_maximum)
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
+LQ_TEST(waits_are_spread_over_the_maximum)
 {
     struct lq_channel *channels[LQ_CHANNEL_WAITING_MAX];
 
@@ -49,10 +51,9 @@ START_TEST(waits_are_spread_over_the_maximum)
     (void)submit(LQ_GOAL_RELEASE, 1000); /* a release still gets a connection of its own */
     ck_assert_int_eq(written(connect_now(1000), 1000).op, 'R');
 }
-END_TEST
 
 /* The bits of `_i` select the limit, and the kind of the only connection. */
-START_TEST(all_requests_share_the_only_connection)
+LQ_LOOP_TEST(all_requests_share_the_only_connection, 0, 4)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent((_i & 1) != 0 ? 60000 : 0, 30, 1000, &frame);
@@ -66,18 +67,16 @@ START_TEST(all_requests_share_the_only_connection)
     (void)acquire(60000, 30, 1000 + LQ_CHANNEL_SCARCE_MS); /* the limit may be gone by now */
     (void)dial(1000 + LQ_CHANNEL_SCARCE_MS);
 }
-END_TEST
 
-START_TEST(without_any_connection_the_limit_is_an_error)
+LQ_TEST(without_any_connection_the_limit_is_an_error)
 {
     (void)acquire(0, 30, 1000);
     lq_core_out_of_descriptors(core, dial(1000), 1000, EMFILE);
     expect(LOQUET_CLOSED, 1000);
     ck_assert_int_eq(outcome.code, EMFILE);
 }
-END_TEST
 
-START_TEST(cancels_may_exceed_the_output_buffer)
+LQ_TEST(cancels_may_exceed_the_output_buffer)
 {
     const size_t n = LQ_CHANNEL_OUT_MAX / 8;
     struct lq_channel *channel;
@@ -90,10 +89,9 @@ START_TEST(cancels_may_exceed_the_output_buffer)
     ck_assert_uint_eq(count_written(channel, 'C', 1001), n);
     ck_assert_ptr_null(lq_core_next_output(core));
 }
-END_TEST
 
 /* Searching the queue for each wait's position would take quadratic time. */
-START_TEST(requeued_waits_are_appended_but_sent_in_order)
+LQ_TEST(requeued_waits_are_appended_but_sent_in_order)
 {
     struct lq_frame first, second;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
@@ -107,21 +105,4 @@ START_TEST(requeued_waits_are_appended_but_sent_in_order)
     channel = connect_now(1500);
     ck_assert_uint_eq(written(channel, 1500).lease_s, 30);
     ck_assert_uint_eq(written(channel, 1500).lease_s, 31);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client many waits");
-    TCase *tcase = tcase_create("client many waits");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, waits_are_spread_over_the_maximum);
-    tcase_add_loop_test(tcase, all_requests_share_the_only_connection, 0, 4);
-    tcase_add_test(tcase, without_any_connection_the_limit_is_an_error);
-    tcase_add_test(tcase, cancels_may_exceed_the_output_buffer);
-    tcase_add_test(tcase, requeued_waits_are_appended_but_sent_in_order);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

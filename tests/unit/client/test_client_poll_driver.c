@@ -83,6 +83,8 @@ static void teardown(void)
     ck_assert_uint_eq(count_descriptors(), n_open);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 30);
+
 /* ---- The client's side. */
 
 static struct lq_operation *submit(enum lq_goal goal, const char *key)
@@ -192,24 +194,22 @@ static void serve_one(uint8_t op)
 
 /* ---- Tests. */
 
-START_TEST(refused_connection_is_reported)
+LQ_TEST(refused_connection_is_reported)
 {
     close_fd(&listener);
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
     ck_assert_int_eq(await_outcome().result, LOQUET_CLOSED);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
 }
-END_TEST
 
-START_TEST(invalid_arguments_are_rejected)
+LQ_TEST(invalid_arguments_are_rejected)
 {
     ck_assert_ptr_null(submit(LQ_GOAL_ACQUIRE, "a\nb"));
     ck_assert_str_ne(why.text, "");
     ck_assert_int_eq(lq_driver_set_endpoints(&driver, ":", &why), LOQUET_INVALID);
 }
-END_TEST
 
-START_TEST(granted_and_released)
+LQ_TEST(granted_and_released)
 {
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
     accept_peer();
@@ -221,11 +221,10 @@ START_TEST(granted_and_released)
     serve_one('R'); /* on the same connection */
     ck_assert_int_eq(await_outcome().result, LOQUET_RELEASED);
 }
-END_TEST
 
 /* The server has closed an idle connection. The client must not write an acquire to that
  * connection, because an acquire can never be resent. */
-START_TEST(acquire_avoids_a_closed_idle_connection)
+LQ_TEST(acquire_avoids_a_closed_idle_connection)
 {
     ck_assert_ptr_nonnull(submit(LQ_GOAL_PING, ""));
     accept_peer();
@@ -237,11 +236,10 @@ START_TEST(acquire_avoids_a_closed_idle_connection)
     serve_one('A');
     ck_assert_int_eq(await_outcome().result, LOQUET_ACQUIRED);
 }
-END_TEST
 
 /* After lq_driver_drop, as used after a fork, the sockets are closed and the driver
  * can reconnect. */
-START_TEST(driver_reconnects_after_dropping_its_sockets)
+LQ_TEST(driver_reconnects_after_dropping_its_sockets)
 {
     char byte;
 
@@ -258,9 +256,8 @@ START_TEST(driver_reconnects_after_dropping_its_sockets)
     serve_one('R');
     ck_assert_int_eq(await_outcome().result, LOQUET_RELEASED);
 }
-END_TEST
 
-START_TEST(cleanup_is_awaited_within_its_bound)
+LQ_TEST(cleanup_is_awaited_within_its_bound)
 {
     const struct lq_request_params lock = {.key = "k", .key_len = 1, .token = 7, .lease_ms = 30000};
     uint64_t by_ms = lq_time_now_ms() + 50;
@@ -278,10 +275,9 @@ START_TEST(cleanup_is_awaited_within_its_bound)
     ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
     ck_assert(lq_driver_finish_cleanup(&driver, lq_time_now_ms() + LQ_CLOSE_MS));
 }
-END_TEST
 
 /* A request does not wait for a host name whose lookup has failed. */
-START_TEST(failed_dns_lookup_is_not_awaited)
+LQ_TEST(failed_dns_lookup_is_not_awaited)
 {
     static struct lq_endpoints awaited, missing;
     uint64_t began_ms = lq_time_now_ms();
@@ -295,11 +291,10 @@ START_TEST(failed_dns_lookup_is_not_awaited)
     ck_assert_int_eq(await_outcome().result, LOQUET_CLOSED);
     ck_assert_uint_lt(lq_time_now_ms() - began_ms, LQ_DIAL_MS / 2);
 }
-END_TEST
 
 /* Host names are resolved again while no server is reachable. If the lookup returns the same
  * addresses in a different order, the request must still report which address failed. */
-START_TEST(reordered_addresses_keep_the_error_report)
+LQ_TEST(reordered_addresses_keep_the_error_report)
 {
     static struct lq_endpoints first, again, other;
     struct lq_request_params params = {
@@ -328,10 +323,9 @@ START_TEST(reordered_addresses_keep_the_error_report)
     ck_assert_ptr_nonnull(strstr(why.endpoint, ":1"));
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
 }
-END_TEST
 
 /* Sends more than the socket buffer holds, to a server that does not read for a while. */
-START_TEST(sending_resumes_after_a_full_socket_buffer)
+LQ_TEST(sending_resumes_after_a_full_socket_buffer)
 {
     enum { N = 6000 };
     char key[LQ_KEY_MAX + 1];
@@ -354,10 +348,9 @@ START_TEST(sending_resumes_after_a_full_socket_buffer)
         ck_assert_int_eq(await_outcome().result, LOQUET_RELEASED);
     }
 }
-END_TEST
 
 /* A request that was waiting for a DNS lookup opens only one connection afterwards. */
-START_TEST(only_one_connection_is_opened_after_a_dns_lookup)
+LQ_TEST(only_one_connection_is_opened_after_a_dns_lookup)
 {
     static struct lq_endpoints known, awaited;
     struct pollfd pollfd = {.fd = listener, .events = POLLIN};
@@ -374,10 +367,9 @@ START_TEST(only_one_connection_is_opened_after_a_dns_lookup)
     serve_one('A');
     ck_assert_int_eq(await_outcome().result, LOQUET_ACQUIRED);
 }
-END_TEST
 
 /* If nothing is listening on a local port, the kernel may connect a socket to itself. */
-START_TEST(self_connection)
+LQ_TEST(self_connection)
 {
     struct sockaddr_in address;
     struct lq_channel *channel;
@@ -402,27 +394,4 @@ START_TEST(self_connection)
     ck_assert_int_eq(outcome.result, LOQUET_CLOSED);
     ck_assert_int_eq(outcome.code, ECONNREFUSED);
     (void)close(fd);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client_driver");
-    TCase *tcase = tcase_create("driver");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, refused_connection_is_reported);
-    tcase_add_test(tcase, invalid_arguments_are_rejected);
-    tcase_add_test(tcase, granted_and_released);
-    tcase_add_test(tcase, acquire_avoids_a_closed_idle_connection);
-    tcase_add_test(tcase, driver_reconnects_after_dropping_its_sockets);
-    tcase_add_test(tcase, cleanup_is_awaited_within_its_bound);
-    tcase_add_test(tcase, failed_dns_lookup_is_not_awaited);
-    tcase_add_test(tcase, reordered_addresses_keep_the_error_report);
-    tcase_add_test(tcase, sending_resumes_after_a_full_socket_buffer);
-    tcase_add_test(tcase, only_one_connection_is_opened_after_a_dns_lookup);
-    tcase_add_test(tcase, self_connection);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -2,9 +2,11 @@
  * test_client_server_readiness.c covers the "prefer a ready server" rule. */
 #include "support/client_rig.h"
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- The "one deadline" rule: a retried acquire keeps its deadline and its owner id. */
 
-START_TEST(retries_keep_deadline_and_owner)
+LQ_TEST(retries_keep_deadline_and_owner)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -23,9 +25,8 @@ START_TEST(retries_keep_deadline_and_owner)
     lq_core_tick(core, 6000);
     ck_assert_int_eq(written(channel, 6000).op, 'C');
 }
-END_TEST
 
-START_TEST(queued_until_the_one_deadline)
+LQ_TEST(queued_until_the_one_deadline)
 {
     (void)acquire(100, 30, 1000);
     for (uint64_t now_ms = 1000; now_ms < 1100; now_ms++) {
@@ -42,11 +43,10 @@ START_TEST(queued_until_the_one_deadline)
     ck_assert_int_eq(outcome.why, LQ_WHY_DIAL);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
 /* ---- The "recompute the wait" rule. */
 
-START_TEST(wire_wait_shrinks_and_is_rounded_up)
+LQ_TEST(wire_wait_shrinks_and_is_rounded_up)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -59,18 +59,16 @@ START_TEST(wire_wait_shrinks_and_is_rounded_up)
     ck_assert_int_eq(shown(channel, 5000).wait_s, 1);
     ck_assert_int_eq(written(channel, 5999).wait_s, 1);
 }
-END_TEST
 
-START_TEST(longest_wait_fits)
+LQ_TEST(longest_wait_fits)
 {
     struct lq_frame frame;
     (void)acquire_sent(LOQUET_WAIT_MAX, 255, 1000, &frame);
     ck_assert_int_eq(frame.wait_s, 255);
     ck_assert_int_eq(frame.lease_s, 255);
 }
-END_TEST
 
-START_TEST(partly_written_frame_is_not_reencoded)
+LQ_TEST(partly_written_frame_is_not_reencoded)
 {
     const uint8_t begin[] = {'A', 5, 30};
     struct lq_channel *channel;
@@ -81,11 +79,10 @@ START_TEST(partly_written_frame_is_not_reencoded)
     ck_assert_mem_eq(lq_core_output(core, channel, 3000, &n), begin + 2, 1);
     ck_assert_uint_eq(n, 11 + 4 - 2);
 }
-END_TEST
 
 /* ---- The "cancel at the deadline" rule, for queued and for sent requests. */
 
-START_TEST(queued_at_the_deadline_is_a_timeout)
+LQ_TEST(queued_at_the_deadline_is_a_timeout)
 {
     struct lq_channel *channel;
     (void)acquire(2000, 30, 1000);
@@ -102,9 +99,8 @@ START_TEST(queued_at_the_deadline_is_a_timeout)
     lq_core_tick(core, 6000);
     expect(LOQUET_TIMEOUT, 6000);
 }
-END_TEST
 
-START_TEST(outcome_is_unknown_after_one_byte_was_written)
+LQ_TEST(outcome_is_unknown_after_one_byte_was_written)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -117,9 +113,8 @@ START_TEST(outcome_is_unknown_after_one_byte_was_written)
     ck_assert_int_eq(outcome.code, 32);
     expect_no_dial(2000); /* the acquire is never resent */
 }
-END_TEST
 
-START_TEST(outcome_is_unknown_if_disconnected_after_sending)
+LQ_TEST(outcome_is_unknown_if_disconnected_after_sending)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
@@ -127,9 +122,8 @@ START_TEST(outcome_is_unknown_if_disconnected_after_sending)
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_EOF);
 }
-END_TEST
 
-START_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited)
+LQ_LOOP_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited, 0, 2)
 {
     static const char answers[] = {'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -145,9 +139,8 @@ START_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited)
     expect(results[_i], 4300);
     ck_assert(lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(grant_after_cancel_is_released)
+LQ_TEST(grant_after_cancel_is_released)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -156,9 +149,8 @@ START_TEST(grant_after_cancel_is_released)
     answer(channel, frame, 'A', 3100);
     expect_late(3100);
 }
-END_TEST
 
-START_TEST(unanswered_cancel_closes_the_connection)
+LQ_TEST(unanswered_cancel_closes_the_connection)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -171,9 +163,8 @@ START_TEST(unanswered_cancel_closes_the_connection)
     ck_assert(!lq_core_is_open(channel));
     ck_assert_uint_eq(closed(), 1);
 }
-END_TEST
 
-START_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
+LQ_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -181,11 +172,10 @@ START_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
     lq_core_lost(core, channel, 3001, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 3001);
 }
-END_TEST
 
 /* ---- The "never resend an acquire" rule. */
 
-START_TEST(acquire_is_never_resent)
+LQ_TEST(acquire_is_never_resent)
 {
     struct lq_frame frame;
     struct lq_channel *channel;
@@ -198,11 +188,10 @@ START_TEST(acquire_is_never_resent)
     ck_assert_uint_eq(written(channel, 2000).owner, last_owner);
     expect_silence(channel, 2000);
 }
-END_TEST
 
 /* ---- The "release a late grant" rule, including responses exactly at the deadline. */
 
-START_TEST(grant_is_late_at_delivery)
+LQ_TEST(grant_is_late_at_delivery)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -210,9 +199,8 @@ START_TEST(grant_is_late_at_delivery)
     expect_late(3000);
     ck_assert(lq_core_is_open(channel)); /* the connection can stay open */
 }
-END_TEST
 
-START_TEST(grant_is_in_time_at_delivery)
+LQ_TEST(grant_is_in_time_at_delivery)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -226,9 +214,8 @@ START_TEST(grant_is_in_time_at_delivery)
     ck_assert_uint_eq(outcome.address, 0);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(answer_in_the_instant_of_the_deadline)
+LQ_LOOP_TEST(answer_in_the_instant_of_the_deadline, 0, 3)
 {
     static const char answers[] = {'A', 'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_INDETERMINATE, LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -243,20 +230,18 @@ START_TEST(answer_in_the_instant_of_the_deadline)
         expect(results[_i], 3000);
     }
 }
-END_TEST
 
-START_TEST(expired_grant_is_not_delivered)
+LQ_TEST(expired_grant_is_not_delivered)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(100000, 1, 1000, &frame);
     answer(channel, frame, 'A', 1500);
     expect_late(1980);
 }
-END_TEST
 
 /* The client releases a grant that arrived too late. It retries that release on other connections
  * for the lease and the grace period. */
-START_TEST(cleanup_release_is_retried)
+LQ_TEST(cleanup_release_is_retried)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 4, 1000, &frame);
@@ -275,11 +260,10 @@ START_TEST(cleanup_release_is_retried)
     ck_assert(lq_core_is_idle(core));
     expect_nothing(7000 + LQ_RELEASE_GRACE_MS);
 }
-END_TEST
 
 /* ---- A "timeout" or "busy" response means that the lock was definitely not acquired. */
 
-START_TEST(timeout_and_busy_are_definitive)
+LQ_LOOP_TEST(timeout_and_busy_are_definitive, 0, 2)
 {
     static const char answers[] = {'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -291,11 +275,10 @@ START_TEST(timeout_and_busy_are_definitive)
     expect(results[_i], 9000); /* the result stands even if it is collected after the deadline */
     ck_assert_int_eq(outcome.why, whys[_i]);
 }
-END_TEST
 
 /* ---- A non-waiting acquire makes only one attempt. */
 
-START_TEST(non_waiting_acquire_times_out_after_five_seconds)
+LQ_TEST(non_waiting_acquire_times_out_after_five_seconds)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
@@ -313,9 +296,8 @@ START_TEST(non_waiting_acquire_times_out_after_five_seconds)
     expect(LOQUET_CLOSED, 12000);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
-START_TEST(unsent_acquire_goes_to_another_address)
+LQ_TEST(unsent_acquire_goes_to_another_address)
 {
     size_t first, second;
     struct lq_channel *channel;
@@ -336,9 +318,8 @@ START_TEST(unsent_acquire_goes_to_another_address)
     expect(LOQUET_TIMEOUT, 1003);
     ck_assert(outcome.maybe_sent);
 }
-END_TEST
 
-START_TEST(each_server_is_tried_once)
+LQ_TEST(each_server_is_tried_once)
 {
     use_addresses(3);
     (void)acquire(0, 30, 1000);
@@ -349,37 +330,4 @@ START_TEST(each_server_is_tried_once)
     expect(LOQUET_CLOSED, 1000);
     ck_assert_int_eq(outcome.code, 111);
     ck_assert_uint_lt(outcome.address, 3);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client rules");
-    TCase *tcase = tcase_create("client rules");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, retries_keep_deadline_and_owner);
-    tcase_add_test(tcase, queued_until_the_one_deadline);
-    tcase_add_test(tcase, wire_wait_shrinks_and_is_rounded_up);
-    tcase_add_test(tcase, longest_wait_fits);
-    tcase_add_test(tcase, partly_written_frame_is_not_reencoded);
-    tcase_add_test(tcase, queued_at_the_deadline_is_a_timeout);
-    tcase_add_test(tcase, outcome_is_unknown_after_one_byte_was_written);
-    tcase_add_test(tcase, outcome_is_unknown_if_disconnected_after_sending);
-    tcase_add_loop_test(tcase, cancel_is_sent_at_the_deadline_and_response_is_awaited, 0, 2);
-    tcase_add_test(tcase, grant_after_cancel_is_released);
-    tcase_add_test(tcase, unanswered_cancel_closes_the_connection);
-    tcase_add_test(tcase, outcome_is_unknown_if_disconnected_after_the_deadline);
-    tcase_add_test(tcase, acquire_is_never_resent);
-    tcase_add_test(tcase, grant_is_late_at_delivery);
-    tcase_add_test(tcase, grant_is_in_time_at_delivery);
-    tcase_add_loop_test(tcase, answer_in_the_instant_of_the_deadline, 0, 3);
-    tcase_add_test(tcase, expired_grant_is_not_delivered);
-    tcase_add_test(tcase, cleanup_release_is_retried);
-    tcase_add_loop_test(tcase, timeout_and_busy_are_definitive, 0, 2);
-    tcase_add_test(tcase, non_waiting_acquire_times_out_after_five_seconds);
-    tcase_add_test(tcase, unsent_acquire_goes_to_another_address);
-    tcase_add_test(tcase, each_server_is_tried_once);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

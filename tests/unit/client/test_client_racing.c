@@ -10,6 +10,8 @@ static void setup_three(void)
     use_addresses(3);
 }
 
+LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
+
 /* Returns a channel whose server has accepted the connection, but does not respond. */
 static struct lq_channel *connect_frozen(uint64_t now_ms, struct lq_frame *ret_probe)
 {
@@ -43,7 +45,7 @@ static struct lq_frame only_ping(struct lq_channel *channel, uint64_t now_ms)
 
 /* ---- Racing. */
 
-START_TEST(stagger_follows_the_wait)
+LQ_LOOP_TEST(stagger_follows_the_wait, 0, 4)
 {
     static const uint32_t waits_ms[] = {0, 60000, 600, 12}, staggers_ms[] = {250, 250, 100, 5};
     uint64_t now_ms = 1000 + staggers_ms[_i];
@@ -60,9 +62,8 @@ START_TEST(stagger_follows_the_wait)
     ck_assert(lq_core_is_closed(frozen));
     ck_assert_uint_eq(core->dial.at, live->address);
 }
-END_TEST
 
-START_TEST(any_attempt_may_win)
+LQ_LOOP_TEST(any_attempt_may_win, 0, 3)
 {
     struct lq_channel *channels[3];
     struct lq_frame probes[3];
@@ -78,18 +79,16 @@ START_TEST(any_attempt_may_win)
     ck_assert_int_eq(written(channels[_i], 1760).op, 'A');
     ck_assert_uint_eq(closed(), 2);
 }
-END_TEST
 
-START_TEST(short_wait_hurries_a_race)
+LQ_TEST(short_wait_hurries_a_race)
 {
     (void)acquire(60000, 30, 1000);
     (void)dial(1000);
     (void)acquire(50, 30, 1010);
     ck_assert_uint_eq(lq_core_due_ms(core), 1010);
 }
-END_TEST
 
-START_TEST(unready_server_does_not_win)
+LQ_TEST(unready_server_does_not_win)
 {
     struct lq_channel *slow, *unready;
     struct lq_frame slow_probe, probe;
@@ -104,11 +103,10 @@ START_TEST(unready_server_does_not_win)
     answer(slow, slow_probe, 'P', 1252);
     ck_assert_int_eq(written(slow, 1252).op, 'A');
 }
-END_TEST
 
 /* ---- The probe of a quiet connection. */
 
-START_TEST(one_ping_precedes_all_acquires)
+LQ_LOOP_TEST(one_ping_precedes_all_acquires, 0, 2)
 {
     uint32_t wait_ms = _i == 0 ? 0 : 9000;
     struct lq_channel *channel = used_channel(wait_ms);
@@ -119,18 +117,16 @@ START_TEST(one_ping_precedes_all_acquires)
     ck_assert_int_eq(written(channel, 2001).op, 'A');
     ck_assert_int_eq(written(channel, 2001).op, 'A');
 }
-END_TEST
 
-START_TEST(busy_connection_is_not_pinged)
+LQ_TEST(busy_connection_is_not_pinged)
 {
     struct lq_channel *channel = used_channel(0);
 
     (void)acquire(0, 30, 1999);
     ck_assert_int_eq(written(channel, 1999).op, 'A');
 }
-END_TEST
 
-START_TEST(release_overtakes_a_held_back_acquire)
+LQ_TEST(release_overtakes_a_held_back_acquire)
 {
     struct lq_channel *channel = used_channel(0);
 
@@ -140,9 +136,8 @@ START_TEST(release_overtakes_a_held_back_acquire)
     ck_assert_int_eq(written(channel, 2000).op, 'R');
     expect_silence(channel, 2000);
 }
-END_TEST
 
-START_TEST(ping_is_skipped_without_time_for_it)
+LQ_LOOP_TEST(ping_is_skipped_without_time_for_it, 0, 2)
 {
     struct lq_channel *channel = used_channel(9000);
 
@@ -150,10 +145,9 @@ START_TEST(ping_is_skipped_without_time_for_it)
     (void)acquire(_i == 0 ? 119 : 120, 30, 2000);
     ck_assert_int_eq(written(channel, 2000).op, _i == 0 ? 'A' : 'P');
 }
-END_TEST
 
 /* The client or the server was paused for two seconds, which is not a round trip. */
-START_TEST(slow_handshake_does_not_disable_the_ping)
+LQ_TEST(slow_handshake_does_not_disable_the_ping)
 {
     struct lq_channel *channel;
     struct lq_frame probe;
@@ -167,9 +161,8 @@ START_TEST(slow_handshake_does_not_disable_the_ping)
     (void)acquire(0, 30, 9000);
     (void)only_ping(channel, 9000);
 }
-END_TEST
 
-START_TEST(reset_leaves_the_acquire_unsent)
+LQ_TEST(reset_leaves_the_acquire_unsent)
 {
     struct lq_channel *channel;
 
@@ -181,10 +174,9 @@ START_TEST(reset_leaves_the_acquire_unsent)
     ck_assert(lq_core_wants_lookup(core));
     ck_assert_int_eq(written(connect_now(2001), 2001).op, 'A');
 }
-END_TEST
 
 /* The bits of `_i` select one address or three, a wait or none, and which connection wins. */
-START_TEST(missing_pong_starts_a_race)
+LQ_LOOP_TEST(missing_pong_starts_a_race, 0, 8)
 {
     uint32_t wait_ms = (_i & 1) != 0 ? 9000 : 0;
     struct lq_channel *channels[2];
@@ -202,9 +194,8 @@ START_TEST(missing_pong_starts_a_race)
     ck_assert_int_eq(written(channels[winner], 2260).op, 'A');
     expect_silence(channels[1 - winner], 2260);
 }
-END_TEST
 
-START_TEST(held_back_acquire_fails_definitely)
+LQ_TEST(held_back_acquire_fails_definitely)
 {
     struct lq_channel *channel = used_channel(9000);
 
@@ -214,7 +205,6 @@ START_TEST(held_back_acquire_fails_definitely)
     expect(LOQUET_TIMEOUT, 2300);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
 /* ---- Stalls of the client. */
 
@@ -224,7 +214,7 @@ static void run_at(uint64_t now_ms)
     lq_core_tick(core, now_ms);
 }
 
-START_TEST(silence_is_excused_once)
+LQ_LOOP_TEST(silence_is_excused_once, 0, 2)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -239,9 +229,8 @@ START_TEST(silence_is_excused_once)
     run_at(_i == 0 ? 10000 + LQ_STALL_CREDIT_MS : 20000);
     ck_assert(lq_core_is_closed(channel));
 }
-END_TEST
 
-START_TEST(stall_moves_the_failover_but_not_the_deadline)
+LQ_TEST(stall_moves_the_failover_but_not_the_deadline)
 {
     struct lq_channel *channel;
 
@@ -253,10 +242,9 @@ START_TEST(stall_moves_the_failover_but_not_the_deadline)
     run_at(4000);
     expect(LOQUET_INDETERMINATE, 4000);
 }
-END_TEST
 
 /* The second case has another acquire still waiting on the channel. */
-START_TEST(renewal_uses_the_channel_of_the_grant)
+LQ_LOOP_TEST(renewal_uses_the_channel_of_the_grant, 0, 2)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
@@ -279,10 +267,9 @@ START_TEST(renewal_uses_the_channel_of_the_grant)
     ck_assert_int_eq(written(channel, 12000).op, 'K');
     lq_core_stop_auto_renewal(core, &lease);
 }
-END_TEST
 
 /* A sole server pauses for three seconds, which a waiting acquire must survive. */
-START_TEST(slow_renewal_spares_the_waits_on_its_channel)
+LQ_TEST(slow_renewal_spares_the_waits_on_its_channel)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
@@ -305,11 +292,10 @@ START_TEST(slow_renewal_spares_the_waits_on_its_channel)
     ck_assert_uint_eq(lease.confirmed_ms, 14000);
     lq_core_stop_auto_renewal(core, &lease);
 }
-END_TEST
 
 /* ---- DNS lookups. */
 
-START_TEST(failure_waits_for_one_lookup)
+LQ_LOOP_TEST(failure_waits_for_one_lookup, 0, 3)
 {
     use_addresses(1);
     lq_core_resolved(core, 1);
@@ -329,9 +315,8 @@ START_TEST(failure_waits_for_one_lookup)
     lq_core_lost(core, dial(2020), _i == 1 ? 2020 : 2000 + LQ_LOOKUP_MS, LQ_WHY_DIAL, ECONNREFUSED);
     expect(LOQUET_CLOSED, 3000);
 }
-END_TEST
 
-START_TEST(late_name_does_not_abort_a_dial)
+LQ_TEST(late_name_does_not_abort_a_dial)
 {
     struct lq_channel *channel;
     struct lq_frame probe;
@@ -342,33 +327,4 @@ START_TEST(late_name_does_not_abort_a_dial)
     answer(channel, probe, 'P', 1001);
     ck_assert_int_eq(written(channel, 1001).op, 'A');
     ck_assert_uint_eq(core->dial.at, channel->address);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client racing");
-    TCase *tcase = tcase_create("client racing");
-
-    tcase_add_checked_fixture(tcase, setup_three, teardown);
-    tcase_add_loop_test(tcase, stagger_follows_the_wait, 0, 4);
-    tcase_add_loop_test(tcase, any_attempt_may_win, 0, 3);
-    tcase_add_test(tcase, short_wait_hurries_a_race);
-    tcase_add_test(tcase, unready_server_does_not_win);
-    tcase_add_loop_test(tcase, one_ping_precedes_all_acquires, 0, 2);
-    tcase_add_test(tcase, busy_connection_is_not_pinged);
-    tcase_add_test(tcase, release_overtakes_a_held_back_acquire);
-    tcase_add_loop_test(tcase, ping_is_skipped_without_time_for_it, 0, 2);
-    tcase_add_test(tcase, slow_handshake_does_not_disable_the_ping);
-    tcase_add_test(tcase, reset_leaves_the_acquire_unsent);
-    tcase_add_loop_test(tcase, missing_pong_starts_a_race, 0, 8);
-    tcase_add_test(tcase, held_back_acquire_fails_definitely);
-    tcase_add_loop_test(tcase, silence_is_excused_once, 0, 2);
-    tcase_add_test(tcase, stall_moves_the_failover_but_not_the_deadline);
-    tcase_add_loop_test(tcase, renewal_uses_the_channel_of_the_grant, 0, 2);
-    tcase_add_test(tcase, slow_renewal_spares_the_waits_on_its_channel);
-    tcase_add_loop_test(tcase, failure_waits_for_one_lookup, 0, 3);
-    tcase_add_test(tcase, late_name_does_not_abort_a_dial);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

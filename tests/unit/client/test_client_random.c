@@ -333,7 +333,16 @@ static void reset(uint64_t round)
     lq_core_set_name(core, model.is_named ? "host/1 test" : "");
 }
 
-START_TEST(rounds)
+static void plant_fault(void)
+{
+#ifdef LOQUET_PLANTED
+    lq_planted = (int)lq_test_number("LQ_PLANT", LQ_PLANT_NONE);
+#endif
+}
+
+LQ_FIXTURE(.setup = plant_fault, .timeout_s = 60);
+
+LQ_TEST(rounds)
 {
     uint64_t n = ROUNDS * lq_test_number("LQ_SEEDS", 20);
 
@@ -372,20 +381,4 @@ START_TEST(rounds)
     }
     MUST(model.n_states > 0, "no observer reported a state");
     MUST(model.n_superseded > 0 && model.n_abandoned > 0, "no attempt was superseded or abandoned");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client random");
-    TCase *tcase = tcase_create("client random");
-
-#ifdef LOQUET_PLANTED
-    lq_planted = (int)lq_test_number("LQ_PLANT", LQ_PLANT_NONE);
-#endif
-    (void)lq_test_seed();
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, rounds);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

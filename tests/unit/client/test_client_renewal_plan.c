@@ -2,7 +2,7 @@
 #include "lq_renewal_plan.h"
 #include "lq_test.h"
 
-START_TEST(term_and_kill_are_due_before_the_lease_expires)
+LQ_TEST(term_and_kill_are_due_before_the_lease_expires)
 {
     struct lq_renewal_plan plan;
     lq_renewal_plan_init(&plan, 1000, 1000, 1980);
@@ -15,9 +15,8 @@ START_TEST(term_and_kill_are_due_before_the_lease_expires)
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1881), LQ_RENEWAL_PLAN_KILL);
     ck_assert(lq_renewal_plan_is_lease_over(&plan, 1680));
 }
-END_TEST
 
-START_TEST(renewal_and_early_termination_move_the_schedule)
+LQ_TEST(renewal_and_early_termination_move_the_schedule)
 {
     struct lq_renewal_plan plan;
     lq_renewal_plan_init(&plan, 1000, 1000, 1980);
@@ -33,16 +32,4 @@ START_TEST(renewal_and_early_termination_move_the_schedule)
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2500), LQ_RENEWAL_PLAN_TERM);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 3000), LQ_RENEWAL_PLAN_KILL);
     ck_assert(!lq_renewal_plan_is_lease_over(&plan, 3000));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client plan");
-    TCase *tcase = tcase_create("client plan");
-
-    tcase_add_test(tcase, term_and_kill_are_due_before_the_lease_expires);
-    tcase_add_test(tcase, renewal_and_early_termination_move_the_schedule);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -4,6 +4,16 @@
 #include "support/client_rig.h"
 
 static struct lq_channel *live;
+static struct lq_key_set *set;
+
+static void free_set(void)
+{
+    teardown();
+    lq_key_set_free(set);
+    set = NULL;
+}
+
+LQ_FIXTURE(.setup = setup, .teardown = free_set);
 
 /* ---- Campaigns. */
 
@@ -20,7 +30,7 @@ static struct lq_operation *campaign(void)
     return request;
 }
 
-START_TEST(campaign_backs_off_and_keeps_its_value)
+LQ_TEST(campaign_backs_off_and_keeps_its_value)
 {
     uint64_t now_ms = 0, owner = 0;
 
@@ -42,18 +52,16 @@ START_TEST(campaign_backs_off_and_keeps_its_value)
     answer(live, written(live, now_ms), 'A', now_ms);
     expect(LOQUET_ACQUIRED, now_ms);
 }
-END_TEST
 
-START_TEST(late_grant_is_no_win)
+LQ_TEST(late_grant_is_no_win)
 {
     (void)campaign();
     answer(live, written(live, 0), 'A', 0);
     expect_nothing(30000);
     ck_assert_int_eq(written(connect_level_3(7, true, 30000), 30000).op, 'R');
 }
-END_TEST
 
-START_TEST(campaign_ends_during_its_backoff)
+LQ_LOOP_TEST(campaign_ends_during_its_backoff, 0, 2)
 {
     struct lq_operation *request = campaign();
 
@@ -68,11 +76,8 @@ START_TEST(campaign_ends_during_its_backoff)
     ck_assert_int_eq(outcome.why, _i == 0 ? LQ_WHY_CANCELED : LQ_WHY_CLIENT_CLOSING);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
 /* ---- Sets of keys. */
-
-static struct lq_key_set *set;
 
 static struct lq_frame expect_acquire(const char *key, uint64_t now_ms)
 {
@@ -98,14 +103,7 @@ static void hold_first(uint32_t wait_ms)
     expect_nothing(100);
 }
 
-static void free_set(void)
-{
-    teardown();
-    lq_key_set_free(set);
-    set = NULL;
-}
-
-START_TEST(set_ends_with_its_first_lease)
+LQ_TEST(set_ends_with_its_first_lease)
 {
     hold_first(0);
     answer(live, expect_acquire("ab", 100), 'A', 200);
@@ -116,9 +114,8 @@ START_TEST(set_ends_with_its_first_lease)
     ck_assert_uint_eq(set->members[1].grant.ends_ms, 100 + lq_renewal_plan_safe_ms(3000));
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(failure_awaits_the_releases_briefly)
+LQ_LOOP_TEST(failure_awaits_the_releases_briefly, 0, 2)
 {
     struct lq_frame release;
     uint64_t now_ms = _i == 0 ? 201 : 200 + LQ_CANCEL_MARGIN_MS;
@@ -139,9 +136,8 @@ START_TEST(failure_awaits_the_releases_briefly)
     }
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(loss_of_a_member_cancels_the_wait)
+LQ_TEST(loss_of_a_member_cancels_the_wait)
 {
     struct lq_channel *common;
     struct lq_frame waiting;
@@ -163,9 +159,8 @@ START_TEST(loss_of_a_member_cancels_the_wait)
     expect(LOQUET_NOT_HELD, 1000);
     ck_assert(set->failed == 0 && set->loss == LOQUET_LOSS_CERTAIN);
 }
-END_TEST
 
-START_TEST(set_is_not_delivered_if_a_member_may_have_expired)
+LQ_TEST(set_is_not_delivered_if_a_member_may_have_expired)
 {
     hold_first(0);
     answer(live, expect_acquire("ab", 100), 'A', 200);
@@ -174,22 +169,4 @@ START_TEST(set_is_not_delivered_if_a_member_may_have_expired)
     answer(live, written(live, 2700), 'R', 2700);
     expect(LOQUET_NOT_HELD, 2700);
     ck_assert_int_eq(outcome.why, LQ_WHY_UNCONFIRMED);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client repeated acquires");
-    TCase *tcase = tcase_create("client repeated acquires");
-
-    tcase_add_checked_fixture(tcase, setup, free_set);
-    tcase_add_test(tcase, campaign_backs_off_and_keeps_its_value);
-    tcase_add_test(tcase, late_grant_is_no_win);
-    tcase_add_loop_test(tcase, campaign_ends_during_its_backoff, 0, 2);
-    tcase_add_test(tcase, set_ends_with_its_first_lease);
-    tcase_add_loop_test(tcase, failure_awaits_the_releases_briefly, 0, 2);
-    tcase_add_test(tcase, loss_of_a_member_cancels_the_wait);
-    tcase_add_test(tcase, set_is_not_delivered_if_a_member_may_have_expired);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -9,6 +9,8 @@ static void setup_three(void)
     use_addresses(3);
 }
 
+LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
+
 /* Opens a connection to a server that reports that it is not ready. */
 static struct lq_channel *connect_unready_server(uint64_t now_ms)
 {
@@ -25,7 +27,7 @@ static struct lq_channel *connect_unready_server(uint64_t now_ms)
 
 /* ---- Before a request is sent. */
 
-START_TEST(ready_server_is_preferred)
+LQ_LOOP_TEST(ready_server_is_preferred, 0, 2)
 {
     static const uint32_t waits_ms[] = {0, 60000};
     struct lq_channel *first, *second, *third;
@@ -43,9 +45,8 @@ START_TEST(ready_server_is_preferred)
     answer(third, frame, 'A', 1003);
     expect(LOQUET_ACQUIRED, 1003);
 }
-END_TEST
 
-START_TEST(no_ready_server_without_wait)
+LQ_TEST(no_ready_server_without_wait)
 {
     (void)acquire(0, 30, 1000);
     for (uint64_t i = 0; i < 3; i++) {
@@ -56,10 +57,9 @@ START_TEST(no_ready_server_without_wait)
     ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
 /* A waiting acquire keeps looking for a ready server, with backoff, until its deadline. */
-START_TEST(no_ready_server_during_wait)
+LQ_TEST(no_ready_server_during_wait)
 {
     uint64_t now_ms = 1000;
     size_t n = 0;
@@ -84,10 +84,9 @@ START_TEST(no_ready_server_during_wait)
     ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
 /* The error from an unreachable address must not hide the reason that a reachable server gave. */
-START_TEST(reachable_server_provides_the_reason)
+LQ_LOOP_TEST(reachable_server_provides_the_reason, 0, 3)
 {
     (void)acquire(0, 30, 1000);
     for (int i = 0; i < 3; i++) {
@@ -100,10 +99,9 @@ START_TEST(reachable_server_provides_the_reason)
     expect(LOQUET_BUSY, 1000);
     ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
 }
-END_TEST
 
 /* Releases and renewals keep retrying, because an election usually finishes quickly. */
-START_TEST(releases_and_renewals_wait_for_a_leader)
+LQ_LOOP_TEST(releases_and_renewals_wait_for_a_leader, 0, 4)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
     struct lq_request_params params = params_of(goals[_i % 2], 1000);
@@ -124,9 +122,8 @@ START_TEST(releases_and_renewals_wait_for_a_leader)
         ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
     }
 }
-END_TEST
 
-START_TEST(ping_needs_no_leader)
+LQ_TEST(ping_needs_no_leader)
 {
     struct lq_channel *channel;
     struct lq_frame ping;
@@ -143,11 +140,10 @@ START_TEST(ping_needs_no_leader)
     expect(LOQUET_ALIVE, 1002);
     expect_silence(channel, 1002);
 }
-END_TEST
 
 /* ---- Readiness notifications. */
 
-START_TEST(unsent_requests_move_to_a_ready_server)
+LQ_TEST(unsent_requests_move_to_a_ready_server)
 {
     struct lq_frame sent;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &sent), *other;
@@ -166,11 +162,10 @@ START_TEST(unsent_requests_move_to_a_ready_server)
     (void)acquire(60000, 30, 1201);
     ck_assert_uint_eq(written(other, 1201).owner, last_owner);
 }
-END_TEST
 
 /* When one connection reports that its server is not ready, all connections to that address are
  * suspended. */
-START_TEST(not_ready_applies_to_whole_address)
+LQ_TEST(not_ready_applies_to_whole_address)
 {
     struct lq_frame frame;
     struct lq_channel *waiting = acquire_sent(60000, 30, 1000, &frame), *common, *other;
@@ -184,10 +179,9 @@ START_TEST(not_ready_applies_to_whole_address)
     ck_assert_uint_ne(other->address, common->address);
     ck_assert_uint_eq(written(other, 1002).owner, last_owner);
 }
-END_TEST
 
 /* The first server to become ready gets the request, on the connection that reported it. */
-START_TEST(first_to_recover_is_used)
+LQ_LOOP_TEST(first_to_recover_is_used, 0, 2)
 {
     struct lq_channel *channels[2];
     (void)acquire(60000, 30, 1000);
@@ -200,11 +194,10 @@ START_TEST(first_to_recover_is_used)
     ck_assert_uint_eq(written(channels[_i], 1003).owner, last_owner);
     expect_no_dial(5000);
 }
-END_TEST
 
 /* ---- Requests that were not executed. */
 
-START_TEST(waiting_acquire_is_retried)
+LQ_LOOP_TEST(waiting_acquire_is_retried, 0, 3)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
     struct lq_frame first, second;
@@ -221,9 +214,8 @@ START_TEST(waiting_acquire_is_retried)
     expect(LOQUET_ACQUIRED, 21001);
     ck_assert_uint_eq(outcome.owner, second.owner);
 }
-END_TEST
 
-START_TEST(refused_non_waiting_acquire_is_not_retried)
+LQ_LOOP_TEST(refused_non_waiting_acquire_is_not_retried, 0, 3)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
     static const enum lq_why whys[] = {LQ_WHY_NO_LEADER, LQ_WHY_STOPPING, LQ_WHY_REFUSED};
@@ -236,11 +228,10 @@ START_TEST(refused_non_waiting_acquire_is_not_retried)
     lq_core_lost(core, channel, 1002, LQ_WHY_EOF, 0);
     expect_nothing(1002);
 }
-END_TEST
 
 /* If the client has sent CANCEL at its deadline, a FAILED response means that the lock was
  * definitely not acquired, just as a TIMEOUT response does. */
-START_TEST(refused_after_the_deadline)
+LQ_LOOP_TEST(refused_after_the_deadline, 0, 2)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(2000, 30, 1000);
@@ -255,11 +246,10 @@ START_TEST(refused_after_the_deadline)
     expect(LOQUET_TIMEOUT, 3001);
     ck_assert_int_eq(outcome.why, _i == 0 ? LQ_WHY_STOPPING : LQ_WHY_CANCELED);
 }
-END_TEST
 
 /* A renewal is followed by a release, and the server rejects the renewal with FAILED. The client
  * treats both requests as never sent, and sends them to another server in the same order. */
-START_TEST(refused_releases_and_renewals_try_another_server)
+LQ_LOOP_TEST(refused_releases_and_renewals_try_another_server, 0, 2)
 {
     struct lq_frame renewal, release;
     struct lq_channel *channel, *other;
@@ -286,11 +276,10 @@ START_TEST(refused_releases_and_renewals_try_another_server)
     expect(LOQUET_NOT_HELD, 1003);
     ck_assert(!outcome.repeated);
 }
-END_TEST
 
 /* If the first attempt may have been executed, the outcome stays unknown even if the second
  * definitely was not. */
-START_TEST(earlier_unknown_outcome_is_remembered)
+LQ_TEST(earlier_unknown_outcome_is_remembered)
 {
     struct lq_channel *channel;
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -302,11 +291,10 @@ START_TEST(earlier_unknown_outcome_is_remembered)
     lq_core_tick(core, 4000);
     expect(LOQUET_INDETERMINATE, 4000);
 }
-END_TEST
 
 /* If servers reject a request with a reason code that the client does not know, the request fails
  * once every server has been tried. */
-START_TEST(unknown_reason_tries_each_server_once)
+LQ_LOOP_TEST(unknown_reason_tries_each_server_once, 0, 2)
 {
     bool waits = _i == 0;
     (void)(waits ? acquire(60000, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
@@ -320,13 +308,12 @@ START_TEST(unknown_reason_tries_each_server_once)
     ck_assert_int_eq(outcome.code, UNKNOWN_REASON);
     ck_assert(!outcome.maybe_sent);
 }
-END_TEST
 
 /* ---- A client with only one server address. */
 
 /* The only server is tried immediately, then again with backoff or as soon as it reports that it is
  * ready. */
-START_TEST(a_single_server_is_waited_for)
+LQ_LOOP_TEST(a_single_server_is_waited_for, 0, 2)
 {
     struct lq_frame frame;
     struct lq_channel *channel;
@@ -353,9 +340,8 @@ START_TEST(a_single_server_is_waited_for)
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_ne(frame.owner, owner);
 }
-END_TEST
 
-START_TEST(a_single_server_that_refuses)
+LQ_TEST(a_single_server_that_refuses)
 {
     struct lq_frame frame;
     struct lq_channel *channel;
@@ -365,11 +351,10 @@ START_TEST(a_single_server_that_refuses)
     expect(LOQUET_BUSY, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_REFUSED);
 }
-END_TEST
 
 /* A server sends ERROR with LQ_WIRE_NO_LEADER only to clients that skipped the handshake. If this
  * client receives that error anyway, it retries the request as it would after FAILED. */
-START_TEST(error_without_a_leader)
+LQ_TEST(error_without_a_leader)
 {
     struct lq_frame frame,
         error = {.op = 'E', .code = LQ_WIRE_NO_LEADER, .key = (const uint8_t *)""};
@@ -383,11 +368,10 @@ START_TEST(error_without_a_leader)
     frame = written(connect_now(1001), 1001);
     ck_assert_int_eq(frame.op, 'R');
 }
-END_TEST
 
 /* If a server that supports FAILED frames ends the session with ERROR, the requests that it left
  * unanswered were not executed, so the client retries them. */
-START_TEST(unanswered_requests_when_a_server_shuts_down)
+LQ_LOOP_TEST(unanswered_requests_when_a_server_shuts_down, 0, 2)
 {
     struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
@@ -407,11 +391,10 @@ START_TEST(unanswered_requests_when_a_server_shuts_down)
     ck_assert_int_eq(second.op, 'A');
     ck_assert_uint_ne(second.owner, first.owner);
 }
-END_TEST
 
 /* A non-waiting acquire fails because there is no leader. The cause may be just a brief election,
  * so the client sends its next request to the same server. */
-START_TEST(refused_single_attempt_does_not_affect_others)
+LQ_TEST(refused_single_attempt_does_not_affect_others)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
@@ -420,10 +403,9 @@ START_TEST(refused_single_attempt_does_not_affect_others)
     (void)acquire(0, 30, 2001);
     ck_assert_uint_eq(written(channel, 2001).owner, last_owner);
 }
-END_TEST
 
 /* A FAILED frame with the wrong opcode, ID or key matches no request. */
-START_TEST(unsolicited_failed_frames)
+LQ_LOOP_TEST(unsolicited_failed_frames, 0, 3)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -437,36 +419,4 @@ START_TEST(unsolicited_failed_frames)
     refuse(channel, frame, LQ_REASON_NO_LEADER, 1001);
     ck_assert(!lq_core_is_open(channel));
     expect(LOQUET_INDETERMINATE, 1001);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client ready");
-    TCase *tcase = tcase_create("client ready");
-
-    tcase_add_checked_fixture(tcase, setup_three, teardown);
-    tcase_add_loop_test(tcase, ready_server_is_preferred, 0, 2);
-    tcase_add_test(tcase, no_ready_server_without_wait);
-    tcase_add_test(tcase, no_ready_server_during_wait);
-    tcase_add_loop_test(tcase, reachable_server_provides_the_reason, 0, 3);
-    tcase_add_loop_test(tcase, releases_and_renewals_wait_for_a_leader, 0, 4);
-    tcase_add_test(tcase, ping_needs_no_leader);
-    tcase_add_test(tcase, unsent_requests_move_to_a_ready_server);
-    tcase_add_test(tcase, not_ready_applies_to_whole_address);
-    tcase_add_loop_test(tcase, first_to_recover_is_used, 0, 2);
-    tcase_add_loop_test(tcase, waiting_acquire_is_retried, 0, 3);
-    tcase_add_loop_test(tcase, refused_non_waiting_acquire_is_not_retried, 0, 3);
-    tcase_add_loop_test(tcase, refused_after_the_deadline, 0, 2);
-    tcase_add_loop_test(tcase, refused_releases_and_renewals_try_another_server, 0, 2);
-    tcase_add_test(tcase, earlier_unknown_outcome_is_remembered);
-    tcase_add_loop_test(tcase, unknown_reason_tries_each_server_once, 0, 2);
-    tcase_add_loop_test(tcase, a_single_server_is_waited_for, 0, 2);
-    tcase_add_test(tcase, a_single_server_that_refuses);
-    tcase_add_test(tcase, error_without_a_leader);
-    tcase_add_loop_test(tcase, unanswered_requests_when_a_server_shuts_down, 0, 2);
-    tcase_add_test(tcase, refused_single_attempt_does_not_affect_others);
-    tcase_add_loop_test(tcase, unsolicited_failed_frames, 0, 3);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

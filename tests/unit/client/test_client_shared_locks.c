@@ -37,9 +37,11 @@ static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t l
     return lq_core_submit(core, &params, now_ms);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Which frame type is used for a request. */
 
-START_TEST(acquires_use_the_most_compatible_frame)
+LQ_LOOP_TEST(acquires_use_the_most_compatible_frame, 0, 8)
 {
     static const struct {
         uint32_t wait_ms, lease_ms;
@@ -64,9 +66,8 @@ START_TEST(acquires_use_the_most_compatible_frame)
     expect(LOQUET_ACQUIRED, 1200);
     ck_assert_uint_eq(outcome.ends_ms, 1100 + cases[_i].lease_ms * 98 / 100);
 }
-END_TEST
 
-START_TEST(renewals_use_the_most_compatible_frame)
+LQ_LOOP_TEST(renewals_use_the_most_compatible_frame, 0, 5)
 {
     static const uint32_t leases_ms[] = {30000, 255000, 1500, 256000, 0};
     static const char ops[] = "KKLLL";
@@ -85,11 +86,10 @@ START_TEST(renewals_use_the_most_compatible_frame)
     expect(LOQUET_RENEWED, 1001);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + leases_ms[_i] / 100 * 98);
 }
-END_TEST
 
 /* A shared acquire (SHARE) handles its deadline like an ACQUIRE: the client sends CANCEL, and then
  * waits a little longer for the response. */
-START_TEST(deadline_of_shared_acquire)
+LQ_LOOP_TEST(deadline_of_shared_acquire, 0, 2)
 {
     struct lq_channel *channel;
     struct lq_frame frame, cancel;
@@ -107,11 +107,10 @@ START_TEST(deadline_of_shared_acquire)
         expect_late(401001);
     }
 }
-END_TEST
 
 /* ---- Refusals. */
 
-START_TEST(refused_permanently)
+LQ_LOOP_TEST(refused_permanently, 0, 4)
 {
     static const uint8_t reasons[] = {LQ_REASON_RANGE, LQ_REASON_LEVEL};
     static const enum lq_why whys[] = {LQ_WHY_RANGE, LQ_WHY_FEATURE_LEVEL};
@@ -127,11 +126,10 @@ START_TEST(refused_permanently)
     channel = _i < 2 ? connect_extended(1002) : channel;
     ck_assert_int_eq(written(channel, 1002).op, 'A');
 }
-END_TEST
 
 /* ---- Old servers, which send no INFO and would close the session on a SHARE frame. */
 
-START_TEST(an_old_server_stands_for_its_cluster)
+LQ_LOOP_TEST(an_old_server_stands_for_its_cluster, 0, 4)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW,
                                          LQ_GOAL_WHO};
@@ -149,10 +147,9 @@ START_TEST(an_old_server_stands_for_its_cluster)
     ck_assert_int_eq(outcome.why, LQ_WHY_SERVER_TOO_OLD);
     ck_assert(!outcome.maybe_sent && !holder.is_known);
 }
-END_TEST
 
 /* An old server that is already connected gets only the requests that it supports. */
-START_TEST(old_server_in_use)
+LQ_TEST(old_server_in_use)
 {
     struct lq_channel *channel;
     use_addresses(2);
@@ -167,9 +164,8 @@ START_TEST(old_server_in_use)
     expect(LOQUET_INVALID, 1001);
     ck_assert(lq_core_is_open(channel));
 }
-END_TEST
 
-START_TEST(the_only_server_is_old)
+LQ_TEST(the_only_server_is_old)
 {
     size_t address;
     (void)want(60000, 30000, 3, 1000);
@@ -181,7 +177,6 @@ START_TEST(the_only_server_is_old)
     ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
     ck_assert_int_eq(written(lq_core_next_output(core), 1001).op, 'A');
 }
-END_TEST
 
 /* ---- Long leases. */
 
@@ -206,7 +201,7 @@ static struct lq_channel *long_until_granted(uint32_t wait_ms, struct lq_channel
     return channel;
 }
 
-START_TEST(long_lease_in_two_steps)
+LQ_LOOP_TEST(long_lease_in_two_steps, 0, 2)
 {
     struct lq_channel *waiting, *channel = long_until_granted(_i == 0 ? 0 : HOUR_MS, &waiting);
     struct lq_frame frame = written(channel, 1020);
@@ -218,11 +213,10 @@ START_TEST(long_lease_in_two_steps)
     ck_assert_uint_eq(outcome.token, TOKEN);
     ck_assert_uint_eq(outcome.ends_ms, 1020 + 2 * HOUR_MS / 100 * 98);
 }
-END_TEST
 
 /* An acquire whose lease exceeds the server's limit is rejected immediately, not after it has
  * waited an hour for the lock. */
-START_TEST(excessive_lease_is_rejected_without_waiting)
+LQ_TEST(excessive_lease_is_rejected_without_waiting)
 {
     struct lq_channel *channel;
     (void)want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
@@ -233,11 +227,10 @@ START_TEST(excessive_lease_is_rejected_without_waiting)
     ck_assert(!outcome.maybe_sent);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
 /* A long lease is first granted for one minute and then extended. If the extension fails, the
  * caller must not be given the one-minute grant. */
-START_TEST(long_lease_not_confirmed)
+LQ_LOOP_TEST(long_lease_not_confirmed, 0, 2)
 {
     struct lq_channel *channel, *waiting;
     struct lq_frame frame;
@@ -257,11 +250,10 @@ START_TEST(long_lease_not_confirmed)
      * client therefore retries its release for longer than usual. */
     expect_cleanup_release(NULL, 6019 + LQ_LEASE_FIRST_MS);
 }
-END_TEST
 
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. If
  * the caller cancels while that question is unanswered, the lock is definitely not acquired. */
-START_TEST(long_lease_acquire_is_canceled)
+LQ_LOOP_TEST(long_lease_acquire_is_canceled, 0, 3)
 {
     struct lq_channel *channel;
     struct lq_operation *request = want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
@@ -276,9 +268,8 @@ START_TEST(long_lease_acquire_is_canceled)
     ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
-START_TEST(long_lease_acquire_is_canceled_during_extension)
+LQ_TEST(long_lease_acquire_is_canceled_during_extension)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -293,11 +284,10 @@ START_TEST(long_lease_acquire_is_canceled_during_extension)
     answer(channel, frame, 'K', 1101);
     expect_cleanup_release(channel, 1101);
 }
-END_TEST
 
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. The
  * question is idempotent, so it is resent if the connection is lost. */
-START_TEST(lease_check_is_resent_after_connection_loss)
+LQ_TEST(lease_check_is_resent_after_connection_loss)
 {
     struct lq_channel *channel;
     (void)want(60000, 2 * HOUR_MS, 1, 1000);
@@ -311,10 +301,9 @@ START_TEST(lease_check_is_resent_after_connection_loss)
     lq_core_lost(core, channel, 1102, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 1102);
 }
-END_TEST
 
 /* Renewing every minute detects the loss of a lock long before its lease expires. */
-START_TEST(long_lease_is_renewed_every_minute)
+LQ_LOOP_TEST(long_lease_is_renewed_every_minute, 0, 2)
 {
     struct lq_lease lease = {0};
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
@@ -345,7 +334,6 @@ START_TEST(long_lease_is_renewed_every_minute)
     ck_assert_uint_eq(lease.plan.ends_ms, 61001 + 2 * HOUR_MS / 100 * 98);
     lq_core_stop_auto_renewal(core, &lease);
 }
-END_TEST
 
 /* ---- Holder queries. */
 
@@ -376,7 +364,7 @@ static void check_holder(void)
     ck_assert_str_eq(holder.name, "10.0.0.3 web-3/4711 deploy");
 }
 
-START_TEST(holder_query)
+LQ_LOOP_TEST(holder_query, 0, 2)
 {
     struct lq_request_params params = params_of(LQ_GOAL_WHO, 1000);
     struct lq_channel *channel;
@@ -397,9 +385,8 @@ START_TEST(holder_query)
     expect(LOQUET_ALIVE, 1101);
     check_holder();
 }
-END_TEST
 
-START_TEST(holder_query_is_unanswered)
+LQ_TEST(holder_query_is_unanswered)
 {
     struct lq_request_params params = params_of(LQ_GOAL_WHO, 1000);
     struct lq_channel *channel;
@@ -411,7 +398,6 @@ START_TEST(holder_query_is_unanswered)
     expect(LOQUET_CLOSED, 4000);
     ck_assert(!holder.is_known);
 }
-END_TEST
 
 /* Starts an acquire that wants to know the holder, and answers it with TIMEOUT at time 1010. */
 static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_request)
@@ -427,7 +413,7 @@ static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_re
     return channel;
 }
 
-START_TEST(refused_acquire_reports_holder)
+LQ_LOOP_TEST(refused_acquire_reports_holder, 0, 2)
 {
     struct lq_operation *request;
     struct lq_channel *channel = refused(_i == 0 ? 0 : 60000, &request);
@@ -438,10 +424,9 @@ START_TEST(refused_acquire_reports_holder)
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
     check_holder();
 }
-END_TEST
 
 /* However the holder query ends, the acquire promptly returns its own result. */
-START_TEST(refused_acquire_with_failed_holder_query)
+LQ_LOOP_TEST(refused_acquire_with_failed_holder_query, 0, 6)
 {
     struct lq_operation *request;
     struct lq_channel *channel = refused(0, &request);
@@ -469,10 +454,9 @@ START_TEST(refused_acquire_with_failed_holder_query)
     ck_assert(!holder.is_known);
     ck_assert(lq_core_is_idle(core));
 }
-END_TEST
 
 /* No holder query is sent if the caller cancels or the server is too old. */
-START_TEST(holder_query_is_skipped)
+LQ_LOOP_TEST(holder_query_is_skipped, 0, 2)
 {
     struct lq_request_params params = lock_params(60000, 30000, 1, 1000);
     struct lq_channel *channel;
@@ -488,34 +472,4 @@ START_TEST(holder_query_is_skipped)
     }
     answer(channel, frame, 'T', 1010);
     expect(LOQUET_TIMEOUT, 1010);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client share");
-    TCase *tcase = tcase_create("client share");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, acquires_use_the_most_compatible_frame, 0, 8);
-    tcase_add_loop_test(tcase, renewals_use_the_most_compatible_frame, 0, 5);
-    tcase_add_loop_test(tcase, deadline_of_shared_acquire, 0, 2);
-    tcase_add_loop_test(tcase, refused_permanently, 0, 4);
-    tcase_add_loop_test(tcase, an_old_server_stands_for_its_cluster, 0, 4);
-    tcase_add_test(tcase, old_server_in_use);
-    tcase_add_test(tcase, the_only_server_is_old);
-    tcase_add_loop_test(tcase, long_lease_in_two_steps, 0, 2);
-    tcase_add_test(tcase, excessive_lease_is_rejected_without_waiting);
-    tcase_add_loop_test(tcase, long_lease_not_confirmed, 0, 2);
-    tcase_add_loop_test(tcase, long_lease_acquire_is_canceled, 0, 3);
-    tcase_add_test(tcase, long_lease_acquire_is_canceled_during_extension);
-    tcase_add_test(tcase, lease_check_is_resent_after_connection_loss);
-    tcase_add_loop_test(tcase, long_lease_is_renewed_every_minute, 0, 2);
-    tcase_add_loop_test(tcase, holder_query, 0, 2);
-    tcase_add_test(tcase, holder_query_is_unanswered);
-    tcase_add_loop_test(tcase, refused_acquire_reports_holder, 0, 2);
-    tcase_add_loop_test(tcase, refused_acquire_with_failed_holder_query, 0, 6);
-    tcase_add_loop_test(tcase, holder_query_is_skipped, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

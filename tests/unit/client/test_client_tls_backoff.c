@@ -12,6 +12,8 @@ static void setup_two(void)
     use_addresses(2);
 }
 
+LQ_FIXTURE(.setup = setup_two, .teardown = teardown);
+
 static struct lq_channel *start_handshake(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
@@ -44,7 +46,7 @@ static void end_with(struct lq_channel *channel, uint8_t code, uint64_t now_ms)
 
 /* ---- Slow handshakes. */
 
-START_TEST(first_to_answer_is_used)
+LQ_LOOP_TEST(first_to_answer_is_used, 0, 2)
 {
     struct lq_channel *channels[2];
     (void)acquire(60000, 30, 1000);
@@ -61,9 +63,8 @@ START_TEST(first_to_answer_is_used)
     ck_assert_int_eq(written(finish_handshake(channels[_i], true, 10900), 10900).op, 'A');
     ck_assert(lq_core_is_closed(channels[1 - _i]));
 }
-END_TEST
 
-START_TEST(handshake_outlives_its_request)
+LQ_TEST(handshake_outlives_its_request)
 {
     struct lq_channel *channel;
     use_addresses(1);
@@ -79,9 +80,8 @@ START_TEST(handshake_outlives_its_request)
     expect(LOQUET_CLOSED, 11000);
     ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
 }
-END_TEST
 
-START_TEST(slow_server_beside_a_dead_one)
+LQ_TEST(slow_server_beside_a_dead_one)
 {
     struct lq_channel *slow;
     (void)acquire(0, 30, 1000);
@@ -92,9 +92,8 @@ START_TEST(slow_server_beside_a_dead_one)
     expect_nothing(2000);
     ck_assert_int_eq(written(finish_handshake(slow, true, 2500), 2500).op, 'A');
 }
-END_TEST
 
-START_TEST(handshake_progress_extends_deadline)
+LQ_TEST(handshake_progress_extends_deadline)
 {
     (void)acquire(60000, 30, 1000);
     lq_core_connected(core, start_handshake(1000), 1900);
@@ -103,9 +102,8 @@ START_TEST(handshake_progress_extends_deadline)
     lq_core_tick(core, 1900 + LQ_TLS_VERIFY_MS);
     (void)dial(1900 + LQ_TLS_VERIFY_MS);
 }
-END_TEST
 
-START_TEST(clients_of_a_dead_server_spread_over_the_others)
+LQ_TEST(clients_of_a_dead_server_spread_over_the_others)
 {
     size_t counts[3] = {0};
     for (uint64_t i = 1; i <= 100; i++) {
@@ -117,9 +115,8 @@ START_TEST(clients_of_a_dead_server_spread_over_the_others)
     }
     ck_assert(counts[1] > 30 && counts[2] > 30);
 }
-END_TEST
 
-START_TEST(election_costs_one_handshake_each)
+LQ_TEST(election_costs_one_handshake_each)
 {
     struct lq_channel *first;
     (void)submit(LQ_GOAL_RENEW, 1000);
@@ -129,11 +126,10 @@ START_TEST(election_costs_one_handshake_each)
     inform(first, true, 1499);
     ck_assert_int_eq(written(first, 1499).op, 'K');
 }
-END_TEST
 
 /* ---- Rejections. */
 
-START_TEST(all_servers_reject_the_handshake)
+LQ_TEST(all_servers_reject_the_handshake)
 {
     (void)acquire(60000, 30, 1000);
     reject(1000);
@@ -148,10 +144,9 @@ START_TEST(all_servers_reject_the_handshake)
     reject(2250);
     ck_assert_int_eq(written(finish_handshake(start_handshake(2250), true, 2250), 2250).op, 'A');
 }
-END_TEST
 
 /* Servers delay their alerts when they are flooded with invalid certificates. */
-START_TEST(all_servers_reject_the_handshake_after_a_delay)
+LQ_TEST(all_servers_reject_the_handshake_after_a_delay)
 {
     struct lq_channel *first, *second;
     (void)acquire(60000, 30, 1000);
@@ -167,12 +162,11 @@ START_TEST(all_servers_reject_the_handshake_after_a_delay)
     expect(LOQUET_CLOSED, 4500);
     ck_assert_int_eq(outcome.why, LQ_WHY_TLS_ALERT);
 }
-END_TEST
 
 /* One address rejects the handshake and another is unreachable. If the unreachable one is a
  * different endpoint, it may recover, so the client keeps trying. If it belongs to the same
  * endpoint, such as "localhost" over IPv6, the rejection is final. */
-START_TEST(one_address_rejects_the_handshake_and_one_is_down)
+LQ_LOOP_TEST(one_address_rejects_the_handshake_and_one_is_down, 0, 2)
 {
     lq_core_set_endpoint(core, 1, (size_t)_i);
     (void)acquire(5000, 30, 1000);
@@ -182,10 +176,9 @@ START_TEST(one_address_rejects_the_handshake_and_one_is_down)
     expect(_i == 0 ? LOQUET_CLOSED : LOQUET_TIMEOUT, 6000);
     ck_assert_int_eq(outcome.why, LQ_WHY_TLS_ALERT);
 }
-END_TEST
 
 /* Automatic renewal keeps retrying after a rejected certificate or a revoked permission. */
-START_TEST(renewal_is_retried_until_lease_expires)
+LQ_LOOP_TEST(renewal_is_retried_until_lease_expires, 0, 2)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
@@ -212,9 +205,8 @@ START_TEST(renewal_is_retried_until_lease_expires)
     ck_assert(now_ms == 29000 && loss == LOQUET_LOSS_POSSIBLE);
     ck_assert_msg(tries >= 6 && tries <= 24, "%zu tries in 18 s", tries);
 }
-END_TEST
 
-START_TEST(permission_denied_is_final)
+LQ_LOOP_TEST(permission_denied_is_final, 0, 4)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW, LQ_GOAL_WHO,
                                          LQ_GOAL_RELEASE};
@@ -238,9 +230,8 @@ START_TEST(permission_denied_is_final)
                                ? "this client lacks the right 'see' on 'a?b'"
                                : "this client lacks the right 'lock' on 'a?b'");
 }
-END_TEST
 
-START_TEST(close_after_refusal_is_not_an_attempt)
+LQ_TEST(close_after_refusal_is_not_an_attempt)
 {
     struct lq_channel *channel;
     use_addresses(1);
@@ -253,11 +244,10 @@ START_TEST(close_after_refusal_is_not_an_attempt)
     expect_nothing(1001);
     ck_assert_int_eq(written(connect_now(1001), 1001).op, 'A');
 }
-END_TEST
 
 /* ---- The random delay (jitter) before reconnecting. */
 
-START_TEST(only_long_waits_get_jitter)
+LQ_LOOP_TEST(only_long_waits_get_jitter, 0, 3)
 {
     struct lq_channel *channel;
     (void)(_i == 2 ? submit(LQ_GOAL_RENEW, 1000) : acquire(_i == 0 ? 60000 : 500, 30, 1000));
@@ -269,28 +259,4 @@ START_TEST(only_long_waits_get_jitter)
         expect_no_dial(1000);
     }
     (void)dial(_i == 0 ? 1000 + LQ_JITTER_MS : 1000);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client TLS policy");
-    TCase *tcase = tcase_create("client TLS policy");
-
-    tcase_add_checked_fixture(tcase, setup_two, teardown);
-    tcase_add_loop_test(tcase, first_to_answer_is_used, 0, 2);
-    tcase_add_test(tcase, handshake_outlives_its_request);
-    tcase_add_test(tcase, slow_server_beside_a_dead_one);
-    tcase_add_test(tcase, handshake_progress_extends_deadline);
-    tcase_add_test(tcase, clients_of_a_dead_server_spread_over_the_others);
-    tcase_add_test(tcase, election_costs_one_handshake_each);
-    tcase_add_test(tcase, all_servers_reject_the_handshake);
-    tcase_add_test(tcase, all_servers_reject_the_handshake_after_a_delay);
-    tcase_add_loop_test(tcase, one_address_rejects_the_handshake_and_one_is_down, 0, 2);
-    tcase_add_loop_test(tcase, renewal_is_retried_until_lease_expires, 0, 2);
-    tcase_add_loop_test(tcase, permission_denied_is_final, 0, 4);
-    tcase_add_test(tcase, close_after_refusal_is_not_an_attempt);
-    tcase_add_loop_test(tcase, only_long_waits_get_jitter, 0, 3);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

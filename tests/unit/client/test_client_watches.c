@@ -83,7 +83,9 @@ static void resume(uint64_t instance, uint64_t now_ms)
     ck_assert_uint_ne(started.owner, id);
 }
 
-START_TEST(resuming_drops_old_and_unchanged_states)
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
+LQ_TEST(resuming_drops_old_and_unchanged_states)
 {
     observe();
     resume(OLD, 1000);
@@ -93,9 +95,8 @@ START_TEST(resuming_drops_old_and_unchanged_states)
     send_event(live, started, 21, "a", 1000);
     expect_state(observer, 21, false);
 }
-END_TEST
 
-START_TEST(a_first_event_with_a_lower_revision_is_a_reset)
+LQ_TEST(a_first_event_with_a_lower_revision_is_a_reset)
 {
     observe();
     resume(OLD, 1000);
@@ -104,9 +105,8 @@ START_TEST(a_first_event_with_a_lower_revision_is_a_reset)
     send_event(live, started, 6, "b", 1000);
     expect_state(observer, 6, false);
 }
-END_TEST
 
-START_TEST(slow_reader_gets_the_latest_state_and_a_skipped_reset)
+LQ_TEST(slow_reader_gets_the_latest_state_and_a_skipped_reset)
 {
     observe();
     resume(NEW, 1000);
@@ -117,9 +117,8 @@ START_TEST(slow_reader_gets_the_latest_state_and_a_skipped_reset)
     send_event(live, started, 4, "c", 1000);
     expect_state(observer, 4, false);
 }
-END_TEST
 
-START_TEST(second_instance_is_withheld_until_the_first_is_gone)
+LQ_TEST(second_instance_is_withheld_until_the_first_is_gone)
 {
     struct lq_channel *other;
 
@@ -139,9 +138,8 @@ START_TEST(second_instance_is_withheld_until_the_first_is_gone)
     expect_no_dial(1000 + LQ_INSTANCE_CHECK_MS);
     expect_state(observer, 2, true);
 }
-END_TEST
 
-START_TEST(refusal_follows_the_unread_state)
+LQ_LOOP_TEST(refusal_follows_the_unread_state, 0, 4)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_RIGHT, LQ_REASON_RANGE, LQ_REASON_LEVEL,
                                       LQ_REASON_MAX_WATCHES};
@@ -155,9 +153,8 @@ START_TEST(refusal_follows_the_unread_state)
     ck_assert(lq_core_is_idle(core) && !lq_core_is_watching(core));
     expect_silence(live, 1);
 }
-END_TEST
 
-START_TEST(ending_many_watches_overflows_no_buffer)
+LQ_TEST(ending_many_watches_overflows_no_buffer)
 {
     enum { N = 100 };
     char long_key[LQ_KEY_MAX];
@@ -181,9 +178,8 @@ START_TEST(ending_many_watches_overflows_no_buffer)
     }
     ck_assert_uint_eq(n_bytes, (size_t)N * (9 + LQ_KEY_MAX + 1));
 }
-END_TEST
 
-START_TEST(expired_connection_gets_no_unwatch)
+LQ_TEST(expired_connection_gets_no_unwatch)
 {
     observe();
     (void)submit(LQ_GOAL_RELEASE, 1);
@@ -192,9 +188,8 @@ START_TEST(expired_connection_gets_no_unwatch)
     expect_silence(live, 1);
     ck_assert_int_eq(observer->phase, LQ_CLIENT_WATCH_PAUSED);
 }
-END_TEST
 
-START_TEST(single_read_leaves_no_watch)
+LQ_TEST(single_read_leaves_no_watch)
 {
     struct lq_request_params read = params_of(LQ_GOAL_WATCH, 0);
 
@@ -208,9 +203,8 @@ START_TEST(single_read_leaves_no_watch)
     ck_assert(state.revision == 5 && lq_core_is_idle(core));
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
 }
-END_TEST
 
-START_TEST(level_3_requests_are_not_sent_to_older_servers)
+LQ_LOOP_TEST(level_3_requests_are_not_sent_to_older_servers, 0, 2)
 {
     struct lq_request_params params = params_of(_i == 0 ? LQ_GOAL_WATCH : LQ_GOAL_ACQUIRE, 0);
 
@@ -224,7 +218,6 @@ START_TEST(level_3_requests_are_not_sent_to_older_servers)
     expect(LOQUET_INVALID, 0);
     ck_assert_int_eq(outcome.why, LQ_WHY_FEATURE_LEVEL);
 }
-END_TEST
 
 /* ---- Early notice. */
 
@@ -244,7 +237,7 @@ static void keep(uint16_t limit, uint8_t level)
                                &(struct lq_lease_info){0, outcome.ends_ms, UINT32_MAX});
 }
 
-START_TEST(every_event_causes_a_renewal)
+LQ_LOOP_TEST(every_event_causes_a_renewal, 0, 2)
 {
     struct lq_frame renewal;
     enum loquet_loss loss;
@@ -267,9 +260,8 @@ START_TEST(every_event_causes_a_renewal)
     ck_assert_uint_eq(expect_frame(live, 'U', 1004).owner, started.owner);
     ck_assert(lq_core_is_idle(core) && lq_core_take_news(core) == NULL);
 }
-END_TEST
 
-START_TEST(hint_waits_for_level_3)
+LQ_TEST(hint_waits_for_level_3)
 {
     keep(1, 2);
     ck_assert_uint_eq(lq_core_due_ms(core), 10000);
@@ -279,10 +271,9 @@ START_TEST(hint_waits_for_level_3)
     ck_assert_uint_eq(lq_core_due_ms(core), 10000);
     ck_assert_int_eq(lease.state, LQ_LEASE_AUTO_RENEWED);
 }
-END_TEST
 
 /* Each retry would replace the connection, and the cause is likely to persist. */
-START_TEST(hint_ends_after_an_unknown_reason)
+LQ_TEST(hint_ends_after_an_unknown_reason)
 {
     keep(1, 3);
     lq_core_tick(core, 1000);
@@ -290,9 +281,8 @@ START_TEST(hint_ends_after_an_unknown_reason)
     ck_assert_int_eq(lease.hint->phase, LQ_CLIENT_WATCH_ENDED);
     ck_assert_int_eq(lease.state, LQ_LEASE_AUTO_RENEWED);
 }
-END_TEST
 
-START_TEST(watch_in_backoff_delays_no_call)
+LQ_TEST(watch_in_backoff_delays_no_call)
 {
     observe();
     lq_core_lost(core, live, 1000, LQ_WHY_EOF, 0);
@@ -301,28 +291,4 @@ START_TEST(watch_in_backoff_delays_no_call)
     expect_no_dial(1000);
     (void)submit(LQ_GOAL_RELEASE, 1000);
     (void)dial(1000);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("client watches");
-    TCase *tcase = tcase_create("client watches");
-
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, resuming_drops_old_and_unchanged_states);
-    tcase_add_test(tcase, a_first_event_with_a_lower_revision_is_a_reset);
-    tcase_add_test(tcase, slow_reader_gets_the_latest_state_and_a_skipped_reset);
-    tcase_add_test(tcase, second_instance_is_withheld_until_the_first_is_gone);
-    tcase_add_loop_test(tcase, refusal_follows_the_unread_state, 0, 4);
-    tcase_add_test(tcase, ending_many_watches_overflows_no_buffer);
-    tcase_add_test(tcase, expired_connection_gets_no_unwatch);
-    tcase_add_test(tcase, single_read_leaves_no_watch);
-    tcase_add_loop_test(tcase, level_3_requests_are_not_sent_to_older_servers, 0, 2);
-    tcase_add_loop_test(tcase, every_event_causes_a_renewal, 0, 2);
-    tcase_add_test(tcase, hint_waits_for_level_3);
-    tcase_add_test(tcase, hint_ends_after_an_unknown_reason);
-    tcase_add_test(tcase, watch_in_backoff_delays_no_call);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

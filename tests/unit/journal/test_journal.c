@@ -22,14 +22,15 @@ static void check_all(const struct rig *rig)
     reading_done(&reading);
 }
 
-START_TEST(a_journal_without_segments_is_blank)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(a_journal_without_segments_is_blank)
 {
     struct files none = {0};
     expect(&none, LQ_JOURNAL_BLANK, LQ_JOURNAL_OK);
 }
-END_TEST
 
-START_TEST(a_segment_without_batches_is_clean)
+LQ_TEST(a_segment_without_batches_is_clean)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -39,7 +40,6 @@ START_TEST(a_segment_without_batches_is_clean)
     check_all(&rig);
     rig_done(&rig);
 }
-END_TEST
 
 /* ---- Records. */
 
@@ -60,7 +60,7 @@ static void collect(void *context, const struct lq_journal_record *record,
     n_seen++;
 }
 
-START_TEST(every_field_round_trips)
+LQ_TEST(every_field_round_trips)
 {
     static const uint8_t bytes[] = "payload";
     struct lq_journal_scan scan;
@@ -100,9 +100,8 @@ START_TEST(every_field_round_trips)
     lq_journal_scan_done(&scan);
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(entry_checksum_covers_every_field)
+LQ_TEST(entry_checksum_covers_every_field)
 {
     static const uint8_t bytes[] = "abc", other[] = "abd";
     uint64_t check = lq_journal_entry_check(1, 2, 3, bytes, 3);
@@ -114,10 +113,9 @@ START_TEST(entry_checksum_covers_every_field)
     ck_assert_uint_ne(lq_journal_entry_check(1, 2, 3, NULL, 0),
                       lq_journal_entry_check(1, 2, 4, NULL, 0));
 }
-END_TEST
 
 /* Pins the fingerprint of a small journal. If it changes, the on-disk format has changed. */
-START_TEST(the_on_disk_format_is_stable)
+LQ_TEST(the_on_disk_format_is_stable)
 {
     static const uint8_t bytes[600] = "payload";
     struct lq_journal_write write, header, seal;
@@ -141,7 +139,6 @@ START_TEST(the_on_disk_format_is_stable)
     ck_assert_uint_eq(fingerprint_of(&image), UINT64_C(1096003544904502239));
     rig_done(&rig);
 }
-END_TEST
 
 /* ---- Batch and entry sizes. */
 
@@ -155,7 +152,7 @@ static void check_padding(const struct lq_journal_write *write, size_t body)
 }
 
 /* Writes single-entry batches of every size, which take one, then two, then three sectors. */
-START_TEST(a_batch_takes_as_many_sectors_as_it_needs)
+LQ_TEST(a_batch_takes_as_many_sectors_as_it_needs)
 {
     struct rig rig;
     rig_init(&rig, LQ_JOURNAL_SEGMENT_MIN, 0);
@@ -180,11 +177,10 @@ START_TEST(a_batch_takes_as_many_sectors_as_it_needs)
     }
     rig_done(&rig);
 }
-END_TEST
 
 /* For each number of free sectors, writes a batch that is one byte smaller than the free space,
  * fits exactly, or is one byte too large. */
-START_TEST(a_batch_goes_to_the_next_segment_when_it_does_not_fit)
+LQ_TEST(a_batch_goes_to_the_next_segment_when_it_does_not_fit)
 {
     size_t room = (LQ_JOURNAL_SEGMENT_MIN - 2 * LQ_SECTOR) / LQ_SECTOR;
     for (size_t left = 1; left <= room - 2; left++) {
@@ -208,9 +204,8 @@ START_TEST(a_batch_goes_to_the_next_segment_when_it_does_not_fit)
         }
     }
 }
-END_TEST
 
-START_TEST(a_batch_cannot_outgrow_a_segment)
+LQ_TEST(a_batch_cannot_outgrow_a_segment)
 {
     size_t most = lq_journal_entry_max(LQ_JOURNAL_SEGMENT_MIN);
     struct lq_journal_record boot = {.kind = LQ_JOURNAL_BOOT, .boot = 1};
@@ -233,11 +228,10 @@ START_TEST(a_batch_cannot_outgrow_a_segment)
     check_all(&rig);
     rig_done(&rig);
 }
-END_TEST
 
 /* An entry may be too large for this node's segments if the leader is configured with larger ones.
  */
-START_TEST(an_oversized_entry_gets_a_larger_segment)
+LQ_TEST(an_oversized_entry_gets_a_larger_segment)
 {
     size_t most = lq_journal_entry_max(LQ_JOURNAL_SEGMENT_MIN);
     struct rig rig;
@@ -257,10 +251,9 @@ START_TEST(an_oversized_entry_gets_a_larger_segment)
     check_all(&rig);
     rig_done(&rig);
 }
-END_TEST
 
 /* Writes entries and batches of random sizes, adding to the next batch while one is in flight. */
-START_TEST(random_batches_round_trip)
+LQ_LOOP_TEST(random_batches_round_trip, 0, 20)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, (uint64_t)_i);
@@ -279,9 +272,8 @@ START_TEST(random_batches_round_trip)
     }
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(batching_does_not_allocate_once_warm)
+LQ_TEST(batching_does_not_allocate_once_warm)
 {
     uint64_t allocations = 0;
     struct rig rig;
@@ -300,12 +292,11 @@ START_TEST(batching_does_not_allocate_once_warm)
     ck_assert_uint_eq(lq_mem_allocations(), allocations);
     rig_done(&rig);
 }
-END_TEST
 
 /* ---- Segments. */
 
 /* Writes six segments, then deletes the segments that a snapshot covers, one by one. */
-START_TEST(segments_covered_by_a_snapshot_are_deletable)
+LQ_TEST(segments_covered_by_a_snapshot_are_deletable)
 {
     uint64_t last[7] = {0}, number;
     struct rig rig;
@@ -340,11 +331,10 @@ START_TEST(segments_covered_by_a_snapshot_are_deletable)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_OLDEST_MISSING);
     rig_done(&rig);
 }
-END_TEST
 
 /* A snapshot's MARK record is added while a batch is being written. The record goes into the next
  * batch, so it must not count as durable when the current write completes. */
-START_TEST(snapshot_record_takes_effect_only_once_durable)
+LQ_TEST(snapshot_record_takes_effect_only_once_durable)
 {
     struct lq_journal_write write;
     struct rig rig;
@@ -367,10 +357,9 @@ START_TEST(snapshot_record_takes_effect_only_once_durable)
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 1);
     rig_done(&rig);
 }
-END_TEST
 
 /* The newest segment's header alone restores the term, vote, boot number and snapshot position. */
-START_TEST(newest_segment_suffices_if_snapshot_covers_the_log)
+LQ_TEST(newest_segment_suffices_if_snapshot_covers_the_log)
 {
     struct reading reading;
     struct rig rig;
@@ -394,7 +383,6 @@ START_TEST(newest_segment_suffices_if_snapshot_covers_the_log)
     reading_done(&reading);
     rig_done(&rig);
 }
-END_TEST
 
 /* Scans the files and resumes the journal, as a restarted process does. */
 static void resume(struct rig *rig, enum lq_journal_verdict verdict)
@@ -407,7 +395,7 @@ static void resume(struct rig *rig, enum lq_journal_verdict verdict)
     reading_done(&reading);
 }
 
-START_TEST(a_clean_journal_resumes_in_its_last_segment)
+LQ_TEST(a_clean_journal_resumes_in_its_last_segment)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -422,9 +410,8 @@ START_TEST(a_clean_journal_resumes_in_its_last_segment)
     ck_assert_uint_eq(rig.files.n, 3); /* 29 batches at 14 per segment */
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(a_torn_journal_resumes_in_a_new_segment)
+LQ_TEST(a_torn_journal_resumes_in_a_new_segment)
 {
     struct lq_journal_write write;
     struct rig rig;
@@ -450,11 +437,10 @@ START_TEST(a_torn_journal_resumes_in_a_new_segment)
     check_all(&rig);
     rig_done(&rig);
 }
-END_TEST
 
 /* Simulates a crash after a new segment was renamed into place, but before the previous segment got
  * its seal (trailer). */
-START_TEST(segment_is_not_appended_to_if_previous_lacks_trailer)
+LQ_TEST(segment_is_not_appended_to_if_previous_lacks_trailer)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -468,32 +454,4 @@ START_TEST(segment_is_not_appended_to_if_previous_lacks_trailer)
     ck_assert_uint_eq(rig.files.n, 3);
     check_all(&rig);
     rig_done(&rig);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("journal");
-    TCase *tcase = tcase_create("journal");
-    tcase_set_timeout(tcase, 60);
-    (void)lq_test_seed();
-    tcase_add_test(tcase, a_journal_without_segments_is_blank);
-    tcase_add_test(tcase, a_segment_without_batches_is_clean);
-    tcase_add_test(tcase, every_field_round_trips);
-    tcase_add_test(tcase, entry_checksum_covers_every_field);
-    tcase_add_test(tcase, the_on_disk_format_is_stable);
-    tcase_add_test(tcase, a_batch_takes_as_many_sectors_as_it_needs);
-    tcase_add_test(tcase, a_batch_goes_to_the_next_segment_when_it_does_not_fit);
-    tcase_add_test(tcase, a_batch_cannot_outgrow_a_segment);
-    tcase_add_test(tcase, an_oversized_entry_gets_a_larger_segment);
-    tcase_add_loop_test(tcase, random_batches_round_trip, 0, 20);
-    tcase_add_test(tcase, batching_does_not_allocate_once_warm);
-    tcase_add_test(tcase, segments_covered_by_a_snapshot_are_deletable);
-    tcase_add_test(tcase, snapshot_record_takes_effect_only_once_durable);
-    tcase_add_test(tcase, newest_segment_suffices_if_snapshot_covers_the_log);
-    tcase_add_test(tcase, a_clean_journal_resumes_in_its_last_segment);
-    tcase_add_test(tcase, a_torn_journal_resumes_in_a_new_segment);
-    tcase_add_test(tcase, segment_is_not_appended_to_if_previous_lacks_trailer);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

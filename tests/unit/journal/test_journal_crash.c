@@ -268,7 +268,9 @@ static uint64_t n_rounds(void)
     return (total_batches() + ROUND_BATCHES - 1) / ROUND_BATCHES;
 }
 
-START_TEST(durable_records_survive_and_batches_are_atomic)
+LQ_FIXTURE(.timeout_s = 600);
+
+LQ_LOOP_TEST(durable_records_survive_and_batches_are_atomic, 0, n_rounds())
 {
     uint64_t batches = total_batches() / n_rounds(), done = 0;
     struct crash *crash = calloc(1, sizeof *crash);
@@ -285,16 +287,4 @@ START_TEST(durable_records_survive_and_batches_are_atomic)
     ck_assert_uint_ge(crash->crashes, batches / 20);
     ck_assert_uint_ge(crash->torn, batches / 100);
     free(crash);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("journal_crash");
-    TCase *tcase = tcase_create("crash");
-    (void)lq_test_seed();
-    tcase_set_timeout(tcase, 600);
-    tcase_add_loop_test(tcase, durable_records_survive_and_batches_are_atomic, 0, (int)n_rounds());
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

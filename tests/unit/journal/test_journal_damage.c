@@ -84,16 +84,17 @@ static void tear_in_all_ways(size_t n, bool is_payload_zero)
     rig_done(&rig);
 }
 
-START_TEST(a_partly_written_last_batch_is_torn)
+LQ_FIXTURE(.timeout_s = 120);
+
+LQ_LOOP_TEST(a_partly_written_last_batch_is_torn, 1, 9)
 {
     tear_in_all_ways((size_t)_i, false);
     tear_in_all_ways((size_t)_i, true);
 }
-END_TEST
 
 /* The header of a torn batch still gives the batch's length. Data in a sector beyond that length is
  * corruption, even if the sector is labeled as belonging to the batch. */
-START_TEST(data_after_a_torn_batch_is_corruption)
+LQ_TEST(data_after_a_torn_batch_is_corruption)
 {
     struct lq_writer writer;
     struct rig rig;
@@ -111,10 +112,9 @@ START_TEST(data_after_a_torn_batch_is_corruption)
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* Sector writes are atomic, so a partially written sector is corruption. */
-START_TEST(a_partial_sector_is_corruption)
+LQ_TEST(a_partial_sector_is_corruption)
 {
     struct rig rig;
     uint64_t end, begin;
@@ -132,13 +132,12 @@ START_TEST(a_partial_sector_is_corruption)
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* ---- Corruption. */
 
 /* Flips one random bit of each byte of the journal in turn, including its unused space. If the
  * environment variable LQ_OPS is 100000 or more, tries all eight bits of each byte. */
-START_TEST(every_flipped_bit_is_found)
+LQ_TEST(every_flipped_bit_is_found)
 {
     uint64_t tries = lq_test_number("LQ_OPS", 1) < 100000 ? 1 : 8;
     struct rig rig;
@@ -161,12 +160,11 @@ START_TEST(every_flipped_bit_is_found)
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* Flips bits in a journal whose last batch is torn. A flip inside the torn batch may go undetected,
  * because the batch is dropped anyway. A flip must never make the torn batch look valid, or cause a
  * record outside that batch to be lost. */
-START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
+LQ_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
 {
     struct rig rig;
     uint64_t torn;
@@ -193,11 +191,10 @@ START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* Zeroes a sector, fills it with noise, overwrites it with another sector, or swaps two sectors. A
  * zeroed sector in the last batch looks like a torn write. Every other change must be detected. */
-START_TEST(corrupt_sectors_are_found)
+LQ_LOOP_TEST(corrupt_sectors_are_found, 10, 15)
 {
     size_t n = SEGMENT / LQ_SECTOR;
     struct rig rig;
@@ -236,9 +233,8 @@ START_TEST(corrupt_sectors_are_found)
     }
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(a_wrong_file_size_is_found)
+LQ_TEST(a_wrong_file_size_is_found)
 {
     struct rig rig;
     build(&rig, 4);
@@ -257,12 +253,11 @@ START_TEST(a_wrong_file_size_is_found)
     }
     rig_done(&rig);
 }
-END_TEST
 
 /* ---- Seals. A segment's seal (trailer) says where its data ends, so a damaged last batch in a
  * sealed segment cannot be mistaken for a torn write. */
 
-START_TEST(a_lost_batch_before_a_seal_is_found)
+LQ_TEST(a_lost_batch_before_a_seal_is_found)
 {
     struct rig rig;
     struct files files;
@@ -283,11 +278,10 @@ START_TEST(a_lost_batch_before_a_seal_is_found)
     files_done(&files);
     rig_done(&rig);
 }
-END_TEST
 
 /* Even if a segment has no seal (trailer), the header of the next segment records where its data
  * ended. */
-START_TEST(a_lost_batch_is_detected_by_the_next_segment_header)
+LQ_TEST(a_lost_batch_is_detected_by_the_next_segment_header)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -302,9 +296,8 @@ START_TEST(a_lost_batch_is_detected_by_the_next_segment_header)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BATCH_LOST);
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(a_lost_seal_is_detected_once_the_next_segment_has_data)
+LQ_TEST(a_lost_seal_is_detected_once_the_next_segment_has_data)
 {
     struct rig rig;
     build(&rig, 6);
@@ -314,25 +307,4 @@ START_TEST(a_lost_seal_is_detected_once_the_next_segment_has_data)
     memset(newest(&rig) + (size_t)2 * LQ_SECTOR, 0, SEGMENT - (size_t)2 * LQ_SECTOR);
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("journal_damage");
-    TCase *tcase = tcase_create("damage");
-    (void)lq_test_seed();
-    tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, a_partly_written_last_batch_is_torn, 1, 9);
-    tcase_add_test(tcase, data_after_a_torn_batch_is_corruption);
-    tcase_add_test(tcase, a_partial_sector_is_corruption);
-    tcase_add_test(tcase, every_flipped_bit_is_found);
-    tcase_add_test(tcase, a_flipped_bit_beside_a_torn_batch_changes_no_record);
-    tcase_add_loop_test(tcase, corrupt_sectors_are_found, 10, 15);
-    tcase_add_test(tcase, a_wrong_file_size_is_found);
-    tcase_add_test(tcase, a_lost_batch_before_a_seal_is_found);
-    tcase_add_test(tcase, a_lost_batch_is_detected_by_the_next_segment_header);
-    tcase_add_test(tcase, a_lost_seal_is_detected_once_the_next_segment_has_data);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -91,7 +91,9 @@ static enum lq_journal_fault fault_of_boot(uint64_t boot)
     return fault_of(&(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = boot});
 }
 
-START_TEST(entry_records_are_validated)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(entry_records_are_validated)
 {
     static const uint8_t bytes[] = "bytes";
     struct lq_journal_record record = entry_of(10, 5, bytes, sizeof bytes);
@@ -113,9 +115,8 @@ START_TEST(entry_records_are_validated)
     ck_assert_int_eq(fault_of_entry(8, 2), LQ_JOURNAL_ENTRY_TERM);
     ck_assert_int_eq(fault_of_entry(7, 2), LQ_JOURNAL_OK);
 }
-END_TEST
 
-START_TEST(term_vote_and_boot_records_are_validated)
+LQ_TEST(term_vote_and_boot_records_are_validated)
 {
     ck_assert_int_eq(fault_of_term(5, 2), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_term(6, 0), LQ_JOURNAL_OK);
@@ -129,9 +130,8 @@ START_TEST(term_vote_and_boot_records_are_validated)
     ck_assert_int_eq(fault_of_boot(7), LQ_JOURNAL_BOOT_BACK);
     ck_assert_int_eq(fault_of_boot(0), LQ_JOURNAL_BOOT_BACK);
 }
-END_TEST
 
-START_TEST(snapshot_position_records_are_validated)
+LQ_TEST(snapshot_position_records_are_validated)
 {
     enum lq_journal_kind mark = LQ_JOURNAL_MARK, restart = LQ_JOURNAL_RESTART;
     ck_assert_int_eq(fault_of_mark(mark, 4, 1), LQ_JOURNAL_OK);
@@ -151,10 +151,9 @@ START_TEST(snapshot_position_records_are_validated)
         ck_assert_int_eq(fault_of_mark(mark, UINT64_MAX, 5), LQ_JOURNAL_MARK_BACK);
     }
 }
-END_TEST
 
 /* Records that are truncated, extend past their batch, or have an unknown kind. */
-START_TEST(malformed_records)
+LQ_TEST(malformed_records)
 {
     struct lq_journal_record record = {.kind = LQ_JOURNAL_TERM, .term = 9};
     uint8_t bytes[LQ_RECORD_HEAD + 8] = {0};
@@ -181,9 +180,8 @@ START_TEST(malformed_records)
     }
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(batch_headers_are_validated)
+LQ_TEST(batch_headers_are_validated)
 {
     const uint8_t boot[] = {LQ_JOURNAL_BOOT, 0, 0, 0, 0, 0, 0, 0, 9};
     struct lq_writer writer;
@@ -210,11 +208,10 @@ START_TEST(batch_headers_are_validated)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BATCH_LENGTH);
     rig_done(&rig);
 }
-END_TEST
 
 /* A batch length that extends past the segment is rejected, even if the batch header's checksum is
  * correct. */
-START_TEST(batch_length_past_the_segment_is_rejected)
+LQ_TEST(batch_length_past_the_segment_is_rejected)
 {
     static const uint32_t lens[] = {LQ_SECTOR_BODY * 12, LQ_SECTOR_BODY * 14, 1U << 20, 1U << 31,
                                     UINT32_MAX - 28,     UINT32_MAX};
@@ -235,7 +232,6 @@ START_TEST(batch_length_past_the_segment_is_rejected)
         rig_done(&rig);
     }
 }
-END_TEST
 
 /* ---- Headers and seals. */
 
@@ -254,7 +250,7 @@ static enum lq_journal_fault fault_of_header(const struct lq_journal_header *hea
         ck_assert_int_eq(fault_of_header(&header), LQ_JOURNAL_HEADER);                             \
     } while (0)
 
-START_TEST(invalid_headers)
+LQ_TEST(invalid_headers)
 {
     const struct lq_journal_header good = {
         .segment_bytes = SEGMENT,
@@ -287,10 +283,9 @@ START_TEST(invalid_headers)
     HEADER_WITH(header.tail.last.term = 0);
     HEADER_WITH(header.tail.last.index = UINT64_MAX);
 }
-END_TEST
 
 /* Flipping any bit of a header or seal, including a reserved bit, invalidates it. */
-START_TEST(bit_flip_invalidates_segment_header_or_trailer)
+LQ_TEST(bit_flip_invalidates_segment_header_or_trailer)
 {
     const struct lq_journal_seal seal = {
         .number = 1, .salt = 2, .end = 512, .seq = 3, .successor_salt = 4};
@@ -312,9 +307,8 @@ START_TEST(bit_flip_invalidates_segment_header_or_trailer)
         sectors[1][bit / 8] ^= (uint8_t)(1U << bit % 8);
     }
 }
-END_TEST
 
-START_TEST(a_newer_format_version_is_reported)
+LQ_TEST(a_newer_format_version_is_reported)
 {
     struct rig rig;
     build(&rig);
@@ -331,10 +325,9 @@ START_TEST(a_newer_format_version_is_reported)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_HEADER);
     rig_done(&rig);
 }
-END_TEST
 
 /* Each fault has a distinct message. */
-START_TEST(every_fault_has_a_text)
+LQ_TEST(every_fault_has_a_text)
 {
     for (int i = 0; i <= LQ_JOURNAL_MARK_NOT_IN_LOG; i++) {
         const char *text = lq_journal_fault_text((enum lq_journal_fault)i);
@@ -343,25 +336,4 @@ START_TEST(every_fault_has_a_text)
             ck_assert_str_ne(text, lq_journal_fault_text((enum lq_journal_fault)j));
         }
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("journal_forged");
-    TCase *tcase = tcase_create("forged");
-    tcase_set_timeout(tcase, 60);
-    (void)lq_test_seed();
-    tcase_add_test(tcase, entry_records_are_validated);
-    tcase_add_test(tcase, term_vote_and_boot_records_are_validated);
-    tcase_add_test(tcase, snapshot_position_records_are_validated);
-    tcase_add_test(tcase, malformed_records);
-    tcase_add_test(tcase, batch_headers_are_validated);
-    tcase_add_test(tcase, batch_length_past_the_segment_is_rejected);
-    tcase_add_test(tcase, invalid_headers);
-    tcase_add_test(tcase, bit_flip_invalidates_segment_header_or_trailer);
-    tcase_add_test(tcase, a_newer_format_version_is_reported);
-    tcase_add_test(tcase, every_fault_has_a_text);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

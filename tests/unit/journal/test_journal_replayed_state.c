@@ -129,9 +129,11 @@ static struct lq_journal_record random_unchecked_record(struct lq_rand *rand,
                                       .boot = model->boot + lq_rand_below(rand, 2)};
 }
 
+LQ_FIXTURE(.timeout_s = 60);
+
 /* Applies random valid and invalid records, starting either from an empty journal or from the state
  * after deleted segments. */
-START_TEST(matches_the_model_on_random_records)
+LQ_LOOP_TEST(matches_the_model_on_random_records, 0, 4)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct lq_journal_tail tail = {.term = 9, .mark = {4, 2}, .last = {30, 5}};
@@ -154,7 +156,6 @@ START_TEST(matches_the_model_on_random_records)
     lq_journal_state_done(&state);
     free(model);
 }
-END_TEST
 
 /* ---- Hand-written test cases. */
 
@@ -191,16 +192,15 @@ static void check_log(uint64_t first, uint64_t last)
     lq_journal_state_done(&state);
 }
 
-START_TEST(a_local_snapshot_keeps_the_log)
+LQ_TEST(a_local_snapshot_keeps_the_log)
 {
     begin();
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 5, 1), LQ_JOURNAL_OK);
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 6, 2), LQ_JOURNAL_OK);
     check_log(1, 8);
 }
-END_TEST
 
-START_TEST(an_installed_snapshot_discards_the_log)
+LQ_TEST(an_installed_snapshot_discards_the_log)
 {
     begin();
     ck_assert(lq_journal_state_has(&state, 5, 1));
@@ -214,19 +214,17 @@ START_TEST(an_installed_snapshot_discards_the_log)
     ck_assert_int_eq(entry(6, 3), LQ_JOURNAL_OK);
     check_log(6, 6);
 }
-END_TEST
 
-START_TEST(an_installed_snapshot_can_be_ahead_of_the_log)
+LQ_TEST(an_installed_snapshot_can_be_ahead_of_the_log)
 {
     begin();
     ck_assert_int_eq(mark(LQ_JOURNAL_RESTART, 100, 7), LQ_JOURNAL_OK);
     check_log(101, 100);
 }
-END_TEST
 
 /* The journal file that held the uncommitted entries 7 and 8 has been deleted. New entries can
  * still overwrite those two indexes. */
-START_TEST(entries_in_a_deleted_segment_can_be_overwritten)
+LQ_TEST(entries_in_a_deleted_segment_can_be_overwritten)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
     lq_journal_state_init(&state);
@@ -237,12 +235,11 @@ START_TEST(entries_in_a_deleted_segment_can_be_overwritten)
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 8, 4), LQ_JOURNAL_OK);
     check_log(7, 8);
 }
-END_TEST
 
 /* The journal file that held entry 7 has been deleted, so that entry's term is unknown. A new entry
  * then overwrites index 7. Its term equals the term of the snapshot's last entry. The journal state
  * must now know the term at index 7. */
-START_TEST(overwriting_a_deleted_entry_makes_its_term_known)
+LQ_TEST(overwriting_a_deleted_entry_makes_its_term_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};
     lq_journal_state_init(&state);
@@ -253,11 +250,10 @@ START_TEST(overwriting_a_deleted_entry_makes_its_term_known)
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 7, 2), LQ_JOURNAL_OK);
     check_log(7, 7);
 }
-END_TEST
 
 /* The snapshot's last entry is in a deleted segment, so only an upper bound on its term is known.
  */
-START_TEST(a_snapshot_can_end_in_a_deleted_segment)
+LQ_TEST(a_snapshot_can_end_in_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
     lq_journal_state_init(&state);
@@ -267,22 +263,4 @@ START_TEST(a_snapshot_can_end_in_a_deleted_segment)
     ck_assert_int_eq(entry(9, 2), LQ_JOURNAL_OK);
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 8, 2), LQ_JOURNAL_OK);
     check_log(9, 9);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("journal_state");
-    TCase *tcase = tcase_create("state");
-    (void)lq_test_seed();
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, matches_the_model_on_random_records, 0, 4);
-    tcase_add_test(tcase, a_local_snapshot_keeps_the_log);
-    tcase_add_test(tcase, an_installed_snapshot_discards_the_log);
-    tcase_add_test(tcase, an_installed_snapshot_can_be_ahead_of_the_log);
-    tcase_add_test(tcase, entries_in_a_deleted_segment_can_be_overwritten);
-    tcase_add_test(tcase, overwriting_a_deleted_entry_makes_its_term_known);
-    tcase_add_test(tcase, a_snapshot_can_end_in_a_deleted_segment);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

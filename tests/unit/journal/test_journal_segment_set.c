@@ -23,7 +23,9 @@ static void build(struct rig *rig, size_t n)
     expect(&rig->files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
 }
 
-START_TEST(missing_segment_is_detected)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_LOOP_TEST(missing_segment_is_detected, 0, 4)
 {
     static const enum lq_journal_fault faults[] = {
         LQ_JOURNAL_OLDEST_MISSING, LQ_JOURNAL_SEGMENT_MISSING, LQ_JOURNAL_SEGMENT_MISSING,
@@ -40,11 +42,10 @@ START_TEST(missing_segment_is_detected)
     reading_done(&reading);
     rig_done(&rig);
 }
-END_TEST
 
 /* A crash can happen after a new segment is created but before the directory is synced. That
  * segment, which is still empty, may then be missing. */
-START_TEST(an_unreferenced_newest_segment_may_be_missing)
+LQ_TEST(an_unreferenced_newest_segment_may_be_missing)
 {
     struct rig rig;
     build(&rig, 2);
@@ -55,11 +56,10 @@ START_TEST(an_unreferenced_newest_segment_may_be_missing)
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* Segments are deleted oldest first, so any number of the oldest segments may be missing if a
  * snapshot covers them. */
-START_TEST(deleted_segments_leave_no_gap)
+LQ_TEST(deleted_segments_leave_no_gap)
 {
     struct rig rig;
     build(&rig, 5);
@@ -71,9 +71,8 @@ START_TEST(deleted_segments_leave_no_gap)
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(misnamed_segment_is_detected)
+LQ_TEST(misnamed_segment_is_detected)
 {
     struct rig rig;
     struct files files;
@@ -87,10 +86,9 @@ START_TEST(misnamed_segment_is_detected)
     }
     rig_done(&rig);
 }
-END_TEST
 
 /* Replaces a segment with an older copy of itself, as if restored from a backup. */
-START_TEST(older_copy_of_a_sealed_segment_is_detected)
+LQ_TEST(older_copy_of_a_sealed_segment_is_detected)
 {
     struct rig rig;
     struct files old;
@@ -105,11 +103,10 @@ START_TEST(older_copy_of_a_sealed_segment_is_detected)
     files_done(&old);
     rig_done(&rig);
 }
-END_TEST
 
 /* Two journals start out equal and diverge in segment 2. From segment 2 on, replacing a segment
  * with the other journal's segment must be reported as corruption. */
-START_TEST(segments_of_a_diverged_journal_are_rejected)
+LQ_TEST(segments_of_a_diverged_journal_are_rejected)
 {
     struct rig rig;
     struct files other, mixed;
@@ -138,9 +135,8 @@ START_TEST(segments_of_a_diverged_journal_are_rejected)
     files_done(&other);
     rig_done(&rig);
 }
-END_TEST
 
-START_TEST(segments_of_another_node_or_cluster_are_rejected)
+LQ_TEST(segments_of_another_node_or_cluster_are_rejected)
 {
     struct lq_journal_header header;
     struct rig rig;
@@ -160,7 +156,6 @@ START_TEST(segments_of_another_node_or_cluster_are_rejected)
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* Changes one field of the second segment's header, and expects the scan to report `fault`. */
 #define EXPECT_WITH(fault, change)                                                                 \
@@ -171,7 +166,7 @@ END_TEST
         expect(&rig.files, LQ_JOURNAL_CORRUPT, fault);                                             \
     } while (0)
 
-START_TEST(header_must_continue_the_previous_segment)
+LQ_TEST(header_must_continue_the_previous_segment)
 {
     struct lq_journal_header good;
     struct rig rig;
@@ -191,7 +186,6 @@ START_TEST(header_must_continue_the_previous_segment)
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
-END_TEST
 
 /* Changes one field of the first segment's trailer (its seal), and expects the scan to report
  * `fault`. */
@@ -203,7 +197,7 @@ END_TEST
         expect(&rig.files, LQ_JOURNAL_CORRUPT, fault);                                             \
     } while (0)
 
-START_TEST(trailer_of_another_segment_is_detected)
+LQ_TEST(trailer_of_another_segment_is_detected)
 {
     struct lq_journal_seal good;
     struct rig rig;
@@ -222,7 +216,6 @@ START_TEST(trailer_of_another_segment_is_detected)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_SEAL);
     rig_done(&rig);
 }
-END_TEST
 
 /* ---- A torn batch followed by a later segment. */
 
@@ -254,7 +247,7 @@ static struct lq_journal_write build_torn(struct rig *rig, uint8_t ret_whole[4 *
     return write;
 }
 
-START_TEST(a_torn_batch_that_was_dropped_does_not_come_back)
+LQ_TEST(a_torn_batch_that_was_dropped_does_not_come_back)
 {
     uint8_t whole[4 * LQ_SECTOR];
     struct rig rig;
@@ -265,11 +258,10 @@ START_TEST(a_torn_batch_that_was_dropped_does_not_come_back)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_CHAIN);
     rig_done(&rig);
 }
-END_TEST
 
 /* The leftover sectors of a torn batch may be deallocated and then read as zeros, which the scan
  * accepts. Any other change to those sectors is reported as corruption. */
-START_TEST(torn_batch_may_be_zeroed_but_not_corrupted)
+LQ_TEST(torn_batch_may_be_zeroed_but_not_corrupted)
 {
     uint8_t whole[4 * LQ_SECTOR];
     struct rig rig;
@@ -283,11 +275,10 @@ START_TEST(torn_batch_may_be_zeroed_but_not_corrupted)
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STRAY);
     rig_done(&rig);
 }
-END_TEST
 
 /* Starting a segment while a write is in flight must abort the process. The new segment's header
  * could otherwise refer to a batch that a crash leaves half written. */
-START_TEST(starting_a_segment_during_a_write_aborts)
+LQ_TEST(starting_a_segment_during_a_write_aborts, .signal = SIGABRT)
 {
     struct lq_journal_write header, seal;
     struct rig rig;
@@ -297,27 +288,4 @@ START_TEST(starting_a_segment_during_a_write_aborts)
     /* this call must abort the process */
     lq_journal_begin_segment(&rig.journal, 1, &header, &seal);
     rig_done(&rig);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("journal_stale");
-    TCase *tcase = tcase_create("stale");
-    tcase_set_timeout(tcase, 60);
-    (void)lq_test_seed();
-    tcase_add_loop_test(tcase, missing_segment_is_detected, 0, 4);
-    tcase_add_test(tcase, an_unreferenced_newest_segment_may_be_missing);
-    tcase_add_test(tcase, deleted_segments_leave_no_gap);
-    tcase_add_test(tcase, misnamed_segment_is_detected);
-    tcase_add_test(tcase, older_copy_of_a_sealed_segment_is_detected);
-    tcase_add_test(tcase, segments_of_a_diverged_journal_are_rejected);
-    tcase_add_test(tcase, segments_of_another_node_or_cluster_are_rejected);
-    tcase_add_test(tcase, header_must_continue_the_previous_segment);
-    tcase_add_test(tcase, trailer_of_another_segment_is_detected);
-    tcase_add_test(tcase, a_torn_batch_that_was_dropped_does_not_come_back);
-    tcase_add_test(tcase, torn_batch_may_be_zeroed_but_not_corrupted);
-    tcase_add_test_raise_signal(tcase, starting_a_segment_during_a_write_aborts, SIGABRT);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

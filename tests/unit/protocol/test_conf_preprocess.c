@@ -54,15 +54,14 @@ static const struct {
     {"# a\r# b\ra = 8589934592;", LQ_CONF_TOO_LARGE, 3},
 };
 
-START_TEST(scan_results)
+LQ_TABLE_TEST(scan_results, rows)
 {
     enum lq_conf_result found = begin(rows[_i].text);
     ck_assert_msg(found == rows[_i].found && conf.line == rows[_i].line, "%s: %d at line %u",
                   rows[_i].text, (int)found, conf.line);
 }
-END_TEST
 
-START_TEST(a_fault_names_its_key)
+LQ_TEST(a_fault_names_its_key)
 {
     ck_assert_int_eq(begin("max_keys = 5;\nsweep_ms =\n 8589934592;"), LQ_CONF_TOO_LARGE);
     ck_assert_str_eq(conf.name, "sweep_ms");
@@ -71,9 +70,8 @@ START_TEST(a_fault_names_its_key)
         ck_assert_str_ne(lq_conf_fault_text((enum lq_conf_result)fault), "no fault");
     }
 }
-END_TEST
 
-START_TEST(includes_are_reported_in_order)
+LQ_TEST(includes_are_reported_in_order)
 {
     ck_assert_int_eq(
         begin("a = 1;\n @include \t\"b \\\"c\\\\d\" # e\n@include \"f\"\n#@include \"g\"\n"),
@@ -84,9 +82,8 @@ START_TEST(includes_are_reported_in_order)
     ck_assert_int_eq(lq_conf_next(&conf), LQ_CONF_END);
     ck_assert_str_eq(text, "a = 1;\n                      # e\n            \n#@include \"g\"\n\n");
 }
-END_TEST
 
-START_TEST(a_path_that_is_too_long)
+LQ_TEST(a_path_that_is_too_long)
 {
     char long_text[400];
     memset(long_text, 'x', sizeof long_text);
@@ -97,31 +94,11 @@ START_TEST(a_path_that_is_too_long)
     memcpy(long_text + 10 + LQ_CONF_PATH - 1, "x\"", 3);
     ck_assert_int_eq(begin(long_text), LQ_CONF_LONG_PATH);
 }
-END_TEST
 
-START_TEST(bom_nbsp_and_cr_are_normalized)
+LQ_TEST(bom_nbsp_and_cr_are_normalized)
 {
     ck_assert_int_eq(begin("\xEF\xBB\xBF"
                            "a\xC2\xA0= \"\xC2\xA0\";\r\nb = 2;\r# c"),
                      LQ_CONF_END);
     ck_assert_str_eq(text, "   a  = \"\xC2\xA0\"; \nb = 2;\n# c\n");
-}
-END_TEST
-
-static Suite *suite_of_conf(void)
-{
-    Suite *suite = suite_create("conf");
-    TCase *tcase = tcase_create("conf");
-    tcase_add_loop_test(tcase, scan_results, 0, (int)(sizeof rows / sizeof *rows));
-    tcase_add_test(tcase, a_fault_names_its_key);
-    tcase_add_test(tcase, includes_are_reported_in_order);
-    tcase_add_test(tcase, a_path_that_is_too_long);
-    tcase_add_test(tcase, bom_nbsp_and_cr_are_normalized);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_conf());
 }

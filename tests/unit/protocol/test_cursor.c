@@ -8,7 +8,7 @@
 static const uint8_t counting[] = {0x01, 0x02, 0x03, 0x04, 0x05, 0x06, 0x07, 0x08,
                                    0x09, 0x0A, 0x0B, 0x0C, 0x0D, 0x0E, 0x0F};
 
-START_TEST(reads_big_endian_to_the_last_byte)
+LQ_TEST(reads_big_endian_to_the_last_byte)
 {
     struct lq_reader reader = lq_reader_of(counting, sizeof counting);
 
@@ -20,9 +20,8 @@ START_TEST(reads_big_endian_to_the_last_byte)
     ck_assert(!reader.failed);
     ck_assert_ptr_eq(reader.at, counting + sizeof counting);
 }
-END_TEST
 
-START_TEST(reads_bytes_in_place)
+LQ_TEST(reads_bytes_in_place)
 {
     struct lq_reader reader = lq_reader_of(counting, sizeof counting);
 
@@ -32,7 +31,6 @@ START_TEST(reads_bytes_in_place)
     ck_assert_ptr_eq(lq_read_bytes(&reader, 0), counting + sizeof counting);
     ck_assert(!reader.failed);
 }
-END_TEST
 
 /* Reads an integer of `width` bytes. */
 static uint64_t read_width(struct lq_reader *reader, int width)
@@ -53,7 +51,7 @@ static const int widths[] = {1, 2, 4, 8};
 
 /* For each width, reads from an input that is one byte too short. The read returns 0 and consumes
  * nothing, and all later reads fail, even those that would fit. */
-START_TEST(a_read_beyond_the_end_is_sticky)
+LQ_TABLE_TEST(a_read_beyond_the_end_is_sticky, widths)
 {
     int width = widths[_i];
     struct lq_reader reader = lq_reader_of(counting, (size_t)width - 1);
@@ -69,9 +67,8 @@ START_TEST(a_read_beyond_the_end_is_sticky)
     ck_assert(reader.failed);
     ck_assert_ptr_eq(reader.at, counting);
 }
-END_TEST
 
-START_TEST(hostile_lengths_do_not_wrap)
+LQ_TEST(hostile_lengths_do_not_wrap)
 {
     static const size_t lengths[] = {sizeof counting + 1, SIZE_MAX / 2, SIZE_MAX - 1, SIZE_MAX};
 
@@ -90,9 +87,8 @@ START_TEST(hostile_lengths_do_not_wrap)
         ck_assert_uint_eq(out[1], 0);
     }
 }
-END_TEST
 
-START_TEST(an_empty_reader_fails_only_when_read)
+LQ_TEST(an_empty_reader_fails_only_when_read)
 {
     struct lq_reader reader = lq_reader_of(NULL, 0);
 
@@ -101,9 +97,8 @@ START_TEST(an_empty_reader_fails_only_when_read)
     ck_assert_uint_eq(lq_read_u8(&reader), 0);
     ck_assert(reader.failed);
 }
-END_TEST
 
-START_TEST(writes_big_endian_to_the_last_byte)
+LQ_TEST(writes_big_endian_to_the_last_byte)
 {
     uint8_t bytes[sizeof counting + 1] = {0};
     struct lq_writer writer = lq_writer_of(bytes, sizeof counting);
@@ -120,7 +115,6 @@ START_TEST(writes_big_endian_to_the_last_byte)
     ck_assert(writer.failed);
     ck_assert_uint_eq(bytes[sizeof counting], 0);
 }
-END_TEST
 
 static void write_width(struct lq_writer *writer, int width)
 {
@@ -142,7 +136,7 @@ static void write_width(struct lq_writer *writer, int width)
 
 /* For each width, writes to a buffer that is one byte too small. No part of the integer is written,
  * and all later writes fail, even those that would fit. */
-START_TEST(a_write_beyond_the_end_is_sticky)
+LQ_TABLE_TEST(a_write_beyond_the_end_is_sticky, widths)
 {
     int width = widths[_i];
     uint8_t bytes[8] = {0};
@@ -159,9 +153,8 @@ START_TEST(a_write_beyond_the_end_is_sticky)
     ck_assert(writer.failed);
     ck_assert_mem_eq(bytes, zero, sizeof bytes);
 }
-END_TEST
 
-START_TEST(values_round_trip)
+LQ_TEST(values_round_trip)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
 
@@ -181,31 +174,4 @@ START_TEST(values_round_trip)
         ck_assert_uint_eq(lq_read_u16(&reader), (uint16_t)value);
         ck_assert(!writer.failed && !reader.failed);
     }
-}
-END_TEST
-
-static Suite *cursor_suite(void)
-{
-    Suite *suite = suite_create("cursor");
-    TCase *reader = tcase_create("reader");
-    TCase *writer = tcase_create("writer");
-    int n_widths = sizeof widths / sizeof *widths;
-
-    tcase_add_test(reader, reads_big_endian_to_the_last_byte);
-    tcase_add_test(reader, reads_bytes_in_place);
-    tcase_add_loop_test(reader, a_read_beyond_the_end_is_sticky, 0, n_widths);
-    tcase_add_test(reader, hostile_lengths_do_not_wrap);
-    tcase_add_test(reader, an_empty_reader_fails_only_when_read);
-    tcase_add_test(writer, writes_big_endian_to_the_last_byte);
-    tcase_add_loop_test(writer, a_write_beyond_the_end_is_sticky, 0, n_widths);
-    tcase_add_test(writer, values_round_trip);
-    suite_add_tcase(suite, reader);
-    suite_add_tcase(suite, writer);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(cursor_suite());
 }

@@ -88,14 +88,13 @@ static const struct {
     {"\uff15", WRONG},
 };
 
-START_TEST(durations_are_read)
+LQ_TABLE_TEST(durations_are_read, durations)
 {
     uint64_t ms = WRONG;
     bool is_read = lq_duration_parse(durations[_i].text, DAY, &ms);
     ck_assert_msg(is_read == (durations[_i].ms != WRONG), "'%s'", durations[_i].text);
     ck_assert_msg(ms == durations[_i].ms, "'%s': %llu", durations[_i].text, (unsigned long long)ms);
 }
-END_TEST
 
 static const struct {
     uint64_t ms;
@@ -119,7 +118,7 @@ static const struct {
     {3 * (uint64_t)DAY + 14700000, "3 d 4 h 5 min", "3 d 4 h"},
 };
 
-START_TEST(durations_are_written)
+LQ_TABLE_TEST(durations_are_written, texts)
 {
     char text[LQ_DURATION_TEXT_MAX];
     uint64_t ms = texts[_i].ms, again;
@@ -131,10 +130,9 @@ START_TEST(durations_are_written)
     ck_assert_str_eq(text, texts[_i].about);
     ck_assert(lq_duration_parse(text, ms, &again));
 }
-END_TEST
 
 /* The longest durations fit in LQ_DURATION_TEXT_MAX, and a smaller buffer truncates the text. */
-START_TEST(formatted_durations_fit)
+LQ_TEST(formatted_durations_fit)
 {
     char text[LQ_DURATION_TEXT_MAX];
     for (uint64_t ms = UINT64_MAX; ms > 0; ms /= 3) {
@@ -145,17 +143,4 @@ START_TEST(formatted_durations_fit)
         lq_duration_text(text, cap, UINT64_MAX);
         ck_assert_uint_lt(strlen(text), cap);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("duration");
-    TCase *tcase = tcase_create("duration");
-
-    tcase_add_loop_test(tcase, durations_are_read, 0, (int)(sizeof durations / sizeof *durations));
-    tcase_add_loop_test(tcase, durations_are_written, 0, (int)(sizeof texts / sizeof *texts));
-    tcase_add_test(tcase, formatted_durations_fit);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -11,8 +11,6 @@
 
 #include <string.h>
 
-static uint64_t seed;
-
 static const struct lq_stamp stamp = {
     .time_ms = UINT64_C(0x0102030405060708),
     .limits = {
@@ -179,10 +177,12 @@ static void write_entry(struct lq_buffer *out, struct lq_rand *rand, struct scri
     }
 }
 
-START_TEST(encoding_round_trips)
+LQ_FIXTURE(.timeout_s = 120);
+
+LQ_TEST(encoding_round_trips)
 {
     static struct script script;
-    struct lq_rand rand = lq_rand_of(seed, 1);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     for (uint64_t round = 0; round < lq_test_number("LQ_OPS", 20000) / COMMANDS_USUAL; round++) {
         struct lq_buffer out;
         struct lq_commands commands;
@@ -199,10 +199,9 @@ START_TEST(encoding_round_trips)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
 /* Existing logs on disk use this format, so these bytes must never change. */
-START_TEST(the_bytes_are_as_documented)
+LQ_TEST(the_bytes_are_as_documented)
 {
     static const uint8_t wanted[] = {
         1,    0,    0,    0,    0,    0,    0,    1, /* version, segments */
@@ -233,7 +232,6 @@ START_TEST(the_bytes_are_as_documented)
     ck_assert_mem_eq(out.bytes, wanted, sizeof wanted);
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* Decodes a whole entry. Returns true if it is valid. */
 static bool reads(const uint8_t *bytes, size_t len)
@@ -251,10 +249,10 @@ static bool reads(const uint8_t *bytes, size_t len)
 
 /* A truncated entry is invalid, and so is an entry with trailing bytes. Each input is allocated at
  * its exact size, so a sanitizer detects any overread. */
-START_TEST(truncated_or_extended_entries_are_rejected)
+LQ_TEST(truncated_or_extended_entries_are_rejected)
 {
     static struct script script;
-    struct lq_rand rand = lq_rand_of(seed, 2);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     struct lq_buffer out;
     lq_buffer_init(&out);
     do {
@@ -269,7 +267,6 @@ START_TEST(truncated_or_extended_entries_are_rejected)
     }
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* Single-byte changes that invalidate an entry holding one ACQUIRE of the key "k". */
 static const struct {
@@ -297,7 +294,7 @@ static const struct {
     {93, '\n', "a key with a line feed"},
 };
 
-START_TEST(invalid_field_values_are_rejected)
+LQ_TABLE_TEST(invalid_field_values_are_rejected, faults)
 {
     struct lq_command command = {.type = LQ_COMMAND_ACQUIRE,
                                  .limit = 1,
@@ -316,9 +313,8 @@ START_TEST(invalid_field_values_are_rejected)
     ck_assert_msg(!reads(out.bytes, out.len), "%s was accepted", faults[_i].why);
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(sequence_number_overflow_is_rejected)
+LQ_TEST(sequence_number_overflow_is_rejected)
 {
     struct lq_command command = {.type = LQ_COMMAND_CANCEL, .target = 1};
     struct lq_buffer out;
@@ -330,7 +326,6 @@ START_TEST(sequence_number_overflow_is_rejected)
     ck_assert(!lq_segment_open(&commands, out.bytes, out.len));
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* ---- Values. */
 
@@ -361,7 +356,7 @@ static struct lq_buffer acquire_with(uint16_t value_len)
     return out;
 }
 
-START_TEST(a_value_is_encoded_as_documented)
+LQ_TEST(a_value_is_encoded_as_documented)
 {
     static const char wanted[] = "\xc1"               /* type */
                                  "\0\0\0\0"           /* wait */
@@ -385,9 +380,8 @@ START_TEST(a_value_is_encoded_as_documented)
     ck_assert_uint_eq(level_of(&out), 0);
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(a_value_is_limited_and_needs_level_3)
+LQ_LOOP_TEST(a_value_is_limited_and_needs_level_3, 0, 4)
 {
     static const uint16_t lens[] = {0, 1, LQ_VALUE_MAX, LQ_VALUE_MAX + 1};
     static const uint8_t levels[] = {1, 3, 3, 0};
@@ -395,11 +389,10 @@ START_TEST(a_value_is_limited_and_needs_level_3)
     ck_assert_uint_eq(level_of(&out), levels[_i]);
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* ---- Claims. */
 
-START_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4)
+LQ_LOOP_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 0, 4)
 {
 #define CLAIM       "0123456789abcdef\0\0\0\2"
 #define BYTES(text) (text), sizeof(text) - 1
@@ -442,25 +435,4 @@ START_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4)
     lq_buffer_done(&out);
 #undef BYTES
 #undef CLAIM
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("entry");
-    TCase *tests = tcase_create("entry");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 120);
-    tcase_add_test(tests, encoding_round_trips);
-    tcase_add_test(tests, the_bytes_are_as_documented);
-    tcase_add_test(tests, truncated_or_extended_entries_are_rejected);
-    tcase_add_loop_test(tests, invalid_field_values_are_rejected, 0,
-                        (int)(sizeof faults / sizeof *faults));
-    tcase_add_test(tests, sequence_number_overflow_is_rejected);
-    tcase_add_test(tests, a_value_is_encoded_as_documented);
-    tcase_add_loop_test(tests, a_value_is_limited_and_needs_level_3, 0, 4);
-    tcase_add_loop_test(tests, the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 0,
-                        4);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

@@ -172,7 +172,7 @@ static void encode_into_every_buffer_size(const struct example *example)
     ck_assert_mem_eq(bytes, example->bytes, example->len);
 }
 
-START_TEST(decodes_and_encodes_example)
+LQ_LOOP_TEST(decodes_and_encodes_example, 0, N_EXAMPLES)
 {
     const struct example *example = &examples[_i];
     struct lq_frame frame = {0};
@@ -186,9 +186,8 @@ START_TEST(decodes_and_encodes_example)
     ck_assert_ptr_null(lq_props_check_stream(example->direction, example->bytes, example->len));
     encode_into_every_buffer_size(example);
 }
-END_TEST
 
-START_TEST(every_op_has_an_example)
+LQ_TEST(every_op_has_an_example)
 {
     for (int w = 0; w < N_DIRECTIONS; w++) {
         for (const char *op = directions[w]->ops; *op != '\0'; op++) {
@@ -201,7 +200,6 @@ START_TEST(every_op_has_an_example)
         }
     }
 }
-END_TEST
 
 /* ---- Invalid frames. */
 
@@ -260,7 +258,7 @@ static void expect_more(const struct lq_direction *direction, const uint8_t *byt
     ck_assert_int_eq(direction->decode(bytes, len, &frame, &used), LQ_DECODED_MORE);
 }
 
-START_TEST(error_is_reported_at_the_first_invalid_byte)
+LQ_LOOP_TEST(error_is_reported_at_the_first_invalid_byte, 0, N_FAULTS)
 {
     const struct fault *fault = &faults[_i];
 
@@ -268,9 +266,8 @@ START_TEST(error_is_reported_at_the_first_invalid_byte)
     expect_more(fault->direction, fault->bytes, fault->len - 1);
     ck_assert_ptr_null(lq_props_check_stream(fault->direction, fault->bytes, fault->len));
 }
-END_TEST
 
-START_TEST(every_other_op_is_unknown_at_once)
+LQ_TEST(every_other_op_is_unknown_at_once)
 {
     for (int w = 0; w < N_DIRECTIONS; w++) {
         for (unsigned int op = 0; op < 256; op++) {
@@ -284,11 +281,10 @@ START_TEST(every_other_op_is_unknown_at_once)
         expect_more(directions[w], NULL, 0);
     }
 }
-END_TEST
 
 /* A key of the maximum length is accepted. One more byte is an error immediately, without waiting
  * for the line feed. */
-START_TEST(key_length_is_bounded_for_every_op)
+LQ_TEST(key_length_is_bounded_for_every_op)
 {
     uint8_t bytes[LQ_FRAME_MAX + 1];
 
@@ -313,10 +309,9 @@ START_TEST(key_length_is_bounded_for_every_op)
         ck_assert(used <= LQ_FRAME_MAX);
     }
 }
-END_TEST
 
 /* If a frame has several errors, the decoder reports the one at the earliest byte. */
-START_TEST(earliest_error_in_a_frame_is_reported)
+LQ_TEST(earliest_error_in_a_frame_is_reported)
 {
     uint8_t bytes[LQ_FRAME_MAX + 1];
 
@@ -338,9 +333,8 @@ START_TEST(earliest_error_in_a_frame_is_reported)
     expect_more(&lq_responses, BYTES("K\0"));
     expect_more(&lq_responses, BYTES("A\0\0"));
 }
-END_TEST
 
-START_TEST(every_code_has_its_text)
+LQ_TEST(every_code_has_its_text)
 {
     for (unsigned int code = 0; code < 256; code++) {
         const char *text = lq_wire_error_text((uint8_t)code);
@@ -352,57 +346,27 @@ START_TEST(every_code_has_its_text)
         }
     }
 }
-END_TEST
 
 /* ---- Misuse of the encoder aborts the process. */
 
-START_TEST(encoding_a_response_as_a_request_aborts)
+LQ_TEST(encoding_a_response_as_a_request_aborts, .signal = SIGABRT)
 {
     const struct lq_frame frame = {.op = LQ_OP_TIMEOUT, KEY("k")};
     uint8_t bytes[32];
     (void)lq_request_encode(&frame, bytes, sizeof bytes);
 }
-END_TEST
 
-START_TEST(encoding_a_ping_with_a_key_aborts)
+LQ_TEST(encoding_a_ping_with_a_key_aborts, .signal = SIGABRT)
 {
     const struct lq_frame frame = {.op = LQ_OP_PING, KEY("k")};
     uint8_t bytes[32];
     (void)lq_request_encode(&frame, bytes, sizeof bytes);
 }
-END_TEST
 
-START_TEST(encoding_a_key_too_long_aborts)
+LQ_TEST(encoding_a_key_too_long_aborts, .signal = SIGABRT)
 {
     static const uint8_t key[LQ_KEY_MAX + 1];
     const struct lq_frame frame = {.op = LQ_OP_RELEASE, .key = key, .key_len = sizeof key};
     uint8_t bytes[LQ_FRAME_MAX + 1];
     (void)lq_request_encode(&frame, bytes, sizeof bytes);
-}
-END_TEST
-
-static Suite *frame_suite(void)
-{
-    Suite *suite = suite_create("frame");
-    TCase *ops = tcase_create("ops");
-    TCase *bad = tcase_create("bad");
-
-    tcase_add_loop_test(ops, decodes_and_encodes_example, 0, N_EXAMPLES);
-    tcase_add_test(ops, every_op_has_an_example);
-    tcase_add_loop_test(bad, error_is_reported_at_the_first_invalid_byte, 0, N_FAULTS);
-    tcase_add_test(bad, every_other_op_is_unknown_at_once);
-    tcase_add_test(bad, key_length_is_bounded_for_every_op);
-    tcase_add_test(bad, earliest_error_in_a_frame_is_reported);
-    tcase_add_test(bad, every_code_has_its_text);
-    tcase_add_test_raise_signal(bad, encoding_a_response_as_a_request_aborts, SIGABRT);
-    tcase_add_test_raise_signal(bad, encoding_a_ping_with_a_key_aborts, SIGABRT);
-    tcase_add_test_raise_signal(bad, encoding_a_key_too_long_aborts, SIGABRT);
-    suite_add_tcase(suite, ops);
-    suite_add_tcase(suite, bad);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(frame_suite());
 }

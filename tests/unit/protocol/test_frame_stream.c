@@ -56,7 +56,9 @@ static void feed(const struct lq_direction *direction, const struct stream *stre
     LQ_FAST_ASSERT(begin == stream->len);
 }
 
-START_TEST(any_split_gives_the_same_frames)
+LQ_FIXTURE(.timeout_s = 100);
+
+LQ_TEST(any_split_gives_the_same_frames)
 {
     static struct stream stream;
     static const size_t piece_max[] = {1, 2, 7, 64, 1500, sizeof stream.bytes};
@@ -71,9 +73,8 @@ START_TEST(any_split_gives_the_same_frames)
         }
     }
 }
-END_TEST
 
-START_TEST(random_frames_have_all_properties)
+LQ_TEST(random_frames_have_all_properties)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     uint64_t rounds = lq_test_number("LQ_SEEDS", 20) * 5;
@@ -89,10 +90,9 @@ START_TEST(random_frames_have_all_properties)
         ck_assert_msg(fault == NULL, "%s %c: %s", direction->name, frame.op, fault);
     }
 }
-END_TEST
 
 /* Duplicates a valid frame, truncates the result and changes a few of its bytes. */
-START_TEST(damaged_streams_have_all_properties)
+LQ_TEST(damaged_streams_have_all_properties)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 3);
     uint64_t rounds = lq_test_number("LQ_SEEDS", 20) * 10;
@@ -112,24 +112,4 @@ START_TEST(damaged_streams_have_all_properties)
         fault = lq_props_check_stream(direction, bytes, len);
         ck_assert_msg(fault == NULL, "%s: %s", direction->name, fault);
     }
-}
-END_TEST
-
-static Suite *frame_stream_suite(void)
-{
-    Suite *suite = suite_create("frame_stream");
-    TCase *streams = tcase_create("streams");
-
-    tcase_set_timeout(streams, 100);
-    tcase_add_test(streams, any_split_gives_the_same_frames);
-    tcase_add_test(streams, random_frames_have_all_properties);
-    tcase_add_test(streams, damaged_streams_have_all_properties);
-    suite_add_tcase(suite, streams);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(frame_stream_suite());
 }

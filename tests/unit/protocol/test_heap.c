@@ -63,7 +63,9 @@ static void check_first(const struct lq_heap *heap, const struct item *items, si
     }
 }
 
-START_TEST(an_empty_heap_has_no_minimum)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(an_empty_heap_has_no_minimum)
 {
     struct lq_heap heap;
     lq_heap_init(&heap);
@@ -71,10 +73,9 @@ START_TEST(an_empty_heap_has_no_minimum)
     LQ_FAST_ASSERT(lq_heap_first_ms(&heap) == LQ_NEVER);
     lq_heap_done(&heap);
 }
-END_TEST
 
 /* Uses few members and few distinct keys, including LQ_NEVER, to cover all heap shapes and ties. */
-START_TEST(matches_an_array_on_random_operations)
+LQ_LOOP_TEST(matches_an_array_on_random_operations, 0, 40)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     size_t n = 1 + lq_rand_below(&rand, 60);
@@ -103,10 +104,9 @@ START_TEST(matches_an_array_on_random_operations)
     lq_heap_done(&heap);
     free(items);
 }
-END_TEST
 
 /* A heap of several segments yields its members in order, even after many removals and updates. */
-START_TEST(a_large_heap_yields_members_in_order)
+LQ_TEST(a_large_heap_yields_members_in_order)
 {
     const size_t n = 30000;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 100);
@@ -135,11 +135,10 @@ START_TEST(a_large_heap_yields_members_in_order)
     lq_heap_done(&heap);
     free(items);
 }
-END_TEST
 
 /* The heap stores its members in segments of 4096, and frees segments that it no longer needs. If
  * the member count oscillates around a segment boundary, the heap must not allocate repeatedly. */
-START_TEST(unused_segments_are_freed)
+LQ_TEST(unused_segments_are_freed)
 {
     const size_t n = 20000, segment = 4096;
     struct item *items = new_items(n);
@@ -167,24 +166,4 @@ START_TEST(unused_segments_are_freed)
     LQ_FAST_ASSERT(lq_mem_allocations() == allocations);
     lq_heap_done(&heap);
     free(items);
-}
-END_TEST
-
-static Suite *heap_suite(void)
-{
-    Suite *suite = suite_create("heap");
-    TCase *tcase = tcase_create("heap");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, an_empty_heap_has_no_minimum);
-    tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 40);
-    tcase_add_test(tcase, a_large_heap_yields_members_in_order);
-    tcase_add_test(tcase, unused_segments_are_freed);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(heap_suite());
 }

@@ -61,16 +61,15 @@ static const struct {
     {"x", "=1+1,\"a\"<b>", "x =1+1,\"a\"<b>"},
 };
 
-START_TEST(names_are_sanitized)
+LQ_TABLE_TEST(names_are_sanitized, names)
 {
     size_t len = make(names[_i].known, names[_i].claim, strlen(names[_i].claim));
     ck_assert_msg(len == strlen(names[_i].name) && memcmp(name, names[_i].name, len) == 0,
                   "'%s' became '%.*s'", names[_i].claim, (int)len, (const char *)name);
 }
-END_TEST
 
 /* A truncated name always ends with a complete character. */
-START_TEST(long_names_are_truncated)
+LQ_TEST(long_names_are_truncated)
 {
     char claim[1024];
     memset(claim, 'a', sizeof claim);
@@ -85,9 +84,8 @@ START_TEST(long_names_are_truncated)
     ck_assert_uint_eq(make("10.0.0.77", claim, 1023), 10 + 189);
     ck_assert_mem_eq(name + 10 + 186, "x\u0301", 3);
 }
-END_TEST
 
-START_TEST(a_long_first_word_leaves_no_room)
+LQ_TEST(a_long_first_word_leaves_no_room)
 {
     char known[2 * LQ_NAME_MAX];
     for (size_t len = LQ_NAME_MAX - 4; len < sizeof known; len++) {
@@ -98,15 +96,13 @@ START_TEST(a_long_first_word_leaves_no_room)
         ck_assert_uint_eq(made, len == LQ_NAME_MAX - 1 ? len : LQ_NAME_MAX);
     }
 }
-END_TEST
 
-START_TEST(known_length_is_that_of_the_first_word)
+LQ_TEST(known_length_is_that_of_the_first_word)
 {
     ck_assert_uint_eq(lq_name_known_len((const uint8_t *)"ab cd ef", 8), 2);
     ck_assert_uint_eq(lq_name_known_len((const uint8_t *)"ab", 2), 2);
     ck_assert_uint_eq(lq_name_known_len(NULL, 0), 0);
 }
-END_TEST
 
 static bool is_name(size_t len)
 {
@@ -124,7 +120,7 @@ static bool is_name(size_t len)
 
 /* Arbitrary bytes and characters yield a valid name, and sanitizing that name again does not change
  * it. */
-START_TEST(anything_becomes_a_name)
+LQ_TEST(anything_becomes_a_name)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     for (int i = 0; i < 5000; i++) {
@@ -147,10 +143,9 @@ START_TEST(anything_becomes_a_name)
                   memcmp(again, name, made) == 0);
     }
 }
-END_TEST
 
 /* Whatever the lengths of its parts, a name yields its address and its first word again. */
-START_TEST(an_address_survives_any_name)
+LQ_TEST(an_address_survives_any_name)
 {
     static const uint8_t address[] = "2001:db8::7";
     char known[LQ_NAME_MAX + 1] = "";
@@ -174,20 +169,4 @@ START_TEST(an_address_survives_any_name)
                       : found_len == 0));
         }
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("name");
-    TCase *tcase = tcase_create("name");
-
-    tcase_add_loop_test(tcase, names_are_sanitized, 0, (int)(sizeof names / sizeof *names));
-    tcase_add_test(tcase, long_names_are_truncated);
-    tcase_add_test(tcase, a_long_first_word_leaves_no_room);
-    tcase_add_test(tcase, known_length_is_that_of_the_first_word);
-    tcase_add_test(tcase, anything_becomes_a_name);
-    tcase_add_test(tcase, an_address_survives_any_name);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -70,7 +70,9 @@ static const uint8_t edges[] = {0x00, 0x0A, 0x41, 0x7F, 0x80, 0x81, 0x8F, 0x90, 
                                 0xF4, 0xF5, 0xF7, 0xF8, 0xFB, 0xFC, 0xFD, 0xFE, 0xFF};
 #define N_EDGES (sizeof edges)
 
-START_TEST(every_pair_of_bytes)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(every_pair_of_bytes)
 {
     for (unsigned int first = 0; first < 256; first++) {
         uint8_t bytes[2] = {(uint8_t)first, 0};
@@ -81,9 +83,8 @@ START_TEST(every_pair_of_bytes)
         }
     }
 }
-END_TEST
 
-START_TEST(boundary_bytes_in_three_and_four_byte_sequences)
+LQ_TEST(boundary_bytes_in_three_and_four_byte_sequences)
 {
     size_t n = N_EDGES;
 
@@ -96,11 +97,10 @@ START_TEST(boundary_bytes_in_three_and_four_byte_sequences)
         }
     }
 }
-END_TEST
 
 /* The check skips ASCII eight bytes at a time, so place valid and invalid characters at every
  * offset. */
-START_TEST(characters_are_validated_at_every_offset)
+LQ_TEST(characters_are_validated_at_every_offset)
 {
     static const char *const inserts[] = {"\x80",
                                           "\xC3\xA9",
@@ -123,9 +123,8 @@ START_TEST(characters_are_validated_at_every_offset)
         }
     }
 }
-END_TEST
 
-START_TEST(random_bytes)
+LQ_TEST(random_bytes)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     uint64_t rounds = lq_test_number("LQ_OPS", 20000);
@@ -139,9 +138,10 @@ START_TEST(random_bytes)
         compare(bytes, len);
     }
 }
-END_TEST
 
-START_TEST(key_length_is_bounded)
+LQ_FIXTURE(.setup = NULL);
+
+LQ_TEST(key_length_is_bounded)
 {
     uint8_t bytes[LQ_KEY_MAX + 1];
 
@@ -154,9 +154,8 @@ START_TEST(key_length_is_bounded)
     ck_assert(!lq_key_is_valid(bytes, SIZE_MAX));
     ck_assert(lq_key_is_utf8(bytes, 0));
 }
-END_TEST
 
-START_TEST(a_line_feed_anywhere_is_invalid)
+LQ_TEST(a_line_feed_anywhere_is_invalid)
 {
     for (size_t len = 1; len <= 20; len++) {
         for (size_t at = 0; at < len; at++) {
@@ -168,19 +167,17 @@ START_TEST(a_line_feed_anywhere_is_invalid)
         }
     }
 }
-END_TEST
 
 /* Only the line feed is forbidden. NUL and other control characters are allowed. */
-START_TEST(every_other_ascii_byte_is_a_key)
+LQ_TEST(every_other_ascii_byte_is_a_key)
 {
     for (unsigned int c = 0; c < 128; c++) {
         uint8_t byte = (uint8_t)c;
         ck_assert(lq_key_is_valid(&byte, 1) == (byte != '\n'));
     }
 }
-END_TEST
 
-START_TEST(longest_key_of_wide_characters)
+LQ_TEST(longest_key_of_wide_characters)
 {
     uint8_t bytes[LQ_KEY_MAX];
 
@@ -190,31 +187,4 @@ START_TEST(longest_key_of_wide_characters)
     ck_assert(lq_key_is_valid(bytes, sizeof bytes));
     ck_assert(!lq_key_is_valid(bytes, sizeof bytes - 1));
     ck_assert(!lq_key_is_valid(bytes + 1, sizeof bytes - 1));
-}
-END_TEST
-
-static Suite *key_suite(void)
-{
-    Suite *suite = suite_create("key");
-    TCase *utf8 = tcase_create("utf8");
-    TCase *valid = tcase_create("valid");
-
-    tcase_set_timeout(utf8, 60);
-    tcase_add_test(utf8, every_pair_of_bytes);
-    tcase_add_test(utf8, boundary_bytes_in_three_and_four_byte_sequences);
-    tcase_add_test(utf8, characters_are_validated_at_every_offset);
-    tcase_add_test(utf8, random_bytes);
-    tcase_add_test(valid, key_length_is_bounded);
-    tcase_add_test(valid, a_line_feed_anywhere_is_invalid);
-    tcase_add_test(valid, every_other_ascii_byte_is_a_key);
-    tcase_add_test(valid, longest_key_of_wide_characters);
-    suite_add_tcase(suite, utf8);
-    suite_add_tcase(suite, valid);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(key_suite());
 }

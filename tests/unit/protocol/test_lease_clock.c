@@ -102,7 +102,7 @@ static int64_t now_us(struct machine *machine)
     return (int64_t)lq_lease_clock_us(&machine->lease_clock, read_clock, machine);
 }
 
-START_TEST(follows_the_raw_clock)
+LQ_LOOP_TEST(follows_the_raw_clock, 0, 5)
 {
     static const int64_t slews[] = {0, 83333, -83333, 100000, -100000};
     struct machine machine = machine_new(slews[_i]);
@@ -113,9 +113,8 @@ START_TEST(follows_the_raw_clock)
         ck_assert_int_le(labs(now_us(&machine) - began_us - (machine.true_ns - began_ns) / US), 1);
     }
 }
-END_TEST
 
-START_TEST(advances_during_suspend)
+LQ_TEST(advances_during_suspend)
 {
     struct machine machine = machine_new(-83333);
     int64_t began_us = now_us(&machine), began_ns = machine.true_ns;
@@ -125,12 +124,11 @@ START_TEST(advances_during_suspend)
         ck_assert_int_le(labs(now_us(&machine) - began_us - (machine.true_ns - began_ns) / US), 1);
     }
 }
-END_TEST
 
 /* Each case pauses the process, or suspends the machine, before a different system clock read
  * within one call. The returned time must be no earlier than the start of that call, and the next
  * call must be exact again. */
-START_TEST(recovers_from_a_pause_between_reads)
+LQ_LOOP_TEST(recovers_from_a_pause_between_reads, 0, 12)
 {
     for (int slew_ppm = -100000; slew_ppm <= 100000; slew_ppm += 100000) {
         struct machine machine = machine_new(slew_ppm);
@@ -148,12 +146,11 @@ START_TEST(recovers_from_a_pause_between_reads)
         ck_assert_int_le(labs(us - (machine.true_ns - first_ns) / US), 1);
     }
 }
-END_TEST
 
 /* The lease clock measures how long the machine has been suspended. If the process is paused in the
  * middle of a measurement, the clock must discard that measurement. This test interrupts many
  * measurements in a row. */
-START_TEST(an_interrupted_sample_is_retaken)
+LQ_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
     int64_t first_us = now_us(&machine), first_ns = machine.true_ns;
@@ -169,12 +166,11 @@ START_TEST(an_interrupted_sample_is_retaken)
     machine.pauses_samples = false;
     ck_assert_int_le(labs(now_us(&machine) - first_us - (machine.true_ns - first_ns) / US), 1);
 }
-END_TEST
 
 /* Reads the time in a tight loop. The process is paused whenever the clock measures how long the
  * machine has been suspended. Each pause is just short enough that the clock still accepts the
  * measurement. */
-START_TEST(never_goes_back)
+LQ_LOOP_TEST(never_goes_back, 0, 2)
 {
     struct machine machine = machine_new(_i == 0 ? 100000 : -100000);
     int64_t last_us = now_us(&machine);
@@ -187,11 +183,10 @@ START_TEST(never_goes_back)
         last_us = us;
     }
 }
-END_TEST
 
 /* When the lease clock is called frequently, most calls read only one system clock. It measures the
  * suspended time only once per millisecond. */
-START_TEST(samples_once_per_millisecond)
+LQ_TEST(samples_once_per_millisecond)
 {
     struct machine machine = machine_new(0);
     unsigned n_before;
@@ -204,11 +199,10 @@ START_TEST(samples_once_per_millisecond)
     }
     ck_assert_uint_le(machine.n_reads - n_before, 10000 + 11 * 3);
 }
-END_TEST
 
 /* The lease clock must be positive even in a Linux time namespace whose clocks start at zero, on a
  * machine whose clock has been slewed for years. */
-START_TEST(starts_above_zero)
+LQ_TEST(starts_above_zero)
 {
     struct machine machine = machine_new(0);
     int64_t first_us;
@@ -220,14 +214,13 @@ START_TEST(starts_above_zero)
     sleep_for(&machine, S);
     ck_assert_int_ge(now_us(&machine) - first_us, S / US);
 }
-END_TEST
 
 /* Under random pauses and suspends, the clock never goes backward and never runs ahead. Its lag is
  * at most the sum of:
  * - the duration of the call;
  * - the precision with which suspended time is measured (1 ms, or 1.1 ms on a slewed clock);
  * - the slew that accumulates during a pause. */
-START_TEST(error_is_bounded_under_random_pauses)
+LQ_LOOP_TEST(error_is_bounded_under_random_pauses, 0, 50)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct machine machine = machine_new((int64_t)lq_rand_below(&rand, 200001) - 100000);
@@ -246,36 +239,11 @@ START_TEST(error_is_bounded_under_random_pauses)
         last_us = us;
     }
 }
-END_TEST
 
-START_TEST(slew_is_computed)
+LQ_TEST(slew_is_computed)
 {
     ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 650 * S), 83333);
     ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 550 * S), -83333);
     ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 600 * S + 600 * US), 1);
     ck_assert_int_eq(lq_lease_clock_slew_ppm(MS, MS), 0);
-}
-END_TEST
-
-static Suite *lease_clock_suite(void)
-{
-    Suite *suite = suite_create("lease_clock");
-    TCase *tcase = tcase_create("lease_clock");
-    tcase_add_loop_test(tcase, follows_the_raw_clock, 0, 5);
-    tcase_add_test(tcase, advances_during_suspend);
-    tcase_add_loop_test(tcase, recovers_from_a_pause_between_reads, 0, 12);
-    tcase_add_test(tcase, an_interrupted_sample_is_retaken);
-    tcase_add_loop_test(tcase, never_goes_back, 0, 2);
-    tcase_add_test(tcase, samples_once_per_millisecond);
-    tcase_add_test(tcase, starts_above_zero);
-    tcase_add_loop_test(tcase, error_is_bounded_under_random_pauses, 0, 50);
-    tcase_add_test(tcase, slew_is_computed);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(lease_clock_suite());
 }

@@ -168,10 +168,12 @@ static void check_all(struct checked_map *checked)
     }
 }
 
+LQ_FIXTURE(.timeout_s = 60);
+
 /* ---- Tests. */
 
 /* Grows the map to various sizes and empties it again, checking all nodes after every operation. */
-START_TEST(grows_and_shrinks_without_losing_any)
+LQ_LOOP_TEST(grows_and_shrinks_without_losing_any, 0, N_HASHES)
 {
     static const size_t sizes[] = {1, 15, 16, 17, 18, 31, 32, 33, 40, 65, 129, 200, 257, 700};
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
@@ -190,10 +192,9 @@ START_TEST(grows_and_shrinks_without_losing_any)
         checked_done(&checked);
     }
 }
-END_TEST
 
 /* Inserts and removes at random, so that resizes start, progress and finish at arbitrary points. */
-START_TEST(matches_an_array_on_random_operations)
+LQ_LOOP_TEST(matches_an_array_on_random_operations, 0, 3 * N_HASHES)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct checked_map checked;
@@ -214,9 +215,8 @@ START_TEST(matches_an_array_on_random_operations)
     }
     checked_done(&checked);
 }
-END_TEST
 
-START_TEST(duplicate_keys_coexist)
+LQ_TEST(duplicate_keys_coexist)
 {
     struct checked_map checked;
     checked_init(&checked, hash_well);
@@ -236,9 +236,8 @@ START_TEST(duplicate_keys_coexist)
     check_all(&checked);
     checked_done(&checked);
 }
-END_TEST
 
-START_TEST(shrinks_after_removals)
+LQ_TEST(shrinks_after_removals)
 {
     struct checked_map checked;
     size_t most;
@@ -260,9 +259,8 @@ START_TEST(shrinks_after_removals)
     check_all(&checked);
     checked_done(&checked);
 }
-END_TEST
 
-START_TEST(reserving_avoids_resizes)
+LQ_TEST(reserving_avoids_resizes)
 {
     struct checked_map checked;
     size_t reserved;
@@ -285,10 +283,9 @@ START_TEST(reserving_avoids_resizes)
     LQ_FAST_ASSERT(checked.map.n_buckets == 32768);
     checked_done(&checked);
 }
-END_TEST
 
 /* With a good hash function, chains stay short at every stage of a resize. */
-START_TEST(chains_stay_short)
+LQ_TEST(chains_stay_short)
 {
     struct checked_map checked;
     checked_init(&checked, hash_well);
@@ -302,26 +299,4 @@ START_TEST(chains_stay_short)
         LQ_FAST_ASSERT(len <= 16);
     }
     checked_done(&checked);
-}
-END_TEST
-
-static Suite *map_suite(void)
-{
-    Suite *suite = suite_create("map");
-    TCase *tcase = tcase_create("map");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, grows_and_shrinks_without_losing_any, 0, (int)N_HASHES);
-    tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 3 * (int)N_HASHES);
-    tcase_add_test(tcase, duplicate_keys_coexist);
-    tcase_add_test(tcase, shrinks_after_removals);
-    tcase_add_test(tcase, reserving_avoids_resizes);
-    tcase_add_test(tcase, chains_stay_short);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(map_suite());
 }

@@ -20,8 +20,6 @@
 #define LEN_AT      (ENTRY_AT + 17)
 #define OUTCOMES_AT (NUMBERS_AT + 24) /* offset of the outcome count in an OUTCOMES message */
 
-static uint64_t seed;
-
 /* A message together with the storage that it points to. */
 struct sample {
     struct lq_message message;
@@ -238,9 +236,11 @@ static struct sample *random_message(struct lq_rand *rand, uint8_t kind, struct 
     return &sample;
 }
 
-START_TEST(encoding_round_trips)
+LQ_FIXTURE(.timeout_s = 120);
+
+LQ_TEST(encoding_round_trips)
 {
-    struct lq_rand rand = lq_rand_of(seed, 1);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     for (uint64_t round = 0; round < lq_test_number("LQ_OPS", 20000); round++) {
         uint8_t kind = (uint8_t)(1 + round % KINDS);
         struct lq_buffer out;
@@ -259,13 +259,12 @@ START_TEST(encoding_round_trips)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
 /* SUBMIT and CHUNK end in raw bytes that extend to the end of the body, so their length may vary.
  * Every other message must have its exact length. */
-START_TEST(truncated_or_extended_bodies_are_rejected)
+LQ_TEST(truncated_or_extended_bodies_are_rejected)
 {
-    struct lq_rand rand = lq_rand_of(seed, 2);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     for (unsigned round = 0; round < 5 * KINDS; round++) {
         uint8_t kind = (uint8_t)(1 + round % KINDS);
         struct lq_buffer out;
@@ -282,11 +281,10 @@ START_TEST(truncated_or_extended_bodies_are_rejected)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
-START_TEST(reserved_bytes_must_be_zero)
+LQ_TEST(reserved_bytes_must_be_zero)
 {
-    struct lq_rand rand = lq_rand_of(seed, 3);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 3);
     for (uint8_t kind = 1; kind <= (uint8_t)KINDS; kind++) {
         struct lq_buffer out;
         (void)random_message(&rand, kind, &out);
@@ -300,14 +298,13 @@ START_TEST(reserved_bytes_must_be_zero)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
-START_TEST(unknown_flags_are_refused)
+LQ_TEST(unknown_flags_are_refused)
 {
     static const struct {
         uint8_t kind, known;
     } flagged[] = {{LQ_MESSAGE_VOTE, 3}, {LQ_MESSAGE_VOTE_RESULT, 3}, {LQ_MESSAGE_CHUNK_RESULT, 1}};
-    struct lq_rand rand = lq_rand_of(seed, 4);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 4);
     for (size_t i = 0; i < sizeof flagged / sizeof *flagged; i++) {
         struct lq_buffer out;
         (void)random_message(&rand, flagged[i].kind, &out);
@@ -320,9 +317,8 @@ START_TEST(unknown_flags_are_refused)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
-START_TEST(unknown_kinds_are_refused)
+LQ_TEST(unknown_kinds_are_refused)
 {
     for (unsigned kind = 0; kind <= UINT8_MAX; kind++) {
         for (size_t len = NUMBERS_AT; len < 100; len++) {
@@ -331,7 +327,6 @@ START_TEST(unknown_kinds_are_refused)
         }
     }
 }
-END_TEST
 
 /* ---- Wrong counts and lengths. Each case overwrites four bytes of an APPEND with two entries, or
  * of an OUTCOMES with two outcomes. */
@@ -360,7 +355,7 @@ static const struct {
     {OUTCOMES_AT + 30, "a second outcome of kind 255", UINT32_MAX, LQ_MESSAGE_OUTCOMES},
 };
 
-START_TEST(wrong_counts_and_lengths_are_rejected)
+LQ_TABLE_TEST(wrong_counts_and_lengths_are_rejected, corruptions)
 {
     struct sample sample = {.message = {.kind = corruptions[_i].kind, .count = 2},
                             .entries = {{.len = 40}, {.len = 40}},
@@ -377,9 +372,8 @@ START_TEST(wrong_counts_and_lengths_are_rejected)
                   "%s: accepted", corruptions[_i].why);
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(entry_size_matches_the_encoding)
+LQ_TEST(entry_size_matches_the_encoding)
 {
     struct sample sample = {.message = {.kind = LQ_MESSAGE_APPEND}};
     struct lq_buffer out;
@@ -393,7 +387,6 @@ START_TEST(entry_size_matches_the_encoding)
     ck_assert_uint_eq(out.len, LQ_MESSAGE_LEN_BYTES + ENTRY_AT + lq_message_entry_bytes(17));
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* ---- The largest body. */
 
@@ -406,7 +399,7 @@ static void put_submit(struct lq_buffer *out, size_t len)
     lq_free(bytes);
 }
 
-START_TEST(the_largest_body_is_read)
+LQ_TEST(the_largest_body_is_read)
 {
     struct lq_buffer out;
     lq_buffer_init(&out);
@@ -417,21 +410,19 @@ START_TEST(the_largest_body_is_read)
     ck_assert(!accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, LQ_MESSAGE_MAX + 1));
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(encoding_an_oversized_body_aborts)
+LQ_TEST(encoding_an_oversized_body_aborts, .signal = SIGABRT)
 {
     struct lq_buffer out;
     lq_buffer_init(&out);
     put_submit(&out, LQ_MESSAGE_MAX - NUMBERS_AT - 7);
 }
-END_TEST
 
 /* ---- Randomly corrupted messages. */
 
-START_TEST(corrupted_message_is_rejected_or_round_trips)
+LQ_TEST(corrupted_message_is_rejected_or_round_trips)
 {
-    struct lq_rand rand = lq_rand_of(seed, 5);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 5);
     for (uint64_t round = 0; round < lq_test_number("LQ_OPS", 20000); round++) {
         struct lq_buffer out;
         uint8_t kind = (uint8_t)(1 + lq_rand_below(&rand, KINDS));
@@ -443,26 +434,4 @@ START_TEST(corrupted_message_is_rejected_or_round_trips)
         (void)accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, out.len - LQ_MESSAGE_LEN_BYTES);
         lq_buffer_done(&out);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("message");
-    TCase *tests = tcase_create("message");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 120);
-    tcase_add_test(tests, encoding_round_trips);
-    tcase_add_test(tests, truncated_or_extended_bodies_are_rejected);
-    tcase_add_test(tests, reserved_bytes_must_be_zero);
-    tcase_add_test(tests, unknown_flags_are_refused);
-    tcase_add_test(tests, unknown_kinds_are_refused);
-    tcase_add_loop_test(tests, wrong_counts_and_lengths_are_rejected, 0,
-                        (int)(sizeof corruptions / sizeof *corruptions));
-    tcase_add_test(tests, entry_size_matches_the_encoding);
-    tcase_add_test(tests, the_largest_body_is_read);
-    tcase_add_test_raise_signal(tests, encoding_an_oversized_body_aborts, SIGABRT);
-    tcase_add_test(tests, corrupted_message_is_rejected_or_round_trips);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

@@ -10,8 +10,6 @@
 #define HELLO_2_BODY (LQ_HELLO_2_BYTES - LQ_MESSAGE_LEN_BYTES)
 #define REFUSAL_BODY (LQ_REFUSAL_BYTES - LQ_MESSAGE_LEN_BYTES)
 
-static uint64_t seed;
-
 /* ---- Length-prefixed framing. */
 
 /* Calls lq_message_unframe on an exactly sized copy, and checks that the outputs are unchanged
@@ -64,7 +62,7 @@ static const struct {
     {LQ_MESSAGE_MAX, LQ_MESSAGE_MAX + 1, LQ_FRAMED_BAD},
 };
 
-START_TEST(lengths_are_validated_at_once)
+LQ_TABLE_TEST(lengths_are_validated_at_once, lengths)
 {
     struct lq_buffer out;
     size_t body_len, used;
@@ -78,12 +76,11 @@ START_TEST(lengths_are_validated_at_once)
                      lengths[_i].framed);
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* Feeds a stream one byte at a time. Each frame is returned exactly when its last byte arrives. */
-START_TEST(a_frame_is_returned_when_its_last_byte_arrives)
+LQ_TEST(a_frame_is_returned_when_its_last_byte_arrives)
 {
-    struct lq_rand rand = lq_rand_of(seed, 1);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     struct lq_buffer out;
     size_t ends[20], begin = 0, n = 0, body_len, used;
     lq_buffer_init(&out);
@@ -103,7 +100,6 @@ START_TEST(a_frame_is_returned_when_its_last_byte_arrives)
     ck_assert_uint_eq(n, 20);
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* ---- The HELLO message. Its tests run once for each of these feature levels, which together cover
  * both HELLO versions. */
@@ -165,9 +161,9 @@ static void check_same(const struct lq_hello *hello, const struct lq_hello *want
     ck_assert_uint_eq(hello->near, wanted->near);
 }
 
-START_TEST(a_hello_is_read_as_written)
+LQ_LOOP_TEST(a_hello_is_read_as_written, 0, N_LEVELS)
 {
-    struct lq_rand rand = lq_rand_of(seed, 2);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     for (int round = 0; round < 1000; round++) {
         struct lq_hello wanted = draw(&rand, levels[_i]), hello;
         struct lq_buffer out;
@@ -184,24 +180,22 @@ START_TEST(a_hello_is_read_as_written)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
 /* Reducing a HELLO to version 1 keeps exactly the fields that a node of feature level 1
  * understands. */
-START_TEST(version_1_keeps_only_its_own_fields)
+LQ_TEST(version_1_keeps_only_its_own_fields)
 {
-    struct lq_rand rand = lq_rand_of(seed, 7);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 7);
     struct lq_hello hello = draw(&rand, 2), first = lq_hello_to_v1(&hello);
     hello.level = 1;
     hello.is_probe = hello.is_leaderless = false;
     hello.before = hello.since = hello.near = 0;
     check_same(&first, &hello);
 }
-END_TEST
 
-START_TEST(a_hello_has_its_exact_length)
+LQ_LOOP_TEST(a_hello_has_its_exact_length, 0, N_LEVELS)
 {
-    struct lq_rand rand = lq_rand_of(seed, 3);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 3);
     struct lq_hello hello = draw(&rand, levels[_i]);
     struct lq_buffer out;
     lq_buffer_init(&out);
@@ -213,7 +207,6 @@ START_TEST(a_hello_has_its_exact_length)
     }
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* Returns true if the version, flags, level and reserved bytes are valid for a HELLO of `len`
  * bytes. */
@@ -226,9 +219,9 @@ static bool may_begin(const uint8_t *at, size_t len)
 
 /* A HELLO with any bit flipped in its first eight bytes is rejected, unless the flip produces
  * another valid HELLO. */
-START_TEST(bit_flips_in_a_hello_header_are_rejected)
+LQ_LOOP_TEST(bit_flips_in_a_hello_header_are_rejected, 0, N_LEVELS)
 {
-    struct lq_rand rand = lq_rand_of(seed, 4);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 4);
     struct lq_hello hello = draw(&rand, levels[_i]);
     struct lq_buffer out;
     uint8_t *body;
@@ -243,11 +236,10 @@ START_TEST(bit_flips_in_a_hello_header_are_rejected)
     }
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(reserved_bytes_must_be_zero)
+LQ_TEST(reserved_bytes_must_be_zero)
 {
-    struct lq_rand rand = lq_rand_of(seed, 8);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 8);
     struct lq_hello hello = draw(&rand, 2);
     struct lq_buffer out;
     lq_buffer_init(&out);
@@ -260,11 +252,10 @@ START_TEST(reserved_bytes_must_be_zero)
     ck_assert(accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, HELLO_2_BODY));
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* A HELLO has three boot numbers (struct lq_boot). They must satisfy `before` < `since` <= `boot`.
  */
-START_TEST(boot_numbers_must_be_ordered)
+LQ_TEST(boot_numbers_must_be_ordered)
 {
     static const struct {
         uint64_t before, since, boot;
@@ -282,14 +273,13 @@ START_TEST(boot_numbers_must_be_ordered)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
-START_TEST(node_ids_and_boot_must_be_nonzero)
+LQ_TEST(node_ids_and_boot_must_be_nonzero)
 {
     static const struct {
         size_t at, len;
     } fields[] = {{16, 4}, {20, 4}, {24, 8}};
-    struct lq_rand rand = lq_rand_of(seed, 5);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 5);
     for (size_t i = 0; i < 3; i++) {
         struct lq_hello hello = draw(&rand, 1);
         struct lq_buffer out;
@@ -304,7 +294,6 @@ START_TEST(node_ids_and_boot_must_be_nonzero)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
 /* ---- The REFUSAL message, with which a node rejects a HELLO. */
 
@@ -321,9 +310,9 @@ static bool is_refusal(const uint8_t *body, size_t len, struct lq_refusal *ret_r
     return is_accepted;
 }
 
-START_TEST(a_refusal_is_read_as_written)
+LQ_TEST(a_refusal_is_read_as_written)
 {
-    struct lq_rand rand = lq_rand_of(seed, 6);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 6);
     for (unsigned reason = 1; reason <= LQ_REFUSAL_LAST; reason++) {
         struct lq_refusal wanted = {.reason = (uint8_t)reason, .cluster = lq_rand_next(&rand)},
                           refusal;
@@ -341,11 +330,10 @@ START_TEST(a_refusal_is_read_as_written)
         lq_buffer_done(&out);
     }
 }
-END_TEST
 
 /* A REFUSAL with any bit flipped in its first eight bytes is rejected, unless the flip produces
  * another valid reason code. */
-START_TEST(bit_flips_in_a_refusal_are_rejected)
+LQ_TEST(bit_flips_in_a_refusal_are_rejected)
 {
     struct lq_refusal wanted = {.reason = LQ_REFUSAL_LOST_DISK, .cluster = 9}, refusal;
     struct lq_buffer out;
@@ -360,9 +348,8 @@ START_TEST(bit_flips_in_a_refusal_are_rejected)
     }
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(a_refusal_does_not_decode_as_hello_or_message)
+LQ_TEST(a_refusal_does_not_decode_as_hello_or_message)
 {
     struct lq_refusal refusal = {.reason = LQ_REFUSAL_NOT_MEMBER, .cluster = 9};
     struct lq_message message;
@@ -373,27 +360,4 @@ START_TEST(a_refusal_does_not_decode_as_hello_or_message)
     ck_assert(!lq_hello_decode(out.bytes + LQ_MESSAGE_LEN_BYTES, REFUSAL_BODY, &hello));
     ck_assert(!lq_message_decode(out.bytes + LQ_MESSAGE_LEN_BYTES, REFUSAL_BODY, &message));
     lq_buffer_done(&out);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("message_hello");
-    TCase *tests = tcase_create("message_hello");
-    seed = lq_test_seed();
-    tcase_add_loop_test(tests, lengths_are_validated_at_once, 0,
-                        (int)(sizeof lengths / sizeof *lengths));
-    tcase_add_test(tests, a_frame_is_returned_when_its_last_byte_arrives);
-    tcase_add_loop_test(tests, a_hello_is_read_as_written, 0, N_LEVELS);
-    tcase_add_test(tests, version_1_keeps_only_its_own_fields);
-    tcase_add_loop_test(tests, a_hello_has_its_exact_length, 0, N_LEVELS);
-    tcase_add_loop_test(tests, bit_flips_in_a_hello_header_are_rejected, 0, N_LEVELS);
-    tcase_add_test(tests, reserved_bytes_must_be_zero);
-    tcase_add_test(tests, boot_numbers_must_be_ordered);
-    tcase_add_test(tests, node_ids_and_boot_must_be_nonzero);
-    tcase_add_test(tests, a_refusal_is_read_as_written);
-    tcase_add_test(tests, bit_flips_in_a_refusal_are_rejected);
-    tcase_add_test(tests, a_refusal_does_not_decode_as_hello_or_message);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

@@ -18,7 +18,7 @@ static uint32_t limit_of(const struct lq_quota *quota, const char *identity)
     return lq_quota_of(quota, (const uint8_t *)identity, strlen(identity));
 }
 
-START_TEST(an_override_matches_a_whole_identity)
+LQ_TEST(an_override_matches_a_whole_identity)
 {
     const struct lq_quota *quota = &stamp.limits.lock_quota;
     ck_assert_uint_eq(limit_of(quota, "web"), 5);
@@ -30,7 +30,6 @@ START_TEST(an_override_matches_a_whole_identity)
     ck_assert(lq_quota_is_reached(quota, (const uint8_t *)"web", 3, 5));
     ck_assert(!lq_quota_is_reached(quota, (const uint8_t *)"web2", 4, UINT64_MAX));
 }
-END_TEST
 
 static void add(struct lq_buffer *out, struct lq_segment_writer *at, uint8_t type, const char *name)
 {
@@ -62,7 +61,7 @@ static struct lq_buffer build(const struct lq_stamp *with, uint8_t level)
     return out;
 }
 
-START_TEST(an_entry_carries_the_overrides_of_its_acquires)
+LQ_TEST(an_entry_carries_the_overrides_of_its_acquires)
 {
     struct lq_buffer out = build(&stamp, 3);
     struct lq_commands commands;
@@ -80,9 +79,8 @@ START_TEST(an_entry_carries_the_overrides_of_its_acquires)
     ck_assert_int_eq(lq_commands_next(&commands, &command), LQ_COMMANDS_END);
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(an_entry_is_unchanged_below_level_3_and_without_a_quota)
+LQ_TEST(an_entry_is_unchanged_below_level_3_and_without_a_quota)
 {
     struct lq_buffer plain = build(&(struct lq_stamp){0}, 3), level_2 = build(&stamp, 2);
     ck_assert_uint_eq(plain.bytes[0], 2);
@@ -91,9 +89,8 @@ START_TEST(an_entry_is_unchanged_below_level_3_and_without_a_quota)
     lq_buffer_done(&plain);
     lq_buffer_done(&level_2);
 }
-END_TEST
 
-START_TEST(malformed_overrides_invalidate_an_entry)
+LQ_TEST(malformed_overrides_invalidate_an_entry)
 {
     struct lq_buffer out = build(&stamp, 3);
     struct lq_commands commands;
@@ -107,22 +104,4 @@ START_TEST(malformed_overrides_invalidate_an_entry)
     ck_assert(!lq_quota_is_valid(
         &(struct lq_quota){.overrides = (const uint8_t *)"\0\0\0\0\1", .overrides_len = 5}));
     lq_buffer_done(&out);
-}
-END_TEST
-
-static Suite *quota_suite(void)
-{
-    Suite *suite = suite_create("quota");
-    TCase *tcase = tcase_create("quota");
-    tcase_add_test(tcase, an_override_matches_a_whole_identity);
-    tcase_add_test(tcase, an_entry_carries_the_overrides_of_its_acquires);
-    tcase_add_test(tcase, an_entry_is_unchanged_below_level_3_and_without_a_quota);
-    tcase_add_test(tcase, malformed_overrides_invalidate_an_entry);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(quota_suite());
 }

@@ -31,6 +31,8 @@ static void tear_down(void)
     lq_buffer_done(&bytes);
 }
 
+LQ_FIXTURE(.teardown = tear_down);
+
 static struct lq_revocation_change change_of(enum lq_revocation_action action, const char *subject)
 {
     struct lq_revocation_change change = {.action = action};
@@ -56,7 +58,7 @@ static bool reads(const void *encoded, size_t len)
     return lq_revocations_read(&reader, &set) && reader.left == 0;
 }
 
-START_TEST(subjects_are_exact_names_or_digests)
+LQ_TEST(subjects_are_exact_names_or_digests)
 {
     static const char *const valid[] = {"a", "*.example.org", "spiffe://example.org/caf\xc3\xa9",
                                         ("sha256:" HEX_32 HEX_32)};
@@ -81,9 +83,8 @@ START_TEST(subjects_are_exact_names_or_digests)
     name[LQ_SUBJECT_MAX] = 'n';
     ck_assert(lq_subject_error(name) != NULL);
 }
-END_TEST
 
-START_TEST(a_subject_matches_no_longer_or_shorter_name)
+LQ_TEST(a_subject_matches_no_longer_or_shorter_name)
 {
     apply(LQ_REVOCATION_ADD, "team-b");
     apply(LQ_REVOCATION_ADD, "team");
@@ -95,9 +96,8 @@ START_TEST(a_subject_matches_no_longer_or_shorter_name)
     apply(LQ_REVOCATION_LIFT, "team");
     ck_assert(set.n == 2 && has("a") && has("team-b"));
 }
-END_TEST
 
-START_TEST(a_repeated_revocation_can_only_gain_the_peer_port)
+LQ_TEST(a_repeated_revocation_can_only_gain_the_peer_port)
 {
     apply(LQ_REVOCATION_ADD, "billing");
     ck_assert(!lq_revocations_include(&set, &billing));
@@ -105,9 +105,8 @@ START_TEST(a_repeated_revocation_can_only_gain_the_peer_port)
     apply(LQ_REVOCATION_ADD, "billing");
     ck_assert(set.n == 1 && set.items[0].covers_peers && set.items[0].reason[0] == '\0');
 }
-END_TEST
 
-START_TEST(a_full_set_drops_nothing)
+LQ_TEST(a_full_set_drops_nothing)
 {
     for (unsigned i = 0; i <= LQ_REVOCATIONS_MAX; i++) {
         char name[16];
@@ -121,9 +120,8 @@ START_TEST(a_full_set_drops_nothing)
     apply(LQ_REVOCATION_LIFT, "n7");
     ck_assert(!lq_revocations_lack_room(&set, &billing));
 }
-END_TEST
 
-START_TEST(the_entry_matches_its_vector)
+LQ_TEST(the_entry_matches_its_vector)
 {
     struct lq_revocation_change change;
     lq_revocation_change_put(&bytes, &billing);
@@ -138,9 +136,8 @@ START_TEST(the_entry_matches_its_vector)
     ck_assert_str_eq(change.revocation.by, "ops");
     ck_assert_str_eq(change.revocation.reason, "gone");
 }
-END_TEST
 
-START_TEST(a_malformed_entry_is_refused)
+LQ_TEST(a_malformed_entry_is_refused)
 {
     static const uint8_t faults[][2] = {{0, 0}, {0, 3}, {9, 2}, {11, ' '}, {19, 0}, {23, 0xff}};
     struct lq_revocation_change change;
@@ -151,9 +148,8 @@ START_TEST(a_malformed_entry_is_refused)
         ck_assert_msg(!lq_revocation_change_decode(entry, sizeof entry, &change), "fault %zu", i);
     }
 }
-END_TEST
 
-START_TEST(the_set_matches_its_vector)
+LQ_TEST(the_set_matches_its_vector)
 {
     static const uint8_t unsorted[] = "\x00\x02" SAM BILLING, twice[] = "\x00\x02" SAM SAM;
     apply(LQ_REVOCATION_ADD, "sam");
@@ -166,21 +162,4 @@ START_TEST(the_set_matches_its_vector)
     }
     ck_assert(has("sam") && has("billing"));
     ck_assert(!reads(unsorted, sizeof unsorted - 1) && !reads(twice, sizeof twice - 1));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("revocation");
-    TCase *tests = tcase_create("revocation");
-    tcase_add_checked_fixture(tests, NULL, tear_down);
-    tcase_add_test(tests, subjects_are_exact_names_or_digests);
-    tcase_add_test(tests, a_subject_matches_no_longer_or_shorter_name);
-    tcase_add_test(tests, a_repeated_revocation_can_only_gain_the_peer_port);
-    tcase_add_test(tests, a_full_set_drops_nothing);
-    tcase_add_test(tests, the_entry_matches_its_vector);
-    tcase_add_test(tests, a_malformed_entry_is_refused);
-    tcase_add_test(tests, the_set_matches_its_vector);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

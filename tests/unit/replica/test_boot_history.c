@@ -11,8 +11,6 @@
  * single jump. */
 #define MANY_STARTS 700
 
-static uint64_t seed;
-
 /* Each scenario is a script with one letter per event:
  *   s  the node starts                c  its disk is copied
  *   S  it starts many times           b  its disk is rolled back to the copy
@@ -190,9 +188,9 @@ static unsigned run_scenario(const char *script, struct lq_rand *rand)
     return n_refused;
 }
 
-START_TEST(only_rolled_back_disks_are_refused)
+LQ_TABLE_TEST(only_rolled_back_disks_are_refused, scenarios)
 {
-    struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     unsigned n_refused = 0;
     for (int round = 0; round < ROUNDS; round++) {
         n_refused += run_scenario(scenarios[_i].script, &rand);
@@ -200,12 +198,11 @@ START_TEST(only_rolled_back_disks_are_refused)
     ck_assert_msg(scenarios[_i].refused == 0 ? n_refused == 0 : n_refused >= scenarios[_i].refused,
                   "%s: refused %u times of %d", scenarios[_i].script, n_refused, ROUNDS);
 }
-END_TEST
 
 /* Boot numbers must keep growing, and must still fit into 32 bits. */
-START_TEST(boot_numbers_do_not_run_out)
+LQ_TEST(boot_numbers_do_not_run_out)
 {
-    struct lq_rand rand = lq_rand_of(seed, 100);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 100);
     struct lq_boot info = {0};
     unsigned n_wrong = 0;
     for (int i = 0; i < 2000000; i++) {
@@ -218,12 +215,11 @@ START_TEST(boot_numbers_do_not_run_out)
     info = (struct lq_boot){.boot = UINT64_C(1) << 31, .is_active = true};
     ck_assert_uint_eq(lq_boot_next(&info, lq_rand_next(&rand)), info.boot + 2);
 }
-END_TEST
 
 /* If a journal was created by a restore, other records precede its first BOOT record. The node's
  * earlier boot numbers are then unknown. So if a peer remembers any lower boot number, that must
  * not count as a disk rollback. */
-START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
+LQ_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 {
     struct disk disk = {0};
     const struct lq_boot *info = &disk.boots.latest;
@@ -234,16 +230,15 @@ START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
         ck_assert_int_eq(lq_boot_history_has_active(&disk.boots, boot), boot <= 70);
     }
 }
-END_TEST
 
 /* Old journal segments have been deleted. Their last boot number and term survive in the header of
  * the oldest remaining segment. A later TERM record may repeat that term. Although the term does
  * not change, the record must mark the current boot as active. "Active" means that the boot's
  * number may appear in a Raft log. */
-START_TEST(boots_in_deleted_segments_are_accepted)
+LQ_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};
-    struct lq_rand rand = lq_rand_of(seed, 101);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 101);
     uint64_t boot;
     put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_MARK});
     start(&disk, 3, &rand);
@@ -254,12 +249,11 @@ START_TEST(boots_in_deleted_segments_are_accepted)
     put_term(&disk, 5);
     ck_assert(lq_boot_history_has_active(&disk.boots, boot));
 }
-END_TEST
 
-START_TEST(boots_older_than_the_history_are_accepted)
+LQ_TEST(boots_older_than_the_history_are_accepted)
 {
     struct disk disk = {0};
-    struct lq_rand rand = lq_rand_of(seed, 102);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 102);
     uint64_t boots[3 * LQ_BOOT_HISTORY_KEPT];
     for (size_t i = 0; i < 3 * LQ_BOOT_HISTORY_KEPT; i++) {
         start(&disk, 3, &rand);
@@ -271,20 +265,4 @@ START_TEST(boots_older_than_the_history_are_accepted)
         ck_assert_int_eq(lq_boot_history_has_active(&disk.boots, boots[i] - 1),
                          i < 2 * LQ_BOOT_HISTORY_KEPT - 1);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("boot");
-    TCase *tests = tcase_create("boot");
-    seed = lq_test_seed();
-    tcase_add_loop_test(tests, only_rolled_back_disks_are_refused, 0,
-                        (int)(sizeof scenarios / sizeof *scenarios));
-    tcase_add_test(tests, boot_numbers_do_not_run_out);
-    tcase_add_test(tests, unknown_boots_of_a_restored_journal_are_accepted);
-    tcase_add_test(tests, boots_in_deleted_segments_are_accepted);
-    tcase_add_test(tests, boots_older_than_the_history_are_accepted);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

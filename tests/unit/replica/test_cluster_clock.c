@@ -304,7 +304,9 @@ static void begin(struct world *world, uint64_t seed, uint64_t stream)
     }
 }
 
-START_TEST(time_never_runs_ahead_nor_back)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_LOOP_TEST(time_never_runs_ahead_nor_back, 0, 20)
 {
     struct world *world = malloc(sizeof *world);
     begin(world, lq_test_seed(), (uint64_t)_i);
@@ -314,9 +316,8 @@ START_TEST(time_never_runs_ahead_nor_back)
     ck_assert(world->n_changes > 3 && world->n_stamps > 50 && world->n_ages > 50);
     free(world);
 }
-END_TEST
 
-START_TEST(an_estimate_advances_at_98_percent)
+LQ_TEST(an_estimate_advances_at_98_percent)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 1, 5000, 100);
@@ -340,12 +341,11 @@ START_TEST(an_estimate_advances_at_98_percent)
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1200), 6098);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1300), 6196);
 }
-END_TEST
 
 /* A node may have heard different cluster times from different leaders. Its clock follows the
  * leader that created the last log entry, even if another leader's time was further ahead. The
  * reason is that the leases in the log were started on the clock of that entry's leader. */
-START_TEST(clock_follows_the_leader_of_the_last_entry)
+LQ_TEST(clock_follows_the_leader_of_the_last_entry)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 5, 100000, 0);
@@ -358,9 +358,8 @@ START_TEST(clock_follows_the_leader_of_the_last_entry)
     lq_cluster_clock_follow(&clock, 1020);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1020), 50);
 }
-END_TEST
 
-START_TEST(an_age_needs_an_echoed_ping)
+LQ_TEST(an_age_needs_an_echoed_ping)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 1, 0, 1000);
@@ -382,11 +381,10 @@ START_TEST(an_age_needs_an_echoed_ping)
     lq_cluster_clock_forget_leader(&clock);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), LQ_AGE_UNKNOWN);
 }
-END_TEST
 
 /* Two nodes take turns as leader. Each change of leader happens just before the new leader's clock
  * advances to its next millisecond. */
-START_TEST(rounding_errors_do_not_accumulate)
+LQ_TEST(rounding_errors_do_not_accumulate)
 {
     struct lq_cluster_clock clocks[2];
     uint64_t now_us = 999, cluster_ms = 0;
@@ -404,10 +402,9 @@ START_TEST(rounding_errors_do_not_accumulate)
         LQ_FAST_ASSERT(cluster_ms <= now_us / 1000);
     }
 }
-END_TEST
 
 /* Peers may send any value, and the arithmetic must not overflow. */
-START_TEST(extreme_values_do_not_overflow)
+LQ_TEST(extreme_values_do_not_overflow)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 1, UINT64_MAX - 1, 10);
@@ -420,26 +417,4 @@ START_TEST(extreme_values_do_not_overflow)
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, UINT64_MAX), UINT64_MAX);
     lq_cluster_clock_sample_leader(&clock, 0, UINT64_MAX);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, UINT64_MAX, UINT64_MAX), 0);
-}
-END_TEST
-
-static Suite *cluster_clock_suite(void)
-{
-    Suite *suite = suite_create("cluster_clock");
-    TCase *tcase = tcase_create("cluster_clock");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, time_never_runs_ahead_nor_back, 0, 20);
-    tcase_add_test(tcase, an_estimate_advances_at_98_percent);
-    tcase_add_test(tcase, clock_follows_the_leader_of_the_last_entry);
-    tcase_add_test(tcase, an_age_needs_an_echoed_ping);
-    tcase_add_test(tcase, rounding_errors_do_not_accumulate);
-    tcase_add_test(tcase, extreme_values_do_not_overflow);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(cluster_clock_suite());
 }

@@ -19,6 +19,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static struct lq_replica *replica_of(uint32_t id)
 {
     return nodes.nodes[id].replica;
@@ -57,7 +59,7 @@ static bool observe_hello(uint32_t id, struct lq_hello hello)
 
 /* ---- loquet cluster init */
 
-START_TEST(empty_nodes_wait_for_init_and_write_nothing)
+LQ_TEST(empty_nodes_wait_for_init_and_write_nothing)
 {
     nodes.options.cluster = 0;
     start_all();
@@ -80,9 +82,8 @@ START_TEST(empty_nodes_wait_for_init_and_write_nothing)
         ck_assert_uint_eq(lq_nodes_status(&nodes, id).instance, CREATED);
     }
 }
-END_TEST
 
-START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
+LQ_TEST(init_is_refused_while_an_existing_cluster_is_heard)
 {
     struct lq_hello blank = survivor(CREATED, 1);
     blank.is_blank = true; /* a member that has received `cluster init` but has no data yet */
@@ -99,11 +100,10 @@ START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
     ck_assert(!observe_hello(1, blank));
     ck_assert(allows_init(1));
 }
-END_TEST
 
 /* ---- Creating a cluster with the `bootstrap` option. */
 
-START_TEST(each_creation_gets_a_new_instance_id)
+LQ_TEST(each_creation_gets_a_new_instance_id)
 {
     uint64_t first;
     (void)lq_nodes_form(&nodes, 3);
@@ -116,9 +116,8 @@ START_TEST(each_creation_gets_a_new_instance_id)
     (void)lq_nodes_form(&nodes, 3);
     ck_assert_uint_ne(lq_nodes_status(&nodes, 1).instance, first);
 }
-END_TEST
 
-START_TEST(raising_the_feature_level_keeps_the_instance_id)
+LQ_TEST(raising_the_feature_level_keeps_the_instance_id)
 {
     nodes.options.level_max = 2;
     (void)lq_nodes_form(&nodes, 3);
@@ -133,9 +132,8 @@ START_TEST(raising_the_feature_level_keeps_the_instance_id)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).level, 3);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).instance, nodes.options.cluster);
 }
-END_TEST
 
-START_TEST(nodes_listen_for_an_existing_cluster_before_creating_one)
+LQ_TEST(nodes_listen_for_an_existing_cluster_before_creating_one)
 {
     nodes.options.create_delay_ms = DELAY_MS;
     start_all();
@@ -148,11 +146,10 @@ START_TEST(nodes_listen_for_an_existing_cluster_before_creating_one)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_ptr_null(lq_replica_not_ready(replica_of(1)));
 }
-END_TEST
 
 /* An empty node learns that its cluster already exists, from a HELLO or from a refused link. It
  * must neither create the cluster nor help the other two nodes to do so. */
-START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
+LQ_LOOP_TEST(a_node_that_learns_of_its_cluster_never_creates_it, 0, 2)
 {
     struct lq_hello hello;
     lq_nodes_start(&nodes, 1);
@@ -167,11 +164,10 @@ START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
     hello = lq_replica_hello(replica_of(2), 1);
     ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_LOST_DISK);
 }
-END_TEST
 
 /* A HELLO from node 3 does not prove that node 3 agrees to create the cluster. If node 3 knew of an
  * existing cluster, it would still send the same HELLO, and would refuse the link afterwards. */
-START_TEST(hellos_alone_create_no_cluster)
+LQ_TEST(hellos_alone_create_no_cluster)
 {
     lq_nodes_partition(&nodes, 3, true); /* links come up, but messages are dropped */
     start_all();
@@ -184,7 +180,6 @@ START_TEST(hellos_alone_create_no_cluster)
         ck_assert(lq_nodes_status(&nodes, id).is_serving);
     }
 }
-END_TEST
 
 /* ---- An initial member that falls behind while the cluster is created. */
 
@@ -204,7 +199,7 @@ static enum lq_link_verdict link_again(uint32_t id, struct lq_hello hello)
     return lq_replica_link_up(replica_of(id), &hello);
 }
 
-START_TEST(a_partitioned_initial_member_still_joins)
+LQ_TEST(a_partitioned_initial_member_still_joins)
 {
     create_without_node_3();
     for (uint32_t id = 1; id <= 2; id++) {
@@ -215,9 +210,8 @@ START_TEST(a_partitioned_initial_member_still_joins)
     lq_nodes_advance(&nodes, 2000);
     ck_assert(lq_nodes_status(&nodes, 3).is_serving);
 }
-END_TEST
 
-START_TEST(another_empty_disk_of_that_member_is_refused)
+LQ_TEST(another_empty_disk_of_that_member_is_refused)
 {
     struct lq_hello hello;
     create_without_node_3();
@@ -225,11 +219,10 @@ START_TEST(another_empty_disk_of_that_member_is_refused)
     hello.since = hello.boot += 1000;
     ck_assert_int_eq(link_again(1, hello), LQ_LINK_LOST_DISK);
 }
-END_TEST
 
 /* Node 1 is started on an empty directory by mistake, and connects to node 3. It is then restarted
  * on its real directory. Node 3 must treat node 1's data as a sign of an earlier cluster. */
-START_TEST(a_peer_that_restarts_with_data_forbids_creation)
+LQ_TEST(a_peer_that_restarts_with_data_forbids_creation)
 {
     struct lq_hello hello;
     lq_nodes_partition(&nodes, 3, true);
@@ -241,13 +234,12 @@ START_TEST(a_peer_that_restarts_with_data_forbids_creation)
     (void)link_again(3, hello);
     ck_assert_int_eq(state_of(3), LQ_CREATION_FORBIDDEN);
 }
-END_TEST
 
 /* Node 1 has created the cluster. Node 2 then connects to node 3, and already has data. Node 3 has
  * never seen node 2 with an empty disk, so node 3 must not create the cluster. It cannot rule out
  * that it has itself been a member before: it may have connected to node 1, voted for node 2, and
  * then lost its own disk. */
-START_TEST(a_member_never_seen_empty_forbids_creation_if_it_has_data)
+LQ_LOOP_TEST(a_member_never_seen_empty_forbids_creation_if_it_has_data, 0, 2)
 {
     struct lq_hello hello;
     lq_nodes_start(&nodes, 1);
@@ -262,7 +254,6 @@ START_TEST(a_member_never_seen_empty_forbids_creation_if_it_has_data)
     (void)link_again(3, hello);
     ck_assert_int_eq(state_of(3), _i == 0 ? LQ_CREATION_NONE : LQ_CREATION_FORBIDDEN);
 }
-END_TEST
 
 /* ---- Clients that hold locks of an earlier cluster. */
 
@@ -272,7 +263,7 @@ static const struct {
 } requests[] = {{"K 5 77 k", true}, {"L 5000 77 k", true}, {"X 5000 77 k", true}, {"R 77 k", true},
                 {"X 0 0 k", false}, {"A 9 5 77 k", false}, {"O 0 77 k", false}};
 
-START_TEST(init_needs_a_quarantine_after_a_renewal)
+LQ_TABLE_TEST(init_needs_a_quarantine_after_a_renewal, requests)
 {
     struct lq_creation_status status;
     nodes.options.cluster = 0;
@@ -286,9 +277,8 @@ START_TEST(init_needs_a_quarantine_after_a_renewal)
     lq_nodes_advance(&nodes, 200);
     ck_assert(allows_init(1));
 }
-END_TEST
 
-START_TEST(an_empty_node_solicits_renewals_until_it_has_seen_one)
+LQ_TEST(an_empty_node_solicits_renewals_until_it_has_seen_one)
 {
     struct lq_rig_client *client;
     nodes.options.cluster = 0;
@@ -304,9 +294,8 @@ START_TEST(an_empty_node_solicits_renewals_until_it_has_seen_one)
     lq_nodes_advance(&nodes, 5000);
     LQ_RECEIVES(client, "I 1 0 ; P probe; F L 4 77 k; I 1 0 ");
 }
-END_TEST
 
-START_TEST(nothing_is_solicited_beside_a_running_cluster)
+LQ_TEST(nothing_is_solicited_beside_a_running_cluster)
 {
     struct lq_rig_client *client;
     nodes.options.cluster = 0;
@@ -319,10 +308,9 @@ START_TEST(nothing_is_solicited_beside_a_running_cluster)
     }
     LQ_RECEIVES(client, "I 1 0 ; P probe");
 }
-END_TEST
 
 /* One node suffices, and further renewals do not prolong the wait. */
-START_TEST(bootstrap_waits_for_the_locks_to_expire)
+LQ_TEST(bootstrap_waits_for_the_locks_to_expire)
 {
     struct lq_rig_client *client;
     nodes.options.create_delay_ms = DELAY_MS;
@@ -336,37 +324,4 @@ START_TEST(bootstrap_waits_for_the_locks_to_expire)
     }
     lq_nodes_advance(&nodes, 2000);
     ck_assert_ptr_null(lq_replica_not_ready(replica_of(3)));
-}
-END_TEST
-
-static Suite *creation_suite(void)
-{
-    Suite *suite = suite_create("creation");
-    TCase *tcase = tcase_create("creation");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, empty_nodes_wait_for_init_and_write_nothing);
-    tcase_add_test(tcase, init_is_refused_while_an_existing_cluster_is_heard);
-    tcase_add_test(tcase, each_creation_gets_a_new_instance_id);
-    tcase_add_test(tcase, raising_the_feature_level_keeps_the_instance_id);
-    tcase_add_test(tcase, nodes_listen_for_an_existing_cluster_before_creating_one);
-    tcase_add_loop_test(tcase, a_node_that_learns_of_its_cluster_never_creates_it, 0, 2);
-    tcase_add_test(tcase, hellos_alone_create_no_cluster);
-    tcase_add_test(tcase, a_partitioned_initial_member_still_joins);
-    tcase_add_test(tcase, another_empty_disk_of_that_member_is_refused);
-    tcase_add_test(tcase, a_peer_that_restarts_with_data_forbids_creation);
-    tcase_add_loop_test(tcase, a_member_never_seen_empty_forbids_creation_if_it_has_data, 0, 2);
-    tcase_add_loop_test(tcase, init_needs_a_quarantine_after_a_renewal, 0,
-                        sizeof requests / sizeof *requests);
-    tcase_add_test(tcase, an_empty_node_solicits_renewals_until_it_has_seen_one);
-    tcase_add_test(tcase, nothing_is_solicited_beside_a_running_cluster);
-    tcase_add_test(tcase, bootstrap_waits_for_the_locks_to_expire);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(creation_suite());
 }

@@ -100,7 +100,10 @@ static uint64_t latency_max_ms(uint64_t n_nodes)
     return base_ms * 13 / 4 + n_nodes * LQ_WINDOW_ALLOWANCE_PER_MS * base_ms / model.per_ms;
 }
 
-START_TEST(a_flood_uses_the_capacity_without_building_a_queue)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_LOOP_TEST(a_flood_uses_the_capacity_without_building_a_queue, 0,
+             2 * (sizeof clusters / sizeof *clusters))
 {
     unsigned n_nodes = _i % 2 == 0 ? 1 : N_NODES;
     begin(clusters[_i / 2].per_ms, clusters[_i / 2].latency_ms);
@@ -108,9 +111,8 @@ START_TEST(a_flood_uses_the_capacity_without_building_a_queue)
     ck_assert_uint_ge(run(n_nodes, 60000), 90);
     ck_assert_uint_le(model.longest_ms, latency_max_ms(n_nodes));
 }
-END_TEST
 
-START_TEST(a_node_that_starts_late_gets_a_similar_share)
+LQ_TABLE_TEST(a_node_that_starts_late_gets_a_similar_share, clusters)
 {
     begin(clusters[_i].per_ms, clusters[_i].latency_ms);
     (void)run(1, 10000);
@@ -119,9 +121,8 @@ START_TEST(a_node_that_starts_late_gets_a_similar_share)
     ck_assert_uint_ge(model.nodes[1].n_applied, model.nodes[0].n_applied * 2 / 3);
     ck_assert_uint_ge(model.nodes[0].n_applied, model.nodes[1].n_applied * 2 / 3);
 }
-END_TEST
 
-START_TEST(the_window_follows_a_change_of_latency)
+LQ_TEST(the_window_follows_a_change_of_latency)
 {
     begin(1000, 1);
     (void)run(1, 5000);
@@ -133,9 +134,8 @@ START_TEST(the_window_follows_a_change_of_latency)
     (void)run(1, 20000);
     ck_assert_uint_le(model.longest_ms, latency_max_ms(1));
 }
-END_TEST
 
-START_TEST(a_stall_does_not_open_the_window)
+LQ_TEST(a_stall_does_not_open_the_window)
 {
     begin(1000, 1);
     (void)run(1, 5000);
@@ -144,32 +144,13 @@ START_TEST(a_stall_does_not_open_the_window)
     (void)run(1, 1000);
     ck_assert_uint_le(model.longest_ms, latency_max_ms(1));
 }
-END_TEST
 
 /* Thousands of clients with one request each never let the pipeline drain. */
-START_TEST(light_requests_open_the_window_without_building_a_queue)
+LQ_TABLE_TEST(light_requests_open_the_window_without_building_a_queue, clusters)
 {
     begin(clusters[_i].per_ms, clusters[_i].latency_ms);
     model.headroom = LQ_ADMISSION_HEADROOM;
     (void)run(1, 10000);
     ck_assert_uint_ge(run(1, 60000), 90);
     ck_assert_uint_le(model.longest_ms, latency_max_ms(1) + LQ_ADMISSION_HEADROOM / model.per_ms);
-}
-END_TEST
-
-int main(void)
-{
-    enum { N_CLUSTERS = sizeof clusters / sizeof *clusters };
-    Suite *suite = suite_create("commit_window");
-    TCase *tcase = tcase_create("model");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_flood_uses_the_capacity_without_building_a_queue, 0,
-                        2 * N_CLUSTERS);
-    tcase_add_loop_test(tcase, a_node_that_starts_late_gets_a_similar_share, 0, N_CLUSTERS);
-    tcase_add_test(tcase, the_window_follows_a_change_of_latency);
-    tcase_add_test(tcase, a_stall_does_not_open_the_window);
-    tcase_add_loop_test(tcase, light_requests_open_the_window_without_building_a_queue, 0,
-                        N_CLUSTERS);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -187,10 +187,12 @@ static void check_new_cluster(struct node *node, uint64_t last_token)
     ck_assert_uint_eq(node->answer.token, last_token + LQ_DISASTER_RECOVERY_TOKENS + 2);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* ---- Recovering from a surviving node's disk. */
 
 /* Recovers from the log alone, and from a snapshot plus the entries after it. */
-START_TEST(a_survivor_creates_a_cluster)
+LQ_LOOP_TEST(a_survivor_creates_a_cluster, 0, 2)
 {
     struct lq_disaster_recovery result;
     struct node node;
@@ -212,10 +214,9 @@ START_TEST(a_survivor_creates_a_cluster)
     node_done(&node);
     lq_disaster_recovery_done(&result);
 }
-END_TEST
 
 /* Recovery with and without a snapshot gives the same state, which matches the old log. */
-START_TEST(recovered_state_matches_the_old_log)
+LQ_TEST(recovered_state_matches_the_old_log)
 {
     struct lq_disaster_recovery from_log, from_both;
     struct lq_table *table = table_at(LAST_INDEX);
@@ -244,10 +245,9 @@ START_TEST(recovered_state_matches_the_old_log)
     lq_disaster_recovery_done(&from_log);
     lq_disaster_recovery_done(&from_both);
 }
-END_TEST
 
 /* The new node restarts from its own files, and its cluster can be recovered in turn. */
-START_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
+LQ_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
 {
     struct lq_disaster_recovery first, second;
     struct lq_disaster_recovery_options options = usual_options();
@@ -278,10 +278,9 @@ START_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
     lq_disaster_recovery_done(&first);
     lq_disaster_recovery_done(&second);
 }
-END_TEST
 
 /* A batch that was in flight during a crash does not prevent recovery. */
-START_TEST(a_torn_batch_is_left_out)
+LQ_TEST(a_torn_batch_is_left_out)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_buffer bytes;
@@ -301,10 +300,9 @@ START_TEST(a_torn_batch_is_left_out)
     lq_disaster_recovery_done(&result);
     lq_buffer_done(&bytes);
 }
-END_TEST
 
 /* If a snapshot from the leader is ahead of this node's journal, recovery uses the snapshot. */
-START_TEST(a_snapshot_ahead_of_the_journal)
+LQ_TEST(a_snapshot_ahead_of_the_journal)
 {
     struct lq_disaster_recovery result;
     struct lq_table *table = table_at(LAST_INDEX);
@@ -322,11 +320,10 @@ START_TEST(a_snapshot_ahead_of_the_journal)
     lq_buffer_done(&installed);
     lq_table_free(table);
 }
-END_TEST
 
 /* ---- The old cluster comes back. */
 
-START_TEST(old_and_new_clusters_stay_isolated)
+LQ_TEST(old_and_new_clusters_stay_isolated)
 {
     struct lq_hello hello = {.level = 1, .cluster = CLUSTER, .from = 1, .to = NODE, .boot = 1};
     struct lq_recovery *recovery;
@@ -360,7 +357,6 @@ START_TEST(old_and_new_clusters_stay_isolated)
     node_done(&node);
     lq_disaster_recovery_done(&result);
 }
-END_TEST
 
 /* ---- Restoring from a backup. */
 
@@ -372,7 +368,7 @@ static const struct {
     uint64_t boot;
 } restored[] = {{NODE, BOOT + 1}, {1, 2}, {9, 2}};
 
-START_TEST(a_backup_creates_a_cluster)
+LQ_TABLE_TEST(a_backup_creates_a_cluster, restored)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_disaster_recovery result;
@@ -393,10 +389,9 @@ START_TEST(a_backup_creates_a_cluster)
     lq_disaster_recovery_done(&result);
     lq_buffer_done(&full);
 }
-END_TEST
 
 /* A backup contains only the state at the time it was taken. */
-START_TEST(a_restore_has_only_the_state_of_the_backup)
+LQ_TEST(a_restore_has_only_the_state_of_the_backup)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_disaster_recovery result;
@@ -406,14 +401,13 @@ START_TEST(a_restore_has_only_the_state_of_the_backup)
     ck_assert_uint_eq(result.last_token, 1 + LQ_DISASTER_RECOVERY_TOKENS);
     lq_disaster_recovery_done(&result);
 }
-END_TEST
 
 /* A restored cluster derives its first token from the wall clock, so that its tokens exceed those
  * of earlier restores of the same backup.
  *
  * The clock may also yield a token below the backup's last token. Tokens could then be reused, so
  * the operator gets a warning. */
-START_TEST(repeated_restores_do_not_reuse_tokens)
+LQ_TEST(repeated_restores_do_not_reuse_tokens)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_disaster_recovery first, second, third;
@@ -433,31 +427,4 @@ START_TEST(repeated_restores_do_not_reuse_tokens)
     lq_disaster_recovery_done(&first);
     lq_disaster_recovery_done(&second);
     lq_disaster_recovery_done(&third);
-}
-END_TEST
-
-static Suite *disaster_recovery_suite(void)
-{
-    Suite *suite = suite_create("disaster_recovery");
-    TCase *tcase = tcase_create("disaster_recovery");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_survivor_creates_a_cluster, 0, 2);
-    tcase_add_test(tcase, recovered_state_matches_the_old_log);
-    tcase_add_test(tcase, a_recovered_cluster_restarts_and_can_be_recovered_again);
-    tcase_add_test(tcase, repeated_restores_do_not_reuse_tokens);
-    tcase_add_test(tcase, a_torn_batch_is_left_out);
-    tcase_add_test(tcase, a_snapshot_ahead_of_the_journal);
-    tcase_add_test(tcase, old_and_new_clusters_stay_isolated);
-    tcase_add_loop_test(tcase, a_backup_creates_a_cluster, 0,
-                        (int)(sizeof restored / sizeof *restored));
-    tcase_add_test(tcase, a_restore_has_only_the_state_of_the_backup);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(disaster_recovery_suite());
 }

@@ -20,6 +20,8 @@ static void tear_down(void)
     teardown();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static void restore_file(const struct lq_buffer *file)
 {
     struct lq_disaster_recovery next;
@@ -87,7 +89,7 @@ static const struct {
     {.level = 3, .key = "c", .recorded_ms = 30000, .wanted_ms = 1000, .expected_ms = 30300},
 };
 
-START_TEST(quarantine_outlasts_every_known_or_allowed_lease)
+LQ_TABLE_TEST(quarantine_outlasts_every_known_or_allowed_lease, lengths)
 {
     options.max_lease_ms = lengths[_i].given_ms;
     options.quarantine_ms = lengths[_i].wanted_ms;
@@ -95,9 +97,8 @@ START_TEST(quarantine_outlasts_every_known_or_allowed_lease)
     ck_assert_uint_eq(result.quarantine_ms, lengths[_i].expected_ms);
     ck_assert(result.is_lease_assumed == lengths[_i].is_assumed);
 }
-END_TEST
 
-START_TEST(an_unfinished_quarantine_is_inherited)
+LQ_TEST(an_unfinished_quarantine_is_inherited)
 {
     options.address = "new:1";
     options.quarantine_ms = 5 * HOUR_MS;
@@ -110,9 +111,8 @@ START_TEST(an_unfinished_quarantine_is_inherited)
     ck_assert_uint_eq(result.former.n, 4);
     ck_assert_str_eq(result.former.items[0].address, "new:1");
 }
-END_TEST
 
-START_TEST(the_other_members_are_probed_unless_it_is_a_drill)
+LQ_LOOP_TEST(the_other_members_are_probed_unless_it_is_a_drill, 0, 2)
 {
     struct lq_recovery *recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
     options.address = "two:1";
@@ -124,25 +124,4 @@ START_TEST(the_other_members_are_probed_unless_it_is_a_drill)
         ck_assert_str_eq(result.former.items[1].address, "three:1");
     }
     lq_recovery_free(recovery);
-}
-END_TEST
-
-static Suite *quarantine_suite(void)
-{
-    Suite *suite = suite_create("quarantine");
-    TCase *tcase = tcase_create("quarantine");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, quarantine_outlasts_every_known_or_allowed_lease, 0,
-                        (int)(sizeof lengths / sizeof *lengths));
-    tcase_add_test(tcase, an_unfinished_quarantine_is_inherited);
-    tcase_add_loop_test(tcase, the_other_members_are_probed_unless_it_is_a_drill, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(quarantine_suite());
 }

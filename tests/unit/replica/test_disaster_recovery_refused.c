@@ -3,9 +3,11 @@
 #include "lq_mem.h"
 #include "support/disaster_recovery_rig.h"
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* ---- Invalid options. */
 
-START_TEST(bad_options)
+LQ_TEST(bad_options)
 {
     static char long_address[LQ_ADDRESS_MAX + 2];
     const struct {
@@ -33,11 +35,10 @@ START_TEST(bad_options)
         check_refused(is_done, &result, bad[i].why);
     }
 }
-END_TEST
 
 /* ---- Unsuitable disks. */
 
-START_TEST(blank_disks)
+LQ_TEST(blank_disks)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct files none = {0};
@@ -49,9 +50,8 @@ START_TEST(blank_disks)
     check_not_recovered(&fresh.files, NULL, LQ_RECOVERY_GOOD, &options, "never part of a cluster");
     rig_done(&fresh);
 }
-END_TEST
 
-START_TEST(damaged_disks)
+LQ_TEST(damaged_disks)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct files none = {0};
@@ -61,9 +61,8 @@ START_TEST(damaged_disks)
     check_not_recovered(&old.files, &backup, LQ_RECOVERY_CORRUPT, &options,
                         "damaged (journal segment 1, offset 1536");
 }
-END_TEST
 
-START_TEST(data_of_another_node_or_cluster_is_refused)
+LQ_TEST(data_of_another_node_or_cluster_is_refused)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_buffer foreign = snapshot_at(4, 0xCC);
@@ -73,10 +72,9 @@ START_TEST(data_of_another_node_or_cluster_is_refused)
                         "this is the disk of node 3, not of node 1");
     lq_buffer_done(&foreign);
 }
-END_TEST
 
 /* The checksums are correct, but no leader would create these entries. */
-START_TEST(invalid_entries)
+LQ_LOOP_TEST(invalid_entries, 0, 2)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_buffer bytes;
@@ -93,9 +91,8 @@ START_TEST(invalid_entries)
                         "log entry 7 makes no sense");
     lq_buffer_done(&bytes);
 }
-END_TEST
 
-START_TEST(exhausted_counters)
+LQ_TEST(exhausted_counters)
 {
     struct lq_disaster_recovery_options options = usual_options();
     rig_put_boot(&old, UINT64_C(1) << 31);
@@ -106,10 +103,9 @@ START_TEST(exhausted_counters)
     rig_flush(&old);
     check_not_recovered(&old.files, NULL, LQ_RECOVERY_GOOD, &options, "index or term");
 }
-END_TEST
 
 /* A non-voter may be behind all other nodes. Its disk is accepted with a warning. */
-START_TEST(recovery_from_a_standby_warns)
+LQ_LOOP_TEST(recovery_from_a_standby_warns, 0, 2)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_members members = {0};
@@ -131,7 +127,6 @@ START_TEST(recovery_from_a_standby_warns)
     lq_disaster_recovery_done(&result);
     lq_buffer_done(&bytes);
 }
-END_TEST
 
 /* ---- Unsuitable backups. */
 
@@ -147,7 +142,7 @@ static void check_not_restored(const uint8_t *bytes, size_t len, const char *why
     lq_free(copy);
 }
 
-START_TEST(damaged_backups)
+LQ_TEST(damaged_backups)
 {
     check_not_restored(backup.bytes, 0, "invalid snapshot");
     for (size_t len = 1; len < backup.len; len += 13) {
@@ -160,10 +155,9 @@ START_TEST(damaged_backups)
     }
     check_not_restored(old.files.bytes[0], SEGMENT_BYTES, "not a snapshot file");
 }
-END_TEST
 
 /* A valid file whose state is malformed or has an unknown version. */
-START_TEST(invalid_state)
+LQ_LOOP_TEST(invalid_state, 0, 2)
 {
     struct lq_snapfile_head head = {.cluster = CLUSTER, .index = 4, .term = 1};
     struct lq_buffer file = {0};
@@ -178,7 +172,6 @@ START_TEST(invalid_state)
                        _i == 0 ? "its state is malformed" : "by a later release");
     lq_buffer_done(&file);
 }
-END_TEST
 
 /* Well-formed files with log positions or tokens that no real cluster reaches. */
 static const struct {
@@ -192,7 +185,7 @@ static const struct {
     {1, 1, UINT64_MAX / 2 - 1, "the last token"},
 };
 
-START_TEST(impossible_backups)
+LQ_TABLE_TEST(impossible_backups, impossible)
 {
     struct lq_table *table = table_at(4);
     struct lq_snapfile_head head = {.cluster = CLUSTER,
@@ -206,7 +199,6 @@ START_TEST(impossible_backups)
     lq_buffer_done(&file);
     lq_table_free(table);
 }
-END_TEST
 
 /* ---- Replaying log entries (lq_replay) without a disaster recovery. */
 
@@ -224,7 +216,7 @@ static void on_command(void *context, const struct lq_stamp *stamp,
     n_reported++;
 }
 
-START_TEST(replay_validates_each_entry)
+LQ_TEST(replay_validates_each_entry)
 {
     struct lq_table *table = table_at(3);
     struct lq_members none = {0};
@@ -252,33 +244,4 @@ START_TEST(replay_validates_each_entry)
     lq_replay_done(&replay);
     lq_table_free(table);
     lq_buffer_done(&bytes);
-}
-END_TEST
-
-static Suite *refused_suite(void)
-{
-    Suite *suite = suite_create("disaster_recovery_refused");
-    TCase *tcase = tcase_create("refused");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, bad_options);
-    tcase_add_test(tcase, blank_disks);
-    tcase_add_test(tcase, damaged_disks);
-    tcase_add_test(tcase, data_of_another_node_or_cluster_is_refused);
-    tcase_add_loop_test(tcase, invalid_entries, 0, 2);
-    tcase_add_test(tcase, exhausted_counters);
-    tcase_add_loop_test(tcase, recovery_from_a_standby_warns, 0, 2);
-    tcase_add_test(tcase, damaged_backups);
-    tcase_add_loop_test(tcase, invalid_state, 0, 2);
-    tcase_add_loop_test(tcase, impossible_backups, 0,
-                        (int)(sizeof impossible / sizeof *impossible));
-    tcase_add_test(tcase, replay_validates_each_entry);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(refused_suite());
 }

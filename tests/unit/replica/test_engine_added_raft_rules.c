@@ -22,6 +22,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static enum lq_change_result change(uint32_t at, enum lq_change_kind kind, uint32_t node)
 {
     char address[16];
@@ -49,7 +51,7 @@ static void advance_until(uint32_t node, bool is_member, bool is_voter, uint64_t
 
 /* ---- Terms. */
 
-START_TEST(a_new_leader_appends_an_entry_in_its_term)
+LQ_TEST(a_new_leader_appends_an_entry_in_its_term)
 {
     for (uint32_t id = 2; id <= 3; id++) {
         const struct lq_replica *replica = nodes.nodes[id].replica;
@@ -66,7 +68,6 @@ START_TEST(a_new_leader_appends_an_entry_in_its_term)
         ck_assert(replica->lead.is_ready);
     }
 }
-END_TEST
 
 static bool drops_results;
 
@@ -80,7 +81,7 @@ static enum lq_nodes_fate drop_results(uint32_t from, uint32_t to, const struct 
 
 /* A new leader must commit an entry of its own term before it changes the membership. This prevents
  * the known safety bug in Raft's single-server membership changes. */
-START_TEST(membership_changes_wait_for_a_commit_in_the_new_term)
+LQ_TEST(membership_changes_wait_for_a_commit_in_the_new_term)
 {
     nodes.filter = drop_results;
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
@@ -97,7 +98,6 @@ START_TEST(membership_changes_wait_for_a_commit_in_the_new_term)
     lq_nodes_advance(&nodes, 100);
     ck_assert_int_eq(change(2, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED);
 }
-END_TEST
 
 static void restart_alone(void)
 {
@@ -106,7 +106,7 @@ static void restart_alone(void)
     (void)lq_nodes_form(&nodes, 1);
 }
 
-START_TEST(the_sole_voter_gets_a_new_term_at_each_start)
+LQ_TEST(the_sole_voter_gets_a_new_term_at_each_start)
 {
     uint64_t term;
     restart_alone();
@@ -117,11 +117,10 @@ START_TEST(the_sole_voter_gets_a_new_term_at_each_start)
         ck_assert_uint_gt(lq_nodes_status(&nodes, 1).term, term);
     }
 }
-END_TEST
 
 /* ---- Membership changes. */
 
-START_TEST(one_server_per_change_one_change_at_a_time)
+LQ_TEST(one_server_per_change_one_change_at_a_time)
 {
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED);
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 5), LQ_CHANGE_BUSY);
@@ -135,9 +134,8 @@ START_TEST(one_server_per_change_one_change_at_a_time)
     advance_until(5, false, false, 100);
     ck_assert_int_eq(change(1, LQ_CHANGE_REMOVE, 5), LQ_CHANGE_DONE);
 }
-END_TEST
 
-START_TEST(invalid_changes_are_refused)
+LQ_TEST(invalid_changes_are_refused)
 {
     ck_assert_int_eq(change(1, LQ_CHANGE_PROMOTE, 9), LQ_CHANGE_INVALID);
     ck_assert_int_eq(change(1, LQ_CHANGE_DEMOTE, 9), LQ_CHANGE_INVALID);
@@ -154,9 +152,8 @@ START_TEST(invalid_changes_are_refused)
                      LQ_CHANGE_INVALID);
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 3), LQ_CHANGE_DONE);
 }
-END_TEST
 
-START_TEST(an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster)
+LQ_TEST(an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster)
 {
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED);
     advance_until(4, true, false, 100);
@@ -171,9 +168,8 @@ START_TEST(an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster)
     ck_assert_int_eq(change(1, LQ_CHANGE_DEMOTE, 4), LQ_CHANGE_STARTED);
     advance_until(4, true, false, 150);
 }
-END_TEST
 
-START_TEST(a_removed_leader_steps_down_and_stops)
+LQ_TEST(a_removed_leader_steps_down_and_stops)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 60 60 7 key");
@@ -189,9 +185,8 @@ START_TEST(a_removed_leader_steps_down_and_stops)
     lq_nodes_advance(&nodes, 100);
     LQ_RECEIVES(client, "R 1 key");
 }
-END_TEST
 
-START_TEST(a_removed_node_may_no_longer_submit_commands)
+LQ_TEST(a_removed_node_may_no_longer_submit_commands)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 3);
@@ -209,12 +204,11 @@ START_TEST(a_removed_node_may_no_longer_submit_commands)
     ck_assert_int_ne(waiter->end, LQ_RIG_CONNECTED);
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 3), LQ_CHANGE_INVALID); /* ids cannot be reused */
 }
-END_TEST
 
 /* When only two voters remain, the follower may be removed but the leader may not. Removing the
  * leader would leave the follower as the sole voter, and the follower would then become a second
  * leader in the same term. */
-START_TEST(the_last_voters_are_not_removed)
+LQ_TEST(the_last_voters_are_not_removed)
 {
     nodes.nodes[3].may_stop = nodes.nodes[2].may_stop = true;
     ck_assert_int_eq(change(1, LQ_CHANGE_REMOVE, 3), LQ_CHANGE_STARTED);
@@ -226,7 +220,6 @@ START_TEST(the_last_voters_are_not_removed)
     ck_assert_int_eq(change(1, LQ_CHANGE_REMOVE, 1), LQ_CHANGE_INVALID);
     ck_assert_int_eq(lq_nodes_status(&nodes, 1).role, LQ_REPLICA_LEADER);
 }
-END_TEST
 
 /* ---- Leadership transfers. */
 
@@ -240,7 +233,7 @@ static enum lq_nodes_fate starve(uint32_t from, uint32_t to, const struct lq_mes
                : LQ_NODES_PASS;
 }
 
-START_TEST(a_transfer_waits_for_a_node_that_lags)
+LQ_TEST(a_transfer_waits_for_a_node_that_lags)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     starved = 2;
@@ -255,9 +248,8 @@ START_TEST(a_transfer_waits_for_a_node_that_lags)
     lq_nodes_advance(&nodes, 150);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
 }
-END_TEST
 
-START_TEST(proposals_resume_after_a_failed_transfer)
+LQ_TEST(proposals_resume_after_a_failed_transfer)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     starved = 2;
@@ -273,9 +265,8 @@ START_TEST(proposals_resume_after_a_failed_transfer)
     LQ_RECEIVES(client, "R 1 key");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
 }
-END_TEST
 
-START_TEST(a_leader_with_a_full_disk_transfers_leadership)
+LQ_TEST(a_leader_with_a_full_disk_transfers_leadership)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     nodes.nodes[1].is_full = true;
@@ -296,7 +287,6 @@ START_TEST(a_leader_with_a_full_disk_transfers_leadership)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).applied_index,
                       lq_nodes_status(&nodes, lq_nodes_leader(&nodes)).applied_index);
 }
-END_TEST
 
 /* ---- Messages that must wait for a disk write. */
 
@@ -312,7 +302,7 @@ static enum lq_nodes_fate count_votes(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-START_TEST(no_message_leaves_before_term_and_vote_are_durable)
+LQ_TEST(no_message_leaves_before_term_and_vote_are_durable)
 {
     n_votes_of_two = 0;
     nodes.filter = count_votes;
@@ -329,9 +319,8 @@ START_TEST(no_message_leaves_before_term_and_vote_are_durable)
     lq_nodes_advance(&nodes, 1500);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
 }
-END_TEST
 
-START_TEST(a_slow_disk_acknowledges_nothing)
+LQ_TEST(a_slow_disk_acknowledges_nothing)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = true;
@@ -342,9 +331,8 @@ START_TEST(a_slow_disk_acknowledges_nothing)
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(client, "A 1 7 key");
 }
-END_TEST
 
-START_TEST(state_survives_a_restart_of_all_nodes)
+LQ_TEST(state_survives_a_restart_of_all_nodes)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     uint64_t boots[4];
@@ -366,36 +354,4 @@ START_TEST(state_survives_a_restart_of_all_nodes)
     lq_rig_send_text(client, "R 1 key; A 0 60 9 key");
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(client, "R 1 key; A 3 9 key");
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_terms");
-    TCase *tcase = tcase_create("terms");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_new_leader_appends_an_entry_in_its_term);
-    tcase_add_test(tcase, membership_changes_wait_for_a_commit_in_the_new_term);
-    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_at_each_start);
-    tcase_add_test(tcase, one_server_per_change_one_change_at_a_time);
-    tcase_add_test(tcase, invalid_changes_are_refused);
-    tcase_add_test(tcase, an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster);
-    tcase_add_test(tcase, a_removed_leader_steps_down_and_stops);
-    tcase_add_test(tcase, a_removed_node_may_no_longer_submit_commands);
-    tcase_add_test(tcase, the_last_voters_are_not_removed);
-    tcase_add_test(tcase, a_transfer_waits_for_a_node_that_lags);
-    tcase_add_test(tcase, proposals_resume_after_a_failed_transfer);
-    tcase_add_test(tcase, a_leader_with_a_full_disk_transfers_leadership);
-    tcase_add_test(tcase, no_message_leaves_before_term_and_vote_are_durable);
-    tcase_add_test(tcase, a_slow_disk_acknowledges_nothing);
-    tcase_add_test(tcase, state_survives_a_restart_of_all_nodes);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

@@ -17,6 +17,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 /* Makes node 1 follow node 2 in term 4. Entries 2 to 5 are from term 3, entries 6 to 8 are from
  * term 4, and the commit index is 6. */
 static void follow(void)
@@ -102,7 +104,7 @@ static struct lq_message append(uint64_t term, uint64_t prev_index, uint64_t pre
                                .count = count};
 }
 
-START_TEST(entries_with_invalid_terms)
+LQ_TEST(entries_with_invalid_terms)
 {
     struct lq_message_entry entries[3];
     struct lq_message message = append(4, 8, 4, 3);
@@ -122,9 +124,8 @@ START_TEST(entries_with_invalid_terms)
     entries[0].term = 3; /* below the term of the preceding entry */
     check_ignored(2, &message, entries);
 }
-END_TEST
 
-START_TEST(entries_of_unknown_type)
+LQ_TEST(entries_of_unknown_type)
 {
     static const uint8_t types[] = {0, 4, 77, 255};
     struct lq_message message = append(4, 8, 4, 1);
@@ -135,9 +136,8 @@ START_TEST(entries_of_unknown_type)
         check_ignored(2, &message, &entry);
     }
 }
-END_TEST
 
-START_TEST(malformed_configurations)
+LQ_TEST(malformed_configurations)
 {
     struct lq_members members = {0};
     struct lq_message message = append(4, 8, 4, 2);
@@ -160,9 +160,8 @@ START_TEST(malformed_configurations)
     }
     lq_buffer_done(&bytes);
 }
-END_TEST
 
-START_TEST(impossible_log_positions)
+LQ_TEST(impossible_log_positions)
 {
     static const uint64_t indexes[] = {9, 12, UINT64_C(1) << 62, UINT64_MAX - 1, UINT64_MAX};
     struct lq_message_entry entry = lq_engines_entry(1, 4, "entry");
@@ -186,9 +185,8 @@ START_TEST(impossible_log_positions)
     message = append(4, 7, 3, 1); /* rejected, because entry 7 has term 4 */
     check_ignored(2, &message, &entry);
 }
-END_TEST
 
-START_TEST(impossible_terms)
+LQ_TEST(impossible_terms)
 {
     static const uint64_t terms[] = {0, UINT64_MAX, UINT64_MAX / 2, (UINT64_C(1) << 62) + 1};
     static const uint8_t kinds[] = {LQ_MESSAGE_VOTE, LQ_MESSAGE_VOTE_RESULT, LQ_MESSAGE_APPEND,
@@ -203,9 +201,8 @@ START_TEST(impossible_terms)
         }
     }
 }
-END_TEST
 
-START_TEST(messages_of_earlier_terms)
+LQ_TEST(messages_of_earlier_terms)
 {
     struct lq_message_entry entry = lq_engines_entry(7, 3, "late");
     struct lq_message message = append(3, 6, 3, 1);
@@ -219,9 +216,8 @@ START_TEST(messages_of_earlier_terms)
         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 3, .last_index = 8, .last_term = 4};
     check_ignored(2, &message, NULL);
 }
-END_TEST
 
-START_TEST(invalid_timeout_now_messages)
+LQ_TEST(invalid_timeout_now_messages)
 {
     struct lq_message message = {
         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 4, .last_index = 8, .last_term = 4};
@@ -236,10 +232,9 @@ START_TEST(invalid_timeout_now_messages)
     message.last_term = 4;
     check_ignored(2, &message, NULL);
 }
-END_TEST
 
 /* The node has no configuration yet. */
-START_TEST(an_unconfigured_node_survives_any_message)
+LQ_TEST(an_unconfigured_node_survives_any_message)
 {
     static const uint8_t kinds[] = {LQ_MESSAGE_VOTE, LQ_MESSAGE_VOTE_RESULT,
                                     LQ_MESSAGE_APPEND_RESULT, LQ_MESSAGE_TIMEOUT_NOW};
@@ -262,11 +257,10 @@ START_TEST(an_unconfigured_node_survives_any_message)
     ck_assert(!lq_engine_skip_timeout(one->engine) ||
               lq_engine_role(one->engine) == LQ_ENGINE_FOLLOWER);
 }
-END_TEST
 
 /* ---- Invalid and stale messages sent to a leader. */
 
-START_TEST(a_leader_ignores_entries_of_its_own_term)
+LQ_TEST(a_leader_ignores_entries_of_its_own_term)
 {
     struct lq_message message;
     struct lq_message_entry entry;
@@ -282,9 +276,8 @@ START_TEST(a_leader_ignores_entries_of_its_own_term)
     message = append(term, 1, 1, 0);
     check_ignored(99, &message, NULL);
 }
-END_TEST
 
-START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
+LQ_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_APPEND_RESULT};
     uint64_t last, match;
@@ -320,7 +313,6 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
     lq_engines_advance(&engines, 100);
     ck_assert_uint_eq(engines.nodes[3].applied, lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
 /* ---- Random messages. */
 
@@ -386,7 +378,7 @@ static void feed_random_message(struct lq_rand *rand)
     lq_buffer_done(&bytes);
 }
 
-START_TEST(random_messages)
+LQ_LOOP_TEST(random_messages, 0, 10)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     lq_engines_start(&engines, 1);
@@ -406,32 +398,4 @@ START_TEST(random_messages)
         lq_engines_advance(&engines, lq_rand_below(&rand, 30));
     }
     ck_assert_ptr_null(lq_engine_fault(one->engine));
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_hostile");
-    TCase *tcase = tcase_create("hostile");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, entries_with_invalid_terms);
-    tcase_add_test(tcase, entries_of_unknown_type);
-    tcase_add_test(tcase, malformed_configurations);
-    tcase_add_test(tcase, impossible_log_positions);
-    tcase_add_test(tcase, impossible_terms);
-    tcase_add_test(tcase, messages_of_earlier_terms);
-    tcase_add_test(tcase, invalid_timeout_now_messages);
-    tcase_add_test(tcase, an_unconfigured_node_survives_any_message);
-    tcase_add_test(tcase, a_leader_ignores_entries_of_its_own_term);
-    tcase_add_test(tcase, a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows);
-    tcase_add_loop_test(tcase, random_messages, 0, 10);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

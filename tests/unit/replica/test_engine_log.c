@@ -19,6 +19,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 /* Sends node 1 `count` entries of `term`, starting at index `first`, after an entry of `prev_term`.
  */
 static void append(uint32_t from, uint64_t term, uint64_t first, uint64_t prev_term, uint32_t count,
@@ -46,7 +48,7 @@ static uint64_t acknowledged_to(uint32_t node)
     return sent->message.last_index;
 }
 
-START_TEST(nothing_is_acknowledged_before_it_is_durable)
+LQ_TEST(nothing_is_acknowledged_before_it_is_durable)
 {
     one->holds_writes = true;
     append(2, 2, 2, 1, 3, 1);
@@ -59,12 +61,11 @@ START_TEST(nothing_is_acknowledged_before_it_is_durable)
     lq_engine_stored(one->engine, 4);
     ck_assert_uint_eq(acknowledged_to(2), 4);
 }
-END_TEST
 
 /* When a new leader overwrites entries, the old entries no longer count as durable. A disk write of
  * the old entries may still complete afterwards. The engine ignores that completion unless it
  * reports an index above the last durable index. */
-START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
+LQ_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 {
     one->holds_writes = true;
     append(2, 2, 2, 1, 4, 1);
@@ -82,11 +83,10 @@ START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
     lq_engine_stored(one->engine, 5);
     ck_assert_uint_eq(acknowledged_to(3), 5);
 }
-END_TEST
 
 /* A delayed AppendEntries may carry a newer commit index, but end at an earlier entry. libraft then
  * lowers its commit index to that entry. The commit index that the engine reports must not fall. */
-START_TEST(the_commit_index_never_falls)
+LQ_TEST(the_commit_index_never_falls)
 {
     append(2, 2, 2, 1, 6, 5);
     lq_engines_run_until_idle(&engines);
@@ -97,9 +97,8 @@ START_TEST(the_commit_index_never_falls)
     append(2, 2, 8, 2, 0, 7);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 7);
 }
-END_TEST
 
-START_TEST(an_old_message_truncates_nothing)
+LQ_TEST(an_old_message_truncates_nothing)
 {
     append(2, 2, 2, 1, 6, 1);
     append(2, 2, 2, 1, 2, 1);
@@ -107,9 +106,8 @@ START_TEST(an_old_message_truncates_nothing)
     append(2, 2, 3, 2, 0, 1);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 7);
 }
-END_TEST
 
-START_TEST(entries_that_fail_the_consistency_check_are_rejected)
+LQ_TEST(entries_that_fail_the_consistency_check_are_rejected)
 {
     const struct lq_engines_sent *sent;
     append(2, 2, 2, 1, 2, 1);
@@ -125,10 +123,9 @@ START_TEST(entries_that_fail_the_consistency_check_are_rejected)
     ck_assert_uint_eq(lq_engine_commit(one->engine), 1);
     ck_assert_ptr_null(lq_engine_fault(one->engine));
 }
-END_TEST
 
 /* Entries from an earlier term are not committed by counting replicas (Raft paper, figure 8). */
-START_TEST(entries_of_older_terms_are_not_committed_by_counting)
+LQ_TEST(entries_of_older_terms_are_not_committed_by_counting)
 {
     struct lq_message result = {
         .kind = LQ_MESSAGE_APPEND_RESULT, .term = 3, .rejected = 0, .last_index = 3};
@@ -152,9 +149,8 @@ START_TEST(entries_of_older_terms_are_not_committed_by_counting)
     lq_engines_feed(&engines, 1, 3, &result, NULL);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 4);
 }
-END_TEST
 
-START_TEST(entries_loaded_at_startup_count_as_durable)
+LQ_TEST(entries_loaded_at_startup_count_as_durable)
 {
     append(2, 2, 2, 1, 5, 4);
     lq_engines_run_until_idle(&engines);
@@ -168,11 +164,10 @@ START_TEST(entries_loaded_at_startup_count_as_durable)
     ck_assert_uint_eq(acknowledged_to(2), 6);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 4);
 }
-END_TEST
 
 /* For any interleaving of writes, new terms and truncations, the durable index stays within the log
  * and committed entries are never lost. */
-START_TEST(writes_and_truncations_at_random)
+LQ_LOOP_TEST(writes_and_truncations_at_random, 0, 20)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     uint64_t term = 2, terms[64] = {0, 1}, last = 1, safe = 1, committed = 1;
@@ -205,28 +200,4 @@ START_TEST(writes_and_truncations_at_random)
         }
     }
     ck_assert_ptr_null(lq_engine_fault(one->engine));
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_log");
-    TCase *tcase = tcase_create("log");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, nothing_is_acknowledged_before_it_is_durable);
-    tcase_add_test(tcase, a_stale_write_completion_is_ignored_after_a_truncation);
-    tcase_add_test(tcase, the_commit_index_never_falls);
-    tcase_add_test(tcase, an_old_message_truncates_nothing);
-    tcase_add_test(tcase, entries_that_fail_the_consistency_check_are_rejected);
-    tcase_add_test(tcase, entries_of_older_terms_are_not_committed_by_counting);
-    tcase_add_test(tcase, entries_loaded_at_startup_count_as_durable);
-    tcase_add_loop_test(tcase, writes_and_truncations_at_random, 0, 20);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

@@ -16,6 +16,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+
 static struct lq_members with(uint32_t node, const char *address, enum lq_role role)
 {
     struct lq_members members = {0};
@@ -44,7 +46,7 @@ static void lead_as_one(void)
 
 /* ---- libraft must be told whenever a membership change has been applied. */
 
-START_TEST(changes_are_refused_until_the_last_one_is_reported_applied)
+LQ_TEST(changes_are_refused_until_the_last_one_is_reported_applied)
 {
     struct lq_members members;
     lead_as_one();
@@ -57,9 +59,8 @@ START_TEST(changes_are_refused_until_the_last_one_is_reported_applied)
     lq_engine_configured(one->engine, one->applied_members_index, &one->applied_members);
     ck_assert(lq_engine_can_change(one->engine));
 }
-END_TEST
 
-START_TEST(each_applied_change_allows_the_next)
+LQ_TEST(each_applied_change_allows_the_next)
 {
     struct lq_members members;
     lead_as_one();
@@ -76,9 +77,8 @@ START_TEST(each_applied_change_allows_the_next)
         ck_assert_uint_eq(lq_engine_members(engines.nodes[3].engine)->n, members.n);
     }
 }
-END_TEST
 
-START_TEST(one_change_at_a_time)
+LQ_TEST(one_change_at_a_time)
 {
     struct lq_members members;
     uint64_t last;
@@ -94,9 +94,8 @@ START_TEST(one_change_at_a_time)
     ck_assert_ptr_null(lq_engine_fault(one->engine));
     ck_assert(lq_engines_submit(&engines, 1, "commands go on"));
 }
-END_TEST
 
-START_TEST(a_removed_leader_steps_down)
+LQ_TEST(a_removed_leader_steps_down)
 {
     struct lq_members members = without(1);
     uint32_t leader;
@@ -112,9 +111,8 @@ START_TEST(a_removed_leader_steps_down)
     lq_engines_advance(&engines, 100);
     ck_assert_uint_eq(engines.nodes[2].applied, lq_raftlog_last(&engines.nodes[leader].log).index);
 }
-END_TEST
 
-START_TEST(a_demoted_leader_steps_down)
+LQ_TEST(a_demoted_leader_steps_down)
 {
     struct lq_members members = without(3);
     lead_as_one();
@@ -125,7 +123,6 @@ START_TEST(a_demoted_leader_steps_down)
     ck_assert_int_ne(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
     ck_assert_uint_ne(lq_engines_elect(&engines), 1);
 }
-END_TEST
 
 /* ---- A membership change that is not the first new entry in its AppendEntries message. */
 
@@ -175,44 +172,40 @@ static void replace_from(uint64_t index)
 /* The membership change is at index 4, in a message whose first new entry is at index 2. Left to
  * itself, libraft would record the change at index 2. It would then wrongly roll the change back
  * when entry 5 is replaced. */
-START_TEST(change_in_mid_message_is_recorded_at_its_index)
+LQ_TEST(change_in_mid_message_is_recorded_at_its_index)
 {
     feed_change_in_the_middle(1);
     replace_from(5);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
 }
-END_TEST
 
-START_TEST(a_change_is_rolled_back_when_it_is_replaced)
+LQ_TEST(a_change_is_rolled_back_when_it_is_replaced)
 {
     feed_change_in_the_middle(1);
     replace_from(4);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 3);
     ck_assert_ptr_null(lq_members_find(lq_engine_members(one->engine), 4));
 }
-END_TEST
 
-START_TEST(a_change_is_rolled_back_when_an_earlier_entry_is_replaced)
+LQ_TEST(a_change_is_rolled_back_when_an_earlier_entry_is_replaced)
 {
     feed_change_in_the_middle(1);
     replace_from(3);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 3);
 }
-END_TEST
 
-START_TEST(a_change_that_arrives_committed_is_permanent)
+LQ_TEST(a_change_that_arrives_committed_is_permanent)
 {
     feed_change_in_the_middle(4);
     ck_assert_uint_eq(one->applied_members_index, 4);
     replace_from(5);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
 }
-END_TEST
 
 /* One message carries two membership changes. A leader starts a change only after the previous one
  * is committed. So the first change is committed, even if the message's commit index is lower.
  * Rolling back the second change must restore the configuration of the first. */
-START_TEST(rollback_restores_the_previous_configuration)
+LQ_LOOP_TEST(rollback_restores_the_previous_configuration, 0, 2)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);
     struct lq_buffer first, second;
@@ -239,14 +232,13 @@ START_TEST(rollback_restores_the_previous_configuration)
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
     ck_assert_ptr_nonnull(lq_members_find(lq_engine_members(one->engine), 4));
 }
-END_TEST
 
 /* A restarted leader does not know its commit index. It sends three membership changes to a lagging
  * voter in one message, and the message's commit index covers none of them. The first two changes
  * grow the cluster from three voters to five. The third change is later overwritten. The lagging
  * voter must then use the five-voter configuration in elections. If it fell back to the original
  * three voters, it could become leader with only two votes, including its own. */
-START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
+LQ_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_VOTER);
     struct lq_engine *engine;
@@ -291,7 +283,6 @@ START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
     lq_engines_feed(&engines, 1, 4, &vote, NULL);
     ck_assert_int_eq(lq_engine_role(engine), LQ_ENGINE_LEADER);
 }
-END_TEST
 
 /* Fills the allocator's free lists, so that recently freed memory is likely to be reused. */
 static void stir_memory(void)
@@ -311,7 +302,7 @@ static void stir_memory(void)
 
 /* One configuration entry overwrites another. It has the same index and size, and may even reuse
  * the same memory, but has different members. */
-START_TEST(a_change_that_replaces_a_change_is_noticed)
+LQ_TEST(a_change_that_replaces_a_change_is_noticed)
 {
     for (int i = 0; i < 50; i++) {
         uint32_t node = 5 + (uint32_t)i;
@@ -337,9 +328,8 @@ START_TEST(a_change_that_replaces_a_change_is_noticed)
         ck_assert_uint_eq(lq_engine_members(one->engine)->items[3].node, node);
     }
 }
-END_TEST
 
-START_TEST(configuration_is_restored_after_restart)
+LQ_TEST(configuration_is_restored_after_restart)
 {
     feed_change_in_the_middle(1);
     lq_engines_stop(&engines, 1);
@@ -348,11 +338,10 @@ START_TEST(configuration_is_restored_after_restart)
     replace_from(4);
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 3);
 }
-END_TEST
 
 /* ---- Promotion. */
 
-START_TEST(an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster)
+LQ_TEST(an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster)
 {
     struct lq_members members;
     lq_engines_done(&engines);
@@ -377,9 +366,8 @@ START_TEST(an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster)
     lq_engine_catch_up(one->engine, 9); /* ignored for an unknown node */
     ck_assert(lq_engine_can_change(one->engine));
 }
-END_TEST
 
-START_TEST(a_promotion_of_a_dead_node_is_given_up)
+LQ_TEST(a_promotion_of_a_dead_node_is_given_up)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 3, 4);
@@ -395,36 +383,4 @@ START_TEST(a_promotion_of_a_dead_node_is_given_up)
     ck_assert(lq_engines_submit(&engines, 1, "again"));
     lq_engines_advance(&engines, 500);
     ck_assert_int_eq(lq_engine_catch_up_state(one->engine, 4), LQ_CATCH_UP_FINISHED);
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_members");
-    TCase *tcase = tcase_create("members");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, changes_are_refused_until_the_last_one_is_reported_applied);
-    tcase_add_test(tcase, each_applied_change_allows_the_next);
-    tcase_add_test(tcase, one_change_at_a_time);
-    tcase_add_test(tcase, a_removed_leader_steps_down);
-    tcase_add_test(tcase, a_demoted_leader_steps_down);
-    tcase_add_test(tcase, change_in_mid_message_is_recorded_at_its_index);
-    tcase_add_test(tcase, a_change_is_rolled_back_when_it_is_replaced);
-    tcase_add_test(tcase, a_change_is_rolled_back_when_an_earlier_entry_is_replaced);
-    tcase_add_test(tcase, a_change_that_arrives_committed_is_permanent);
-    tcase_add_loop_test(tcase, rollback_restores_the_previous_configuration, 0, 2);
-    tcase_add_test(tcase, a_roll_back_under_an_old_commit_index_does_not_split_the_cluster);
-    tcase_add_test(tcase, a_change_that_replaces_a_change_is_noticed);
-    tcase_add_test(tcase, configuration_is_restored_after_restart);
-    tcase_add_test(tcase, an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster);
-    tcase_add_test(tcase, a_promotion_of_a_dead_node_is_given_up);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

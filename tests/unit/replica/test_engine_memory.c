@@ -85,6 +85,8 @@ static void tear_down(void)
     raft_heap_set_default();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 /* ---- The operations that the tests repeat to look for leaks. */
 
 static struct lq_members initial_members(void)
@@ -136,7 +138,7 @@ static const struct {
     {"a restart", restart},
 };
 
-START_TEST(repeated_operations_do_not_leak)
+LQ_TABLE_TEST(repeated_operations_do_not_leak, acts)
 {
     long before = 0;
     for (int i = 0; i < ROUNDS * ROUND_TIMES; i++) {
@@ -149,21 +151,4 @@ START_TEST(repeated_operations_do_not_leak)
     lq_engines_advance(&engines, 1000);
     ck_assert_msg(n_blocks <= before + SLACK, "%.1f blocks were leaked for %s: " ADVICE,
                   (double)(n_blocks - before) / ((ROUNDS - 1) * ROUND_TIMES), acts[_i].name);
-}
-END_TEST
-
-static Suite *suite_of_memory(void)
-{
-    Suite *suite = suite_create("engine_memory");
-    TCase *tcase = tcase_create("memory");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, repeated_operations_do_not_leak, 0,
-                        (int)(sizeof acts / sizeof *acts));
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_memory());
 }

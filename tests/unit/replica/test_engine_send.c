@@ -21,6 +21,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+
 /* ---- Message contents. */
 
 struct piece {
@@ -44,7 +46,7 @@ static size_t pieces_since(uint64_t since, struct piece *ret, size_t max)
     return n;
 }
 
-START_TEST(appends_carry_log_entries_up_to_the_size_limit)
+LQ_TEST(appends_carry_log_entries_up_to_the_size_limit)
 {
     struct piece pieces[64];
     uint64_t first = lq_raftlog_last(&one->log).index, since;
@@ -82,13 +84,12 @@ START_TEST(appends_carry_log_entries_up_to_the_size_limit)
         ck_assert_mem_eq(mine->bytes, theirs->bytes, mine->len);
     }
 }
-END_TEST
 
 /* ---- Pacing. */
 
 /* Submits entries at random times for one second. Each must commit after one round trip, without
  * waiting for a heartbeat. */
-START_TEST(healthy_peers_stay_pipelining)
+LQ_LOOP_TEST(healthy_peers_stay_pipelining, 0, 12)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     uint64_t pending[64], times[64], before = engines.n_sent, submissions = 0, n = 0;
@@ -114,9 +115,8 @@ START_TEST(healthy_peers_stay_pipelining)
      */
     ck_assert_uint_le(engines.n_sent - before, 8 * submissions + 4 * 30);
 }
-END_TEST
 
-START_TEST(an_idle_leader_sends_one_heartbeat_per_interval)
+LQ_TEST(an_idle_leader_sends_one_heartbeat_per_interval)
 {
     uint64_t before = engines.n_sent;
     lq_engines_advance(&engines, 1000);
@@ -125,7 +125,6 @@ START_TEST(an_idle_leader_sends_one_heartbeat_per_interval)
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
     ck_assert_uint_le(lq_engine_deadline(one->engine), engines.now_ms + LQ_ENGINES_HEARTBEAT_MS);
 }
-END_TEST
 
 static size_t bytes_to(uint32_t node, uint64_t since)
 {
@@ -139,7 +138,7 @@ static size_t bytes_to(uint32_t node, uint64_t since)
 
 /* Node 3 is frozen: its link is up, but it never responds. The leader probes it once per heartbeat
  * interval, however many entries are submitted. */
-START_TEST(a_frozen_peer_is_not_flooded)
+LQ_TEST(a_frozen_peer_is_not_flooded)
 {
     size_t bytes = 0, submitted = 0, since_frozen = 0;
     lq_engines_stop(&engines, 3);
@@ -166,9 +165,8 @@ START_TEST(a_frozen_peer_is_not_flooded)
     ck_assert_uint_gt(submitted, 300000);
     ck_assert_uint_eq(lq_engine_commit(one->engine), lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
-START_TEST(peer_with_full_send_queue_gets_only_heartbeats)
+LQ_TEST(peer_with_full_send_queue_gets_only_heartbeats)
 {
     uint64_t since;
     lq_engine_peer_full(one->engine, 3, true);
@@ -189,10 +187,9 @@ START_TEST(peer_with_full_send_queue_gets_only_heartbeats)
     ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index,
                       lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
 /* A lost entry is resent within about two heartbeat intervals. */
-START_TEST(lost_entries_are_resent)
+LQ_TEST(lost_entries_are_resent)
 {
     engines.is_cut[1][3] = true;
     ck_assert(lq_engines_submit(&engines, 1, "lost"));
@@ -202,9 +199,8 @@ START_TEST(lost_entries_are_resent)
     ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index,
                       lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
-START_TEST(a_lagging_peer_catches_up_quickly)
+LQ_TEST(a_lagging_peer_catches_up_quickly)
 {
     uint64_t since;
     lq_engines_stop(&engines, 3);
@@ -219,11 +215,10 @@ START_TEST(a_lagging_peer_catches_up_quickly)
         ck_assert_uint_lt(engines.now_ms, since + 300);
     }
 }
-END_TEST
 
 /* Responses take 200 ms, and many entries are created in the meantime. The peers must still receive
  * each entry as it is created. */
-START_TEST(a_far_peer_keeps_up)
+LQ_TEST(a_far_peer_keeps_up)
 {
     engines.latency_ms = 100;
     for (int ms = 0; ms < 1500; ms++) {
@@ -236,10 +231,9 @@ START_TEST(a_far_peer_keeps_up)
                       lq_raftlog_last(&one->log).index);
     ck_assert_uint_ge(lq_engine_match(one->engine, 3) + 6 * 202, lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
 /* Entries that were in flight when a link broke are resent as soon as it is reestablished. */
-START_TEST(a_new_link_resumes_after_the_match_index)
+LQ_TEST(a_new_link_resumes_after_the_match_index)
 {
     uint64_t since;
     engines.is_cut[1][3] = true;
@@ -256,11 +250,10 @@ START_TEST(a_new_link_resumes_after_the_match_index)
     ck_assert_uint_eq(lq_raftlog_last(&engines.nodes[3].log).index,
                       lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
 /* ---- Leadership transfer. */
 
-START_TEST(a_transfer_waits_for_the_whole_log)
+LQ_TEST(a_transfer_waits_for_the_whole_log)
 {
     engines.is_cut[1][2] = true;
     ck_assert(lq_engines_submit(&engines, 1, "not there yet"));
@@ -278,9 +271,8 @@ START_TEST(a_transfer_waits_for_the_whole_log)
     ck_assert_uint_eq(lq_engines_elect(&engines), 2);
     ck_assert(lq_engines_submit(&engines, 2, "and on"));
 }
-END_TEST
 
-START_TEST(a_failed_transfer_times_out_and_can_be_retried)
+LQ_TEST(a_failed_transfer_times_out_and_can_be_retried)
 {
     uint64_t term = lq_engine_term(one->engine);
     engines.is_cut[1][2] = true; /* TimeoutNow is lost */
@@ -299,41 +291,11 @@ START_TEST(a_failed_transfer_times_out_and_can_be_retried)
     lq_engines_advance(&engines, 20);
     ck_assert_int_eq(lq_engine_role(engines.nodes[2].engine), LQ_ENGINE_LEADER);
 }
-END_TEST
 
-START_TEST(an_invalid_transfer_is_refused)
+LQ_TEST(an_invalid_transfer_is_refused)
 {
     ck_assert(!lq_engine_transfer(one->engine, 1));
     ck_assert(!lq_engine_transfer(one->engine, 9));
     ck_assert(!lq_engine_transfer(engines.nodes[2].engine, 3));
     ck_assert_ptr_null(lq_engine_fault(one->engine));
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_send");
-    TCase *tcase = tcase_create("send");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, appends_carry_log_entries_up_to_the_size_limit);
-    tcase_add_loop_test(tcase, healthy_peers_stay_pipelining, 0, 12);
-    tcase_add_test(tcase, an_idle_leader_sends_one_heartbeat_per_interval);
-    tcase_add_test(tcase, a_frozen_peer_is_not_flooded);
-    tcase_add_test(tcase, peer_with_full_send_queue_gets_only_heartbeats);
-    tcase_add_test(tcase, lost_entries_are_resent);
-    tcase_add_test(tcase, a_lagging_peer_catches_up_quickly);
-    tcase_add_test(tcase, a_far_peer_keeps_up);
-    tcase_add_test(tcase, a_new_link_resumes_after_the_match_index);
-    tcase_add_test(tcase, a_transfer_waits_for_the_whole_log);
-    tcase_add_test(tcase, a_failed_transfer_times_out_and_can_be_retried);
-    tcase_add_test(tcase, an_invalid_transfer_is_refused);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

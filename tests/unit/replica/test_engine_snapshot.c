@@ -17,6 +17,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+
 /* Returns the initial configuration, from node 2's log, which is never compacted. */
 static struct lq_members members_of(void)
 {
@@ -51,7 +53,7 @@ static void take_snapshot(uint64_t index, uint64_t keep_from)
     }
 }
 
-START_TEST(compaction_keeps_the_trailing_entries)
+LQ_TEST(compaction_keeps_the_trailing_entries)
 {
     lead_far(40);
     take_snapshot(30, 25);
@@ -63,9 +65,8 @@ START_TEST(compaction_keeps_the_trailing_entries)
     ck_assert_uint_eq(one->log.base.index, 25);
     ck_assert_ptr_null(lq_engine_fault(one->engine));
 }
-END_TEST
 
-START_TEST(a_node_restarts_from_a_snapshot)
+LQ_TEST(a_node_restarts_from_a_snapshot)
 {
     lead_far(40);
     /* Keep 15 entries, so that any leader can still send node 3 the entries that it lacks. */
@@ -82,9 +83,8 @@ START_TEST(a_node_restarts_from_a_snapshot)
     ck_assert_uint_ge(one->applied, 40);
     ck_assert_uint_ge(three->applied, 40);
 }
-END_TEST
 
-START_TEST(follower_within_the_retained_log_needs_no_snapshot)
+LQ_TEST(follower_within_the_retained_log_needs_no_snapshot)
 {
     lead_far(40);
     take_snapshot(40, 15);
@@ -93,11 +93,10 @@ START_TEST(follower_within_the_retained_log_needs_no_snapshot)
     ck_assert_uint_eq(one->n_wanted, 0);
     ck_assert_uint_eq(three->applied, 40);
 }
-END_TEST
 
 /* The leader's engine repeatedly calls on_snapshot_wanted for the same snapshot. It sends no
  * snapshot data itself. */
-START_TEST(follower_behind_the_retained_log_needs_a_snapshot)
+LQ_TEST(follower_behind_the_retained_log_needs_a_snapshot)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -111,7 +110,6 @@ START_TEST(follower_behind_the_retained_log_needs_a_snapshot)
     ck_assert_uint_lt(three->applied, 25);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
 }
-END_TEST
 
 /* Offers node 3 the snapshot at index 35, from node `from`. */
 static bool install(uint32_t from)
@@ -122,7 +120,7 @@ static bool install(uint32_t from)
                              &members, 1);
 }
 
-START_TEST(complete_snapshot_replaces_the_log)
+LQ_TEST(complete_snapshot_replaces_the_log)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -147,9 +145,8 @@ START_TEST(complete_snapshot_replaces_the_log)
     lq_engines_advance(&engines, 5);
     ck_assert_uint_eq(lq_raftlog_last(&three->log).index, lq_raftlog_last(&one->log).index);
 }
-END_TEST
 
-START_TEST(a_write_that_completes_during_an_installation_is_dropped)
+LQ_TEST(a_write_that_completes_during_an_installation_is_dropped)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -169,9 +166,8 @@ START_TEST(a_write_that_completes_during_an_installation_is_dropped)
     lq_engines_run_until_idle(&engines);
     ck_assert_uint_le(lq_engine_match(one->engine, 3), 35);
 }
-END_TEST
 
-START_TEST(a_snapshot_from_a_non_leader_is_refused)
+LQ_TEST(a_snapshot_from_a_non_leader_is_refused)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -182,9 +178,8 @@ START_TEST(a_snapshot_from_a_non_leader_is_refused)
     ck_assert_uint_eq(three->n_installs, 0);
     ck_assert_ptr_null(lq_engine_fault(three->engine));
 }
-END_TEST
 
-START_TEST(snapshot_of_applied_entries_is_refused)
+LQ_TEST(snapshot_of_applied_entries_is_refused)
 {
     lead_far(40);
     take_snapshot(35, 15);
@@ -194,11 +189,10 @@ START_TEST(snapshot_of_applied_entries_is_refused)
     ck_assert_uint_eq(three->applied, 40);
     ck_assert_uint_eq(three->n_installs, 0);
 }
-END_TEST
 
 /* The follower's log already contains the snapshot's last entry, although it is not committed yet.
  * libraft then responds to the leader without installing the snapshot. */
-START_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
+LQ_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
 {
     struct lq_message_entry entries[3] = {lq_engines_entry(2, 2, "a"), lq_engines_entry(3, 2, "b"),
                                           lq_engines_entry(4, 2, "c")};
@@ -219,10 +213,9 @@ START_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 4);
     ck_assert(!lq_engine_is_installing(one->engine));
 }
-END_TEST
 
 /* The leader changes while the old leader's snapshot is being installed. */
-START_TEST(an_installation_survives_a_change_of_leaders)
+LQ_TEST(an_installation_survives_a_change_of_leaders)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -237,9 +230,8 @@ START_TEST(an_installation_survives_a_change_of_leaders)
     lq_engines_advance(&engines, 500);
     ck_assert_uint_eq(three->applied, lq_raftlog_last(&engines.nodes[2].log).index);
 }
-END_TEST
 
-START_TEST(snapshot_configuration_takes_effect)
+LQ_TEST(snapshot_configuration_takes_effect)
 {
     struct lq_members members;
     lead_far(40);
@@ -262,32 +254,4 @@ START_TEST(snapshot_configuration_takes_effect)
     ck_assert_uint_eq(lq_engine_members(three->engine)->n, 4);
     lq_engines_advance(&engines, 100);
     ck_assert_uint_eq(lq_engine_match(one->engine, 3), lq_raftlog_last(&one->log).index);
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_snapshot");
-    TCase *tcase = tcase_create("snapshot");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, compaction_keeps_the_trailing_entries);
-    tcase_add_test(tcase, a_node_restarts_from_a_snapshot);
-    tcase_add_test(tcase, follower_within_the_retained_log_needs_no_snapshot);
-    tcase_add_test(tcase, follower_behind_the_retained_log_needs_a_snapshot);
-    tcase_add_test(tcase, complete_snapshot_replaces_the_log);
-    tcase_add_test(tcase, a_write_that_completes_during_an_installation_is_dropped);
-    tcase_add_test(tcase, a_snapshot_from_a_non_leader_is_refused);
-    tcase_add_test(tcase, snapshot_of_applied_entries_is_refused);
-    tcase_add_test(tcase, a_snapshot_whose_last_entry_is_in_the_log_is_refused);
-    tcase_add_test(tcase, an_installation_survives_a_change_of_leaders);
-    tcase_add_test(tcase, snapshot_configuration_takes_effect);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

@@ -15,6 +15,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+
 static void give_vote(uint32_t from, uint64_t term, bool is_pre_vote)
 {
     lq_engines_feed(&engines, 1, from,
@@ -36,7 +38,7 @@ static void heartbeat(uint32_t from, uint64_t term)
 
 /* ---- Elections. */
 
-START_TEST(three_nodes_elect_a_stable_leader)
+LQ_TEST(three_nodes_elect_a_stable_leader)
 {
     uint32_t leader;
     uint64_t term;
@@ -48,9 +50,8 @@ START_TEST(three_nodes_elect_a_stable_leader)
     ck_assert_uint_eq(lq_engines_elect(&engines), leader);
     ck_assert_uint_eq(lq_engine_term(one->engine), term);
 }
-END_TEST
 
-START_TEST(a_leader_without_a_quorum_steps_down)
+LQ_TEST(a_leader_without_a_quorum_steps_down)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 1);
@@ -60,10 +61,9 @@ START_TEST(a_leader_without_a_quorum_steps_down)
     ck_assert_int_ne(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
     ck_assert(!lq_engines_submit(&engines, 1, "nobody would hear"));
 }
-END_TEST
 
 /* Pre-vote keeps a partitioned node from increasing its term. */
-START_TEST(a_partitioned_node_does_not_disrupt_the_leader)
+LQ_TEST(a_partitioned_node_does_not_disrupt_the_leader)
 {
     uint64_t term;
     lq_engines_start_all(&engines, 3);
@@ -81,13 +81,12 @@ START_TEST(a_partitioned_node_does_not_disrupt_the_leader)
     ck_assert_uint_eq(lq_engines_elect(&engines), 1);
     ck_assert_uint_eq(lq_engine_term(one->engine), term);
 }
-END_TEST
 
 /* ---- RequestVote responses. */
 
 /* A node that is not a candidate must drop vote responses before they reach libraft. Otherwise
  * libraft would read its candidate-only fields while it is a follower or leader. */
-START_TEST(a_non_candidate_ignores_vote_results)
+LQ_TEST(a_non_candidate_ignores_vote_results)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -104,9 +103,8 @@ START_TEST(a_non_candidate_ignores_vote_results)
     ck_assert_uint_eq(lq_engine_leader(one->engine), 2);
     ck_assert_uint_eq(one->n_terms, 1);
 }
-END_TEST
 
-START_TEST(a_leader_ignores_the_result_of_a_vote)
+LQ_TEST(a_leader_ignores_the_result_of_a_vote)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 1);
@@ -114,9 +112,8 @@ START_TEST(a_leader_ignores_the_result_of_a_vote)
     give_vote(2, lq_engine_term(one->engine) + 5, true);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
 }
-END_TEST
 
-START_TEST(pre_votes_do_not_elect_a_leader)
+LQ_TEST(pre_votes_do_not_elect_a_leader)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -138,12 +135,11 @@ START_TEST(pre_votes_do_not_elect_a_leader)
     give_vote(3, 2, false);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
 }
-END_TEST
 
 /* After a failed election, a node must go back to pre-voting. By default, libraft would start one
  * real election after another. A partitioned node would thus raise its term, and depose the leader
  * when the partition heals. */
-START_TEST(a_failed_election_returns_to_pre_vote)
+LQ_TEST(a_failed_election_returns_to_pre_vote)
 {
     const struct lq_message *request;
     lq_engines_start_all(&engines, 1);
@@ -163,11 +159,10 @@ START_TEST(a_failed_election_returns_to_pre_vote)
     give_vote(2, 3, false);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
 }
-END_TEST
 
 /* The target of a leadership transfer may request votes even though the leader is alive. It may do
  * so only in its first election. If that election fails, it must go back to pre-voting. */
-START_TEST(a_failed_transfer_does_not_disrupt_later)
+LQ_TEST(a_failed_transfer_does_not_disrupt_later)
 {
     const struct lq_message *request;
     lq_engines_start_all(&engines, 1);
@@ -184,9 +179,8 @@ START_TEST(a_failed_transfer_does_not_disrupt_later)
     ck_assert(request->is_pre_vote && !request->is_disrupting);
     ck_assert_uint_eq(lq_engine_term(one->engine), 3);
 }
-END_TEST
 
-START_TEST(one_vote_in_a_term_also_after_a_restart)
+LQ_TEST(one_vote_in_a_term_also_after_a_restart)
 {
     struct lq_message request = {
         .kind = LQ_MESSAGE_VOTE, .term = 5, .last_index = 9, .last_term = 4, .is_disrupting = true};
@@ -203,13 +197,12 @@ START_TEST(one_vote_in_a_term_also_after_a_restart)
     lq_engines_feed(&engines, 1, 2, &request, NULL);
     ck_assert(lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE_RESULT)->message.is_granted);
 }
-END_TEST
 
 /* ---- Sole voters. */
 
 /* A sole voter must start a new term to become the leader. libraft would let it lead in the current
  * term, but that term may already have had another leader. */
-START_TEST(the_sole_voter_elects_itself_in_a_new_term)
+LQ_TEST(the_sole_voter_elects_itself_in_a_new_term)
 {
     struct lq_message append = {
         .kind = LQ_MESSAGE_APPEND, .term = 6, .prev_index = 1, .prev_term = 1, .commit = 1};
@@ -229,9 +222,8 @@ START_TEST(the_sole_voter_elects_itself_in_a_new_term)
     ck_assert_uint_eq(one->start.vote, 1);
     ck_assert_uint_gt(engines.now_ms, before);
 }
-END_TEST
 
-START_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
+LQ_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 1, 2);
@@ -242,9 +234,8 @@ START_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
     lq_engines_run_until_idle(&engines);
     ck_assert(lq_engine_role(one->engine) != LQ_ENGINE_LEADER || lq_engine_term(one->engine) > 6);
 }
-END_TEST
 
-START_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
+LQ_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 1, 2);
@@ -256,7 +247,6 @@ START_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
                     NULL);
     ck_assert(lq_engine_role(one->engine) != LQ_ENGINE_LEADER || lq_engine_term(one->engine) > 6);
 }
-END_TEST
 
 /* ---- Fast elections. */
 
@@ -283,16 +273,15 @@ static uint32_t elect_successor(uint32_t dead)
     }
 }
 
-START_TEST(a_dead_leader_is_not_waited_for)
+LQ_TEST(a_dead_leader_is_not_waited_for)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 3);
     lq_engines_stop(&engines, 3);
     ck_assert_uint_ne(elect_successor(3), 3);
 }
-END_TEST
 
-START_TEST(no_fast_election_against_a_live_leader)
+LQ_TEST(no_fast_election_against_a_live_leader)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 3);
@@ -300,9 +289,8 @@ START_TEST(no_fast_election_against_a_live_leader)
     ck_assert(!lq_engine_may_skip_timeout(engines.nodes[3].engine, 3));
     ck_assert(lq_engine_may_skip_timeout(one->engine, 3));
 }
-END_TEST
 
-START_TEST(no_fast_election_during_a_real_election)
+LQ_TEST(no_fast_election_during_a_real_election)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -318,9 +306,8 @@ START_TEST(no_fast_election_during_a_real_election)
     ck_assert_uint_eq(lq_engine_term(one->engine), 3);
     ck_assert(!lq_engine_may_skip_timeout(one->engine, 3)); /* the real election is in progress */
 }
-END_TEST
 
-START_TEST(no_fast_election_after_voting_for_another_node)
+LQ_TEST(no_fast_election_after_voting_for_another_node)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -335,9 +322,8 @@ START_TEST(no_fast_election_after_voting_for_another_node)
     ck_assert_uint_eq(one->start.vote, 2);
     ck_assert(!lq_engine_may_skip_timeout(one->engine, 3));
 }
-END_TEST
 
-START_TEST(no_fast_election_before_the_log_is_durable)
+LQ_TEST(no_fast_election_before_the_log_is_durable)
 {
     struct lq_message_entry entry = lq_engines_entry(2, 2, "not durable");
     lq_engines_start_all(&engines, 1);
@@ -360,11 +346,10 @@ START_TEST(no_fast_election_before_the_log_is_durable)
     ck_assert(lq_engine_skip_timeout(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
 }
-END_TEST
 
 /* To skip an election timeout, the engine permanently moves libraft's clock ahead. This must not
  * affect later timeouts. */
-START_TEST(skipping_a_timeout_does_not_affect_later_timeouts)
+LQ_TEST(skipping_a_timeout_does_not_affect_later_timeouts)
 {
     uint32_t leader, next;
     uint64_t term;
@@ -383,9 +368,8 @@ START_TEST(skipping_a_timeout_does_not_affect_later_timeouts)
     ck_assert_uint_eq(lq_engine_term(engines.nodes[leader].engine), term);
     ck_assert_uint_le(lq_engine_deadline(one->engine), engines.now_ms + 2 * LQ_ENGINES_ELECTION_MS);
 }
-END_TEST
 
-START_TEST(a_standby_never_becomes_a_candidate)
+LQ_TEST(a_standby_never_becomes_a_candidate)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 2, 3);
@@ -397,40 +381,4 @@ START_TEST(a_standby_never_becomes_a_candidate)
     (void)lq_engine_skip_timeout(engines.nodes[3].engine);
     lq_engines_advance(&engines, 2000);
     ck_assert_int_eq(lq_engine_role(engines.nodes[3].engine), LQ_ENGINE_FOLLOWER);
-}
-END_TEST
-
-static Suite *engine_suite(void)
-{
-    Suite *suite = suite_create("engine_votes");
-    TCase *tcase = tcase_create("votes");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, three_nodes_elect_a_stable_leader);
-    tcase_add_test(tcase, a_leader_without_a_quorum_steps_down);
-    tcase_add_test(tcase, a_partitioned_node_does_not_disrupt_the_leader);
-    tcase_add_test(tcase, a_non_candidate_ignores_vote_results);
-    tcase_add_test(tcase, a_leader_ignores_the_result_of_a_vote);
-    tcase_add_test(tcase, pre_votes_do_not_elect_a_leader);
-    tcase_add_test(tcase, a_failed_election_returns_to_pre_vote);
-    tcase_add_test(tcase, a_failed_transfer_does_not_disrupt_later);
-    tcase_add_test(tcase, one_vote_in_a_term_also_after_a_restart);
-    tcase_add_test(tcase, the_sole_voter_elects_itself_in_a_new_term);
-    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_in_a_fast_election);
-    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_after_timeout_now);
-    tcase_add_test(tcase, a_dead_leader_is_not_waited_for);
-    tcase_add_test(tcase, no_fast_election_against_a_live_leader);
-    tcase_add_test(tcase, no_fast_election_during_a_real_election);
-    tcase_add_test(tcase, no_fast_election_after_voting_for_another_node);
-    tcase_add_test(tcase, no_fast_election_before_the_log_is_durable);
-    tcase_add_test(tcase, skipping_a_timeout_does_not_affect_later_timeouts);
-    tcase_add_test(tcase, a_standby_never_becomes_a_candidate);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(engine_suite());
 }

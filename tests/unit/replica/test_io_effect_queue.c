@@ -18,7 +18,9 @@ static void tear_down(void)
     lq_effects_done(&effects);
 }
 
-START_TEST(effects_are_taken_in_order)
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
+LQ_TEST(effects_are_taken_in_order)
 {
     struct lq_effect effect = {.number = 99};
     for (uint64_t i = 0; i < 100; i++) {
@@ -33,9 +35,8 @@ START_TEST(effects_are_taken_in_order)
     ck_assert(!lq_effects_take(&effects, &effect));
     ck_assert_uint_eq(effect.number, 7); /* an empty queue leaves `effect` unchanged */
 }
-END_TEST
 
-START_TEST(bytes_are_copied_and_stay_until_the_next_is_taken)
+LQ_TEST(bytes_are_copied_and_stay_until_the_next_is_taken)
 {
     struct lq_effect effect;
     uint8_t *bytes = lq_malloc(5);
@@ -54,9 +55,8 @@ START_TEST(bytes_are_copied_and_stay_until_the_next_is_taken)
     ck_assert_uint_eq(effect.a, 1);
     ck_assert_uint_eq(effect.b, 2);
 }
-END_TEST
 
-START_TEST(bytes_that_are_moved_leave_an_empty_buffer)
+LQ_TEST(bytes_that_are_moved_leave_an_empty_buffer)
 {
     struct lq_effect effect;
     struct lq_buffer bytes = {0};
@@ -70,10 +70,9 @@ START_TEST(bytes_that_are_moved_leave_an_empty_buffer)
     ck_assert_uint_eq(effect.len, 3);
     ck_assert_mem_eq(effect.bytes, "abc", 3);
 }
-END_TEST
 
 /* `len` is preserved for an effect without a payload, such as a read. */
-START_TEST(length_is_preserved_without_a_payload)
+LQ_TEST(length_is_preserved_without_a_payload)
 {
     struct lq_effect effect;
     lq_effects_put(&effects, &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_READ, .len = 77});
@@ -81,32 +80,10 @@ START_TEST(length_is_preserved_without_a_payload)
     ck_assert_uint_eq(effect.len, 77);
     ck_assert_ptr_null(effect.bytes);
 }
-END_TEST
 
-START_TEST(remaining_effects_are_freed)
+LQ_TEST(remaining_effects_are_freed)
 {
     lq_effects_put(&effects, &(struct lq_effect){.bytes = (const uint8_t *)"left", .len = 4});
     lq_effects_put(&effects, &(struct lq_effect){.bytes = (const uint8_t *)"behind", .len = 6});
     ck_assert(lq_effects_take(&effects, &(struct lq_effect){0}));
-}
-END_TEST
-
-static Suite *effects_suite(void)
-{
-    Suite *suite = suite_create("effects");
-    TCase *tcase = tcase_create("effects");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, effects_are_taken_in_order);
-    tcase_add_test(tcase, bytes_are_copied_and_stay_until_the_next_is_taken);
-    tcase_add_test(tcase, bytes_that_are_moved_leave_an_empty_buffer);
-    tcase_add_test(tcase, length_is_preserved_without_a_payload);
-    tcase_add_test(tcase, remaining_effects_are_freed);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(effects_suite());
 }

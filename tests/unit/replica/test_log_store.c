@@ -37,6 +37,8 @@ static void tear_down(void)
     }
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 /* ---- The disk. */
 
 static bool take(void)
@@ -117,7 +119,7 @@ static uint64_t put(uint64_t index, uint64_t term, uint32_t len)
 
 /* ---- Tests. */
 
-START_TEST(one_batch_is_in_flight)
+LQ_TEST(one_batch_is_in_flight)
 {
     uint64_t first, second;
     first = put_term(1);
@@ -143,7 +145,6 @@ START_TEST(one_batch_is_in_flight)
     takes_nothing();
     ck_assert_uint_eq(lq_store_deadline(&store), LQ_NEVER);
 }
-END_TEST
 
 static uint64_t scanned;
 
@@ -157,7 +158,7 @@ static void on_record(void *context, const struct lq_journal_record *record,
     }
 }
 
-START_TEST(records_that_wait_keep_their_order)
+LQ_TEST(records_that_wait_keep_their_order)
 {
     struct lq_journal_scan scan;
     struct lq_journal_finding finding;
@@ -186,9 +187,8 @@ START_TEST(records_that_wait_keep_their_order)
     ck_assert_uint_eq(scanned, 100);
     lq_journal_scan_done(&scan);
 }
-END_TEST
 
-START_TEST(a_write_of_replaced_entries_is_not_reported)
+LQ_TEST(a_write_of_replaced_entries_is_not_reported)
 {
     (void)put_term(1);
     for (uint64_t index = 1; index <= 6; index++) {
@@ -204,9 +204,8 @@ START_TEST(a_write_of_replaced_entries_is_not_reported)
     run();
     ck_assert_uint_eq(finish(), 5);
 }
-END_TEST
 
-START_TEST(the_lowest_replaced_entry_limits_the_durable_index)
+LQ_TEST(the_lowest_replaced_entry_limits_the_durable_index)
 {
     (void)put_term(1);
     for (uint64_t index = 1; index <= 9; index++) {
@@ -224,11 +223,10 @@ START_TEST(the_lowest_replaced_entry_limits_the_durable_index)
     run();
     ck_assert_uint_eq(finish(), 8);
 }
-END_TEST
 
 /* When a log entry is overwritten, the old entry no longer counts as durable. This holds even while
  * the new entry is still waiting for space in a write batch. */
-START_TEST(a_queued_replacement_limits_the_durable_index)
+LQ_TEST(a_queued_replacement_limits_the_durable_index)
 {
     (void)put_term(1);
     for (uint64_t index = 1; index <= 3; index++) {
@@ -248,9 +246,8 @@ START_TEST(a_queued_replacement_limits_the_durable_index)
     }
     ck_assert_uint_eq(lq_store_durable(&store), store.n_put);
 }
-END_TEST
 
-START_TEST(a_log_restart_invalidates_earlier_writes)
+LQ_TEST(a_log_restart_invalidates_earlier_writes)
 {
     uint64_t position;
     (void)put_term(5);
@@ -267,9 +264,8 @@ START_TEST(a_log_restart_invalidates_earlier_writes)
     ck_assert_uint_eq(finish(), 5);
     ck_assert_uint_gt(lq_store_durable(&store), position);
 }
-END_TEST
 
-START_TEST(a_full_disk_is_retried_and_loses_nothing)
+LQ_TEST(a_full_disk_is_retried_and_loses_nothing)
 {
     (void)put_term(1);
     (void)put(1, 1, 10);
@@ -293,7 +289,6 @@ START_TEST(a_full_disk_is_retried_and_loses_nothing)
     takes(LQ_EFFECT_WRITE);
     ck_assert_uint_eq(finish(), 2);
 }
-END_TEST
 
 /* Appends entries after `index` until segment `n` has been started. Returns the last index. */
 static uint64_t fill_to(uint64_t n, uint64_t index)
@@ -306,7 +301,7 @@ static uint64_t fill_to(uint64_t n, uint64_t index)
     return index;
 }
 
-START_TEST(obsolete_segments_are_deleted_one_at_a_time)
+LQ_TEST(obsolete_segments_are_deleted_one_at_a_time)
 {
     uint64_t last;
     (void)put_term(1);
@@ -334,10 +329,9 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
     lq_store_trim(&store, last + 1);
     takes_nothing(); /* the newest segment is never deleted */
 }
-END_TEST
 
 /* The old segment must not be deleted before its trailer (the seal) has been written. */
-START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
+LQ_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
 {
     uint64_t last;
     (void)put_term(1);
@@ -375,7 +369,6 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
     lq_store_trim(&store, last + 1);
     LQ_FAST_ASSERT(!take() || effect.kind == LQ_EFFECT_DELETE);
 }
-END_TEST
 
 /* ---- Random operations, checked against a model. */
 
@@ -407,7 +400,7 @@ static void put_one(struct model *model, struct lq_rand *rand)
     model->positions[index] = put(index, model->term, (uint32_t)lq_rand_below(rand, 1000));
 }
 
-START_TEST(exactly_the_durable_entries_are_reported)
+LQ_LOOP_TEST(exactly_the_durable_entries_are_reported, 0, 30)
 {
     static struct model model;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -435,30 +428,4 @@ START_TEST(exactly_the_durable_entries_are_reported)
             }
         }
     }
-}
-END_TEST
-
-static Suite *store_suite(void)
-{
-    Suite *suite = suite_create("store");
-    TCase *tcase = tcase_create("store");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, one_batch_is_in_flight);
-    tcase_add_test(tcase, records_that_wait_keep_their_order);
-    tcase_add_test(tcase, a_write_of_replaced_entries_is_not_reported);
-    tcase_add_test(tcase, the_lowest_replaced_entry_limits_the_durable_index);
-    tcase_add_test(tcase, a_queued_replacement_limits_the_durable_index);
-    tcase_add_test(tcase, a_log_restart_invalidates_earlier_writes);
-    tcase_add_test(tcase, a_full_disk_is_retried_and_loses_nothing);
-    tcase_add_test(tcase, obsolete_segments_are_deleted_one_at_a_time);
-    tcase_add_test(tcase, a_segment_is_not_deleted_while_its_successor_is_begun);
-    tcase_add_loop_test(tcase, exactly_the_durable_entries_are_reported, 0, 30);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(store_suite());
 }

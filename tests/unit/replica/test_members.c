@@ -50,7 +50,9 @@ static bool decodes(const uint8_t *bytes, size_t len, struct lq_members *ret_mem
     return is_good;
 }
 
-START_TEST(members_are_found_added_and_removed)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(members_are_found_added_and_removed)
 {
     struct lq_members members = three();
     ck_assert_uint_eq(members.n, 3);
@@ -71,9 +73,8 @@ START_TEST(members_are_found_added_and_removed)
     ck_assert(lq_members_add(&members, 1, "a:1", LQ_ROLE_VOTER));
     ck_assert_uint_eq(members.items[2].node, 1);
 }
-END_TEST
 
-START_TEST(invalid_members_are_refused)
+LQ_TEST(invalid_members_are_refused)
 {
     struct lq_members members = three();
     char address[LQ_ADDRESS_MAX + 2];
@@ -95,9 +96,8 @@ START_TEST(invalid_members_are_refused)
     }
     ck_assert(!lq_members_add(&members, 9, "d:1", LQ_ROLE_VOTER));
 }
-END_TEST
 
-START_TEST(the_encoding_matches_libraft)
+LQ_LOOP_TEST(the_encoding_matches_libraft, 0, 50)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct lq_members members = drawn(&rand), again = {0};
@@ -130,9 +130,8 @@ START_TEST(the_encoding_matches_libraft)
     raft_free(theirs.base);
     lq_buffer_done(&ours);
 }
-END_TEST
 
-START_TEST(decode_rejects_a_wrong_length)
+LQ_TEST(decode_rejects_a_wrong_length)
 {
     struct lq_members members = three(), again = {.n = 99};
     struct lq_buffer out = encoded(&members);
@@ -145,10 +144,9 @@ START_TEST(decode_rejects_a_wrong_length)
     }
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* A mutated encoding is either refused, or decodes to a list that encodes to the same bytes. */
-START_TEST(decode_accepts_only_canonical_encodings)
+LQ_LOOP_TEST(decode_accepts_only_canonical_encodings, 0, 20)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1000 + (uint64_t)_i);
     struct lq_members members = drawn(&rand), again;
@@ -167,11 +165,10 @@ START_TEST(decode_accepts_only_canonical_encodings)
     }
     lq_buffer_done(&out);
 }
-END_TEST
 
 /* Each fault overwrites one byte in the encoding of a two-member list: node 1 at address "a" and
  * node 2 at address "b". The node ids are at offsets 9 and 20. */
-START_TEST(decode_refuses_each_fault)
+LQ_TEST(decode_refuses_each_fault)
 {
     static const struct {
         size_t at;
@@ -194,26 +191,4 @@ START_TEST(decode_refuses_each_fault)
         out.bytes[faults[i].at] = old;
     }
     lq_buffer_done(&out);
-}
-END_TEST
-
-static Suite *members_suite(void)
-{
-    Suite *suite = suite_create("members");
-    TCase *tcase = tcase_create("members");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, members_are_found_added_and_removed);
-    tcase_add_test(tcase, invalid_members_are_refused);
-    tcase_add_loop_test(tcase, the_encoding_matches_libraft, 0, 50);
-    tcase_add_test(tcase, decode_rejects_a_wrong_length);
-    tcase_add_loop_test(tcase, decode_accepts_only_canonical_encodings, 0, 20);
-    tcase_add_test(tcase, decode_refuses_each_fault);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(members_suite());
 }

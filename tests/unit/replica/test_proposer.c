@@ -25,6 +25,8 @@ static void set_up_one(void)
     (void)lq_nodes_form(&nodes, 1);
 }
 
+LQ_FIXTURE(.setup = set_up_one, .teardown = tear_down);
+
 /* Kills nodes 1 and 3, which leaves node 2 without a leader. */
 static void lose_quorum(void)
 {
@@ -37,16 +39,17 @@ static void lose_quorum(void)
 
 /* ---- A healthy cluster. */
 
-START_TEST(one_node_serves)
+LQ_TEST(one_node_serves)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     lq_rig_send_text(client, "A 10 5 7 key; A 0 5 8 key; R 1 key; K 5 1 key; A 0 9 9 key");
     lq_nodes_advance(&nodes, 5);
     LQ_RECEIVES(client, "A 1 7 key; T 8 key; R 1 key; N 1 key; A 2 9 key");
 }
-END_TEST
 
-START_TEST(every_node_serves_the_same_locks)
+LQ_FIXTURE(.setup = set_up_three, .teardown = tear_down, .timeout_s = 60);
+
+LQ_TEST(every_node_serves_the_same_locks)
 {
     struct lq_rig_client *clients[4];
     for (uint32_t id = 1; id <= 3; id++) {
@@ -66,9 +69,8 @@ START_TEST(every_node_serves_the_same_locks)
     LQ_RECEIVES(clients[3], "A 2 8 key");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 2);
 }
-END_TEST
 
-START_TEST(a_follower_times_out_and_cancels_its_waiters)
+LQ_TEST(a_follower_times_out_and_cancels_its_waiters)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
@@ -86,9 +88,8 @@ START_TEST(a_follower_times_out_and_cancels_its_waiters)
     LQ_RECEIVES(waiter, "T 9 key");
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
 }
-END_TEST
 
-START_TEST(a_lease_ends_through_the_log)
+LQ_TEST(a_lease_ends_through_the_log)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
@@ -104,10 +105,9 @@ START_TEST(a_lease_ends_through_the_log)
     LQ_RECEIVES(waiter, "A 2 8 key");
     ck_assert_uint_ge(nodes.now_ms - began, 2970);
 }
-END_TEST
 
 /* The connection breaks before the client has received any byte of its grant. */
-START_TEST(a_grant_that_can_not_be_delivered_is_released)
+LQ_TEST(a_grant_that_can_not_be_delivered_is_released)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *gone = lq_nodes_connect(&nodes, 2);
@@ -126,9 +126,8 @@ START_TEST(a_grant_that_can_not_be_delivered_is_released)
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(next, "A 3 9 key");
 }
-END_TEST
 
-START_TEST(waits_of_a_connection_that_is_gone_leave_the_queue)
+LQ_TEST(waits_of_a_connection_that_is_gone_leave_the_queue)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *gone = lq_nodes_connect(&nodes, 2);
@@ -141,11 +140,10 @@ START_TEST(waits_of_a_connection_that_is_gone_leave_the_queue)
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
 }
-END_TEST
 
 /* ---- Without a leader, requests are held back and time out locally. */
 
-START_TEST(nothing_is_submitted_without_a_leader)
+LQ_TEST(nothing_is_submitted_without_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lose_quorum();
@@ -154,9 +152,8 @@ START_TEST(nothing_is_submitted_without_a_leader)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).held_requests, 3);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
 }
-END_TEST
 
-START_TEST(held_acquires_time_out_at_the_end_of_their_wait)
+LQ_TEST(held_acquires_time_out_at_the_end_of_their_wait)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lose_quorum();
@@ -168,9 +165,8 @@ START_TEST(held_acquires_time_out_at_the_end_of_their_wait)
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).held_requests, 0);
 }
-END_TEST
 
-START_TEST(held_acquires_can_be_cancelled)
+LQ_TEST(held_acquires_can_be_cancelled)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lose_quorum();
@@ -180,10 +176,9 @@ START_TEST(held_acquires_can_be_cancelled)
     lq_nodes_advance(&nodes, 5);
     LQ_RECEIVES(client, "T 7 key");
 }
-END_TEST
 
 /* The response to the first cancel is still pending when the second cancel arrives. */
-START_TEST(two_cancels_end_two_acquires_of_one_owner)
+LQ_TEST(two_cancels_end_two_acquires_of_one_owner)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 0 30 5 key; A 30 5 7 key; A 30 5 7 key");
@@ -193,9 +188,8 @@ START_TEST(two_cancels_end_two_acquires_of_one_owner)
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(client, "T 7 key; T 7 key");
 }
-END_TEST
 
-START_TEST(held_acquires_without_a_wait_are_busy_after_a_second)
+LQ_TEST(held_acquires_without_a_wait_are_busy_after_a_second)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lose_quorum();
@@ -206,9 +200,8 @@ START_TEST(held_acquires_without_a_wait_are_busy_after_a_second)
     LQ_RECEIVES(client, "B 7 key");
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
-START_TEST(held_releases_and_renewals_close_their_session_after_ten_seconds)
+LQ_TEST(held_releases_and_renewals_close_their_session_after_ten_seconds)
 {
     struct lq_rig_client *release = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *renewal = lq_nodes_connect(&nodes, 2);
@@ -227,9 +220,8 @@ START_TEST(held_releases_and_renewals_close_their_session_after_ten_seconds)
     LQ_RECEIVES(renewal, "E 7");
     ck_assert_int_eq(other->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
-START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
+LQ_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lose_quorum();
@@ -249,12 +241,11 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
                       "%s", heard);
     }
 }
-END_TEST
 
 /* ---- Requests that were already submitted. If no outcome arrives, the node closes the client's
  * connection rather than guess a response. */
 
-START_TEST(unanswered_acquire_disconnects_five_seconds_after_its_wait)
+LQ_TEST(unanswered_acquire_disconnects_five_seconds_after_its_wait)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -268,9 +259,8 @@ START_TEST(unanswered_acquire_disconnects_five_seconds_after_its_wait)
     LQ_RECEIVES(client, "");
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
 }
-END_TEST
 
-START_TEST(unanswered_non_waiting_acquire_disconnects_after_five_seconds)
+LQ_TEST(unanswered_non_waiting_acquire_disconnects_after_five_seconds)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -281,10 +271,9 @@ START_TEST(unanswered_non_waiting_acquire_disconnects_after_five_seconds)
     LQ_RECEIVES(client, "");
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
 }
-END_TEST
 
 /* A lock that is granted after its client has disconnected is released. */
-START_TEST(a_grant_after_its_session_was_closed_is_released)
+LQ_TEST(a_grant_after_its_session_was_closed_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -297,9 +286,8 @@ START_TEST(a_grant_after_its_session_was_closed_is_released)
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
 }
-END_TEST
 
-START_TEST(a_submitted_request_is_answered_once_the_leader_is_reached)
+LQ_TEST(a_submitted_request_is_answered_once_the_leader_is_reached)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_partition(&nodes, 2, true);
@@ -309,40 +297,4 @@ START_TEST(a_submitted_request_is_answered_once_the_leader_is_reached)
     lq_nodes_partition(&nodes, 2, false);
     lq_nodes_advance(&nodes, 1000);
     LQ_RECEIVES(client, "A 1 7 key; T 8 key");
-}
-END_TEST
-
-static Suite *proposer_suite(void)
-{
-    Suite *suite = suite_create("proposer");
-    TCase *one = tcase_create("one"), *three = tcase_create("three");
-    tcase_add_checked_fixture(one, set_up_one, tear_down);
-    tcase_add_test(one, one_node_serves);
-    suite_add_tcase(suite, one);
-    tcase_add_checked_fixture(three, set_up_three, tear_down);
-    tcase_set_timeout(three, 60);
-    tcase_add_test(three, every_node_serves_the_same_locks);
-    tcase_add_test(three, a_follower_times_out_and_cancels_its_waiters);
-    tcase_add_test(three, a_lease_ends_through_the_log);
-    tcase_add_test(three, a_grant_that_can_not_be_delivered_is_released);
-    tcase_add_test(three, waits_of_a_connection_that_is_gone_leave_the_queue);
-    tcase_add_test(three, nothing_is_submitted_without_a_leader);
-    tcase_add_test(three, held_acquires_time_out_at_the_end_of_their_wait);
-    tcase_add_test(three, held_acquires_can_be_cancelled);
-    tcase_add_test(three, two_cancels_end_two_acquires_of_one_owner);
-    tcase_add_test(three, held_acquires_without_a_wait_are_busy_after_a_second);
-    tcase_add_test(three, held_releases_and_renewals_close_their_session_after_ten_seconds);
-    tcase_add_test(three, held_requests_go_on_in_their_order_when_there_is_a_leader);
-    tcase_add_test(three, unanswered_acquire_disconnects_five_seconds_after_its_wait);
-    tcase_add_test(three, unanswered_non_waiting_acquire_disconnects_after_five_seconds);
-    tcase_add_test(three, a_grant_after_its_session_was_closed_is_released);
-    tcase_add_test(three, a_submitted_request_is_answered_once_the_leader_is_reached);
-    suite_add_tcase(suite, three);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(proposer_suite());
 }

@@ -42,6 +42,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 /* ---- Lost, duplicated and delayed messages. */
 
 static enum lq_nodes_fate drop_outcomes(uint32_t from, uint32_t to,
@@ -52,7 +54,7 @@ static enum lq_nodes_fate drop_outcomes(uint32_t from, uint32_t to,
     return lq_message_has_outcomes(message->kind) ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
-START_TEST(the_local_table_responds_if_outcomes_are_lost)
+LQ_TEST(the_local_table_responds_if_outcomes_are_lost)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_outcomes;
@@ -61,11 +63,10 @@ START_TEST(the_local_table_responds_if_outcomes_are_lost)
     LQ_RECEIVES(client, "A 1 7 key; T 8 key; K 1 key; R 1 key; N 1 key");
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
 }
-END_TEST
 
 /* A new leader drops forwarded commands until it is ready, and then asks the followers to resend
  * them. The followers resend at once, instead of waiting for their retry timer. */
-START_TEST(commands_are_resent_when_a_new_leader_requests_them)
+LQ_TEST(commands_are_resent_when_a_new_leader_requests_them)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
     lq_nodes_kill(&nodes, 1);
@@ -75,7 +76,6 @@ START_TEST(commands_are_resent_when_a_new_leader_requests_them)
     LQ_RECEIVES(two, "N 1 key");
     LQ_RECEIVES(three, "N 1 key");
 }
-END_TEST
 
 static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                             const struct lq_message *message)
@@ -87,7 +87,7 @@ static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
 
 /* A follower learns a command's outcome from the leader or from its own table, whichever is first.
  * Here the leader's outcome arrives long before the follower's table applies the command. */
-START_TEST(the_leaders_outcome_can_precede_the_local_table)
+LQ_TEST(the_leaders_outcome_can_precede_the_local_table)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = no_entries_to_two;
@@ -101,7 +101,6 @@ START_TEST(the_leaders_outcome_can_precede_the_local_table)
     LQ_RECEIVES(client, "");
     ck_assert_uint_eq(n_acquired, 1);
 }
-END_TEST
 
 static enum lq_nodes_fate double_submits(uint32_t from, uint32_t to,
                                          const struct lq_message *message)
@@ -113,7 +112,7 @@ static enum lq_nodes_fate double_submits(uint32_t from, uint32_t to,
                : LQ_NODES_PASS;
 }
 
-START_TEST(a_duplicated_command_is_applied_once)
+LQ_TEST(a_duplicated_command_is_applied_once)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = double_submits;
@@ -125,7 +124,6 @@ START_TEST(a_duplicated_command_is_applied_once)
     ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 10);
     ck_assert_uint_eq(n_acquired, 10);
 }
-END_TEST
 
 static unsigned n_to_drop;
 
@@ -143,7 +141,7 @@ static enum lq_nodes_fate drop_one_submit(uint32_t from, uint32_t to,
 
 /* A later command shows the leader that a sequence number is missing, so the leader requests a
  * resend from that number. */
-START_TEST(a_lost_command_is_requested_again_at_once)
+LQ_TEST(a_lost_command_is_requested_again_at_once)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_one_submit;
@@ -156,11 +154,10 @@ START_TEST(a_lost_command_is_requested_again_at_once)
     LQ_RECEIVES(client, "A 1 7 first; A 2 8 second");
     ck_assert_uint_eq(n_to_drop, 0);
 }
-END_TEST
 
 /* The lost command is the last one, so the leader cannot notice a missing sequence number. The
  * sender's retry timer must resend the command. */
-START_TEST(a_lost_last_command_is_resent_by_the_retry_timer)
+LQ_TEST(a_lost_last_command_is_resent_by_the_retry_timer)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_one_submit;
@@ -169,7 +166,6 @@ START_TEST(a_lost_last_command_is_resent_by_the_retry_timer)
     lq_nodes_advance(&nodes, 1000);
     LQ_RECEIVES(client, "A 1 7 first");
 }
-END_TEST
 
 static enum lq_nodes_fate anything(uint32_t from, uint32_t to, const struct lq_message *message)
 {
@@ -182,7 +178,7 @@ static enum lq_nodes_fate anything(uint32_t from, uint32_t to, const struct lq_m
     return (enum lq_nodes_fate)lq_rand_below(&random_of_filter, 4);
 }
 
-START_TEST(lost_doubled_and_reordered_commands_are_done_once_each_in_order)
+LQ_LOOP_TEST(lost_doubled_and_reordered_commands_are_done_once_each_in_order, 0, 10)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     struct lq_frame answer;
@@ -207,11 +203,10 @@ START_TEST(lost_doubled_and_reordered_commands_are_done_once_each_in_order)
     ck_assert_uint_eq(n_acquired, 60);
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
 /* ---- Leader failures. */
 
-START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
+LQ_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
     uint64_t since;
@@ -237,10 +232,9 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
     ck_assert_uint_eq(n_acquired, 4);
     ck_assert_uint_eq(n_released, 2);
 }
-END_TEST
 
 /* Leadership changes repeatedly while commands are in flight. */
-START_TEST(commands_apply_once_across_many_leader_changes)
+LQ_LOOP_TEST(commands_apply_once_across_many_leader_changes, 0, 5)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -274,10 +268,9 @@ START_TEST(commands_apply_once_across_many_leader_changes)
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).outbox_bytes, 0);
 }
-END_TEST
 
 /* The client's own node repeatedly gains and loses leadership. */
-START_TEST(the_submitting_node_becomes_the_leader)
+LQ_TEST(the_submitting_node_becomes_the_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     for (unsigned i = 0; i < 6; i++) {
@@ -292,32 +285,4 @@ START_TEST(the_submitting_node_becomes_the_leader)
     ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 7);
     ck_assert_uint_eq(n_acquired, 7);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 2), 5);
-}
-END_TEST
-
-static Suite *proposer_suite(void)
-{
-    Suite *suite = suite_create("proposer_exactly_once");
-    TCase *tcase = tcase_create("once");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, the_local_table_responds_if_outcomes_are_lost);
-    tcase_add_test(tcase, commands_are_resent_when_a_new_leader_requests_them);
-    tcase_add_test(tcase, the_leaders_outcome_can_precede_the_local_table);
-    tcase_add_test(tcase, a_duplicated_command_is_applied_once);
-    tcase_add_test(tcase, a_lost_command_is_requested_again_at_once);
-    tcase_add_test(tcase, a_lost_last_command_is_resent_by_the_retry_timer);
-    tcase_add_loop_test(tcase, lost_doubled_and_reordered_commands_are_done_once_each_in_order, 0,
-                        10);
-    tcase_add_test(tcase, clients_of_other_nodes_do_not_notice_that_the_leader_died);
-    tcase_add_loop_test(tcase, commands_apply_once_across_many_leader_changes, 0, 5);
-    tcase_add_test(tcase, the_submitting_node_becomes_the_leader);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(proposer_suite());
 }

@@ -16,6 +16,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static void restart(uint64_t max_lease_ms)
 {
     for (uint32_t id = 1; id <= 3 && nodes.nodes[id].replica != NULL; id++) {
@@ -32,7 +34,7 @@ static void check_answer(const char *request, const char *answer)
     LQ_RECEIVES(client, answer);
 }
 
-START_TEST(extend_only_never_shortens_a_lease)
+LQ_TEST(extend_only_never_shortens_a_lease)
 {
     restart(0);
     check_answer("S 0 2000 1 7 key", "A 1 7 key");
@@ -44,16 +46,14 @@ START_TEST(extend_only_never_shortens_a_lease)
     lq_nodes_advance(&nodes, 2100);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
-END_TEST
 
-START_TEST(extend_only_needs_level_3)
+LQ_TEST(extend_only_needs_level_3)
 {
     nodes.options.level_max = 2;
     restart(0);
     check_answer("S 0 2000 1 7 key", "A 1 7 key");
     check_answer("X 2000 1 key", "F X 3 1 key");
 }
-END_TEST
 
 /* A renewal with lease 0 reuses the lock's current lease duration. The test lowers max_lease to 10
  * s. Such a renewal then fails for a one-hour lease. It succeeds for a lease of 9,999 ms, even
@@ -61,7 +61,7 @@ END_TEST
  *
  * Feature level 2 does not have this check. Both renewals must succeed there, so that existing logs
  * replay identically. */
-START_TEST(a_lowered_max_lease_applies_to_a_renewal_with_lease_0)
+LQ_LOOP_TEST(a_lowered_max_lease_applies_to_a_renewal_with_lease_0, 0, 2)
 {
     nodes.options.level_max = (uint8_t)(2 + _i);
     restart(3600000);
@@ -71,24 +71,4 @@ START_TEST(a_lowered_max_lease_applies_to_a_renewal_with_lease_0)
                  _i == 0 ? "K 1 long; K 2 short" : "F L 2 1 long; K 2 short");
     lq_nodes_advance(&nodes, 20000);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "long"), 1);
-}
-END_TEST
-
-static Suite *extend_suite(void)
-{
-    Suite *suite = suite_create("extend");
-    TCase *tcase = tcase_create("extend");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, extend_only_never_shortens_a_lease);
-    tcase_add_test(tcase, extend_only_needs_level_3);
-    tcase_add_loop_test(tcase, a_lowered_max_lease_applies_to_a_renewal_with_lease_0, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(extend_suite());
 }

@@ -35,6 +35,8 @@ static void set_up(void)
     LQ_RECEIVES(prober, "I 2 1 ; P probe");
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static void lose_quorum(void)
 {
     lq_nodes_kill(&nodes, 1);
@@ -45,7 +47,7 @@ static void lose_quorum(void)
 
 /* ---- INFO frames. */
 
-START_TEST(new_node_without_a_leader_is_not_ready)
+LQ_TEST(new_node_without_a_leader_is_not_ready)
 {
     lq_nodes_done(&nodes);
     lq_nodes_init(&nodes, 3);
@@ -61,12 +63,11 @@ START_TEST(new_node_without_a_leader_is_not_ready)
     lq_nodes_advance(&nodes, 2000);
     LQ_RECEIVES(prober, "I 2 0 ; I 2 1 ");
 }
-END_TEST
 
 /* A client announces support for feature level 3 with a special ping, the level 3 probe. Only such
  * a client is sent the cluster's instance id (a D frame) and is told that the level is 3. Clients
  * of release 0.2.0 would understand neither. */
-START_TEST(only_a_level_3_probe_gets_the_instance_id)
+LQ_TEST(only_a_level_3_probe_gets_the_instance_id)
 {
     char expected[80];
     (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 4 1 ; P probe3",
@@ -75,12 +76,11 @@ START_TEST(only_a_level_3_probe_gets_the_instance_id)
     lq_nodes_advance(&nodes, 5);
     LQ_RECEIVES(other, expected);
 }
-END_TEST
 
 /* An acquire whose wait expires before it reaches a leader gets FAILED (F). A TIMEOUT response (T)
  * would wrongly suggest that another client holds the lock. Older clients do not understand FAILED,
  * so they still get TIMEOUT. */
-START_TEST(acquire_that_reached_no_leader_gets_failed)
+LQ_TEST(acquire_that_reached_no_leader_gets_failed)
 {
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
@@ -93,10 +93,9 @@ START_TEST(acquire_that_reached_no_leader_gets_failed)
     LQ_RECEIVES(prober, "F A 4 2 free; F A 4 1 free");
     LQ_RECEIVES(other, "T 3 free");
 }
-END_TEST
 
 /* Clients of a surviving node do not notice that another node died. */
-START_TEST(an_election_does_not_change_readiness)
+LQ_TEST(an_election_does_not_change_readiness)
 {
     for (int i = 0; i < 5; i++) {
         uint32_t leader = lq_nodes_leader(&nodes);
@@ -121,9 +120,8 @@ START_TEST(an_election_does_not_change_readiness)
         LQ_RECEIVES(prober, "");
     }
 }
-END_TEST
 
-START_TEST(a_partitioned_node_is_not_ready)
+LQ_TEST(a_partitioned_node_is_not_ready)
 {
     lq_nodes_partition(&nodes, 2, true);
     lq_nodes_advance(&nodes, LONG_MS);
@@ -132,11 +130,10 @@ START_TEST(a_partitioned_node_is_not_ready)
     lq_nodes_advance(&nodes, LONG_MS);
     LQ_RECEIVES(prober, "I 2 1 ");
 }
-END_TEST
 
 /* A node that resumes after a long pause finds messages from its peers waiting. It therefore never
  * reports that it is not ready. */
-START_TEST(a_pause_does_not_change_readiness)
+LQ_TEST(a_pause_does_not_change_readiness)
 {
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 2 * LONG_MS);
@@ -144,11 +141,10 @@ START_TEST(a_pause_does_not_change_readiness)
     lq_nodes_advance(&nodes, 1000);
     LQ_RECEIVES(prober, "");
 }
-END_TEST
 
 /* ---- FAILED frames. */
 
-START_TEST(requests_that_no_leader_saw_are_rejected)
+LQ_TEST(requests_that_no_leader_saw_are_rejected)
 {
     lose_quorum();
     lq_rig_send_text(prober, "A 60 5 1 key; R 3 key; K 5 4 key");
@@ -167,9 +163,8 @@ START_TEST(requests_that_no_leader_saw_are_rejected)
     LQ_RECEIVES(prober, "I 2 1 ");
     LQ_RECEIVES(other, "A 1 1 key"); /* the waiter kept its place */
 }
-END_TEST
 
-START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
+LQ_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
 {
     lose_quorum();
     lq_rig_send_text(prober, "A 0 5 1 key");
@@ -177,12 +172,11 @@ START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
     lq_nodes_advance(&nodes, 30);
     ck_assert_ptr_nonnull(strstr(lq_rig_recv_text(prober), "F A 4 1 key"));
 }
-END_TEST
 
 /* The node is partitioned. Its first requests, for tokens 1 and 2, may have reached a leader, so
  * the node can neither reject them nor respond yet. Later requests for those tokens must wait too,
  * because the responses for one token stay in order. */
-START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
+LQ_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
     lq_nodes_partition(&nodes, 2, true);
     lq_rig_send_text(prober, "K 5 1 key; R 2 key; A 9 5 1 free");
@@ -197,12 +191,11 @@ START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
     lq_nodes_advance(&nodes, 2000);
     LQ_RECEIVES(prober, "I 2 1 ; N 1 key; N 2 key; A 1 1 free; N 1 key; N 2 key; N 2 key; N 2 key");
 }
-END_TEST
 
 /* ---- Graceful shutdown. The order of commands in the Raft log decides whether a waiting acquire
  * is granted or canceled. */
 
-START_TEST(shutdown_cancels_waiters_and_responds_to_them)
+LQ_TEST(shutdown_cancels_waiters_and_responds_to_them)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     lq_rig_send_text(holder, "A 0 60 7 key");
@@ -218,10 +211,9 @@ START_TEST(shutdown_cancels_waiters_and_responds_to_them)
     LQ_RECEIVES(other, "B 3 key; E 6");
     ck_assert(lq_hub_is_empty(nodes.nodes[2].hub));
 }
-END_TEST
 
 /* The release precedes the cancel in the log, so the grant is valid and is delivered. */
-START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
+LQ_TEST(a_grant_that_precedes_the_cancel_is_delivered)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 1);
     lq_rig_send_text(holder, "A 0 60 7 key");
@@ -236,11 +228,10 @@ START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
     LQ_RECEIVES(prober, "I 2 0 ; A 2 1 key; E 6");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 2);
 }
-END_TEST
 
 /* The node stops while partitioned, so it cannot know whether the acquire was granted. The client
  * therefore gets neither FAILED nor the shutdown error (E 6), because both mean "not granted". */
-START_TEST(an_unknown_outcome_gets_no_response)
+LQ_TEST(an_unknown_outcome_gets_no_response)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     lq_rig_send_text(holder, "A 0 60 7 key");
@@ -253,33 +244,4 @@ START_TEST(an_unknown_outcome_gets_no_response)
     LQ_RECEIVES(prober, "I 2 0 ");
     LQ_RECEIVES(other, "E 6");
     ck_assert(!lq_hub_has_stopped(nodes.nodes[2].hub));
-}
-END_TEST
-
-static Suite *proposer_ready_suite(void)
-{
-    Suite *suite = suite_create("proposer_ready");
-    TCase *tcase = tcase_create("ready");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, new_node_without_a_leader_is_not_ready);
-    tcase_add_test(tcase, acquire_that_reached_no_leader_gets_failed);
-    tcase_add_test(tcase, only_a_level_3_probe_gets_the_instance_id);
-    tcase_add_test(tcase, an_election_does_not_change_readiness);
-    tcase_add_test(tcase, a_partitioned_node_is_not_ready);
-    tcase_add_test(tcase, a_pause_does_not_change_readiness);
-    tcase_add_test(tcase, requests_that_no_leader_saw_are_rejected);
-    tcase_add_test(tcase, an_acquire_that_does_not_wait_has_its_answer_within_a_second);
-    tcase_add_test(tcase, requests_that_a_leader_may_have_seen_stay_pending);
-    tcase_add_test(tcase, shutdown_cancels_waiters_and_responds_to_them);
-    tcase_add_test(tcase, a_grant_that_precedes_the_cancel_is_delivered);
-    tcase_add_test(tcase, an_unknown_outcome_gets_no_response);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(proposer_ready_suite());
 }

@@ -52,6 +52,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 /* Drops, or stops dropping, all messages to node 2. Its outgoing messages are still delivered. */
 static void cut_inbound(bool is_cut)
 {
@@ -60,7 +62,7 @@ static void cut_inbound(bool is_cut)
 
 /* ---- Stale grants, which reach the client's node late and must be confirmed by a renewal. */
 
-START_TEST(a_timely_grant_is_delivered_without_confirmation)
+LQ_TEST(a_timely_grant_is_delivered_without_confirmation)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.latency_ms = 20;
@@ -69,9 +71,8 @@ START_TEST(a_timely_grant_is_delivered_without_confirmation)
     LQ_RECEIVES(client, "A 1 7 short; A 2 8 long");
     ck_assert_uint_eq(n_renewed, 0);
 }
-END_TEST
 
-START_TEST(a_stale_grant_is_delivered_after_a_renewal_confirms_it)
+LQ_TEST(a_stale_grant_is_delivered_after_a_renewal_confirms_it)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 20 30 7 key");
@@ -86,9 +87,8 @@ START_TEST(a_stale_grant_is_delivered_after_a_renewal_confirms_it)
     lq_nodes_advance(&nodes, 29200); /* the lease runs from the renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
 }
-END_TEST
 
-START_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
+LQ_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 2);
@@ -104,7 +104,6 @@ START_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
     ck_assert_uint_eq(n_not_held, 1);
     ck_assert_int_eq(other->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
 /* Pauses node 2 for a second, so that the outcome in flight reaches it late. Node 2 should then
  * send a renewal to confirm that the lock is still held. Runs until that renewal commits. Returns
@@ -124,7 +123,7 @@ static bool misses_a_renewal(void)
 /* A grant reaches the node late, so the node confirms it with a renewal. The outcome of that
  * renewal can be late too, for example if several leaders fail in a row. The node must then renew
  * again. */
-START_TEST(a_late_confirming_renewal_is_repeated)
+LQ_TEST(a_late_confirming_renewal_is_repeated)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 20 30 7 key");
@@ -136,9 +135,8 @@ START_TEST(a_late_confirming_renewal_is_repeated)
     lq_nodes_advance(&nodes, 300);
     LQ_RECEIVES(client, "A 1 7 key");
 }
-END_TEST
 
-START_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
+LQ_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 20 30 7 key");
@@ -151,10 +149,9 @@ START_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
     ck_assert_int_eq(client->end, LQ_RIG_ABORTED);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
-END_TEST
 
 /* A one-way partition keeps both entries and outcomes from reaching node 2. */
-START_TEST(a_grant_delayed_by_a_partition_is_stale)
+LQ_TEST(a_grant_delayed_by_a_partition_is_stale)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     cut_inbound(true);
@@ -166,7 +163,6 @@ START_TEST(a_grant_delayed_by_a_partition_is_stale)
     LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_uint_eq(n_renewed, 1);
 }
-END_TEST
 
 /* ---- Stale renewals, whose outcome reaches the client's node late. */
 
@@ -188,7 +184,7 @@ static struct lq_rig_client *renews_late(const char *more)
     return client;
 }
 
-START_TEST(a_stale_renewal_is_reported_once_another_confirms_it)
+LQ_TEST(a_stale_renewal_is_reported_once_another_confirms_it)
 {
     struct lq_rig_client *client = renews_late("");
     lq_nodes_advance(&nodes, 300);
@@ -197,9 +193,8 @@ START_TEST(a_stale_renewal_is_reported_once_another_confirms_it)
     lq_nodes_advance(&nodes, 1600); /* the lease runs from the second renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
 }
-END_TEST
 
-START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
+LQ_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 {
     struct lq_rig_client *client = renews_late("");
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
@@ -209,13 +204,12 @@ START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
     LQ_RECEIVES(client, "N 1 key");
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
 /* The outcome of a renewal reaches the node late. Normally the node then repeats the renewal, to
  * confirm that the lock is still held. Here the client has already sent a release. A repeated
  * renewal would run after that release, so the client would get "not held" before the response to
  * its release. The node closes the session instead. */
-START_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
+LQ_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
     lq_nodes_advance(&nodes, 300);
@@ -224,12 +218,11 @@ START_TEST(a_stale_renewal_followed_by_a_release_closes_the_session)
     ck_assert_uint_eq(n_renewed, 1);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
-END_TEST
 
 /* A node cannot tell the age of an outcome from cluster time until the leader has echoed one of its
  * messages. Here the new leader has restarted, and hears nothing from node 2. The outcome is still
  * no older than its request. */
-START_TEST(a_renewal_is_fresh_before_the_new_leader_has_sent_its_time)
+LQ_TEST(a_renewal_is_fresh_before_the_new_leader_has_sent_its_time)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 20 60 7 key");
@@ -246,11 +239,10 @@ START_TEST(a_renewal_is_fresh_before_the_new_leader_has_sent_its_time)
     lq_nodes_lead(&nodes, 3);
     LQ_RECEIVES(client, "A 1 7 key; K 1 key; R 1 key");
 }
-END_TEST
 
 /* While the node repeats a renewal whose outcome came late, the session's requests for other tokens
  * still proceed. */
-START_TEST(a_stale_renewal_holds_up_no_other_token)
+LQ_TEST(a_stale_renewal_holds_up_no_other_token)
 {
     struct lq_rig_client *client = renews_late("A 0 60 8 other");
     lq_nodes_advance(&nodes, 1);
@@ -258,11 +250,10 @@ START_TEST(a_stale_renewal_holds_up_no_other_token)
     lq_nodes_advance(&nodes, 400);
     LQ_RECEIVES(client, "K 1 key; A 2 8 other; R 2 other");
 }
-END_TEST
 
 /* ---- The leader no longer accepts a node's commands (it has closed the node's origin). */
 
-START_TEST(a_timed_out_node_loses_only_requests_already_submitted)
+LQ_TEST(a_timed_out_node_loses_only_requests_already_submitted)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
@@ -290,9 +281,8 @@ START_TEST(a_timed_out_node_loses_only_requests_already_submitted)
     LQ_RECEIVES(held, "A 2 9 other");
     ck_assert_int_eq(held->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
-START_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
+LQ_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *dead = lq_nodes_connect(&nodes, 3);
@@ -311,9 +301,8 @@ START_TEST(the_waiters_of_a_process_that_died_leave_the_queue_soon)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).incarnation,
                       lq_nodes_status(&nodes, 3).boot << 32 | 1);
 }
-END_TEST
 
-START_TEST(a_node_that_shuts_down_deregisters_from_the_leader)
+LQ_TEST(a_node_that_shuts_down_deregisters_from_the_leader)
 {
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
@@ -328,9 +317,8 @@ START_TEST(a_node_that_shuts_down_deregisters_from_the_leader)
     lq_nodes_advance(&nodes, 1000); /* the node must not register with the leader again */
     ck_assert(!lq_nodes_status(&nodes, 2).is_serving);
 }
-END_TEST
 
-START_TEST(a_leader_that_shuts_down_transfers_leadership)
+LQ_TEST(a_leader_that_shuts_down_transfers_leadership)
 {
     lq_replica_leave(nodes.nodes[1].replica);
     for (int i = 0; i < 500 && !lq_replica_has_left(nodes.nodes[1].replica); i++) {
@@ -341,7 +329,6 @@ START_TEST(a_leader_that_shuts_down_transfers_leadership)
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 1);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
 }
-END_TEST
 
 /* ---- Installing a snapshot while the leader still accepts the node's commands. */
 
@@ -367,7 +354,9 @@ static void heal_with_a_snapshot(void)
                       lq_table_digest(lq_replica_table(nodes.nodes[1].replica)));
 }
 
-START_TEST(an_installed_snapshot_resolves_pending_requests)
+LQ_FIXTURE(.setup = set_up_small, .teardown = tear_down, .timeout_s = 60);
+
+LQ_TEST(an_installed_snapshot_resolves_pending_requests)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waits = lq_nodes_connect(&nodes, 2);
@@ -409,10 +398,9 @@ START_TEST(an_installed_snapshot_resolves_pending_requests)
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(lq_rig_recv_count(idle, LQ_OP_ACQUIRE), 1);
 }
-END_TEST
 
 /* A submitted command that never reached the leader is resent and applied. */
-START_TEST(commands_missing_from_a_snapshot_are_resent)
+LQ_TEST(commands_missing_from_a_snapshot_are_resent)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -426,7 +414,6 @@ START_TEST(commands_missing_from_a_snapshot_are_resent)
     ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 2);
     ck_assert_int_eq(client->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
 static unsigned n_chunks;
 
@@ -444,7 +431,7 @@ static enum lq_nodes_fate lose_chunks(uint32_t from, uint32_t to, const struct l
 
 /* libraft asks for the snapshot to be sent at every heartbeat. The leader must still start only one
  * transfer, and resend the lost chunks within that transfer. */
-START_TEST(a_snapshot_transfer_resends_lost_chunks_without_restarting)
+LQ_TEST(a_snapshot_transfer_resends_lost_chunks_without_restarting)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     lq_nodes_partition(&nodes, 2, true);
@@ -455,42 +442,4 @@ START_TEST(a_snapshot_transfer_resends_lost_chunks_without_restarting)
     lq_nodes_advance(&nodes, 4000);
     ck_assert_uint_ge(nodes.nodes[2].notes[LQ_NOTE_INSTALLED], 1);
     ck_assert_uint_le(n_chunks, 60);
-}
-END_TEST
-
-static Suite *proposer_suite(void)
-{
-    Suite *suite = suite_create("proposer_reconnect");
-    TCase *tcase = tcase_create("away"), *small = tcase_create("snapshots");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_timely_grant_is_delivered_without_confirmation);
-    tcase_add_test(tcase, a_stale_grant_is_delivered_after_a_renewal_confirms_it);
-    tcase_add_test(tcase, a_stale_grant_whose_lease_ended_closes_the_session);
-    tcase_add_test(tcase, a_late_confirming_renewal_is_repeated);
-    tcase_add_test(tcase, a_grant_that_is_not_confirmed_in_time_is_released);
-    tcase_add_test(tcase, a_grant_delayed_by_a_partition_is_stale);
-    tcase_add_test(tcase, a_stale_renewal_is_reported_once_another_confirms_it);
-    tcase_add_test(tcase, a_stale_renewal_of_a_lost_lock_reports_not_held);
-    tcase_add_test(tcase, a_stale_renewal_followed_by_a_release_closes_the_session);
-    tcase_add_test(tcase, a_renewal_is_fresh_before_the_new_leader_has_sent_its_time);
-    tcase_add_test(tcase, a_stale_renewal_holds_up_no_other_token);
-    tcase_add_test(tcase, a_timed_out_node_loses_only_requests_already_submitted);
-    tcase_add_test(tcase, the_waiters_of_a_process_that_died_leave_the_queue_soon);
-    tcase_add_test(tcase, a_node_that_shuts_down_deregisters_from_the_leader);
-    tcase_add_test(tcase, a_leader_that_shuts_down_transfers_leadership);
-    suite_add_tcase(suite, tcase);
-    tcase_add_checked_fixture(small, set_up_small, tear_down);
-    tcase_set_timeout(small, 60);
-    tcase_add_test(small, an_installed_snapshot_resolves_pending_requests);
-    tcase_add_test(small, commands_missing_from_a_snapshot_are_resent);
-    tcase_add_test(small, a_snapshot_transfer_resends_lost_chunks_without_restarting);
-    suite_add_tcase(suite, small);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(proposer_suite());
 }

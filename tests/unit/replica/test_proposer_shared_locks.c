@@ -33,6 +33,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                             const struct lq_message *message)
 {
@@ -41,7 +43,7 @@ static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                                                                : LQ_NODES_PASS;
 }
 
-START_TEST(clients_of_different_nodes_share_a_lock)
+LQ_TEST(clients_of_different_nodes_share_a_lock)
 {
     struct lq_rig_client *one = lq_nodes_connect(&nodes, 1), *two = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *three = lq_nodes_connect(&nodes, 3);
@@ -59,11 +61,10 @@ START_TEST(clients_of_different_nodes_share_a_lock)
     LQ_RECEIVES(two, "R 1 key");
     LQ_RECEIVES(three, "A 3 10 key");
 }
-END_TEST
 
 /* For a holder query, the leader reports only that the query was applied. The follower must read
  * the holders from its own lock table. */
-START_TEST(queries_are_served_from_the_local_table)
+LQ_TEST(queries_are_served_from_the_local_table)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
                          *querier = lq_nodes_connect(&nodes, 2);
@@ -87,10 +88,9 @@ START_TEST(queries_are_served_from_the_local_table)
     ck_assert_mem_eq(answer.name, "10.0.0.7 web-3", 14);
     LQ_RECEIVES(querier, "");
 }
-END_TEST
 
 /* A query never reports a holder whose lease has ended, regardless of when it is sent. */
-START_TEST(a_query_omits_expired_holders)
+LQ_TEST(a_query_omits_expired_holders)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     struct lq_frame answer;
@@ -109,10 +109,9 @@ START_TEST(a_query_omits_expired_holders)
     }
     ck_assert(n_held > 0 && n_free > 0);
 }
-END_TEST
 
 /* A query changes nothing, so its failure is definite and the connection stays open. */
-START_TEST(a_query_that_times_out_fails_definitely)
+LQ_TEST(a_query_that_times_out_fails_definitely)
 {
     struct lq_rig_client *querier = lq_nodes_connect(&nodes, 2);
     nodes.filter = no_entries_to_two;
@@ -128,9 +127,8 @@ START_TEST(a_query_that_times_out_fails_definitely)
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(querier, "W 0 0 0 0 0 0 '' key");
 }
-END_TEST
 
-START_TEST(rejections_keep_the_response_order_for_a_token)
+LQ_TEST(rejections_keep_the_response_order_for_a_token)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 0 60 7 key");
@@ -144,9 +142,8 @@ START_TEST(rejections_keep_the_response_order_for_a_token)
     LQ_RECEIVES(client, "A 1 7 key; F W 2 1000 key; K 1 key; F L 2 1 key; K 1 key; R 1 key; "
                         "F L 2 1 key");
 }
-END_TEST
 
-START_TEST(requests_fail_without_a_leader)
+LQ_TEST(requests_fail_without_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_nodes_kill(&nodes, 1);
@@ -157,9 +154,10 @@ START_TEST(requests_fail_without_a_leader)
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(client, "F S 4 1 k; F S 4 2 k; F L 4 3 k; F W 4 4 k; F A 4 5 k; F K 4 6 k");
 }
-END_TEST
 
-START_TEST(the_leaders_lease_limit_applies)
+LQ_FIXTURE(.setup = set_up_short_leases, .teardown = tear_down, .timeout_s = 60);
+
+LQ_TEST(the_leaders_lease_limit_applies)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2), *old = lq_nodes_connect(&nodes, 3);
     lq_rig_send_text(old, "A 0 10 1 key; A 0 11 2 other; K 11 1 key");
@@ -169,11 +167,12 @@ START_TEST(the_leaders_lease_limit_applies)
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(client, "F S 2 1 other; F L 2 1 key; F K 2 1 key; K 1 key");
 }
-END_TEST
+
+LQ_FIXTURE(.setup = set_up_level_1, .teardown = tear_down, .timeout_s = 60);
 
 /* At feature level 1, shared acquires (S), millisecond renewals (L) and holder queries (W) are
  * refused, and all other requests work. Client names are not stored in the log. */
-START_TEST(feature_level_1_refuses_newer_requests)
+LQ_TEST(feature_level_1_refuses_newer_requests)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_session_set_client(client->session, "10.0.0.7");
@@ -181,31 +180,4 @@ START_TEST(feature_level_1_refuses_newer_requests)
                      "P probe; I me; S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 1 k; R 1 k");
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(client, "I 1 1 ; P probe; F S 3 1 k; F L 3 2 k; F W 3 3 k; A 1 4 k; K 1 k; R 1 k");
-}
-END_TEST
-
-static TCase *new_case(Suite *suite, const char *name, void (*set_up_case)(void))
-{
-    TCase *tcase = tcase_create(name);
-    tcase_add_checked_fixture(tcase, set_up_case, tear_down);
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    return tcase;
-}
-
-int main(void)
-{
-    Suite *suite = suite_create("proposer_shared");
-    TCase *level_2 = new_case(suite, "level 2", set_up);
-    TCase *level_1 = new_case(suite, "level 1", set_up_level_1);
-    TCase *capped = new_case(suite, "max_lease", set_up_short_leases);
-    tcase_add_test(level_2, clients_of_different_nodes_share_a_lock);
-    tcase_add_test(level_2, queries_are_served_from_the_local_table);
-    tcase_add_test(level_2, a_query_omits_expired_holders);
-    tcase_add_test(level_2, a_query_that_times_out_fails_definitely);
-    tcase_add_test(level_2, rejections_keep_the_response_order_for_a_token);
-    tcase_add_test(level_2, requests_fail_without_a_leader);
-    tcase_add_test(level_1, feature_level_1_refuses_newer_requests);
-    tcase_add_test(capped, the_leaders_lease_limit_applies);
-    return lq_test_run(suite);
 }

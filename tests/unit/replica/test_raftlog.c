@@ -100,7 +100,9 @@ static void step(struct log_and_model *pair, struct lq_rand *rand)
     }
 }
 
-START_TEST(matches_an_array_under_random_operations)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_LOOP_TEST(matches_an_array_under_random_operations, 0, 20)
 {
     static struct log_and_model pair;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -115,9 +117,8 @@ START_TEST(matches_an_array_under_random_operations)
     check_all(&pair);
     lq_raftlog_done(&pair.log);
 }
-END_TEST
 
-START_TEST(an_empty_log_reports_its_base_index_and_term)
+LQ_TEST(an_empty_log_reports_its_base_index_and_term)
 {
     struct lq_raftlog log;
     lq_raftlog_init(&log, (struct lq_raftlog_point){7, 3});
@@ -135,10 +136,9 @@ START_TEST(an_empty_log_reports_its_base_index_and_term)
     ck_assert_uint_eq(lq_raftlog_last(&log).index, 7);
     lq_raftlog_done(&log);
 }
-END_TEST
 
 /* An entry's payload must not move when the ring buffer grows. */
-START_TEST(an_entry_of_the_log_can_be_appended_again)
+LQ_TEST(an_entry_of_the_log_can_be_appended_again)
 {
     static const uint8_t bytes[3] = "abc";
     struct lq_raftlog log;
@@ -150,23 +150,4 @@ START_TEST(an_entry_of_the_log_can_be_appended_again)
         ck_assert_mem_eq(lq_raftlog_at(&log, index)->bytes, bytes, 3);
     }
     lq_raftlog_done(&log);
-}
-END_TEST
-
-static Suite *raftlog_suite(void)
-{
-    Suite *suite = suite_create("raftlog");
-    TCase *tcase = tcase_create("raftlog");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, matches_an_array_under_random_operations, 0, 20);
-    tcase_add_test(tcase, an_empty_log_reports_its_base_index_and_term);
-    tcase_add_test(tcase, an_entry_of_the_log_can_be_appended_again);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(raftlog_suite());
 }

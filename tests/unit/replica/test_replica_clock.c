@@ -14,10 +14,12 @@ static void teardown(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* A follower starts an event loop iteration and stalls for a second. It then reads a message that
  * the leader sent during the stall. The follower's estimate of the cluster time must not get ahead
  * of the leader's time. */
-START_TEST(a_message_read_late_is_timed_when_it_is_read)
+LQ_TEST(a_message_read_late_is_timed_when_it_is_read)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
     struct lq_replica *replica = nodes.nodes[id].replica;
@@ -46,15 +48,4 @@ START_TEST(a_message_read_late_is_timed_when_it_is_read)
     ck_assert_uint_gt(lq_replica_status(replica).cluster_ms, ping.time_ms + 900);
     ck_assert_uint_lt(lq_replica_status(replica).cluster_ms, ping.time_ms + 1000);
     nodes.now_ms += 2000; /* catch up with that node's clock */
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica clock");
-    TCase *tcase = tcase_create("replica clock");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_message_read_late_is_timed_when_it_is_read);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

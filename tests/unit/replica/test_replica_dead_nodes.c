@@ -34,8 +34,10 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.teardown = tear_down, .timeout_s = 60);
+
 /* Covers a dead leader and a dead follower at each level. */
-START_TEST(a_release_skips_the_waiter_of_a_dead_node)
+LQ_LOOP_TEST(a_release_skips_the_waiter_of_a_dead_node, 0, 2 * LQ_LEVEL_MAX)
 {
     uint32_t victim = 1 + (uint32_t)_i % 2;
     set_up((uint8_t)(1 + _i / 2), victim, "A 60 60 2 key");
@@ -45,9 +47,8 @@ START_TEST(a_release_skips_the_waiter_of_a_dead_node)
     LQ_RECEIVES(holder, "R 1 key");
     LQ_RECEIVES(second, "A 2 3 key");
 }
-END_TEST
 
-START_TEST(an_expiry_skips_the_waiter_of_a_dead_node)
+LQ_TEST(an_expiry_skips_the_waiter_of_a_dead_node)
 {
     set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
     lq_rig_send_text(holder, "K 1 1 key");
@@ -56,9 +57,8 @@ START_TEST(an_expiry_skips_the_waiter_of_a_dead_node)
     lq_nodes_advance(&nodes, 150);
     LQ_RECEIVES(second, "A 2 3 key");
 }
-END_TEST
 
-START_TEST(a_release_skips_the_waiter_of_a_node_that_restarted_at_once)
+LQ_TEST(a_release_skips_the_waiter_of_a_node_that_restarted_at_once)
 {
     set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
     lq_nodes_kill(&nodes, 2);
@@ -67,9 +67,8 @@ START_TEST(a_release_skips_the_waiter_of_a_node_that_restarted_at_once)
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(second, "A 2 3 key");
 }
-END_TEST
 
-START_TEST(a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter)
+LQ_TEST(a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter)
 {
     set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
     for (uint32_t id = 1; id <= 3; id++) {
@@ -85,9 +84,8 @@ START_TEST(a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter)
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
 }
-END_TEST
 
-START_TEST(a_live_node_that_is_refused_for_a_moment_keeps_its_waiter)
+LQ_TEST(a_live_node_that_is_refused_for_a_moment_keeps_its_waiter)
 {
     set_up(LQ_LEVEL_MAX, 2, "A 60 60 2 key");
     lq_nodes_refuse(&nodes, 1, 2, true);
@@ -98,9 +96,8 @@ START_TEST(a_live_node_that_is_refused_for_a_moment_keeps_its_waiter)
     LQ_RECEIVES(holder, "R 1 key");
     LQ_RECEIVES(first, "A 2 2 key");
 }
-END_TEST
 
-START_TEST(a_dead_node_without_waiters_delays_nothing)
+LQ_TEST(a_dead_node_without_waiters_delays_nothing)
 {
     set_up(LQ_LEVEL_MAX, 3, "A 60 60 2 key");
     lq_nodes_kill(&nodes, 2);
@@ -108,9 +105,8 @@ START_TEST(a_dead_node_without_waiters_delays_nothing)
     lq_nodes_advance(&nodes, 10);
     LQ_RECEIVES(first, "A 2 2 key");
 }
-END_TEST
 
-START_TEST(a_claim_returns_to_its_position_through_another_node)
+LQ_LOOP_TEST(a_claim_returns_to_its_position_through_another_node, 0, 2)
 {
     set_up(LQ_LEVEL_MAX, 1 + (uint32_t)_i, "Q 60000 60000 1 2 a1 key");
     lq_nodes_kill(&nodes, 1 + (uint32_t)_i);
@@ -118,10 +114,9 @@ START_TEST(a_claim_returns_to_its_position_through_another_node)
     lq_nodes_advance(&nodes, 80);
     LQ_RECEIVES(holder, "R 1 key; A 2 4 key");
 }
-END_TEST
 
 /* Node 2 learns of the grant late, and confirms it before it responds. */
-START_TEST(a_confirmed_grant_can_still_be_superseded)
+LQ_TEST(a_confirmed_grant_can_still_be_superseded)
 {
     set_up(LQ_LEVEL_MAX, 2, "Q 60000 60000 1 2 a1 key");
     nodes.nodes[2].is_paused = true;
@@ -134,10 +129,9 @@ START_TEST(a_confirmed_grant_can_still_be_superseded)
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(holder, "R 1 key; A 3 4 key");
 }
-END_TEST
 
 /* A client that can ping (0) learns of the partition from `ready`, and decides for itself. */
-START_TEST(a_node_without_a_quorum_disconnects_a_claim_that_cannot_ping)
+LQ_LOOP_TEST(a_node_without_a_quorum_disconnects_a_claim_that_cannot_ping, 0, 2)
 {
     set_up(LQ_LEVEL_MAX, 2, "Q 60000 60000 1 2 a1 key");
     if (_i == 1) {
@@ -147,33 +141,11 @@ START_TEST(a_node_without_a_quorum_disconnects_a_claim_that_cannot_ping)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_int_eq(first->end, _i == 1 ? LQ_RIG_ABORTED : LQ_RIG_CONNECTED);
 }
-END_TEST
 
-START_TEST(claims_need_level_4)
+LQ_TEST(claims_need_level_4)
 {
     set_up(3, 2, "A 60 60 2 key");
     lq_rig_send_text(holder, "Q 0 60000 1 4 a1 key; Z 5 a1 key");
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(holder, "F Q 3 4 key; F Z 3 5 key");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica dead nodes");
-    TCase *tcase = tcase_create("dead nodes");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_add_loop_test(tcase, a_release_skips_the_waiter_of_a_dead_node, 0, 2 * LQ_LEVEL_MAX);
-    tcase_add_test(tcase, an_expiry_skips_the_waiter_of_a_dead_node);
-    tcase_add_test(tcase, a_release_skips_the_waiter_of_a_node_that_restarted_at_once);
-    tcase_add_test(tcase, a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter);
-    tcase_add_test(tcase, a_live_node_that_is_refused_for_a_moment_keeps_its_waiter);
-    tcase_add_test(tcase, a_dead_node_without_waiters_delays_nothing);
-    tcase_add_loop_test(tcase, a_claim_returns_to_its_position_through_another_node, 0, 2);
-    tcase_add_test(tcase, a_confirmed_grant_can_still_be_superseded);
-    tcase_add_loop_test(tcase, a_node_without_a_quorum_disconnects_a_claim_that_cannot_ping, 0, 2);
-    tcase_add_test(tcase, claims_need_level_4);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -26,6 +26,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.teardown = tear_down);
+
 /* Stalls the followers' disks, so that node 1 stays the leader but commits nothing. */
 static void stall_commits(void)
 {
@@ -89,7 +91,7 @@ static void share(unsigned n)
     stall_commits();
 }
 
-START_TEST(the_first_holder_is_being_renewed)
+LQ_LOOP_TEST(the_first_holder_is_being_renewed, 0, N_VARIANTS)
 {
     form(LEVEL_OF(_i));
     share(2);
@@ -97,9 +99,8 @@ START_TEST(the_first_holder_is_being_renewed)
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), 2, 1);
 }
-END_TEST
 
-START_TEST(the_first_holder_is_being_released)
+LQ_LOOP_TEST(the_first_holder_is_being_released, 0, N_VARIANTS)
 {
     form(LEVEL_OF(_i));
     share(2);
@@ -107,21 +108,19 @@ START_TEST(the_first_holder_is_being_released)
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), 2, 0);
 }
-END_TEST
 
-START_TEST(the_first_holder_is_being_expired)
+LQ_LOOP_TEST(the_first_holder_is_being_expired, 0, N_VARIANTS)
 {
     form(LEVEL_OF(_i));
     share(2);
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), 2, 0);
 }
-END_TEST
 
 /* Every holder but the last has a renewal that is not committed yet. The leases of those holders
  * therefore only appear to have ended. There are too many of them for the leader to list one by one
  * in a log entry. Only the last holder's lease has really ended. */
-START_TEST(all_but_one_of_many_holders_are_being_renewed)
+LQ_LOOP_TEST(all_but_one_of_many_holders_are_being_renewed, 0, N_VARIANTS)
 {
     enum { N = 100 };
     form(LEVEL_OF(_i));
@@ -132,9 +131,8 @@ START_TEST(all_but_one_of_many_holders_are_being_renewed)
     lq_nodes_advance(&nodes, 100);
     assert_gone(REQUEST_OF(_i), N, N - 1);
 }
-END_TEST
 
-START_TEST(the_grant_is_uncommitted)
+LQ_LOOP_TEST(the_grant_is_uncommitted, 0, N_VARIANTS)
 {
     form(LEVEL_OF(_i));
     stall_commits();
@@ -142,9 +140,8 @@ START_TEST(the_grant_is_uncommitted)
     lq_nodes_advance(&nodes, 1001);
     assert_gone(REQUEST_OF(_i), 1, 0);
 }
-END_TEST
 
-START_TEST(a_shortening_renewal_is_uncommitted)
+LQ_LOOP_TEST(a_shortening_renewal_is_uncommitted, 0, N_VARIANTS)
 {
     form(LEVEL_OF(_i));
     lq_rig_send_text(holder, "A 0 60 1 key");
@@ -154,21 +151,4 @@ START_TEST(a_shortening_renewal_is_uncommitted)
     lq_rig_send_text(holder, "K 1 1 key");
     lq_nodes_advance(&nodes, 1001);
     assert_gone(REQUEST_OF(_i), 1, 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("expired holders");
-    TCase *tcase = tcase_create("expired holders");
-    (void)lq_test_seed();
-    tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_add_loop_test(tcase, the_first_holder_is_being_renewed, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, the_first_holder_is_being_released, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, the_first_holder_is_being_expired, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, all_but_one_of_many_holders_are_being_renewed, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, the_grant_is_uncommitted, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, a_shortening_renewal_is_uncommitted, 0, N_VARIANTS);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -86,6 +86,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 /* ---- Picking extreme node options. */
 
 static void draw_options(void)
@@ -281,7 +283,7 @@ static void assert_recovery(void)
     assert_equal_states();
 }
 
-START_TEST(extreme_requests_under_extreme_options)
+LQ_LOOP_TEST(extreme_requests_under_extreme_options, 0, lq_test_number("LQ_SEEDS", 40))
 {
     bool is_mixed;
     generator = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -308,11 +310,10 @@ START_TEST(extreme_requests_under_extreme_options)
     }
     assert_recovery();
 }
-END_TEST
 
 /* A follower has larger journal segments than the leader. The follower forwards commands faster
  * than the leader can commit them, so every log entry is full. Leases must still expire. */
-START_TEST(full_entries_do_not_starve_expiry)
+LQ_TEST(full_entries_do_not_starve_expiry)
 {
     struct lq_rig_client *client;
     for (uint32_t id = 1; id <= N_NODES; id++) {
@@ -333,19 +334,4 @@ START_TEST(full_entries_do_not_starve_expiry)
         lq_nodes_advance(&nodes, 1);
     }
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, key_text(0)), 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica extremes");
-    TCase *tcase = tcase_create("replica extremes");
-    (void)lq_test_seed();
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, extreme_requests_under_extreme_options, 0,
-                        (int)lq_test_number("LQ_SEEDS", 40));
-    tcase_add_test(tcase, full_entries_do_not_starve_expiry);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -22,6 +22,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static struct lq_replica *leader(void)
 {
     return nodes.nodes[lq_nodes_leader(&nodes)].replica;
@@ -61,16 +63,15 @@ static void install(uint32_t id, uint8_t level_max)
 
 /* ---- New clusters. */
 
-START_TEST(a_new_cluster_raises_its_level_before_serving)
+LQ_TEST(a_new_cluster_raises_its_level_before_serving)
 {
     lq_nodes_form(&nodes, 3);
     ck_assert(all_at(LQ_LEVEL_MAX));
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_LEVEL], 1);
     ck_assert_uint_eq(first_token(2), LQ_NODES_WALL_US + 1);
 }
-END_TEST
 
-START_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
+LQ_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
 {
     nodes.nodes[3].level_max = 1;
     lq_nodes_form(&nodes, 3);
@@ -83,11 +84,10 @@ START_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
                           lq_nodes_leader(&nodes) == id);
     }
 }
-END_TEST
 
 /* One member dies right after the cluster is formed, and the others restart. The new leader has
  * never seen that member, and must not wait for it forever. */
-START_TEST(an_unseen_member_does_not_block_a_new_cluster)
+LQ_TEST(an_unseen_member_does_not_block_a_new_cluster)
 {
     nodes.options.quarantine_ms = 100000; /* keeps the cluster from serving requests for now */
     for (uint32_t id = 1; id <= 3; id++) {
@@ -112,12 +112,11 @@ START_TEST(an_unseen_member_does_not_block_a_new_cluster)
     ck_assert_uint_eq(nodes.nodes[lq_nodes_leader(&nodes)].notes[LQ_NOTE_LEVEL_NOT_RAISED], 1);
     ck_assert_uint_eq(first_token(1), 1);
 }
-END_TEST
 
 /* A new cluster normally derives its first fencing token from the wall clock. It must not do so if
  * the clock shows the year 1970 or 2500. The leader waits for the clock to be corrected, but only
  * for a limited time. */
-START_TEST(a_wrong_clock_does_not_advance_tokens)
+LQ_LOOP_TEST(a_wrong_clock_does_not_advance_tokens, 0, 3)
 {
     nodes.wall_us = _i == 0 ? 5000000 : UINT64_C(16725225600000000);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -133,9 +132,8 @@ START_TEST(a_wrong_clock_does_not_advance_tokens)
     ck_assert_uint_eq(nodes.nodes[lq_nodes_leader(&nodes)].notes[LQ_NOTE_BAD_WALL_CLOCK], _i != 2);
     ck_assert_uint_eq(first_token(3), _i == 2 ? LQ_NODES_WALL_US + 1 : 1);
 }
-END_TEST
 
-START_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
+LQ_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
 {
     struct lq_rig_client *client;
     nodes.options.quarantine_ms = 10000;
@@ -157,7 +155,6 @@ START_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
     nodes.options.quarantine_ms = 1000000;
     lq_nodes_form(&nodes, 3);
 }
-END_TEST
 
 /* ---- Upgrades. */
 
@@ -170,7 +167,7 @@ static void form_at_1(void)
     ck_assert(all_at(1));
 }
 
-START_TEST(an_operator_raises_the_level_once_all_are_ready)
+LQ_TEST(an_operator_raises_the_level_once_all_are_ready)
 {
     uint32_t id;
     form_at_1();
@@ -213,11 +210,10 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     lq_nodes_advance(&nodes, 12000); /* let the first lock's lease end */
     ck_assert_uint_gt(first_token(2), LQ_NODES_WALL_US);
 }
-END_TEST
 
 /* Until the level is raised, nodes can be downgraded without losing a held lock. Afterwards, the
  * earlier release refuses the disk. */
-START_TEST(a_downgrade_is_possible_until_the_level_is_raised)
+LQ_TEST(a_downgrade_is_possible_until_the_level_is_raised)
 {
     struct lq_rig_client *client;
     struct lq_recovery *recovery;
@@ -250,13 +246,12 @@ START_TEST(a_downgrade_is_possible_until_the_level_is_raised)
     ck_assert_int_eq(lq_recovery_end(recovery), LQ_RECOVERY_TOO_NEW);
     lq_recovery_free(recovery);
 }
-END_TEST
 
 /* ---- Levels in the log. */
 
 /* A partitioned leader appends the entry that raises the feature level, and the new leader
  * overwrites that entry. */
-START_TEST(an_uncommitted_level_is_rolled_back)
+LQ_TEST(an_uncommitted_level_is_rolled_back)
 {
     uint32_t old;
     form_at_1();
@@ -277,7 +272,6 @@ START_TEST(an_uncommitted_level_is_rolled_back)
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
 }
-END_TEST
 
 /* Builds a batch of commands (a segment) that contains a semaphore acquire, which needs feature
  * level 2. In a level 1 cluster, the leader must not accept the batch and no node may apply it. */
@@ -294,7 +288,7 @@ static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
                                         .key_len = 3});
 }
 
-START_TEST(a_leader_rejects_commands_of_a_higher_level)
+LQ_TEST(a_leader_rejects_commands_of_a_higher_level)
 {
     struct lq_buffer segment, body;
     struct lq_replica_status status;
@@ -317,9 +311,8 @@ START_TEST(a_leader_rejects_commands_of_a_higher_level)
     lq_buffer_done(&segment);
     lq_buffer_done(&body);
 }
-END_TEST
 
-START_TEST(an_entry_that_needs_a_higher_level_is_not_applied)
+LQ_LOOP_TEST(an_entry_that_needs_a_higher_level_is_not_applied, 0, 2)
 {
     uint8_t secret[16] = {0};
     struct lq_table *table = lq_table_new(secret, 1);
@@ -343,7 +336,6 @@ START_TEST(an_entry_that_needs_a_higher_level_is_not_applied)
     lq_buffer_done(&bytes);
     lq_table_free(table);
 }
-END_TEST
 
 /* Checks that an earlier release refuses to start from this node's newest snapshot, even without
  * reading the journal. */
@@ -365,7 +357,7 @@ static void an_earlier_release_refuses(uint32_t id)
 }
 
 /* After a restart, the feature level is recovered from the log or from a snapshot. */
-START_TEST(the_level_outlives_a_restart)
+LQ_LOOP_TEST(the_level_outlives_a_restart, 0, 2)
 {
     nodes.options.snapshot_entries = _i == 0 ? 100000 : 8;
     nodes.options.trailing_entries = 4;
@@ -382,32 +374,4 @@ START_TEST(the_level_outlives_a_restart)
     if (_i == 1) {
         an_earlier_release_refuses(1);
     }
-}
-END_TEST
-
-static Suite *levels_suite(void)
-{
-    Suite *suite = suite_create("replica levels");
-    TCase *tcase = tcase_create("levels");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, a_new_cluster_raises_its_level_before_serving);
-    tcase_add_test(tcase, an_initial_member_of_an_earlier_release_keeps_level_1);
-    tcase_add_test(tcase, an_unseen_member_does_not_block_a_new_cluster);
-    tcase_add_loop_test(tcase, a_wrong_clock_does_not_advance_tokens, 0, 3);
-    tcase_add_test(tcase, a_new_cluster_grants_nothing_in_its_quarantine);
-    tcase_add_test(tcase, an_operator_raises_the_level_once_all_are_ready);
-    tcase_add_test(tcase, a_downgrade_is_possible_until_the_level_is_raised);
-    tcase_add_test(tcase, an_uncommitted_level_is_rolled_back);
-    tcase_add_test(tcase, a_leader_rejects_commands_of_a_higher_level);
-    tcase_add_loop_test(tcase, an_entry_that_needs_a_higher_level_is_not_applied, 0, 2);
-    tcase_add_loop_test(tcase, the_level_outlives_a_restart, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(levels_suite());
 }

@@ -22,6 +22,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 /* Sets up a 3 s lease that is about to end, and a waiter that is connected to `node`. */
 static void hold_and_wait(int node)
 {
@@ -43,7 +45,7 @@ static void pause_leader(void)
     nodes.nodes[1].is_paused = false;
 }
 
-START_TEST(a_disconnected_waiter_gets_no_grant)
+LQ_LOOP_TEST(a_disconnected_waiter_gets_no_grant, 1, 3)
 {
     hold_and_wait(_i);
     nodes.nodes[1].is_paused = true;
@@ -55,20 +57,18 @@ START_TEST(a_disconnected_waiter_gets_no_grant)
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(next, "A 2 9 key"); /* token 2, so the disconnected waiter got no grant */
 }
-END_TEST
 
-START_TEST(a_connected_waiter_gets_the_grant)
+LQ_LOOP_TEST(a_connected_waiter_gets_the_grant, 1, 3)
 {
     hold_and_wait(_i);
     pause_leader();
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(waiter, "A 2 8 key");
 }
-END_TEST
 
 /* An acquire in the same event loop iteration as the expiry is blocked by neither the expired
  * holder nor the disconnected waiter. */
-START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
+LQ_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
 {
     hold_and_wait(2);
     nodes.nodes[1].is_paused = true;
@@ -78,9 +78,8 @@ START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(next, "A 2 9 key; T 10 key");
 }
-END_TEST
 
-START_TEST(a_release_after_lease_expiry_is_too_late)
+LQ_TEST(a_release_after_lease_expiry_is_too_late)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     hold_and_wait(2);
@@ -91,12 +90,11 @@ START_TEST(a_release_after_lease_expiry_is_too_late)
     LQ_RECEIVES(other, "N 1 key");
     LQ_RECEIVES(waiter, "A 2 8 key");
 }
-END_TEST
 
 /* One command grants a lock to at most a few hundred waiters. If more waiters fit, the leader must
  * keep granting until all of them hold the lock. It must not need further client requests to do so.
  */
-START_TEST(a_release_admits_many_waiters)
+LQ_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };
     waiter = lq_nodes_connect(&nodes, 2);
@@ -112,19 +110,4 @@ START_TEST(a_release_admits_many_waiters)
     lq_rig_send_text(holder, "R 1 key");
     lq_nodes_advance(&nodes, 200);
     ck_assert_uint_eq(lq_rig_recv_count(waiter, LQ_OP_ACQUIRE), READERS);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica expiry");
-    TCase *tcase = tcase_create("replica expiry");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, a_disconnected_waiter_gets_no_grant, 1, 3);
-    tcase_add_loop_test(tcase, a_connected_waiter_gets_the_grant, 1, 3);
-    tcase_add_test(tcase, a_release_admits_many_waiters);
-    tcase_add_test(tcase, an_acquire_skips_expired_holders_and_cancelled_waiters);
-    tcase_add_test(tcase, a_release_after_lease_expiry_is_too_late);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

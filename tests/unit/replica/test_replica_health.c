@@ -30,6 +30,8 @@ static void teardown(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* Completes the node's queued disk operations once they have waited for its sync time. */
 static void run_disk(uint32_t id)
 {
@@ -137,7 +139,7 @@ static const struct {
 
 #define N_FAULTS (sizeof faults / sizeof *faults)
 
-START_TEST(a_healthy_voter_stays_until_the_other_recovers)
+LQ_LOOP_TEST(a_healthy_voter_stays_until_the_other_recovers, 0, N_FAULTS)
 {
     faults[_i].inject();
     ck_assert_str_eq(health_seen(1, 3), faults[_i].health);
@@ -151,20 +153,18 @@ START_TEST(a_healthy_voter_stays_until_the_other_recovers)
     assert_all_see(3, "ok");
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_STARTED);
 }
-END_TEST
 
-START_TEST(the_unhealthy_voter_itself_can_be_demoted)
+LQ_LOOP_TEST(the_unhealthy_voter_itself_can_be_demoted, 0, N_FAULTS)
 {
     faults[_i].inject();
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 3), LQ_CHANGE_STARTED);
     advance(100);
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 3), LQ_CHANGE_DONE);
 }
-END_TEST
 
 /* ---- Readiness. */
 
-START_TEST(a_node_with_a_hung_disk_is_not_ready)
+LQ_TEST(a_node_with_a_hung_disk_is_not_ready)
 {
     hang_disk();
     assert_all_see(3, "hung_disk");
@@ -178,11 +178,10 @@ START_TEST(a_node_with_a_hung_disk_is_not_ready)
     ck_assert_str_eq(readiness(3), "ready");
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_DISK_SPEED], 2);
 }
-END_TEST
 
 static const uint64_t slow_ms[] = {300, 1000, 2000};
 
-START_TEST(equally_slow_nodes_stay_ready_and_keep_their_leader)
+LQ_TABLE_TEST(equally_slow_nodes_stay_ready_and_keep_their_leader, slow_ms)
 {
     uint64_t term = lq_nodes_status(&nodes, 1).term, ms = slow_ms[_i];
     set_sync_times(ms, ms, ms);
@@ -199,7 +198,6 @@ START_TEST(equally_slow_nodes_stay_ready_and_keep_their_leader)
     }
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_STARTED);
 }
-END_TEST
 
 /* ---- Leadership. */
 
@@ -211,7 +209,7 @@ static const struct {
     {{1000, 0, 1000}, 1}, {{1000, 700, 700}, 1}, {{1000, 0, HUNG}, 1},
 };
 
-START_TEST(a_leader_hands_over_only_to_a_faster_quorum)
+LQ_TABLE_TEST(a_leader_hands_over_only_to_a_faster_quorum, handovers)
 {
     const uint64_t *ms = handovers[_i].sync_ms;
     uint64_t term = lq_nodes_status(&nodes, 1).term;
@@ -225,10 +223,9 @@ START_TEST(a_leader_hands_over_only_to_a_faster_quorum)
     }
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term);
 }
-END_TEST
 
 /* The cluster is idle, so the election is the first that the nodes learn of their slow disks. */
-START_TEST(a_transfer_to_a_dead_node_does_not_wait_for_slow_disks)
+LQ_TEST(a_transfer_to_a_dead_node_does_not_wait_for_slow_disks)
 {
     set_sync_times(1000, 1000, 1000);
     work(5000);
@@ -238,9 +235,8 @@ START_TEST(a_transfer_to_a_dead_node_does_not_wait_for_slow_disks)
     advance(6000);
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "after"), 0);
 }
-END_TEST
 
-START_TEST(slow_nodes_elect_a_leader)
+LQ_TABLE_TEST(slow_nodes_elect_a_leader, slow_ms)
 {
     uint64_t ms = slow_ms[_i];
     set_sync_times(0, ms, ms);
@@ -252,10 +248,9 @@ START_TEST(slow_nodes_elect_a_leader)
     ck_assert_str_eq(readiness(2), "ready");
     ck_assert_str_eq(readiness(3), "ready");
 }
-END_TEST
 
 /* The latency exceeds the delay between the two candidates, so each votes for itself. */
-START_TEST(a_split_vote_costs_one_more_election)
+LQ_TEST(a_split_vote_costs_one_more_election)
 {
     uint64_t ms = 1000, term = lq_nodes_status(&nodes, 2).term;
     set_sync_times(0, ms, ms);
@@ -270,7 +265,6 @@ START_TEST(a_split_vote_costs_one_more_election)
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 2);
 }
-END_TEST
 
 static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
                                                 const struct lq_message *message)
@@ -279,7 +273,7 @@ static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
     return message->kind == LQ_MESSAGE_VOTE && from != 1 ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
-START_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
+LQ_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
 {
     uint64_t ms = 1000, term = lq_nodes_status(&nodes, 1).term;
     struct lq_buffer request = {0};
@@ -301,11 +295,10 @@ START_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
     advance(3 * ms);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
 }
-END_TEST
 
 /* ---- The election timeout. */
 
-START_TEST(the_election_timeout_follows_the_sync_time)
+LQ_TEST(the_election_timeout_follows_the_sync_time)
 {
     set_sync_times(300, 300, 300);
     work(2000);
@@ -318,7 +311,6 @@ START_TEST(the_election_timeout_follows_the_sync_time)
         ck_assert_uint_eq(lq_nodes_status(&nodes, id).election_ms, nodes.options.election_ms);
     }
 }
-END_TEST
 
 static enum lq_nodes_fate drop_votes(uint32_t from, uint32_t to, const struct lq_message *message)
 {
@@ -328,7 +320,7 @@ static enum lq_nodes_fate drop_votes(uint32_t from, uint32_t to, const struct lq
                                                                             : LQ_NODES_PASS;
 }
 
-START_TEST(the_election_timeout_backs_off_while_elections_fail)
+LQ_TEST(the_election_timeout_backs_off_while_elections_fail)
 {
     uint64_t term = lq_nodes_status(&nodes, 2).term;
     nodes.filter = drop_votes;
@@ -343,28 +335,4 @@ START_TEST(the_election_timeout_backs_off_while_elections_fail)
         ck_assert_str_eq(readiness(id), "ready");
         ck_assert_uint_eq(lq_nodes_status(&nodes, id).election_ms, nodes.options.election_ms);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("health");
-    TCase *tcase = tcase_create("health");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, a_healthy_voter_stays_until_the_other_recovers, 0, N_FAULTS);
-    tcase_add_loop_test(tcase, the_unhealthy_voter_itself_can_be_demoted, 0, N_FAULTS);
-    tcase_add_test(tcase, a_node_with_a_hung_disk_is_not_ready);
-    tcase_add_loop_test(tcase, equally_slow_nodes_stay_ready_and_keep_their_leader, 0,
-                        sizeof slow_ms / sizeof *slow_ms);
-    tcase_add_loop_test(tcase, a_leader_hands_over_only_to_a_faster_quorum, 0,
-                        sizeof handovers / sizeof *handovers);
-    tcase_add_test(tcase, a_transfer_to_a_dead_node_does_not_wait_for_slow_disks);
-    tcase_add_loop_test(tcase, slow_nodes_elect_a_leader, 0, sizeof slow_ms / sizeof *slow_ms);
-    tcase_add_test(tcase, a_split_vote_costs_one_more_election);
-    tcase_add_test(tcase, a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it);
-    tcase_add_test(tcase, the_election_timeout_follows_the_sync_time);
-    tcase_add_test(tcase, the_election_timeout_backs_off_while_elections_fail);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -13,7 +13,7 @@ static void tear_down(void)
 
 /* ---- RTT estimates. */
 
-START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
+LQ_TEST(an_rtt_falls_at_once_and_rises_in_steps)
 {
     struct lq_rtt rtt = {0};
     for (int i = 0; i < 100; i++) { /* a burst of delayed messages */
@@ -27,9 +27,8 @@ START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
     lq_rtt_record(&rtt, 2, 5501);
     ck_assert_uint_eq(rtt.ms, 2);
 }
-END_TEST
 
-START_TEST(the_usual_rtt_rises_only_after_several_separate_delays)
+LQ_TEST(the_usual_rtt_rises_only_after_several_separate_delays)
 {
     struct lq_rtt rtt = {0};
     uint64_t now_ms = 5000;
@@ -48,9 +47,10 @@ START_TEST(the_usual_rtt_rises_only_after_several_separate_delays)
     lq_rtt_record(&rtt, 2, now_ms + 1);
     ck_assert_uint_eq(lq_rtt_usual_ms(&rtt), 2);
 }
-END_TEST
 
-START_TEST(a_distant_voter_is_healthy)
+LQ_FIXTURE(.teardown = tear_down);
+
+LQ_TEST(a_distant_voter_is_healthy)
 {
     lq_nodes_init(&nodes, 3);
     (void)lq_nodes_form(&nodes, 3);
@@ -66,7 +66,6 @@ START_TEST(a_distant_voter_is_healthy)
         ck_assert_int_eq(peer.health, LQ_HEALTH_OK);
     }
 }
-END_TEST
 
 /* ---- Pacing for slow voters. */
 
@@ -103,16 +102,15 @@ static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t beh
     return leader->lead.pause_ms;
 }
 
-START_TEST(a_leader_slows_down_for_a_lagging_third_voter)
+LQ_TEST(a_leader_slows_down_for_a_lagging_third_voter)
 {
     struct lq_replica *leader = partition_node_3(3);
     ck_assert_uint_eq(pause_for(leader, 3, 400, 10), 0);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 100);
     ck_assert_uint_eq(pause_for(leader, 3, 3000, 10), 250);
 }
-END_TEST
 
-START_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
+LQ_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
 {
     struct lq_replica *leader = partition_node_3(3);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 350), 0);
@@ -125,17 +123,15 @@ START_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
 }
-END_TEST
 
-START_TEST(a_leader_of_five_nodes_does_not_wait_for_one_slow_voter)
+LQ_TEST(a_leader_of_five_nodes_does_not_wait_for_one_slow_voter)
 {
     struct lq_replica *leader = partition_node_3(5);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
 }
-END_TEST
 
 /* A frozen follower never delays the other nodes, not even at first. */
-START_TEST(a_frozen_voter_does_not_slow_the_others)
+LQ_TEST(a_frozen_voter_does_not_slow_the_others)
 {
     struct lq_rig_client *client;
     lq_nodes_init(&nodes, 3);
@@ -150,14 +146,13 @@ START_TEST(a_frozen_voter_does_not_slow_the_others)
         ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 1);
     }
 }
-END_TEST
 
 /* ---- Leases. */
 
 /* With 150 ms of one-way latency, a commit takes 300 ms. Normally, a node renews the lease of a
  * grant that is this old before it delivers the grant. Here the node must deliver the grant at
  * once, because the renewal would take another 300 ms. */
-START_TEST(short_leases_work_with_high_latency)
+LQ_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];
     lq_nodes_init(&nodes, 3);
@@ -179,12 +174,11 @@ START_TEST(short_leases_work_with_high_latency)
     lq_nodes_advance(&nodes, 700);
     LQ_RECEIVES(clients[2], "A 2 8 far");
 }
-END_TEST
 
 /* Consecutive faults inflate the estimates of the RTT and the commit time, although the real
  * latency is low. A grant then arrives late. Despite the high estimates, the node must renew the
  * grant's lease before it delivers the grant to the client. */
-START_TEST(a_late_grant_is_confirmed_despite_inflated_rtt_estimates)
+LQ_LOOP_TEST(a_late_grant_is_confirmed_despite_inflated_rtt_estimates, 0, 2)
 {
     struct lq_rig_client *client;
     struct lq_replica *follower;
@@ -208,25 +202,4 @@ START_TEST(a_late_grant_is_confirmed_despite_inflated_rtt_estimates)
     LQ_RECEIVES(client, "A 1 7 key");
     lq_nodes_advance(&nodes, 900);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1); /* the grant was confirmed */
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica peer rtt");
-    TCase *tcase = tcase_create("replica peer rtt");
-    tcase_add_test(tcase, an_rtt_falls_at_once_and_rises_in_steps);
-    tcase_add_test(tcase, the_usual_rtt_rises_only_after_several_separate_delays);
-    suite_add_tcase(suite, tcase);
-    tcase = tcase_create("nodes");
-    tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_add_test(tcase, a_leader_slows_down_for_a_lagging_third_voter);
-    tcase_add_test(tcase, a_leader_does_not_wait_for_a_stalled_or_distant_voter);
-    tcase_add_test(tcase, a_leader_of_five_nodes_does_not_wait_for_one_slow_voter);
-    tcase_add_test(tcase, a_frozen_voter_does_not_slow_the_others);
-    tcase_add_test(tcase, a_distant_voter_is_healthy);
-    tcase_add_test(tcase, short_leases_work_with_high_latency);
-    tcase_add_loop_test(tcase, a_late_grant_is_confirmed_despite_inflated_rtt_estimates, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

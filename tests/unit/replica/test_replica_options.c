@@ -113,7 +113,7 @@ static const struct {
     {no_outbox, "limit"},
 };
 
-START_TEST(each_invalid_option_is_named)
+LQ_TABLE_TEST(each_invalid_option_is_named, faults)
 {
     struct lq_replica_options options = valid_options();
     const char *text;
@@ -122,9 +122,8 @@ START_TEST(each_invalid_option_is_named)
     ck_assert_msg(text != NULL, "fault %d was not detected", _i);
     ck_assert_msg(strstr(text, faults[_i].expected) != NULL, "fault %d: %s", _i, text);
 }
-END_TEST
 
-START_TEST(the_defaults_are_valid)
+LQ_TEST(the_defaults_are_valid)
 {
     struct lq_replica_options options = valid_options();
     /* With no initial members, the options describe a node that joins later. */
@@ -133,9 +132,8 @@ START_TEST(the_defaults_are_valid)
     ck_assert(lq_members_add(&options.bootstrap, 2, "node2:1", LQ_ROLE_VOTER));
     ck_assert_ptr_null(lq_replica_options_error(&options));
 }
-END_TEST
 
-START_TEST(boundary_values_are_valid)
+LQ_TEST(boundary_values_are_valid)
 {
     struct lq_replica_options options = valid_options();
     options.election_ms = 3 * options.heartbeat_ms;
@@ -145,23 +143,4 @@ START_TEST(boundary_values_are_valid)
     options.snapshot_entries = options.snapshot_bytes = options.outbox_bytes = 1;
     options.trailing_entries = 0;
     ck_assert_ptr_null(lq_replica_options_error(&options));
-}
-END_TEST
-
-static Suite *options_suite(void)
-{
-    Suite *suite = suite_create("replica_options");
-    TCase *tcase = tcase_create("options");
-    tcase_add_loop_test(tcase, each_invalid_option_is_named, 0,
-                        (int)(sizeof faults / sizeof faults[0]));
-    tcase_add_test(tcase, the_defaults_are_valid);
-    tcase_add_test(tcase, boundary_values_are_valid);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(options_suite());
 }

@@ -28,6 +28,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.teardown = tear_down, .timeout_s = 60);
+
 /* Every acquire is for the same key, so that the table stays small. */
 static void flood(uint32_t node, unsigned wait_s)
 {
@@ -66,7 +68,7 @@ static uint64_t commands_until_renewed(struct lq_rig_client *client)
 }
 
 /* The loop index selects the nodes of the flood and of the holder. */
-START_TEST(a_renewal_passes_a_flood)
+LQ_LOOP_TEST(a_renewal_passes_a_flood, 0, 6)
 {
     struct lq_rig_client *holder;
     form(0);
@@ -76,9 +78,8 @@ START_TEST(a_renewal_passes_a_flood)
     ck_assert_uint_le(commands_until_renewed(holder), FLOOD_DEPTH);
     ck_assert_uint_lt(n_applied(1), N_FLOODS * FLOOD_DEPTH / 2);
 }
-END_TEST
 
-START_TEST(a_flood_does_not_pile_up_during_an_election)
+LQ_TEST(a_flood_does_not_pile_up_during_an_election)
 {
     struct lq_rig_client *holder;
     form(0);
@@ -94,11 +95,10 @@ START_TEST(a_flood_does_not_pile_up_during_an_election)
     LQ_RECEIVES(holder, "K 1 mine");
     ck_assert_uint_le(n_applied(2), FLOOD_DEPTH);
 }
-END_TEST
 
 /* The loop index selects the outage: the other nodes die, or their disks hang. At first, a hung disk
  * looks like a slow one. */
-START_TEST(an_outage_rejects_the_requests_behind_a_full_window)
+LQ_LOOP_TEST(an_outage_rejects_the_requests_behind_a_full_window, 0, 2)
 {
     struct lq_rig_client *client;
     form(0);
@@ -116,9 +116,8 @@ START_TEST(an_outage_rejects_the_requests_behind_a_full_window)
     lq_nodes_advance(&nodes, _i == 0 ? 4000 : LQ_SYNC_HUNG_MIN_MS + 3000);
     ck_assert_uint_ge(lq_rig_recv_count(client, LQ_OP_FAILED), FLOOD_DEPTH - 4 * LQ_WINDOW_MIN);
 }
-END_TEST
 
-START_TEST(an_outage_holds_back_a_limited_number_of_acquires)
+LQ_TEST(an_outage_holds_back_a_limited_number_of_acquires)
 {
     size_t n_busy = 0;
     form(0);
@@ -133,10 +132,9 @@ START_TEST(an_outage_holds_back_a_limited_number_of_acquires)
     ck_assert_uint_le(lq_nodes_status(&nodes, 1).held_requests, 65536);
     ck_assert_uint_eq(n_busy + lq_nodes_status(&nodes, 1).held_requests, N_FLOODS * FLOOD_DEPTH);
 }
-END_TEST
 
 /* The loop index selects whether the releases are all for one token. */
-START_TEST(an_outage_holds_back_a_limited_number_of_releases)
+LQ_LOOP_TEST(an_outage_holds_back_a_limited_number_of_releases, 0, 2)
 {
     enum { N_EACH = 20000 };
     form(0);
@@ -152,9 +150,8 @@ START_TEST(an_outage_holds_back_a_limited_number_of_releases)
     lq_nodes_advance(&nodes, 10);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).held_requests, 2 * 65536);
 }
-END_TEST
 
-START_TEST(a_renewal_passes_mass_cancellations)
+LQ_TEST(a_renewal_passes_mass_cancellations)
 {
     struct lq_rig_client *holder;
     form(0);
@@ -170,10 +167,9 @@ START_TEST(a_renewal_passes_mass_cancellations)
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
 }
-END_TEST
 
 /* Each renewal searches its hash chain, so a long chain would take quadratic time. */
-START_TEST(renewals_of_one_token_do_not_form_a_hash_chain)
+LQ_TEST(renewals_of_one_token_do_not_form_a_hash_chain)
 {
     const struct lq_map *index;
     size_t longest = 0;
@@ -197,9 +193,8 @@ START_TEST(renewals_of_one_token_do_not_form_a_hash_chain)
     }
     ck_assert_uint_le(longest, 32);
 }
-END_TEST
 
-START_TEST(the_leader_paces_the_grants_of_all_nodes)
+LQ_TEST(the_leader_paces_the_grants_of_all_nodes)
 {
     enum { PER_MS = 5, N_EACH = 10000 };
     uint64_t n_granted;
@@ -217,10 +212,9 @@ START_TEST(the_leader_paces_the_grants_of_all_nodes)
     lq_nodes_advance(&nodes, 8000);
     ck_assert_uint_eq(lq_table_counts(nodes.nodes[1].replica->table).keys, 3 * N_EACH);
 }
-END_TEST
 
 /* A node of release 0.2.0 has no commit window. Node 2 imitates one. */
-START_TEST(the_leader_serves_nodes_in_turn)
+LQ_TEST(the_leader_serves_nodes_in_turn)
 {
     struct lq_rig_client *holder;
     form(0);
@@ -230,25 +224,4 @@ START_TEST(the_leader_serves_nodes_in_turn)
     lq_nodes_advance(&nodes, 3);
     ck_assert_uint_ge(nodes.nodes[1].replica->lead.queue_bytes, 50 * nodes.options.entry_bytes);
     ck_assert_uint_le(commands_until_renewed(holder), FLOOD_DEPTH);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica_overload");
-    TCase *tcase = tcase_create("overload");
-    (void)lq_test_seed();
-    tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_renewal_passes_a_flood, 0, 6);
-    tcase_add_test(tcase, a_flood_does_not_pile_up_during_an_election);
-    tcase_add_loop_test(tcase, an_outage_rejects_the_requests_behind_a_full_window, 0, 2);
-    tcase_add_test(tcase, an_outage_holds_back_a_limited_number_of_acquires);
-    tcase_add_loop_test(tcase, an_outage_holds_back_a_limited_number_of_releases, 0, 2);
-    tcase_add_test(tcase, a_renewal_passes_mass_cancellations);
-    tcase_add_test(tcase, renewals_of_one_token_do_not_form_a_hash_chain);
-    tcase_add_test(tcase, the_leader_paces_the_grants_of_all_nodes);
-    tcase_add_test(tcase, the_leader_serves_nodes_in_turn);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -21,6 +21,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static struct lq_replica *replica_of(uint32_t id)
 {
     return nodes.nodes[id].replica;
@@ -80,7 +82,7 @@ static void other_answers(uint64_t for_ms)
 
 /* The nodes are restarted without the quarantine option, like nodes that were set up with `loquet
  * cluster init`. They must learn of the ongoing quarantine from the replicated state. */
-START_TEST(quarantine_survives_restarts_and_leader_changes)
+LQ_TEST(quarantine_survives_restarts_and_leader_changes)
 {
     uint64_t left_ms;
     nodes.options.quarantine_ms = LENGTH_MS;
@@ -103,9 +105,8 @@ START_TEST(quarantine_survives_restarts_and_leader_changes)
     lq_nodes_advance(&nodes, 1000);
     ck_assert_ptr_null(lq_replica_not_ready(leader()));
 }
-END_TEST
 
-START_TEST(an_operator_ends_the_quarantine)
+LQ_TEST(an_operator_ends_the_quarantine)
 {
     struct lq_rig_client *client;
     nodes.options.quarantine_ms = LENGTH_MS;
@@ -127,11 +128,10 @@ START_TEST(an_operator_ends_the_quarantine)
     lq_nodes_advance(&nodes, 100);
     LQ_RECEIVES(client, "A 1 8 key");
 }
-END_TEST
 
 /* ---- A cluster restored from a backup finds that the original cluster is still running. */
 
-START_TEST(only_releases_succeed_while_another_cluster_responds)
+LQ_TEST(only_releases_succeed_while_another_cluster_responds)
 {
     struct lq_rig_client *client, *plain;
     form_as_restored();
@@ -152,11 +152,10 @@ START_TEST(only_releases_succeed_while_another_cluster_responds)
                 "F S 4 4 free; F W 6 0 key; F L 4 1 key; F X 4 1 key; F K 4 1 key; R 1 key");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
-END_TEST
 
 /* The original cluster may have granted leases until it stopped, and those leases may be as long as
  * the whole quarantine. The quarantine therefore starts over at that cluster's last response. */
-START_TEST(quarantine_counts_from_the_last_probe_response)
+LQ_TEST(quarantine_counts_from_the_last_probe_response)
 {
     form_as_restored();
     other_answers(3 * LENGTH_MS);
@@ -168,9 +167,8 @@ START_TEST(quarantine_counts_from_the_last_probe_response)
     lq_nodes_advance(&nodes, 300);
     ck_assert(!status().is_active);
 }
-END_TEST
 
-START_TEST(a_forced_end_stops_the_probes)
+LQ_TEST(a_forced_end_stops_the_probes)
 {
     struct lq_members former;
     form_as_restored();
@@ -184,9 +182,8 @@ START_TEST(a_forced_end_stops_the_probes)
         ck_assert_uint_eq(former.n, 0);
     }
 }
-END_TEST
 
-START_TEST(own_members_are_not_mistaken_for_another_cluster)
+LQ_TEST(own_members_are_not_mistaken_for_another_cluster)
 {
     const char *own = nodes.options.bootstrap.items[1].address;
     struct lq_members former;
@@ -206,7 +203,6 @@ START_TEST(own_members_are_not_mistaken_for_another_cluster)
     lq_nodes_advance(&nodes, 100);
     ck_assert(status().is_active);
 }
-END_TEST
 
 /* ---- What a node of the old cluster reports to a probe. */
 
@@ -215,7 +211,7 @@ static bool is_leaderless(uint32_t id)
     return lq_replica_hello(replica_of(id), LQ_PROBE_NODE).is_leaderless;
 }
 
-START_TEST(a_node_is_leaderless_only_until_its_first_leader)
+LQ_TEST(a_node_is_leaderless_only_until_its_first_leader)
 {
     (void)lq_nodes_form(&nodes, 3);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -234,28 +230,4 @@ START_TEST(a_node_is_leaderless_only_until_its_first_leader)
     lq_nodes_advance(&nodes, 5000);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).leader, 0);
     ck_assert(!is_leaderless(1));
-}
-END_TEST
-
-static Suite *quarantine_suite(void)
-{
-    Suite *suite = suite_create("quarantine");
-    TCase *tcase = tcase_create("quarantine");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, quarantine_survives_restarts_and_leader_changes);
-    tcase_add_test(tcase, an_operator_ends_the_quarantine);
-    tcase_add_test(tcase, only_releases_succeed_while_another_cluster_responds);
-    tcase_add_test(tcase, quarantine_counts_from_the_last_probe_response);
-    tcase_add_test(tcase, a_forced_end_stops_the_probes);
-    tcase_add_test(tcase, own_members_are_not_mistaken_for_another_cluster);
-    tcase_add_test(tcase, a_node_is_leaderless_only_until_its_first_leader);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(quarantine_suite());
 }

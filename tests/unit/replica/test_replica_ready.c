@@ -18,6 +18,8 @@ static void teardown(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 static void is_ready(uint32_t id)
 {
     const char *text = lq_replica_not_ready(nodes.nodes[id].replica);
@@ -36,7 +38,7 @@ static uint32_t other_than(uint32_t a, uint32_t b)
     return 6 - a - b;
 }
 
-START_TEST(all_nodes_of_a_healthy_cluster_are_ready)
+LQ_TEST(all_nodes_of_a_healthy_cluster_are_ready)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_advance(&nodes, 1000);
@@ -44,9 +46,8 @@ START_TEST(all_nodes_of_a_healthy_cluster_are_ready)
         is_ready(id);
     }
 }
-END_TEST
 
-START_TEST(not_ready_until_all_initial_members_connect)
+LQ_TEST(not_ready_until_all_initial_members_connect)
 {
     lq_nodes_start(&nodes, 1);
     lq_nodes_start(&nodes, 2);
@@ -54,29 +55,26 @@ START_TEST(not_ready_until_all_initial_members_connect)
     is_not_ready(1, "initial members");
     is_not_ready(2, "initial members");
 }
-END_TEST
 
-START_TEST(an_empty_node_whose_id_was_removed_waits_for_a_new_one)
+LQ_TEST(an_empty_node_whose_id_was_removed_waits_for_a_new_one)
 {
     lq_nodes_start(&nodes, 1);
     lq_nodes_advance(&nodes, 10);
     lq_replica_link_refused(nodes.nodes[1].replica, 2, LQ_LINK_NOT_MEMBER);
     is_not_ready(1, "replace this node");
 }
-END_TEST
 
-START_TEST(not_ready_until_added)
+LQ_TEST(not_ready_until_added)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_start(&nodes, 4);
     lq_nodes_advance(&nodes, 1000);
     is_not_ready(4, "added");
 }
-END_TEST
 
 /* A node notices a partition within an election timeout plus a ping interval, before any leader
  * change. */
-START_TEST(not_ready_when_partitioned)
+LQ_TEST(not_ready_when_partitioned)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1, third = other_than(leader, follower);
@@ -98,9 +96,8 @@ START_TEST(not_ready_when_partitioned)
         is_ready(id);
     }
 }
-END_TEST
 
-START_TEST(not_ready_when_links_are_silent)
+LQ_TEST(not_ready_when_links_are_silent)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1;
@@ -112,10 +109,9 @@ START_TEST(not_ready_when_links_are_silent)
     lq_nodes_advance(&nodes, 1500);
     is_not_ready(follower, "");
 }
-END_TEST
 
 /* All links and the leader's disk are healthy, but the followers' disks are stalled. */
-START_TEST(not_ready_when_commits_stall)
+LQ_TEST(not_ready_when_commits_stall)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1, third = other_than(leader, follower);
@@ -134,19 +130,17 @@ START_TEST(not_ready_when_commits_stall)
         is_ready(id);
     }
 }
-END_TEST
 
-START_TEST(not_ready_during_shutdown)
+LQ_TEST(not_ready_during_shutdown)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     lq_replica_leave(nodes.nodes[leader].replica);
     is_not_ready(leader, "shutting down");
 }
-END_TEST
 
 /* The node learns that it was removed from the cluster, and its clock then jumps ahead. Calling
  * lq_hub_iterate on the removed node must still be safe. */
-START_TEST(not_ready_after_removal)
+LQ_TEST(not_ready_after_removal)
 {
     const struct lq_message removed = {.kind = LQ_MESSAGE_REMOVED, .index = 1000};
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
@@ -164,11 +158,10 @@ START_TEST(not_ready_after_removal)
     lq_replica_flush(node->replica);
     is_not_ready(id, "shutting down");
 }
-END_TEST
 
 /* A peer refuses this node's connection for three different reasons. Only NOT_MEMBER is permanent
  * and stops the node. */
-START_TEST(only_a_not_member_refusal_stops_the_node)
+LQ_TEST(only_a_not_member_refusal_stops_the_node)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
     struct lq_replica *replica = nodes.nodes[id].replica;
@@ -178,9 +171,8 @@ START_TEST(only_a_not_member_refusal_stops_the_node)
     lq_replica_link_refused(replica, leader, LQ_LINK_NOT_MEMBER);
     is_not_ready(id, "shutting down");
 }
-END_TEST
 
-START_TEST(a_leader_reports_the_status_of_its_peers)
+LQ_TEST(a_leader_reports_the_status_of_its_peers)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     struct lq_replica_peer peer;
@@ -191,7 +183,6 @@ START_TEST(a_leader_reports_the_status_of_its_peers)
     ck_assert_uint_eq(peer.match_index, lq_nodes_status(&nodes, leader).last_index);
     ck_assert(!lq_replica_peer(nodes.nodes[leader].replica, 77, &peer));
 }
-END_TEST
 
 static uint64_t sent_ms[LQ_NODES_MAX + 1]; /* when node 2 last sent to each node */
 
@@ -207,7 +198,7 @@ static enum lq_nodes_fate record_sends_of_node_2(uint32_t from, uint32_t to,
 
 /* Raft messages wait for the stalled disk, but pings still show the peers that the node is alive.
  */
-START_TEST(a_node_with_a_stalled_disk_keeps_pinging)
+LQ_TEST(a_node_with_a_stalled_disk_keeps_pinging)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_lead(&nodes, 1);
@@ -223,31 +214,4 @@ START_TEST(a_node_with_a_stalled_disk_keeps_pinging)
     }
     nodes.nodes[2].holds_disk = false;
     nodes.filter = NULL;
-}
-END_TEST
-
-static Suite *suite_of_ready(void)
-{
-    Suite *suite = suite_create("readiness");
-    TCase *tcase = tcase_create("readiness");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, all_nodes_of_a_healthy_cluster_are_ready);
-    tcase_add_test(tcase, not_ready_until_all_initial_members_connect);
-    tcase_add_test(tcase, an_empty_node_whose_id_was_removed_waits_for_a_new_one);
-    tcase_add_test(tcase, not_ready_until_added);
-    tcase_add_test(tcase, not_ready_when_partitioned);
-    tcase_add_test(tcase, not_ready_when_links_are_silent);
-    tcase_add_test(tcase, not_ready_when_commits_stall);
-    tcase_add_test(tcase, not_ready_during_shutdown);
-    tcase_add_test(tcase, not_ready_after_removal);
-    tcase_add_test(tcase, only_a_not_member_refusal_stops_the_node);
-    tcase_add_test(tcase, a_leader_reports_the_status_of_its_peers);
-    tcase_add_test(tcase, a_node_with_a_stalled_disk_keeps_pinging);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_ready());
 }

@@ -18,6 +18,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 static struct lq_replica *leader(void)
 {
     uint32_t id = lq_nodes_leader(&nodes);
@@ -106,7 +108,7 @@ static bool is_origin_open(uint32_t at, uint32_t node)
 /* ---- Successful replacements. */
 
 /* Replaces voter number `_i`. In one of the runs, that voter is the leader. */
-START_TEST(a_voter_is_replaced)
+LQ_LOOP_TEST(a_voter_is_replaced, 1, 4)
 {
     uint32_t old_node = (uint32_t)_i, other = old_node == 2 ? 3 : 2;
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, other);
@@ -131,10 +133,9 @@ START_TEST(a_voter_is_replaced)
     LQ_RECEIVES(holder, "R 1 key");
     ck_assert_int_eq(replace(old_node, 4, "node4:1"), LQ_CHANGE_DONE);
 }
-END_TEST
 
 /* The typical case: the old node is dead, and the new node starts only after the request. */
-START_TEST(a_dead_voter_is_replaced)
+LQ_TEST(a_dead_voter_is_replaced)
 {
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 100);
@@ -149,9 +150,8 @@ START_TEST(a_dead_voter_is_replaced)
     check_node_4_replaced(3);
     ck_assert(!is_origin_open(1, 3));
 }
-END_TEST
 
-START_TEST(a_standby_is_replaced_by_a_standby)
+LQ_TEST(a_standby_is_replaced_by_a_standby)
 {
     const struct lq_members *members;
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
@@ -165,18 +165,16 @@ START_TEST(a_standby_is_replaced_by_a_standby)
     ck_assert(!lq_members_is_voter(members, 4));
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_DONE);
 }
-END_TEST
 
 /* If the new node is already a member, only the remaining steps are performed. */
-START_TEST(a_member_takes_the_place_of_another)
+LQ_TEST(a_member_takes_the_place_of_another)
 {
     add_four();
     replace_and_wait(3, 4, "node4:1");
     check_node_4_replaced(3);
 }
-END_TEST
 
-START_TEST(a_new_leader_resumes_a_repeated_replacement)
+LQ_LOOP_TEST(a_new_leader_resumes_a_repeated_replacement, 0, 30)
 {
     lq_nodes_start(&nodes, 4);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
@@ -190,11 +188,10 @@ START_TEST(a_new_leader_resumes_a_repeated_replacement)
     replace_and_wait(3, 4, "node4:1");
     check_node_4_replaced(3);
 }
-END_TEST
 
 /* A new leader does not know about a replacement that its predecessor started. It continues the
  * replacement only if the request is repeated. */
-START_TEST(a_new_leader_does_not_resume_unprompted)
+LQ_TEST(a_new_leader_does_not_resume_unprompted)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
@@ -206,11 +203,10 @@ START_TEST(a_new_leader_does_not_resume_unprompted)
     replace_and_wait(3, 4, "node4:1");
     check_node_4_replaced(3);
 }
-END_TEST
 
 /* ---- The new node has the old node's address, for example after a disk was lost. */
 
-START_TEST(a_voter_is_replaced_at_the_same_address)
+LQ_TEST(a_voter_is_replaced_at_the_same_address)
 {
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
@@ -220,9 +216,8 @@ START_TEST(a_voter_is_replaced_at_the_same_address)
     check_node_4_at(3, "node3:1");
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 0);
 }
-END_TEST
 
-START_TEST(same_address_replacement_survives_leader_changes)
+LQ_LOOP_TEST(same_address_replacement_survives_leader_changes, 0, 30)
 {
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
@@ -237,17 +232,15 @@ START_TEST(same_address_replacement_survives_leader_changes)
     replace_and_wait(3, 4, "node3:1");
     check_node_4_at(3, "node3:1");
 }
-END_TEST
 
-START_TEST(a_leader_is_replaced_at_the_same_address)
+LQ_TEST(a_leader_is_replaced_at_the_same_address)
 {
     lq_nodes_start(&nodes, 4);
     replace_and_wait(1, 4, "node1:1");
     check_node_4_at(1, "node1:1");
 }
-END_TEST
 
-START_TEST(a_standby_is_replaced_at_the_same_address)
+LQ_TEST(a_standby_is_replaced_at_the_same_address)
 {
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_kill(&nodes, 3);
@@ -256,11 +249,10 @@ START_TEST(a_standby_is_replaced_at_the_same_address)
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 2);
     ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 4));
 }
-END_TEST
 
 /* The new node gets the old one's role even if the leader changes in between. `_i` selects that
  * role, the address, and whether the number of voters is odd or even. */
-START_TEST(the_role_survives_leader_changes)
+LQ_LOOP_TEST(the_role_survives_leader_changes, 0, 8)
 {
     bool is_voter = (_i & 1) != 0;
     const char *address = (_i & 2) != 0 ? "node3:1" : "node5:1";
@@ -282,10 +274,9 @@ START_TEST(the_role_survives_leader_changes)
         lq_nodes_lead(&nodes, next);
     }
 }
-END_TEST
 
 /* Node 4 never ran, so the lock table does not know it. */
-START_TEST(a_standby_that_never_started_is_replaced)
+LQ_TEST(a_standby_that_never_started_is_replaced)
 {
     change_and_wait(LQ_CHANGE_ADD, 4, "node4:1");
     replace_and_wait(4, 5, "node4:1");
@@ -293,11 +284,10 @@ START_TEST(a_standby_that_never_started_is_replaced)
     ck_assert_int_eq(replace(4, 5, "node4:1"), LQ_CHANGE_DONE);
     ck_assert_int_eq(replace(9, 5, "node4:1"), LQ_CHANGE_INVALID);
 }
-END_TEST
 
 /* ---- A leader that cannot remove itself. */
 
-START_TEST(the_only_voter_is_replaced)
+LQ_TEST(the_only_voter_is_replaced)
 {
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     change_and_wait(LQ_CHANGE_DEMOTE, 2, NULL);
@@ -307,9 +297,8 @@ START_TEST(the_only_voter_is_replaced)
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 4);
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 1);
 }
-END_TEST
 
-START_TEST(the_leader_of_two_voters_is_replaced_at_the_same_address)
+LQ_TEST(the_leader_of_two_voters_is_replaced_at_the_same_address)
 {
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_start(&nodes, 4);
@@ -317,11 +306,10 @@ START_TEST(the_leader_of_two_voters_is_replaced_at_the_same_address)
     ck_assert(lq_members_is_voter(lq_replica_members(leader()), 4));
     ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 1));
 }
-END_TEST
 
 /* ---- Followers. */
 
-START_TEST(a_follower_confirms_only_what_it_has_applied)
+LQ_TEST(a_follower_confirms_only_what_it_has_applied)
 {
     struct lq_replica *follower = nodes.nodes[2].replica;
     lq_nodes_kill(&nodes, 3);
@@ -337,7 +325,6 @@ START_TEST(a_follower_confirms_only_what_it_has_applied)
     ck_assert_int_eq(lq_replica_replace(follower, 3, 4, "other:1"), LQ_CHANGE_NOT_LEADER);
     ck_assert_int_eq(lq_replica_replace(follower, 9, 4, "node3:1"), LQ_CHANGE_NOT_LEADER);
 }
-END_TEST
 
 /* ---- Messages from a node's previous process. */
 
@@ -361,7 +348,7 @@ static void open_later_boot_of_node_4(void)
 
 /* Node 2 was paused. It learns from the log that node 4 has restarted, and only then reads messages
  * from node 4's previous process. It must ignore them without treating them as invalid. */
-START_TEST(late_messages_from_an_earlier_boot_are_ignored)
+LQ_TEST(late_messages_from_an_earlier_boot_are_ignored)
 {
     struct lq_origin_state origin;
     uint64_t boot;
@@ -379,11 +366,10 @@ START_TEST(late_messages_from_an_earlier_boot_are_ignored)
     ck_assert_uint_eq(origin.id.incarnation >> 32, boot + 1);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
 }
-END_TEST
 
 /* ---- Refused requests. */
 
-START_TEST(invalid_requests_are_refused)
+LQ_TEST(invalid_requests_are_refused)
 {
     char long_address[LQ_ADDRESS_MAX + 2];
     memset(long_address, 'a', sizeof long_address);
@@ -399,9 +385,8 @@ START_TEST(invalid_requests_are_refused)
     ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 0);
 }
-END_TEST
 
-START_TEST(a_concurrent_replacement_is_refused)
+LQ_TEST(a_concurrent_replacement_is_refused)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
@@ -415,9 +400,8 @@ START_TEST(a_concurrent_replacement_is_refused)
     replace_and_wait(2, 5, "node5:1");
     ck_assert(lq_members_is_voter(lq_replica_members(leader()), 5));
 }
-END_TEST
 
-START_TEST(an_address_in_use_is_refused)
+LQ_TEST(an_address_in_use_is_refused)
 {
     ck_assert_int_eq(replace(3, 4, "node2:1"), LQ_CHANGE_INVALID);
     lq_nodes_advance(&nodes, 500);
@@ -426,9 +410,8 @@ START_TEST(an_address_in_use_is_refused)
     replace_and_wait(3, 4, "node4:1");
     check_node_4_replaced(3);
 }
-END_TEST
 
-START_TEST(a_removed_node_id_cannot_be_reused)
+LQ_TEST(a_removed_node_id_cannot_be_reused)
 {
     lq_nodes_start(&nodes, 4);
     replace_and_wait(3, 4, "node4:1");
@@ -437,11 +420,10 @@ START_TEST(a_removed_node_id_cannot_be_reused)
     ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 3));
     ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 2));
 }
-END_TEST
 
 /* ---- Logging of membership changes that time out. */
 
-START_TEST(a_failed_promotion_is_logged)
+LQ_TEST(a_failed_promotion_is_logged)
 {
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
     add_four();
@@ -457,9 +439,8 @@ START_TEST(a_failed_promotion_is_logged)
     change_and_wait(LQ_CHANGE_PROMOTE, 4, NULL);
     ck_assert_uint_eq(*n_failed, 1);
 }
-END_TEST
 
-START_TEST(a_failed_transfer_is_logged)
+LQ_TEST(a_failed_transfer_is_logged)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
@@ -479,7 +460,6 @@ START_TEST(a_failed_transfer_is_logged)
     ck_assert_uint_eq(*n_failed, 1);
     lq_nodes_lead(&nodes, 2);
 }
-END_TEST
 
 /* ---- A change is not done until it is committed. */
 
@@ -488,7 +468,7 @@ static enum lq_change_result change(enum lq_change_kind kind, uint32_t node, con
     return lq_replica_change(nodes.nodes[1].replica, kind, node, address);
 }
 
-START_TEST(an_uncommitted_change_is_not_reported_done)
+LQ_LOOP_TEST(an_uncommitted_change_is_not_reported_done, 0, 3)
 {
     static const struct {
         enum lq_change_kind kind;
@@ -508,11 +488,10 @@ START_TEST(an_uncommitted_change_is_not_reported_done)
     ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);
 }
-END_TEST
 
 /* Only two of three voters are up. Removing either would block all commits until the third is back.
  */
-START_TEST(a_voter_needed_for_quorum_is_not_removed)
+LQ_TEST(a_voter_needed_for_quorum_is_not_removed)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
@@ -530,45 +509,4 @@ START_TEST(a_voter_needed_for_quorum_is_not_removed)
     lq_nodes_advance(&nodes, 2000);
     ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 2));
     ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 4));
-}
-END_TEST
-
-static Suite *replace_suite(void)
-{
-    Suite *suite = suite_create("replica_replace");
-    TCase *tcase = tcase_create("replace");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_voter_is_replaced, 1, 4);
-    tcase_add_test(tcase, a_dead_voter_is_replaced);
-    tcase_add_test(tcase, a_standby_is_replaced_by_a_standby);
-    tcase_add_test(tcase, a_member_takes_the_place_of_another);
-    tcase_add_loop_test(tcase, a_new_leader_resumes_a_repeated_replacement, 0, 30);
-    tcase_add_test(tcase, a_voter_is_replaced_at_the_same_address);
-    tcase_add_loop_test(tcase, same_address_replacement_survives_leader_changes, 0, 30);
-    tcase_add_test(tcase, a_leader_is_replaced_at_the_same_address);
-    tcase_add_test(tcase, a_standby_is_replaced_at_the_same_address);
-    tcase_add_test(tcase, a_new_leader_does_not_resume_unprompted);
-    tcase_add_loop_test(tcase, the_role_survives_leader_changes, 0, 8);
-    tcase_add_test(tcase, a_standby_that_never_started_is_replaced);
-    tcase_add_test(tcase, the_only_voter_is_replaced);
-    tcase_add_test(tcase, the_leader_of_two_voters_is_replaced_at_the_same_address);
-    tcase_add_test(tcase, a_follower_confirms_only_what_it_has_applied);
-    tcase_add_test(tcase, late_messages_from_an_earlier_boot_are_ignored);
-    tcase_add_test(tcase, invalid_requests_are_refused);
-    tcase_add_test(tcase, a_concurrent_replacement_is_refused);
-    tcase_add_test(tcase, an_address_in_use_is_refused);
-    tcase_add_test(tcase, a_removed_node_id_cannot_be_reused);
-    tcase_add_test(tcase, a_failed_promotion_is_logged);
-    tcase_add_test(tcase, a_failed_transfer_is_logged);
-    tcase_add_loop_test(tcase, an_uncommitted_change_is_not_reported_done, 0, 3);
-    tcase_add_test(tcase, a_voter_needed_for_quorum_is_not_removed);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(replace_suite());
 }

@@ -109,6 +109,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.teardown = tear_down, .timeout_s = 60);
+
 static const struct {
     uint64_t kbit_per_s, rtt_ms, pause_ms;
     unsigned n_locks;
@@ -118,7 +120,7 @@ static const struct {
 };
 
 /* Node 2 is down, so node 1 stays leader only while node 3 answers its heartbeats. */
-START_TEST(a_transfer_uses_half_of_the_link_and_sends_the_file_once)
+LQ_TABLE_TEST(a_transfer_uses_half_of_the_link_and_sends_the_file_once, links)
 {
     uint64_t took_ms, term;
     begin_transfer(links[_i].kbit_per_s, links[_i].rtt_ms, links[_i].n_locks);
@@ -136,9 +138,8 @@ START_TEST(a_transfer_uses_half_of_the_link_and_sends_the_file_once)
     ck_assert_uint_eq(seen.n_votes, 0);
     ck_assert_uint_eq(seen.end_term, term);
 }
-END_TEST
 
-START_TEST(a_long_pause_of_the_link_causes_no_resend)
+LQ_TEST(a_long_pause_of_the_link_causes_no_resend)
 {
     begin_transfer(4000, 20, 1000);
     lq_nodes_advance(&nodes, 500);
@@ -146,9 +147,8 @@ START_TEST(a_long_pause_of_the_link_causes_no_resend)
     finish_transfer(0);
     ck_assert_uint_eq(seen.sent_bytes, seen.total);
 }
-END_TEST
 
-START_TEST(a_discarded_chunk_costs_one_window)
+LQ_TEST(a_discarded_chunk_costs_one_window)
 {
     begin_transfer(4000, 20, 1000);
     seen.lost_offset = seen.total / 2;
@@ -156,10 +156,9 @@ START_TEST(a_discarded_chunk_costs_one_window)
     ck_assert_uint_gt(seen.sent_bytes, seen.total);
     ck_assert_uint_le(seen.sent_bytes, seen.total + seen.total / 10);
 }
-END_TEST
 
 /* The backlog outlasts the leader's patience, so a second transfer has to resume the first. */
-START_TEST(a_backlogged_disk_stops_the_leader)
+LQ_TEST(a_backlogged_disk_stops_the_leader)
 {
     begin_transfer(4000, 20, 1000);
     lq_nodes_advance(&nodes, 500);
@@ -171,10 +170,9 @@ START_TEST(a_backlogged_disk_stops_the_leader)
     ck_assert_uint_eq(seen.sent_bytes, seen.total + LQ_SEND_WINDOW_MIN);
     ck_assert_uint_eq(seen.n_votes, 0);
 }
-END_TEST
 
 /* Queued chunks can keep heartbeats away for long if a link suddenly slows down. */
-START_TEST(chunks_postpone_an_election)
+LQ_TEST(chunks_postpone_an_election)
 {
     begin_transfer(4000, 20, 1000);
     lq_nodes_advance(&nodes, 500);
@@ -184,22 +182,4 @@ START_TEST(chunks_postpone_an_election)
     finish_transfer(0);
     ck_assert_uint_eq(seen.sent_bytes, seen.total);
     ck_assert_uint_eq(seen.n_votes, 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("replica_snapshot_links");
-    TCase *tcase = tcase_create("links");
-    (void)lq_test_seed();
-    tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_transfer_uses_half_of_the_link_and_sends_the_file_once, 0,
-                        (int)(sizeof links / sizeof *links));
-    tcase_add_test(tcase, a_long_pause_of_the_link_causes_no_resend);
-    tcase_add_test(tcase, a_discarded_chunk_costs_one_window);
-    tcase_add_test(tcase, a_backlogged_disk_stops_the_leader);
-    tcase_add_test(tcase, chunks_postpone_an_election);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -69,6 +69,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
 /* ---- Acquiring locks, with one or many per entry. */
 
 /* Acquires one more lock, with a random, incompressible key of `key_len` characters. */
@@ -142,7 +144,7 @@ static void hold_an_own_snapshot(void)
     ck_assert_ptr_nonnull(lq_nodes_temporary_file(&nodes, 2));
 }
 
-START_TEST(a_requested_snapshot_is_taken_once)
+LQ_TEST(a_requested_snapshot_is_taken_once)
 {
     struct lq_replica *replica = nodes.nodes[2].replica;
     struct lq_snapshot_name name = {0};
@@ -162,10 +164,9 @@ START_TEST(a_requested_snapshot_is_taken_once)
     start_again(2);
     ck_assert_uint_eq(n_locks_at(2), n_locks);
 }
-END_TEST
 
 /* An urgent snapshot of these few records would otherwise be written in one event loop iteration. */
-START_TEST(a_batch_of_long_records_is_limited_in_bytes)
+LQ_TEST(a_batch_of_long_records_is_limited_in_bytes)
 {
     struct lq_replica *replica = nodes.nodes[2].replica;
     uint64_t snapshot_bytes = replica->options.snapshot_bytes;
@@ -186,9 +187,8 @@ START_TEST(a_batch_of_long_records_is_limited_in_bytes)
     start_again(2);
     ck_assert_uint_eq(n_locks_at(2), n_locks);
 }
-END_TEST
 
-START_TEST(a_local_snapshot_is_retried_after_a_full_disk)
+LQ_TEST(a_local_snapshot_is_retried_after_a_full_disk)
 {
     uint64_t newest, oldest, first = lq_nodes_status(&nodes, 2).first_index;
     hold_an_own_snapshot();
@@ -213,10 +213,9 @@ START_TEST(a_local_snapshot_is_retried_after_a_full_disk)
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
     ck_assert_uint_eq(n_locks_at(2), n_locks);
 }
-END_TEST
 
 /* The I/O layer may report a failure late, or twice. */
-START_TEST(a_spurious_failure_report_is_ignored)
+LQ_TEST(a_spurious_failure_report_is_ignored)
 {
     lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
     lq_replica_snapshot_failed(nodes.nodes[2].replica, true);
@@ -228,9 +227,8 @@ START_TEST(a_spurious_failure_report_is_ignored)
     ck_assert_uint_eq(n_refused, 0);
     ck_assert_uint_eq(n_locks_at(2), n_locks);
 }
-END_TEST
 
-START_TEST(the_two_newest_files_stay)
+LQ_TEST(the_two_newest_files_stay)
 {
     uint64_t newest, oldest, last = 0, before = 0;
     for (int i = 0; i < 400; i++) {
@@ -257,11 +255,10 @@ START_TEST(the_two_newest_files_stay)
     start_again(3);
     ck_assert_uint_eq(n_locks_at(3), n_locks);
 }
-END_TEST
 
 /* The newest snapshot file is lost, but the journal still records its index. A new snapshot must
  * not have a lower index. */
-START_TEST(no_snapshot_is_taken_below_a_lost_one)
+LQ_TEST(no_snapshot_is_taken_below_a_lost_one)
 {
     struct lq_nodes_node *node = &nodes.nodes[3];
     struct lq_message append = {.kind = LQ_MESSAGE_APPEND};
@@ -294,7 +291,6 @@ START_TEST(no_snapshot_is_taken_below_a_lost_one)
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_ge(lq_nodes_status(&nodes, 3).snapshot_index, newest);
 }
-END_TEST
 
 /* ---- Snapshots from the leader. */
 
@@ -346,7 +342,7 @@ static void check_node_3(void)
     ck_assert_uint_eq(lq_rig_recv_count(third, LQ_OP_ACQUIRE), 1);
 }
 
-START_TEST(a_large_snapshot_is_sent_in_chunks)
+LQ_TEST(a_large_snapshot_is_sent_in_chunks)
 {
     make_node_3_lag();
     wait_for_node_3();
@@ -357,10 +353,9 @@ START_TEST(a_large_snapshot_is_sent_in_chunks)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     check_node_3();
 }
-END_TEST
 
 /* The transfer resumes from the follower's current offset. */
-START_TEST(lost_chunks_are_resent)
+LQ_TEST(lost_chunks_are_resent)
 {
     pass_below = 2 * LQ_CHUNK_BYTES;
     make_node_3_lag();
@@ -373,7 +368,6 @@ START_TEST(lost_chunks_are_resent)
     ck_assert_uint_gt(n_chunks, 0);
     check_node_3();
 }
-END_TEST
 
 static void wait_for_a_refusal(void)
 {
@@ -384,7 +378,7 @@ static void wait_for_a_refusal(void)
     ck_assert_uint_eq(n_refused, 1);
 }
 
-START_TEST(a_transfer_restarts_after_a_full_disk)
+LQ_TEST(a_transfer_restarts_after_a_full_disk)
 {
     struct lq_nodes_file *file;
     pass_below = LQ_CHUNK_BYTES;
@@ -402,10 +396,9 @@ START_TEST(a_transfer_restarts_after_a_full_disk)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     check_node_3();
 }
-END_TEST
 
 /* While the disk stays full, the leader keeps retrying and the follower keeps running. */
-START_TEST(a_disk_that_stays_full_only_delays_the_transfer)
+LQ_TEST(a_disk_that_stays_full_only_delays_the_transfer)
 {
     uint64_t newest, oldest;
     pass_below = LQ_CHUNK_BYTES;
@@ -422,7 +415,6 @@ START_TEST(a_disk_that_stays_full_only_delays_the_transfer)
     wait_for_node_3();
     check_node_3();
 }
-END_TEST
 
 /* Stalls node 3's disk after the whole incoming snapshot is in a temporary file, but before the
  * node has read that file back to verify it. */
@@ -448,7 +440,7 @@ static void lag_and_hold_before_verification(void)
     hold_before_verification();
 }
 
-START_TEST(a_corrupt_incoming_file_is_discarded)
+LQ_TEST(a_corrupt_incoming_file_is_discarded)
 {
     uint64_t newest, oldest;
     struct lq_nodes_file *file;
@@ -467,10 +459,9 @@ START_TEST(a_corrupt_incoming_file_is_discarded)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     check_node_3();
 }
-END_TEST
 
 /* The file is valid, but finishing it fails because the disk is full. */
-START_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
+LQ_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
 {
     uint64_t newest, oldest;
     struct lq_nodes_file *file;
@@ -490,12 +481,11 @@ START_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
     wait_for_node_3();
     check_node_3();
 }
-END_TEST
 
 /* The follower is slow to load a large snapshot, and the leader takes more snapshots in the
  * meantime. The leader must not compact the entries that the follower needs next, so one transfer
  * is enough. */
-START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
+LQ_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 {
     struct lq_nodes_file *file;
     lag_and_hold_before_verification();
@@ -508,13 +498,12 @@ START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     check_node_3();
 }
-END_TEST
 
 /* The leader once caught up by installing a snapshot, so its log has no entries up to that
  * snapshot's index. The leader now sends the same snapshot to a follower, and takes a newer
  * snapshot during the transfer. In this situation libraft cannot send the entries that follow the
  * first snapshot. It must send the newer snapshot as well. */
-START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
+LQ_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 {
     lq_nodes_done(&nodes);
     set_up_nodes(5);
@@ -536,9 +525,8 @@ START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 2);
     wait_for_node_3();
 }
-END_TEST
 
-START_TEST(commits_continue_while_a_snapshot_is_taken)
+LQ_TEST(commits_continue_while_a_snapshot_is_taken)
 {
     struct lq_snapshot_name name;
     uint64_t index;
@@ -556,36 +544,4 @@ START_TEST(commits_continue_while_a_snapshot_is_taken)
     ck_assert(!lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
     lq_nodes_advance(&nodes, 12);
     ck_assert(lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
-}
-END_TEST
-
-static Suite *snapshots_suite(void)
-{
-    Suite *suite = suite_create("replica_snapshots");
-    TCase *tcase = tcase_create("snapshots");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_local_snapshot_is_retried_after_a_full_disk);
-    tcase_add_test(tcase, a_requested_snapshot_is_taken_once);
-    tcase_add_test(tcase, a_batch_of_long_records_is_limited_in_bytes);
-    tcase_add_test(tcase, commits_continue_while_a_snapshot_is_taken);
-    tcase_add_test(tcase, a_spurious_failure_report_is_ignored);
-    tcase_add_test(tcase, the_two_newest_files_stay);
-    tcase_add_test(tcase, no_snapshot_is_taken_below_a_lost_one);
-    tcase_add_test(tcase, a_large_snapshot_is_sent_in_chunks);
-    tcase_add_test(tcase, lost_chunks_are_resent);
-    tcase_add_test(tcase, a_transfer_restarts_after_a_full_disk);
-    tcase_add_test(tcase, a_disk_that_stays_full_only_delays_the_transfer);
-    tcase_add_test(tcase, a_corrupt_incoming_file_is_discarded);
-    tcase_add_test(tcase, a_valid_file_is_resent_if_the_disk_fills_at_the_end);
-    tcase_add_test(tcase, entries_after_a_snapshot_are_kept_until_it_is_installed);
-    tcase_add_test(tcase, a_second_snapshot_is_sent_if_the_log_cannot_continue);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(snapshots_suite());
 }

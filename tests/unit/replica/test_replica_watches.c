@@ -28,6 +28,8 @@ static void teardown(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 static void send(struct lq_rig_client *client, const char *script)
 {
     lq_rig_send_text(client, "%s", script);
@@ -56,7 +58,7 @@ static enum lq_nodes_fate no_entries_for_node_3(uint32_t from, uint32_t to,
 }
 
 /* The event is due within a few round trips. It must not wait for a heartbeat. */
-START_TEST(an_event_has_the_index_of_its_entry_and_adds_none)
+LQ_LOOP_TEST(an_event_has_the_index_of_its_entry_and_adds_none, 0, 3)
 {
     struct lq_frame event;
     uint64_t before;
@@ -71,9 +73,8 @@ START_TEST(an_event_has_the_index_of_its_entry_and_adds_none)
     lq_nodes_advance(&nodes, 1100);
     LQ_RECEIVES(observer, "O 7 0 '' '' k");
 }
-END_TEST
 
-START_TEST(the_first_event_awaits_a_lagging_node)
+LQ_TEST(the_first_event_awaits_a_lagging_node)
 {
     nodes.filter = no_entries_for_node_3;
     send(holder, "A 0 9 1 k");
@@ -84,9 +85,8 @@ START_TEST(the_first_event_awaits_a_lagging_node)
     lq_nodes_advance(&nodes, 500);
     LQ_RECEIVES(observer, "O 7 1 '' '' k");
 }
-END_TEST
 
-START_TEST(a_snapshot_causes_one_event_in_each_watch)
+LQ_TEST(a_snapshot_causes_one_event_in_each_watch)
 {
     observe_at(3);
     send(observer, "O 1 8 j");
@@ -100,9 +100,8 @@ START_TEST(a_snapshot_causes_one_event_in_each_watch)
     send(holder, "R 1 k");
     LQ_RECEIVES(observer, "O 7 0 '' '' k");
 }
-END_TEST
 
-START_TEST(a_watch_survives_an_election)
+LQ_TEST(a_watch_survives_an_election)
 {
     observe_at(3);
     lq_nodes_kill(&nodes, 1);
@@ -110,9 +109,8 @@ START_TEST(a_watch_survives_an_election)
     send(lq_nodes_connect(&nodes, 2), "A 0 9 1 k");
     LQ_RECEIVES(observer, "O 7 1 '' '' k");
 }
-END_TEST
 
-START_TEST(a_partition_ends_watches)
+LQ_LOOP_TEST(a_partition_ends_watches, 0, 2)
 {
     uint32_t id = 1 + (uint32_t)_i;
     observe_at(id);
@@ -120,10 +118,9 @@ START_TEST(a_partition_ends_watches)
     lq_nodes_advance(&nodes, STALE_MS);
     LQ_RECEIVES(observer, "F O 4 7 k");
 }
-END_TEST
 
 /* A standby never campaigns, and its former leader still responds to its pings. */
-START_TEST(a_standby_without_entries_ends_its_watches)
+LQ_TEST(a_standby_without_entries_ends_its_watches)
 {
     while (lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_DEMOTE, 3, NULL) != LQ_CHANGE_DONE) {
         ck_assert_uint_lt(nodes.now_ms, 60000);
@@ -137,10 +134,9 @@ START_TEST(a_standby_without_entries_ends_its_watches)
     LQ_RECEIVES(holder, "A 1 1 k");
     LQ_RECEIVES(observer, "F O 4 7 k");
 }
-END_TEST
 
 /* The other nodes commit without this one, which stops applying once a snapshot is overdue. */
-START_TEST(a_node_with_a_stalled_disk_reports_a_change_or_ends_its_watches)
+LQ_LOOP_TEST(a_node_with_a_stalled_disk_reports_a_change_or_ends_its_watches, 0, 2)
 {
     uint32_t id = _i == 0 ? 1 : 3;
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -156,9 +152,8 @@ START_TEST(a_node_with_a_stalled_disk_reports_a_change_or_ends_its_watches)
     ck_assert(lq_rig_next(observer, &answer));
     ck_assert(answer.holders == 1 || answer.code == LQ_REASON_NO_LEADER);
 }
-END_TEST
 
-START_TEST(a_restarted_quarantine_ends_watches_at_once)
+LQ_TEST(a_restarted_quarantine_ends_watches_at_once)
 {
     struct lq_table *table = nodes.nodes[3].replica->table;
     struct lq_instance instance = *lq_table_instance(table);
@@ -167,28 +162,4 @@ START_TEST(a_restarted_quarantine_ends_watches_at_once)
     lq_table_set_instance(table, &instance);
     send(observer, "P 1");
     LQ_RECEIVES(observer, "P 1; F O 6 7 k");
-}
-END_TEST
-
-static Suite *watches_suite(void)
-{
-    Suite *suite = suite_create("replica_watches");
-    TCase *tcase = tcase_create("watches");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, an_event_has_the_index_of_its_entry_and_adds_none, 0, 3);
-    tcase_add_test(tcase, the_first_event_awaits_a_lagging_node);
-    tcase_add_test(tcase, a_snapshot_causes_one_event_in_each_watch);
-    tcase_add_test(tcase, a_watch_survives_an_election);
-    tcase_add_loop_test(tcase, a_partition_ends_watches, 0, 2);
-    tcase_add_test(tcase, a_standby_without_entries_ends_its_watches);
-    tcase_add_loop_test(tcase, a_node_with_a_stalled_disk_reports_a_change_or_ends_its_watches, 0,
-                        2);
-    tcase_add_test(tcase, a_restarted_quarantine_ends_watches_at_once);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(watches_suite());
 }

@@ -20,6 +20,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 static void form(void)
 {
     lq_nodes_form(&nodes, 3);
@@ -74,7 +76,7 @@ static void add_entries(unsigned n)
     }
 }
 
-START_TEST(a_change_is_done_once_every_node_enforces_it)
+LQ_TEST(a_change_is_done_once_every_node_enforces_it)
 {
     uint64_t digest, last;
     form();
@@ -92,18 +94,16 @@ START_TEST(a_change_is_done_once_every_node_enforces_it)
     ck_assert(!enforces(1) && !enforces(2) && !enforces(3));
     ck_assert(may_submit(2) && may_submit(3));
 }
-END_TEST
 
-START_TEST(it_needs_its_feature_level)
+LQ_TEST(it_needs_its_feature_level)
 {
     nodes.options.level_max = LQ_REVOCATION_LEVEL - 1;
     form();
     ck_assert_int_eq(ask(1, &add), LQ_CHANGE_INVALID);
     ck_assert(!enforces(1));
 }
-END_TEST
 
-START_TEST(a_node_that_does_not_store_it_loses_its_origin)
+LQ_LOOP_TEST(a_node_that_does_not_store_it_loses_its_origin, 0, 2)
 {
     form();
     if (_i == 0) {
@@ -118,9 +118,8 @@ START_TEST(a_node_that_does_not_store_it_loses_its_origin)
     complete(&add);
     ck_assert(!may_submit(3) && may_submit(2));
 }
-END_TEST
 
-START_TEST(a_restarted_node_enforces_its_log_without_a_leader)
+LQ_TEST(a_restarted_node_enforces_its_log_without_a_leader)
 {
     form();
     complete(&add);
@@ -130,9 +129,8 @@ START_TEST(a_restarted_node_enforces_its_log_without_a_leader)
     lq_nodes_start(&nodes, 2);
     ck_assert(enforces(2) && lq_table_revocations(table_of(2))->n == 0);
 }
-END_TEST
 
-START_TEST(an_overwritten_change_is_undone)
+LQ_LOOP_TEST(an_overwritten_change_is_undone, 0, 2)
 {
     form();
     if (_i == 1) {
@@ -146,9 +144,8 @@ START_TEST(an_overwritten_change_is_undone)
     lq_nodes_advance(&nodes, 2000);
     ck_assert(enforces(1) == (_i == 1));
 }
-END_TEST
 
-START_TEST(a_returning_node_enforces_it_before_it_serves)
+LQ_LOOP_TEST(a_returning_node_enforces_it_before_it_serves, 0, 2)
 {
     nodes.options.snapshot_entries = _i == 0 ? 100000 : 8;
     nodes.options.trailing_entries = 2;
@@ -162,10 +159,9 @@ START_TEST(a_returning_node_enforces_it_before_it_serves)
     ck_assert(enforces(3));
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], (uint64_t)_i);
 }
-END_TEST
 
 /* The client is still connected, has half-closed its connection, or is gone. */
-START_TEST(a_returning_node_submits_no_held_request_of_a_revoked_client)
+LQ_LOOP_TEST(a_returning_node_submits_no_held_request_of_a_revoked_client, 0, 3)
 {
     struct lq_rig_client *holder, *revoked;
     uint64_t token;
@@ -197,21 +193,4 @@ START_TEST(a_returning_node_submits_no_held_request_of_a_revoked_client)
     ck_assert_uint_ne(token, 0);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "held"), token);
     ck_assert_uint_eq(lq_table_counts(table_of(1)).last_token, LQ_NODES_WALL_US + token);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("revocation_log");
-    TCase *tests = tcase_create("revocation_log");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_change_is_done_once_every_node_enforces_it);
-    tcase_add_test(tests, it_needs_its_feature_level);
-    tcase_add_loop_test(tests, a_node_that_does_not_store_it_loses_its_origin, 0, 2);
-    tcase_add_test(tests, a_restarted_node_enforces_its_log_without_a_leader);
-    tcase_add_loop_test(tests, an_overwritten_change_is_undone, 0, 2);
-    tcase_add_loop_test(tests, a_returning_node_enforces_it_before_it_serves, 0, 2);
-    tcase_add_loop_test(tests, a_returning_node_submits_no_held_request_of_a_revoked_client, 0, 3);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

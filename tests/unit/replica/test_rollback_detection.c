@@ -21,6 +21,8 @@ static void done(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = form, .teardown = done);
+
 static void stop(uint32_t id)
 {
     lq_nodes_kill(&nodes, id);
@@ -84,7 +86,7 @@ static const struct {
 
 /* Node 2's disk is rolled back to an older copy. Node 1 must detect that node 2 ran after the copy
  * was made. Node 1 has restarted since then, so the only evidence that it has is its Raft log. */
-START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
+LQ_TABLE_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum, copies)
 {
     struct copy copy;
     uint64_t term;
@@ -111,11 +113,10 @@ START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
-END_TEST
 
 /* The rolled-back node joins a running cluster, and must detect the rollback from its own boot
  * numbers in the Raft log. */
-START_TEST(a_rolled_back_node_detects_it_from_the_log)
+LQ_TEST(a_rolled_back_node_detects_it_from_the_log)
 {
     struct copy copy;
     stop(2);
@@ -131,12 +132,11 @@ START_TEST(a_rolled_back_node_detects_it_from_the_log)
     ck_assert_ptr_null(nodes.nodes[2].replica);
     ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
 }
-END_TEST
 
 /* Node 2 restarts, and node 1's log records the new run (boot). Node 1 then receives a delayed
  * HELLO from node 2's previous run. It must refuse that HELLO, but still accept one from the new
  * run. */
-START_TEST(a_late_hello_does_not_block_the_next_boot)
+LQ_TEST(a_late_hello_does_not_block_the_next_boot)
 {
     struct lq_hello late = lq_replica_hello(nodes.nodes[2].replica, 1), hello;
     stop(2);
@@ -150,7 +150,6 @@ START_TEST(a_late_hello_does_not_block_the_next_boot)
     ck_assert_int_ne(lq_replica_link_up(nodes.nodes[1].replica, &late), LQ_LINK_OK);
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
 }
-END_TEST
 
 static unsigned n_opens;
 
@@ -164,7 +163,7 @@ static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct l
 /* Each run (boot) of a node has a number. Before this number may enter the Raft log, the node must
  * durably record in its journal that the run is taking part in the cluster (is "active").
  * Otherwise, after a power failure, the intact disk would look rolled back. */
-START_TEST(a_boot_is_recorded_on_disk_before_it_enters_the_raft_log)
+LQ_TEST(a_boot_is_recorded_on_disk_before_it_enters_the_raft_log)
 {
     lq_nodes_lead(&nodes, 1);
     stop(2);
@@ -181,7 +180,6 @@ START_TEST(a_boot_is_recorded_on_disk_before_it_enters_the_raft_log)
     lq_nodes_advance(&nodes, 1000);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
 }
-END_TEST
 
 static unsigned n_first_messages, n_last_boots;
 
@@ -194,7 +192,7 @@ static enum lq_nodes_fate watch_first(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-START_TEST(last_boot_is_the_first_message_of_a_link)
+LQ_TEST(last_boot_is_the_first_message_of_a_link)
 {
     stop(2);
     n_first_messages = n_last_boots = 0;
@@ -203,12 +201,11 @@ START_TEST(last_boot_is_the_first_message_of_a_link)
     lq_nodes_advance(&nodes, 500);
     ck_assert_uint_eq(n_last_boots, 1);
 }
-END_TEST
 
 /* Each run of a node has a boot number. A node on a rolled-back disk may happen to pick the number
  * of a run that the rollback erased. Its peers then cannot see the rollback in its HELLO. The node
  * itself must detect the rollback and stop. */
-START_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
+LQ_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
     struct lq_effect effect;
@@ -227,11 +224,10 @@ START_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
     ck_assert(lq_replica_next_effect(nodes.nodes[2].replica, &effect));
     ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_rolled_back);
 }
-END_TEST
 
 /* The node is repeatedly killed at arbitrary times, also while no peer is up. It must still be
  * accepted afterwards. */
-START_TEST(many_restarts_do_no_harm)
+LQ_TEST(many_restarts_do_no_harm)
 {
     for (uint64_t i = 0; i < 90; i++) {
         stop(2);
@@ -252,11 +248,19 @@ START_TEST(many_restarts_do_no_harm)
     lq_nodes_advance(&nodes, 3000);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
 }
-END_TEST
+
+static void form_at_1(void)
+{
+    lq_nodes_init(&nodes, 3);
+    nodes.options.level_max = 1;
+    (void)lq_nodes_form(&nodes, 3);
+}
+
+LQ_FIXTURE(.setup = form_at_1, .teardown = done);
 
 /* While the cluster is at feature level 1, a node can be downgraded to a release that supports only
  * that level, and then upgraded again. */
-START_TEST(a_node_may_be_downgraded)
+LQ_TEST(a_node_may_be_downgraded)
 {
     for (int i = 0; i < 6; i++) {
         stop(2);
@@ -267,12 +271,11 @@ START_TEST(a_node_may_be_downgraded)
     lq_nodes_advance(&nodes, 1000);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
 }
-END_TEST
 
 /* Node 2 once ran without reaching any peer. Its normal HELLO handshake reports that earlier run,
  * but version 1 of HELLO cannot. Node 1 receives both versions, and must not mistake the difference
  * between them for a disk rollback. */
-START_TEST(a_fallback_to_hello_version_1_is_accepted)
+LQ_TEST(a_fallback_to_hello_version_1_is_accepted)
 {
     struct lq_hello hello, first;
     for (uint32_t id = 1; id <= 3; id++) {
@@ -294,18 +297,18 @@ START_TEST(a_fallback_to_hello_version_1_is_accepted)
     hello.since = hello.boot;
     ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_ROLLED_BACK);
 }
-END_TEST
+
+LQ_FIXTURE(.setup = form, .teardown = done);
 
 /* Every other member may have been replaced while this node was down. It must accept links from all
  * the new members, because any of them may be the leader. */
-START_TEST(an_outdated_node_links_with_a_whole_new_membership)
+LQ_TEST(an_outdated_node_links_with_a_whole_new_membership)
 {
     struct lq_hello hello = lq_replica_hello(nodes.nodes[2].replica, 1);
     for (hello.from = 10; hello.from < 10 + LQ_MEMBERS_MAX; hello.from++) {
         ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
     }
 }
-END_TEST
 
 /* ---- A copy from the node's current boot, under a leader that stays in office. */
 
@@ -341,7 +344,9 @@ static void acquire_and_roll_back(struct copy *copy)
     lq_nodes_refuse(&nodes, 1, 2, false);
 }
 
-START_TEST(a_follower_that_denies_its_acknowledgments_is_stopped)
+LQ_FIXTURE(.teardown = done);
+
+LQ_LOOP_TEST(a_follower_that_denies_its_acknowledgments_is_stopped, 1, LQ_LEVEL_MAX + 1)
 {
     struct copy copy;
     uint64_t term;
@@ -354,10 +359,9 @@ START_TEST(a_follower_that_denies_its_acknowledgments_is_stopped)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
     ck_assert(lq_nodes_status(&nodes, 1).is_serving);
 }
-END_TEST
 
 /* Of five nodes, only 1 and 2 store the entry. Once node 2 has lost it, node 3 makes no quorum. */
-START_TEST(a_lost_acknowledgment_commits_nothing)
+LQ_TEST(a_lost_acknowledgment_commits_nothing)
 {
     struct copy copy;
     form_and_copy(5, LQ_LEVEL_MAX, &copy);
@@ -371,40 +375,4 @@ START_TEST(a_lost_acknowledgment_commits_nothing)
     nodes.nodes[4].holds_disk = nodes.nodes[5].holds_disk = false;
     lq_nodes_advance(&nodes, 3000);
     ck_assert(lq_nodes_status(&nodes, 1).is_serving);
-}
-END_TEST
-
-static void form_at_1(void)
-{
-    lq_nodes_init(&nodes, 3);
-    nodes.options.level_max = 1;
-    (void)lq_nodes_form(&nodes, 3);
-}
-
-int main(void)
-{
-    Suite *suite = suite_create("rollback_detection");
-    TCase *tests = tcase_create("rollback_detection"), *old = tcase_create("level 1");
-    TCase *current = tcase_create("current boot");
-    tcase_add_checked_fixture(tests, form, done);
-    tcase_add_loop_test(tests, a_rolled_back_disk_does_not_count_toward_a_quorum, 0,
-                        (int)(sizeof copies / sizeof *copies));
-    tcase_add_test(tests, a_rolled_back_node_detects_it_from_the_log);
-    tcase_add_test(tests, a_late_hello_does_not_block_the_next_boot);
-    tcase_add_test(tests, a_boot_is_recorded_on_disk_before_it_enters_the_raft_log);
-    tcase_add_test(tests, last_boot_is_the_first_message_of_a_link);
-    tcase_add_test(tests, a_rolled_back_node_that_reuses_a_boot_number_stops);
-    tcase_add_test(tests, many_restarts_do_no_harm);
-    tcase_add_test(tests, an_outdated_node_links_with_a_whole_new_membership);
-    suite_add_tcase(suite, tests);
-    tcase_add_checked_fixture(old, form_at_1, done);
-    tcase_add_test(old, a_node_may_be_downgraded);
-    tcase_add_test(old, a_fallback_to_hello_version_1_is_accepted);
-    suite_add_tcase(suite, old);
-    tcase_add_checked_fixture(current, NULL, done);
-    tcase_add_loop_test(current, a_follower_that_denies_its_acknowledgments_is_stopped, 1,
-                        LQ_LEVEL_MAX + 1);
-    tcase_add_test(current, a_lost_acknowledgment_commits_nothing);
-    suite_add_tcase(suite, current);
-    return lq_test_run(suite);
 }

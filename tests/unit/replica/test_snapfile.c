@@ -105,7 +105,9 @@ static size_t head_len(const struct file *file)
     return 44 + lq_read_u32(&reader) + 8;
 }
 
-START_TEST(a_file_round_trips)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_LOOP_TEST(a_file_round_trips, 0, 7)
 {
     static const size_t sizes[] = {0, 1, 100, 65536, 262144, 262145, 1000000};
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -131,9 +133,8 @@ START_TEST(a_file_round_trips)
     lq_buffer_done(&state);
     lq_buffer_done(&file.bytes);
 }
-END_TEST
 
-START_TEST(equal_pieces_give_equal_bytes)
+LQ_LOOP_TEST(equal_pieces_give_equal_bytes, 0, 5)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct lq_buffer state = draw_state(&rand, 700000 + lq_rand_below(&rand, 1000));
@@ -149,9 +150,8 @@ START_TEST(equal_pieces_give_equal_bytes)
     lq_buffer_done(&two.bytes);
     lq_buffer_done(&state);
 }
-END_TEST
 
-START_TEST(an_unfinished_writer_can_be_freed)
+LQ_TEST(an_unfinished_writer_can_be_freed)
 {
     struct lq_snapfile_head head = sample_head();
     struct lq_buffer out = {0};
@@ -161,9 +161,8 @@ START_TEST(an_unfinished_writer_can_be_freed)
     lq_snapfile_free(NULL);
     lq_buffer_done(&out);
 }
-END_TEST
 
-START_TEST(a_truncated_file_is_refused)
+LQ_TEST(a_truncated_file_is_refused)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     struct lq_buffer state = draw_state(&rand, 300);
@@ -178,9 +177,8 @@ START_TEST(a_truncated_file_is_refused)
     lq_buffer_done(&file.bytes);
     lq_buffer_done(&state);
 }
-END_TEST
 
-START_TEST(every_flipped_bit_is_noticed)
+LQ_TEST(every_flipped_bit_is_noticed)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     struct lq_buffer state = draw_state(&rand, 200);
@@ -194,7 +192,6 @@ START_TEST(every_flipped_bit_is_noticed)
     lq_buffer_done(&file.bytes);
     lq_buffer_done(&state);
 }
-END_TEST
 
 /* Changes one header byte, recomputes both checksums, and returns the result of reading the file.
  */
@@ -214,7 +211,7 @@ static enum lq_snapfile_fault forged_head(const struct file *file, size_t at, ui
     return fault;
 }
 
-START_TEST(forged_headers_are_refused)
+LQ_TEST(forged_headers_are_refused)
 {
     struct file file = write_file(&(struct lq_buffer){0}, 1, 1);
     ck_assert_int_eq(forged_head(&file, 0, 'L'), LQ_SNAPFILE_OK);
@@ -230,7 +227,6 @@ START_TEST(forged_headers_are_refused)
     ck_assert_int_eq(forged_head(&file, 61, ' '), LQ_SNAPFILE_HEADER); /* a member's address */
     lq_buffer_done(&file.bytes);
 }
-END_TEST
 
 /* Reads a file that has arbitrary bytes in place of the LZ4 frame, and returns the result. */
 static enum lq_snapfile_fault fault_of_frame(const void *frame, size_t len, uint64_t state_len,
@@ -265,7 +261,7 @@ static size_t compress(const LZ4F_preferences_t *preferences, const uint8_t *sta
     return used;
 }
 
-START_TEST(invalid_lz4_frames_are_refused)
+LQ_TEST(invalid_lz4_frames_are_refused)
 {
     static uint8_t zeros[1000], frame[4000];
     static const uint8_t skippable[12] = {0x50, 0x2A, 0x4D, 0x18, 4};
@@ -288,11 +284,10 @@ START_TEST(invalid_lz4_frames_are_refused)
     len = compress(&preferences, zeros, 1000, frame, sizeof frame);
     ck_assert_int_eq(fault_of_frame(frame, len, 1000, NO_LIMIT), LQ_SNAPFILE_STATE);
 }
-END_TEST
 
 /* Reading a decompression bomb allocates no more memory than the size limit. If the file's trailer
  * states the real size, the reader allocates nothing. */
-START_TEST(a_decompression_bomb_stops_at_the_size_limit)
+LQ_TEST(a_decompression_bomb_stops_at_the_size_limit)
 {
     size_t len = 64 << 20;
     uint8_t *zeros = lq_calloc(1, len);
@@ -312,15 +307,13 @@ START_TEST(a_decompression_bomb_stops_at_the_size_limit)
     lq_buffer_done(&state);
     lq_free(zeros);
 }
-END_TEST
 
-START_TEST(every_fault_has_a_message)
+LQ_TEST(every_fault_has_a_message)
 {
     for (int fault = LQ_SNAPFILE_OK; fault <= LQ_SNAPFILE_STATE; fault++) {
         ck_assert_str_ne(lq_snapfile_fault_text((enum lq_snapfile_fault)fault), "unknown fault");
     }
 }
-END_TEST
 
 struct failing_disk {
     const struct lq_buffer *file;
@@ -338,7 +331,7 @@ static const uint8_t *read_until_failure(void *context, uint64_t offset, size_t 
     return disk->n_good_reads-- == 0 ? NULL : disk->piece;
 }
 
-START_TEST(a_file_is_read_in_pieces_and_any_failed_read_is_a_fault)
+LQ_TEST(a_file_is_read_in_pieces_and_any_failed_read_is_a_fault)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 3);
     struct lq_buffer state = draw_state(&rand, 1500000), back = {0};
@@ -361,30 +354,4 @@ START_TEST(a_file_is_read_in_pieces_and_any_failed_read_is_a_fault)
     lq_buffer_done(&back);
     lq_buffer_done(&state);
     lq_buffer_done(&file.bytes);
-}
-END_TEST
-
-static Suite *snapfile_suite(void)
-{
-    Suite *suite = suite_create("snapfile");
-    TCase *tcase = tcase_create("snapfile");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_file_round_trips, 0, 7);
-    tcase_add_loop_test(tcase, equal_pieces_give_equal_bytes, 0, 5);
-    tcase_add_test(tcase, an_unfinished_writer_can_be_freed);
-    tcase_add_test(tcase, a_truncated_file_is_refused);
-    tcase_add_test(tcase, every_flipped_bit_is_noticed);
-    tcase_add_test(tcase, forged_headers_are_refused);
-    tcase_add_test(tcase, invalid_lz4_frames_are_refused);
-    tcase_add_test(tcase, a_decompression_bomb_stops_at_the_size_limit);
-    tcase_add_test(tcase, a_file_is_read_in_pieces_and_any_failed_read_is_a_fault);
-    tcase_add_test(tcase, every_fault_has_a_message);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(snapfile_suite());
 }

@@ -33,6 +33,8 @@ static void tear_down(void)
     }
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 /* ---- Helpers that write the test journal. */
 
 static void write_out(const struct lq_journal_write *write)
@@ -172,15 +174,14 @@ static void refuses_with(const char *expected)
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id"));
 }
 
-START_TEST(an_empty_disk_is_blank)
+LQ_TEST(an_empty_disk_is_blank)
 {
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_BLANK);
     ck_assert_str_eq(lq_recovery_text(recovery), "");
     ck_assert_uint_eq(lq_recovery_summary(recovery).term, 0);
 }
-END_TEST
 
-START_TEST(an_intact_journal_is_fully_recovered)
+LQ_TEST(an_intact_journal_is_fully_recovered)
 {
     struct lq_recovery_summary facts;
     write_log(40);
@@ -196,9 +197,8 @@ START_TEST(an_intact_journal_is_fully_recovered)
     ck_assert_uint_eq(facts.snapshot_index, 0);
     ck_assert_uint_eq(facts.members.n, 3);
 }
-END_TEST
 
-START_TEST(an_overwritten_configuration_is_ignored)
+LQ_TEST(an_overwritten_configuration_is_ignored)
 {
     write_log(10);
     put_members(11, 4, 4);
@@ -212,9 +212,8 @@ START_TEST(an_overwritten_configuration_is_ignored)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 13);
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_term, 5);
 }
-END_TEST
 
-START_TEST(a_torn_last_batch_is_discarded)
+LQ_TEST(a_torn_last_batch_is_discarded)
 {
     write_log(4);
     put_entry(5, 4);
@@ -228,9 +227,8 @@ START_TEST(a_torn_last_batch_is_discarded)
     ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "torn"));
 }
-END_TEST
 
-START_TEST(a_corrupt_batch_is_refused)
+LQ_TEST(a_corrupt_batch_is_refused)
 {
     write_log(4);
     put_entry(5, 4);
@@ -239,9 +237,8 @@ START_TEST(a_corrupt_batch_is_refused)
     files[last_write.number][last_write.offset + 100] ^= 1;
     refuses_with("segment");
 }
-END_TEST
 
-START_TEST(a_corrupt_batch_before_good_ones_is_refused)
+LQ_TEST(a_corrupt_batch_before_good_ones_is_refused)
 {
     struct lq_journal_write first;
     write_log(4);
@@ -251,35 +248,31 @@ START_TEST(a_corrupt_batch_before_good_ones_is_refused)
     memset(files[first.number] + first.offset, 0, LQ_SECTOR);
     refuses_with("segment 1");
 }
-END_TEST
 
-START_TEST(a_missing_segment_is_refused)
+LQ_TEST(a_missing_segment_is_refused)
 {
     write_log(40);
     lq_free(files[2]);
     files[2] = NULL;
     refuses_with("segment");
 }
-END_TEST
 
-START_TEST(a_disk_of_another_node_or_cluster_is_refused)
+LQ_LOOP_TEST(a_disk_of_another_node_or_cluster_is_refused, 0, 2)
 {
     write_log(4);
     lq_recovery_free(recovery);
     recovery = lq_recovery_new(_i == 0 ? 8 : 7, _i == 0 ? 1 : 2, secret);
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_CORRUPT);
 }
-END_TEST
 
-START_TEST(a_snapshot_of_another_cluster_is_rejected)
+LQ_TEST(a_snapshot_of_another_cluster_is_rejected)
 {
     struct lq_buffer file = snapshot_at(5, 4, 8);
     ck_assert(!lq_recovery_snapshot(recovery, file.bytes, file.len));
     lq_buffer_done(&file);
 }
-END_TEST
 
-START_TEST(a_damaged_snapshot_is_rejected)
+LQ_TEST(a_damaged_snapshot_is_rejected)
 {
     struct lq_buffer file = snapshot_at(5, 4, 7);
     for (size_t i = 0; i < file.len; i++) {
@@ -293,11 +286,10 @@ START_TEST(a_damaged_snapshot_is_rejected)
     ck_assert(lq_recovery_snapshot(recovery, file.bytes, file.len));
     lq_buffer_done(&file);
 }
-END_TEST
 
 /* ---- Snapshot and journal. */
 
-START_TEST(a_snapshot_within_the_log_keeps_the_log)
+LQ_TEST(a_snapshot_within_the_log_keeps_the_log)
 {
     write_log(40);
     put_mark(20, 4);
@@ -309,10 +301,9 @@ START_TEST(a_snapshot_within_the_log_keeps_the_log)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
 }
-END_TEST
 
 /* The snapshot file was renamed, but the journal has no MARK record for it yet. */
-START_TEST(a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log)
+LQ_TEST(a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log)
 {
     write_log(40);
     ck_assert(offer_snapshot(20, 4));
@@ -320,9 +311,8 @@ START_TEST(a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
 }
-END_TEST
 
-START_TEST(a_snapshot_ahead_of_the_journal_replaces_the_log)
+LQ_TEST(a_snapshot_ahead_of_the_journal_replaces_the_log)
 {
     write_log(10);
     ck_assert(offer_snapshot(20, 4));
@@ -333,10 +323,9 @@ START_TEST(a_snapshot_ahead_of_the_journal_replaces_the_log)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_term, 4);
     ck_assert_uint_eq(lq_recovery_summary(recovery).vote, 2);
 }
-END_TEST
 
 /* The log has a different term at the snapshot's index, so those entries were never committed. */
-START_TEST(a_snapshot_that_contradicts_the_log_replaces_it)
+LQ_TEST(a_snapshot_that_contradicts_the_log_replaces_it)
 {
     write_log(40);
     ck_assert(offer_snapshot(20, 5));
@@ -345,9 +334,8 @@ START_TEST(a_snapshot_that_contradicts_the_log_replaces_it)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 20);
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_term, 5);
 }
-END_TEST
 
-START_TEST(the_log_continues_after_an_installed_snapshot)
+LQ_TEST(the_log_continues_after_an_installed_snapshot)
 {
     write_log(10);
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART, .index = 30, .term = 4});
@@ -359,9 +347,8 @@ START_TEST(the_log_continues_after_an_installed_snapshot)
     ck_assert_uint_eq(lq_recovery_summary(recovery).first_index, 31);
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 31);
 }
-END_TEST
 
-START_TEST(a_missing_snapshot_is_refused)
+LQ_TEST(a_missing_snapshot_is_refused)
 {
     write_log(10);
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART, .index = 30, .term = 4});
@@ -369,18 +356,16 @@ START_TEST(a_missing_snapshot_is_refused)
     flush();
     refuses_with("snapshot");
 }
-END_TEST
 
-START_TEST(a_missing_snapshot_recorded_in_the_journal_is_refused)
+LQ_TEST(a_missing_snapshot_recorded_in_the_journal_is_refused)
 {
     write_log(40);
     put_mark(20, 4);
     flush();
     refuses_with("snapshot");
 }
-END_TEST
 
-START_TEST(an_older_snapshot_is_enough_if_the_log_continues_from_it)
+LQ_TEST(an_older_snapshot_is_enough_if_the_log_continues_from_it)
 {
     write_log(40);
     put_mark(10, 4);
@@ -392,9 +377,8 @@ START_TEST(an_older_snapshot_is_enough_if_the_log_continues_from_it)
     ck_assert_uint_eq(lq_recovery_summary(recovery).last_index, 40);
     ck_assert(!recovery->needs_restart);
 }
-END_TEST
 
-START_TEST(an_older_snapshot_is_refused_if_a_gap_follows_it)
+LQ_TEST(an_older_snapshot_is_refused_if_a_gap_follows_it)
 {
     write_log(10);
     put_mark(5, 4);
@@ -403,9 +387,8 @@ START_TEST(an_older_snapshot_is_refused_if_a_gap_follows_it)
     ck_assert(offer_snapshot(5, 4));
     refuses_with("snapshot");
 }
-END_TEST
 
-START_TEST(recovery_succeeds_after_old_segments_are_deleted)
+LQ_TEST(recovery_succeeds_after_old_segments_are_deleted)
 {
     write_log(40);
     put_mark(30, 4);
@@ -428,18 +411,16 @@ START_TEST(recovery_succeeds_after_old_segments_are_deleted)
     /* The cluster clock needs the term of the entry that precedes the log. */
     ck_assert_uint_ne(recovery->log.base.term, 0);
 }
-END_TEST
 
-START_TEST(a_snapshot_without_a_journal_is_refused)
+LQ_TEST(a_snapshot_without_a_journal_is_refused)
 {
     ck_assert(offer_snapshot(20, 4));
     refuses_with("no journal");
 }
-END_TEST
 
 /* ---- Validation of log entries. */
 
-START_TEST(invalid_entries_are_refused)
+LQ_LOOP_TEST(invalid_entries_are_refused, 0, 4)
 {
     static const uint8_t nonsense[] = "no members";
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 1});
@@ -464,14 +445,13 @@ START_TEST(invalid_entries_are_refused)
     flush();
     refuses_with("contains an invalid entry");
 }
-END_TEST
 
 /* The loop index `_i` selects what the log contains:
  * - 0: an unknown entry type, which is refused.
  * - 1: an unknown feature level, which is refused.
  * - 2: the current feature level, which an earlier release refuses.
  * - 3: the current feature level, which this release accepts. */
-START_TEST(data_from_a_later_release_is_refused)
+LQ_LOOP_TEST(data_from_a_later_release_is_refused, 0, 4)
 {
     static const uint8_t something[] = "something";
     struct lq_buffer bytes;
@@ -494,43 +474,4 @@ START_TEST(data_from_a_later_release_is_refused)
     ck_assert((strstr(lq_recovery_text(recovery), "log entry 2 was written by a later release") !=
                NULL) == (_i < 3));
     lq_buffer_done(&bytes);
-}
-END_TEST
-
-static Suite *recovery_suite(void)
-{
-    Suite *suite = suite_create("recovery");
-    TCase *tcase = tcase_create("recovery");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, an_empty_disk_is_blank);
-    tcase_add_test(tcase, an_intact_journal_is_fully_recovered);
-    tcase_add_test(tcase, an_overwritten_configuration_is_ignored);
-    tcase_add_test(tcase, a_torn_last_batch_is_discarded);
-    tcase_add_test(tcase, a_corrupt_batch_is_refused);
-    tcase_add_test(tcase, a_corrupt_batch_before_good_ones_is_refused);
-    tcase_add_test(tcase, a_missing_segment_is_refused);
-    tcase_add_loop_test(tcase, a_disk_of_another_node_or_cluster_is_refused, 0, 2);
-    tcase_add_test(tcase, a_snapshot_of_another_cluster_is_rejected);
-    tcase_add_test(tcase, a_damaged_snapshot_is_rejected);
-    tcase_add_loop_test(tcase, data_from_a_later_release_is_refused, 0, 4);
-    tcase_add_test(tcase, a_snapshot_within_the_log_keeps_the_log);
-    tcase_add_test(tcase, a_snapshot_not_yet_recorded_in_the_journal_keeps_the_log);
-    tcase_add_test(tcase, a_snapshot_ahead_of_the_journal_replaces_the_log);
-    tcase_add_test(tcase, a_snapshot_that_contradicts_the_log_replaces_it);
-    tcase_add_test(tcase, the_log_continues_after_an_installed_snapshot);
-    tcase_add_test(tcase, a_missing_snapshot_is_refused);
-    tcase_add_test(tcase, a_missing_snapshot_recorded_in_the_journal_is_refused);
-    tcase_add_test(tcase, an_older_snapshot_is_enough_if_the_log_continues_from_it);
-    tcase_add_test(tcase, an_older_snapshot_is_refused_if_a_gap_follows_it);
-    tcase_add_test(tcase, recovery_succeeds_after_old_segments_are_deleted);
-    tcase_add_test(tcase, a_snapshot_without_a_journal_is_refused);
-    tcase_add_loop_test(tcase, invalid_entries_are_refused, 0, 4);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(recovery_suite());
 }

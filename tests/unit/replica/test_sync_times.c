@@ -11,6 +11,8 @@ static void setup(void)
     now_ms = 1000;
 }
 
+LQ_FIXTURE(.setup = setup);
+
 static void write_for(uint64_t ms)
 {
     lq_sync_times_start(&times, now_ms);
@@ -24,7 +26,7 @@ static void assert_estimates(uint64_t usual_ms, uint64_t expected_ms)
     ck_assert_uint_eq(lq_sync_times_expected_ms(&times, now_ms), expected_ms);
 }
 
-START_TEST(the_usual_time_rises_only_after_three_slow_writes)
+LQ_TEST(the_usual_time_rises_only_after_three_slow_writes)
 {
     assert_estimates(0, 0);
     write_for(300);
@@ -36,9 +38,8 @@ START_TEST(the_usual_time_rises_only_after_three_slow_writes)
     write_for(2);
     assert_estimates(2, 250);
 }
-END_TEST
 
-START_TEST(a_stall_is_forgotten_within_three_writes)
+LQ_TEST(a_stall_is_forgotten_within_three_writes)
 {
     write_for(800);
     write_for(4);
@@ -48,9 +49,8 @@ START_TEST(a_stall_is_forgotten_within_three_writes)
     write_for(4);
     assert_estimates(4, 4);
 }
-END_TEST
 
-START_TEST(a_pending_operation_counts_until_it_is_replaced_or_fails)
+LQ_TEST(a_pending_operation_counts_until_it_is_replaced_or_fails)
 {
     lq_sync_times_start(&times, now_ms);
     now_ms += 700;
@@ -63,9 +63,8 @@ START_TEST(a_pending_operation_counts_until_it_is_replaced_or_fails)
     assert_estimates(0, 0);
     ck_assert(!lq_sync_times_is_hung(&times, now_ms + LQ_SYNC_HUNG_MAX_MS));
 }
-END_TEST
 
-START_TEST(old_measurements_are_discarded)
+LQ_TEST(old_measurements_are_discarded)
 {
     for (int i = 0; i < LQ_SYNC_SAMPLES; i++) {
         write_for(900);
@@ -77,13 +76,12 @@ START_TEST(old_measurements_are_discarded)
     write_for(5);
     assert_estimates(0, 5);
 }
-END_TEST
 
 static const struct {
     uint64_t sync_ms, hung_ms;
 } limits[] = {{1, 5000}, {800, 5000}, {2000, 12000}, {9000, 20000}};
 
-START_TEST(the_limit_for_a_hung_disk_follows_the_sync_time)
+LQ_TABLE_TEST(the_limit_for_a_hung_disk_follows_the_sync_time, limits)
 {
     write_for(limits[_i].sync_ms);
     lq_sync_times_start(&times, now_ms);
@@ -92,20 +90,4 @@ START_TEST(the_limit_for_a_hung_disk_follows_the_sync_time)
     ck_assert(lq_sync_times_is_hung(&times, now_ms));
     lq_sync_times_finish(&times, now_ms);
     ck_assert(!lq_sync_times_is_hung(&times, now_ms));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("sync_times");
-    TCase *tcase = tcase_create("sync_times");
-    tcase_add_checked_fixture(tcase, setup, NULL);
-    tcase_add_test(tcase, the_usual_time_rises_only_after_three_slow_writes);
-    tcase_add_test(tcase, a_stall_is_forgotten_within_three_writes);
-    tcase_add_test(tcase, a_pending_operation_counts_until_it_is_replaced_or_fails);
-    tcase_add_test(tcase, old_measurements_are_discarded);
-    tcase_add_loop_test(tcase, the_limit_for_a_hung_disk_follows_the_sync_time, 0,
-                        sizeof limits / sizeof *limits);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -19,6 +19,8 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 static uint64_t last_token(void)
 {
     return lq_table_counts(lq_replica_table(nodes.nodes[lq_nodes_leader(&nodes)].replica))
@@ -69,7 +71,7 @@ static void let_seconds_pass(void)
     lq_nodes_advance(&nodes, 5000);
 }
 
-START_TEST(a_restart_advances_the_tokens_from_level_4)
+LQ_LOOP_TEST(a_restart_advances_the_tokens_from_level_4, 2, LQ_LEVEL_MAX + 1)
 {
     nodes.options.level_max = (uint8_t)_i;
     lq_nodes_form(&nodes, 3);
@@ -77,9 +79,8 @@ START_TEST(a_restart_advances_the_tokens_from_level_4)
     start(1, 3);
     ck_assert_uint_eq(next_token(), (_i < 4 ? LQ_NODES_WALL_US : nodes.wall_us) + 1);
 }
-END_TEST
 
-START_TEST(a_single_voter_uses_its_own_clock)
+LQ_TEST(a_single_voter_uses_its_own_clock)
 {
     lq_nodes_done(&nodes);
     lq_nodes_init(&nodes, 1);
@@ -88,9 +89,8 @@ START_TEST(a_single_voter_uses_its_own_clock)
     start(1, 1);
     ck_assert_uint_eq(next_token(), nodes.wall_us + 1);
 }
-END_TEST
 
-START_TEST(the_counter_never_goes_back)
+LQ_TEST(the_counter_never_goes_back)
 {
     lq_nodes_form(&nodes, 3);
     power_off();
@@ -98,14 +98,13 @@ START_TEST(the_counter_never_goes_back)
     start(1, 3);
     ck_assert_uint_eq(next_token(), LQ_NODES_WALL_US + 1);
 }
-END_TEST
 
 static const int64_t errors_us[] = {YEAR_US, -YEAR_US, -(int64_t)LQ_NODES_WALL_US,
                                     -(int64_t)LQ_NODES_WALL_US - 1 /* UINT64_MAX */};
 #define N_ERRORS ((int)(sizeof errors_us / sizeof *errors_us))
 
 /* Covers the creation of the cluster, and then each node as the leader. */
-START_TEST(one_wrong_clock_has_no_effect)
+LQ_LOOP_TEST(one_wrong_clock_has_no_effect, 0, 3 * N_ERRORS)
 {
     uint32_t wrong = 1 + (uint32_t)_i % 3;
     nodes.nodes[wrong].wall_error_us = errors_us[_i / 3];
@@ -118,9 +117,8 @@ START_TEST(one_wrong_clock_has_no_effect)
         ck_assert_uint_eq(last_token(), nodes.wall_us);
     }
 }
-END_TEST
 
-START_TEST(raising_the_level_ignores_the_leaders_wrong_clock)
+LQ_LOOP_TEST(raising_the_level_ignores_the_leaders_wrong_clock, 0, N_ERRORS)
 {
     uint32_t leader;
     nodes.options.level_max = 3;
@@ -136,9 +134,8 @@ START_TEST(raising_the_level_ignores_the_leaders_wrong_clock)
     lq_nodes_advance(&nodes, 200);
     ck_assert_uint_eq(next_token(), nodes.wall_us + 1);
 }
-END_TEST
 
-START_TEST(a_starting_cluster_waits_for_the_clock_that_decides)
+LQ_TEST(a_starting_cluster_waits_for_the_clock_that_decides)
 {
     lq_nodes_form(&nodes, 3);
     power_off();
@@ -149,9 +146,8 @@ START_TEST(a_starting_cluster_waits_for_the_clock_that_decides)
     start(3, 3);
     ck_assert_uint_eq(next_token(), nodes.wall_us + 1);
 }
-END_TEST
 
-START_TEST(without_that_clock_it_serves_and_advances_later)
+LQ_LOOP_TEST(without_that_clock_it_serves_and_advances_later, 0, 2)
 {
     lq_nodes_form(&nodes, 3);
     power_off();
@@ -166,10 +162,9 @@ START_TEST(without_that_clock_it_serves_and_advances_later)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_eq(last_token(), nodes.wall_us);
 }
-END_TEST
 
 /* An idle term has just one entry. The jump is not a debt, or the grant would take seconds. */
-START_TEST(failover_takes_no_extra_entry_or_wait)
+LQ_LOOP_TEST(failover_takes_no_extra_entry_or_wait, 0, 2)
 {
     uint32_t old = lq_nodes_form(&nodes, 3), next = old % 3 + 1;
     uint64_t index, killed_ms;
@@ -187,22 +182,4 @@ START_TEST(failover_takes_no_extra_entry_or_wait)
     lq_nodes_kill(&nodes, next);
     ck_assert_uint_eq(next_token(), nodes.wall_us + 1);
     ck_assert_uint_lt(nodes.now_ms - killed_ms, 300);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("token_floor");
-    TCase *tests = tcase_create("token_floor");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_loop_test(tests, a_restart_advances_the_tokens_from_level_4, 2, LQ_LEVEL_MAX + 1);
-    tcase_add_test(tests, a_single_voter_uses_its_own_clock);
-    tcase_add_test(tests, the_counter_never_goes_back);
-    tcase_add_loop_test(tests, one_wrong_clock_has_no_effect, 0, 3 * N_ERRORS);
-    tcase_add_loop_test(tests, raising_the_level_ignores_the_leaders_wrong_clock, 0, N_ERRORS);
-    tcase_add_test(tests, a_starting_cluster_waits_for_the_clock_that_decides);
-    tcase_add_loop_test(tests, without_that_clock_it_serves_and_advances_later, 0, 2);
-    tcase_add_loop_test(tests, failover_takes_no_extra_entry_or_wait, 0, 2);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

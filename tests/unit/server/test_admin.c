@@ -1,9 +1,11 @@
 /* Tests the admin API's read-only responses and its routing. */
 #include "support/admin_rig.h"
 
+LQ_FIXTURE(.timeout_s = 60);
+
 /* ---- Liveness and readiness probes. */
 
-START_TEST(livez_is_always_ok)
+LQ_TEST(livez_is_always_ok)
 {
     struct rig rig;
     struct client client;
@@ -16,9 +18,8 @@ START_TEST(livez_is_always_ok)
     ck_assert_ptr_nonnull(strstr(client.bytes, "Cache-Control: no-store\r\n"));
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(readyz_reports_the_reason)
+LQ_TEST(readyz_reports_the_reason)
 {
     struct rig rig;
     struct client client;
@@ -37,11 +38,10 @@ START_TEST(readyz_reports_the_reason)
     ck_assert_str_eq(body_of(client.bytes), "stopping\n");
     rig_close(&rig);
 }
-END_TEST
 
 /* ---- Members and status. */
 
-START_TEST(members_are_listed)
+LQ_TEST(members_are_listed)
 {
     struct rig rig;
     struct client client;
@@ -59,7 +59,6 @@ START_TEST(members_are_listed)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
 /* Fills the view with a distinct value in every numeric field. */
 static void fill(struct lq_node_view *view)
@@ -137,7 +136,7 @@ static void fill(struct lq_node_view *view)
     view->n_unready = 2;
 }
 
-START_TEST(status_reports_every_field)
+LQ_TEST(status_reports_every_field)
 {
     struct rig rig;
     struct client client;
@@ -193,9 +192,8 @@ START_TEST(status_reports_every_field)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(a_backup_is_recent_for_26_hours)
+LQ_TEST(a_backup_is_recent_for_26_hours)
 {
     const uint64_t hour_ms = UINT64_C(3600) * 1000;
     struct rig rig;
@@ -211,7 +209,6 @@ START_TEST(a_backup_is_recent_for_26_hours)
     ck_assert_ptr_nonnull(strstr(client.bytes, "the latest backup is 27 hours old"));
     rig_close(&rig);
 }
-END_TEST
 
 static const struct {
     enum lq_member_health own, peer;
@@ -229,7 +226,7 @@ static const struct {
 };
 
 /* Node 1 is one of three linked voters, and node 2 is healthy. */
-START_TEST(warnings_name_the_unhealthy_member)
+LQ_TABLE_TEST(warnings_name_the_unhealthy_member, health_rows)
 {
     struct rig rig;
     struct client client;
@@ -256,9 +253,8 @@ START_TEST(warnings_name_the_unhealthy_member)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(roles_are_reported_by_name)
+LQ_TEST(roles_are_reported_by_name)
 {
     static const struct {
         enum lq_replica_role role;
@@ -282,7 +278,6 @@ START_TEST(roles_are_reported_by_name)
     }
     rig_close(&rig);
 }
-END_TEST
 
 /* ---- Routes. */
 
@@ -320,7 +315,7 @@ static const struct {
     {"PUT /v1/leader/transfer", 405, "POST"},
 };
 
-START_TEST(requests_are_routed)
+LQ_TABLE_TEST(requests_are_routed, route_rows)
 {
     struct rig rig;
     struct client client;
@@ -335,9 +330,8 @@ START_TEST(requests_are_routed)
     ck_assert_uint_eq(rig.n_changes, route_rows[_i].status == 202);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(head_is_get_without_body)
+LQ_TEST(head_is_get_without_body)
 {
     struct rig rig;
     struct client client;
@@ -348,9 +342,8 @@ START_TEST(head_is_get_without_body)
     ck_assert_int_eq(send_request(&rig, &client, "HEAD /readyz", "", ""), 503);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(errors_are_json)
+LQ_TEST(errors_are_json)
 {
     struct rig rig;
     struct client client;
@@ -363,11 +356,10 @@ START_TEST(errors_are_json)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
 /* ---- The listen address. */
 
-START_TEST(listens_on_ipv6_and_by_name)
+LQ_TEST(listens_on_ipv6_and_by_name)
 {
     static const char *const addresses[] = {"[::1]:0", "localhost:0"};
     for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
@@ -377,9 +369,8 @@ START_TEST(listens_on_ipv6_and_by_name)
         rig_close(&rig);
     }
 }
-END_TEST
 
-START_TEST(an_address_in_use_or_unknown_is_refused)
+LQ_TEST(an_address_in_use_or_unknown_is_refused)
 {
     struct rig rig;
     char taken[32];
@@ -390,32 +381,4 @@ START_TEST(an_address_in_use_or_unknown_is_refused)
     ck_assert_int_eq(lq_listen_open("no.such.host.invalid:1", "--admin", 1), -1);
     rig_close(&rig);
     lq_admin_stop(NULL);
-}
-END_TEST
-
-static Suite *admin_suite(void)
-{
-    Suite *suite = suite_create("admin");
-    TCase *tcase = tcase_create("admin");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, livez_is_always_ok);
-    tcase_add_test(tcase, readyz_reports_the_reason);
-    tcase_add_test(tcase, members_are_listed);
-    tcase_add_test(tcase, status_reports_every_field);
-    tcase_add_test(tcase, a_backup_is_recent_for_26_hours);
-    tcase_add_loop_test(tcase, warnings_name_the_unhealthy_member, 0,
-                        sizeof health_rows / sizeof *health_rows);
-    tcase_add_test(tcase, roles_are_reported_by_name);
-    tcase_add_loop_test(tcase, requests_are_routed, 0, sizeof route_rows / sizeof *route_rows);
-    tcase_add_test(tcase, head_is_get_without_body);
-    tcase_add_test(tcase, errors_are_json);
-    tcase_add_test(tcase, listens_on_ipv6_and_by_name);
-    tcase_add_test(tcase, an_address_in_use_or_unknown_is_refused);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(admin_suite());
 }

@@ -39,7 +39,9 @@ static const struct {
     {"127.1", false},
 };
 
-START_TEST(only_own_host_names_are_accepted)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TABLE_TEST(only_own_host_names_are_accepted, host_rows)
 {
     struct lq_members members = {0};
     ck_assert(lq_members_add(&members, 1, "node1.example:7312", LQ_ROLE_VOTER));
@@ -47,9 +49,8 @@ START_TEST(only_own_host_names_are_accepted)
     ck_assert_int_eq(lq_web_host_is_known(host_rows[_i].host, "admin.example", &members),
                      host_rows[_i].is_known);
 }
-END_TEST
 
-START_TEST(a_host_of_any_length_is_read)
+LQ_TEST(a_host_of_any_length_is_read)
 {
     struct lq_members members = {0};
     char host[600];
@@ -61,9 +62,8 @@ START_TEST(a_host_of_any_length_is_read)
         host[len] = 'a';
     }
 }
-END_TEST
 
-START_TEST(foreign_host_header_is_refused)
+LQ_TEST(foreign_host_header_is_refused)
 {
     static const char request[] = "POST /v1/members/2/remove HTTP/1.1\r\nHost: evil.example\r\n"
                                   "Content-Length: 0\r\n" JSON_TYPE "\r\n";
@@ -84,7 +84,6 @@ START_TEST(foreign_host_header_is_refused)
     client_close(&client);
     rig_close(&rig);
 }
-END_TEST
 
 /* ---- Long and malformed requests. */
 
@@ -124,7 +123,7 @@ static int post_long(struct rig *rig, struct client *client, size_t len, bool is
     return client->len == 0 ? 0 : status_of(client->bytes);
 }
 
-START_TEST(bodies_are_bounded)
+LQ_TEST(bodies_are_bounded)
 {
     struct rig rig;
     struct client client;
@@ -140,9 +139,8 @@ START_TEST(bodies_are_bounded)
     ck_assert_int_eq(post_long(&rig, &client, LQ_ADMIN_BODY_MAX, false), 400);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(endless_body_is_disconnected)
+LQ_TEST(endless_body_is_disconnected)
 {
     struct rig rig;
     struct client client;
@@ -169,9 +167,8 @@ START_TEST(endless_body_is_disconnected)
     client_close(&client);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(malformed_requests_end_without_harm)
+LQ_TEST(malformed_requests_end_without_harm)
 {
     static const char *const requests[] = {
         "\r\n\r\n\r\nX\r\n\r\n",
@@ -200,9 +197,8 @@ START_TEST(malformed_requests_end_without_harm)
     ck_assert_uint_eq(rig.n_changes, 0);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(random_bytes_do_no_harm)
+LQ_LOOP_TEST(random_bytes_do_no_harm, 0, 3)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct rig rig;
@@ -224,11 +220,10 @@ START_TEST(random_bytes_do_no_harm)
     ck_assert_int_eq(get(&rig, &client, "/livez"), 200);
     rig_close(&rig);
 }
-END_TEST
 
 /* ---- Timeouts and connection limits. */
 
-START_TEST(pipelined_responses_are_in_order)
+LQ_TEST(pipelined_responses_are_in_order)
 {
     struct rig rig;
     struct client client;
@@ -249,9 +244,8 @@ START_TEST(pipelined_responses_are_in_order)
     client_close(&client);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(slow_client_times_out)
+LQ_TEST(slow_client_times_out)
 {
     struct rig rig;
     struct client client;
@@ -280,9 +274,8 @@ START_TEST(slow_client_times_out)
     ck_assert_uint_eq(rig.admin->n_conns, 0);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(a_tls_handshake_is_answered_in_plain_text)
+LQ_LOOP_TEST(a_tls_handshake_is_answered_in_plain_text, 0, 2)
 {
     static const char hello[] = "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03";
     struct rig rig;
@@ -298,9 +291,8 @@ START_TEST(a_tls_handshake_is_answered_in_plain_text)
     client_close(&client);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(active_client_stays_connected)
+LQ_TEST(active_client_stays_connected)
 {
     struct rig rig;
     struct client client;
@@ -318,9 +310,8 @@ START_TEST(active_client_stays_connected)
     client_close(&client);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(idle_clients_cannot_hold_all_slots)
+LQ_TEST(idle_clients_cannot_hold_all_slots)
 {
     static struct client idle[LQ_ADMIN_CONNS_MAX];
     struct rig rig;
@@ -341,9 +332,8 @@ START_TEST(idle_clients_cannot_hold_all_slots)
     }
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(clients_beyond_the_limit_are_served)
+LQ_TEST(clients_beyond_the_limit_are_served)
 {
     static struct client many[3 * LQ_ADMIN_CONNS_MAX];
     size_t n = sizeof many / sizeof *many;
@@ -363,7 +353,6 @@ START_TEST(clients_beyond_the_limit_are_served)
     }
     rig_close(&rig);
 }
-END_TEST
 
 /* Valgrind emulates the descriptor limit, and an accept beyond that limit loses the connection. */
 static bool is_under_valgrind(void)
@@ -377,7 +366,7 @@ static void on_alarm(uv_timer_t *alarm)
     *(bool *)alarm->data = true;
 }
 
-START_TEST(without_descriptors_connections_wait)
+LQ_TEST(without_descriptors_connections_wait)
 {
     struct rig rig;
     struct client client;
@@ -411,9 +400,8 @@ START_TEST(without_descriptors_connections_wait)
     client_close(&client);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(clients_may_vanish_at_any_time)
+LQ_TEST(clients_may_vanish_at_any_time)
 {
     static const char request[] =
         "POST /v1/members/3/promote HTTP/1.1\r\nHost: localhost\r\n" JSON_TYPE
@@ -439,9 +427,8 @@ START_TEST(clients_may_vanish_at_any_time)
     }
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(stopping_closes_what_is_open)
+LQ_TEST(stopping_closes_what_is_open)
 {
     struct rig rig;
     struct client idle, half;
@@ -460,37 +447,4 @@ START_TEST(stopping_closes_what_is_open)
     ck_assert(idle.is_ended && half.is_ended);
     client_close(&idle);
     client_close(&half);
-}
-END_TEST
-
-static Suite *hostile_suite(void)
-{
-    Suite *suite = suite_create("admin_hostile");
-    TCase *tcase = tcase_create("admin_hostile");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, only_own_host_names_are_accepted, 0,
-                        sizeof host_rows / sizeof *host_rows);
-    tcase_add_test(tcase, a_host_of_any_length_is_read);
-    tcase_add_test(tcase, foreign_host_header_is_refused);
-    tcase_add_test(tcase, bodies_are_bounded);
-    tcase_add_test(tcase, endless_body_is_disconnected);
-    tcase_add_test(tcase, malformed_requests_end_without_harm);
-    tcase_add_loop_test(tcase, random_bytes_do_no_harm, 0, 3);
-    tcase_add_test(tcase, pipelined_responses_are_in_order);
-    tcase_add_test(tcase, slow_client_times_out);
-    tcase_add_loop_test(tcase, a_tls_handshake_is_answered_in_plain_text, 0, 2);
-    tcase_add_test(tcase, active_client_stays_connected);
-    tcase_add_test(tcase, idle_clients_cannot_hold_all_slots);
-    tcase_add_test(tcase, clients_beyond_the_limit_are_served);
-    tcase_add_test(tcase, without_descriptors_connections_wait);
-    tcase_add_test(tcase, clients_may_vanish_at_any_time);
-    tcase_add_test(tcase, stopping_closes_what_is_open);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(hostile_suite());
 }

@@ -31,7 +31,9 @@ static const struct {
     {"POST /v1/cluster/raise", "", -2, 0, 0, ""},
 };
 
-START_TEST(valid_requests_reach_the_node)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TABLE_TEST(valid_requests_reach_the_node, valid_rows)
 {
     struct rig rig;
     struct client client;
@@ -45,7 +47,6 @@ START_TEST(valid_requests_reach_the_node)
     ck_assert_str_eq(rig.address, valid_rows[_i].address);
     rig_close(&rig);
 }
-END_TEST
 
 #define ADD "POST /v1/members"
 
@@ -108,7 +109,7 @@ static void assert_error(const struct client *client, const char *error, const c
     json_decref(json);
 }
 
-START_TEST(body_errors_name_the_field)
+LQ_TABLE_TEST(body_errors_name_the_field, malformed_rows)
 {
     struct rig rig;
     struct client client;
@@ -120,9 +121,8 @@ START_TEST(body_errors_name_the_field)
     ck_assert_uint_eq(rig.n_changes, 0);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(a_post_has_to_be_json)
+LQ_TEST(a_post_has_to_be_json)
 {
     static const struct {
         const char *header;
@@ -150,9 +150,8 @@ START_TEST(a_post_has_to_be_json)
     ck_assert_int_eq(send_request(&rig, &client, "DELETE /v1/members/3", "", ""), 202);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(results_map_to_status_and_body)
+LQ_TEST(results_map_to_status_and_body)
 {
     struct rig rig;
     struct client client;
@@ -173,9 +172,8 @@ START_TEST(results_map_to_status_and_body)
     assert_error(&client, "busy", "another change");
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(follower_names_the_leader)
+LQ_TEST(follower_names_the_leader)
 {
     struct rig rig;
     struct client client;
@@ -196,7 +194,6 @@ START_TEST(follower_names_the_leader)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
 /* ---- Explanations of invalid changes. Nodes 1 and 2 are voters, and node 3 is a standby. */
 
@@ -219,7 +216,7 @@ static const struct {
      "down)"},
 };
 
-START_TEST(invalid_changes_are_explained)
+LQ_TABLE_TEST(invalid_changes_are_explained, invalid_rows)
 {
     struct rig rig;
     struct client client;
@@ -235,9 +232,8 @@ START_TEST(invalid_changes_are_explained)
     ck_assert_uint_eq(rig.n_changes, 1);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(last_voter_and_member_limit_are_reported)
+LQ_TEST(last_voter_and_member_limit_are_reported)
 {
     struct rig rig;
     struct client client;
@@ -254,29 +250,4 @@ START_TEST(last_voter_and_member_limit_are_reported)
     ck_assert_int_eq(post(&rig, &client, "/v1/members", "{\"node\":4,\"address\":\"x:1\"}"), 400);
     assert_error(&client, "invalid", "already has the maximum of 15 members");
     rig_close(&rig);
-}
-END_TEST
-
-static Suite *change_suite(void)
-{
-    Suite *suite = suite_create("admin_change");
-    TCase *tcase = tcase_create("admin_change");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, valid_requests_reach_the_node, 0,
-                        sizeof valid_rows / sizeof *valid_rows);
-    tcase_add_loop_test(tcase, body_errors_name_the_field, 0,
-                        sizeof malformed_rows / sizeof *malformed_rows);
-    tcase_add_test(tcase, a_post_has_to_be_json);
-    tcase_add_test(tcase, results_map_to_status_and_body);
-    tcase_add_test(tcase, follower_names_the_leader);
-    tcase_add_loop_test(tcase, invalid_changes_are_explained, 0,
-                        sizeof invalid_rows / sizeof *invalid_rows);
-    tcase_add_test(tcase, last_voter_and_member_limit_are_reported);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(change_suite());
 }

@@ -10,7 +10,9 @@ static json_t *parsed(const struct client *client)
     return json;
 }
 
-START_TEST(status_is_understood)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(status_is_understood)
 {
     struct rig rig;
     struct client client;
@@ -53,9 +55,8 @@ START_TEST(status_is_understood)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(members_are_understood)
+LQ_TEST(members_are_understood)
 {
     struct rig rig;
     struct client client;
@@ -75,9 +76,8 @@ START_TEST(members_are_understood)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(transfer_target_is_a_connected_voter)
+LQ_TEST(transfer_target_is_a_connected_voter)
 {
     struct rig rig;
     struct client client;
@@ -102,9 +102,8 @@ START_TEST(transfer_target_is_a_connected_voter)
     json_decref(json);
     rig_close(&rig);
 }
-END_TEST
 
-START_TEST(results_of_changes_are_understood)
+LQ_TEST(results_of_changes_are_understood)
 {
     static const struct {
         enum lq_change_result result;
@@ -139,18 +138,4 @@ START_TEST(results_of_changes_are_understood)
     ck_assert_int_eq(lq_reply_change(0, NULL).kind, LQ_REPLY_UNEXPECTED);
     ck_assert_int_eq(lq_reply_change(200, NULL).kind, LQ_REPLY_UNEXPECTED);
     rig_close(&rig);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("admin_reply");
-    TCase *tcase = tcase_create("admin_reply");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, status_is_understood);
-    tcase_add_test(tcase, members_are_understood);
-    tcase_add_test(tcase, transfer_target_is_a_connected_voter);
-    tcase_add_test(tcase, results_of_changes_are_understood);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

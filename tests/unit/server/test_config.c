@@ -43,7 +43,7 @@ static void refuses(const char *const flags[], const char *about)
                   about);
 }
 
-START_TEST(bootstrapping_node)
+LQ_TEST(bootstrapping_node)
 {
     ck_assert_msg(read_flags(FLAGS("--node-id=2", "--data-dir=d", "--peer=[::1]:7312",
                                    "--bootstrap", MEMBERS)),
@@ -54,7 +54,6 @@ START_TEST(bootstrapping_node)
     ck_assert_uint_eq(config.initial_members.items[2].role, LQ_ROLE_VOTER);
     ck_assert_uint_ne(lq_config_members_hash(&config), 0);
 }
-END_TEST
 
 static uint64_t id_of(const char *members, const char *name)
 {
@@ -67,7 +66,7 @@ static uint64_t id_of(const char *members, const char *name)
     return lq_config_members_hash(&config);
 }
 
-START_TEST(the_id_of_a_new_cluster)
+LQ_TEST(the_id_of_a_new_cluster)
 {
     uint64_t id = id_of("1=a:1,2=b:2,3=c:3", "x");
     ck_assert_uint_eq(id_of("3=c:3,1=a:1,2=b:2", "x"), id); /* the order does not matter */
@@ -77,9 +76,8 @@ START_TEST(the_id_of_a_new_cluster)
     ck_assert_uint_ne(id_of("1=a:1,2=b:2", "x"), id);
     ck_assert_uint_ne(id_of("1=a:1,2=b:2,3=c:3", "y"), id);
 }
-END_TEST
 
-START_TEST(a_node_that_joins)
+LQ_TEST(a_node_that_joins)
 {
     ck_assert_msg(read_flags(FLAGS("--node-id=4", "--data-dir=d", "--peer=a:1",
                                    "--cluster-id=00ff00000000aB01")),
@@ -90,9 +88,8 @@ START_TEST(a_node_that_joins)
     refuses(FLAGS("--name=a\033[1m"), "--name: contains a control character (byte 0x1B)");
     refuses(FLAGS("--name=a\302\2331m"), "--name: contains a control character (byte 0xC2)");
 }
-END_TEST
 
-START_TEST(durations_accept_units)
+LQ_TEST(durations_accept_units)
 {
     ck_assert(read_flags(FLAGS("--node-id=0")));
     ck_assert_uint_eq(config.max_lease_s, 3600);
@@ -108,9 +105,8 @@ START_TEST(durations_accept_units)
     refuses(FLAGS("--max-lease=1.5"), "--max-lease");
     refuses(FLAGS("--max-lease=soon"), "default 1h");
 }
-END_TEST
 
-START_TEST(modes_are_not_mixed)
+LQ_TEST(modes_are_not_mixed)
 {
     ck_assert(read_flags(FLAGS("--quarantine=3")));
     ck_assert(read_flags(FLAGS("--data-dir=d")));
@@ -119,9 +115,8 @@ START_TEST(modes_are_not_mixed)
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--sweep-ms=3"), "--sweep-ms");
     ck_assert(read_flags(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--quarantine=3")));
 }
-END_TEST
 
-START_TEST(required_cluster_options)
+LQ_TEST(required_cluster_options)
 {
     refuses(FLAGS("--node-id=1", "--peer=a:1"), "--data-dir");
     refuses(FLAGS("--node-id=1", "--data-dir=d"), "--peer");
@@ -131,9 +126,8 @@ START_TEST(required_cluster_options)
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=[0::0]:7312"), "--peer-listen");
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--bootstrap"), "--initial-cluster");
 }
-END_TEST
 
-START_TEST(invalid_initial_members)
+LQ_TEST(invalid_initial_members)
 {
     static const char *const lists[] = {"1",      "1=",          "1=a",         "=a:1",
                                         "0=a:1",  "1=a:0",       "1=a:1;2=b:1", "x=a:1",
@@ -148,9 +142,8 @@ START_TEST(invalid_initial_members)
     refuses(FLAGS("--node-id=4", "--data-dir=d", "--peer=a:1", "--bootstrap", MEMBERS), "node 4");
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--bootstrap", MEMBERS), "--peer");
 }
-END_TEST
 
-START_TEST(invalid_timings)
+LQ_TEST(invalid_timings)
 {
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--election-ms=100"),
             "--election-ms");
@@ -159,9 +152,8 @@ START_TEST(invalid_timings)
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--segment-bytes=5000"),
             "--segment-bytes");
 }
-END_TEST
 
-START_TEST(maintenance_commands)
+LQ_TEST(maintenance_commands)
 {
     ck_assert_msg(read_flags(FLAGS("--inspect=d")), "%s", error.text);
     ck_assert_msg(read_flags(FLAGS("--recover=d", "--to=e", "--node-id=1", "--peer=a:1")), "%s",
@@ -173,7 +165,6 @@ START_TEST(maintenance_commands)
     refuses(FLAGS("--json"), "--inspect");
     refuses(FLAGS("--to=e"), "--to");
 }
-END_TEST
 
 /* ---- Options from environment variables. */
 
@@ -209,7 +200,7 @@ static const char *const injected_variables[] = {
     "LOQUETD_ENV_LOQUETD_MAX_KEYS=7",
 };
 
-START_TEST(injected_variables_are_ignored)
+LQ_TABLE_TEST(injected_variables_are_ignored, injected_variables)
 {
     ck_assert_msg(read_environment(injected_variables[_i], "LOQUETD_SWEEP_MS=77"), "%s",
                   error.text);
@@ -217,7 +208,6 @@ START_TEST(injected_variables_are_ignored)
     ck_assert_str_eq(config.name, "");
     ck_assert_uint_eq(config.max_keys, LQ_KEYS_DEFAULT);
 }
-END_TEST
 
 static const char *const mistakes[] = {
     "LOQUETD_PORT=7311",     "LOQUETD_ADMIN_PORT=7313",
@@ -227,21 +217,19 @@ static const char *const mistakes[] = {
     "LOQUETD_HOST=10.0.0.1", "LOQUETD_HOST_NAME=/client/loquetd",
 };
 
-START_TEST(unknown_variables_are_rejected)
+LQ_TABLE_TEST(unknown_variables_are_rejected, mistakes)
 {
     char name[64];
     (void)snprintf(name, sizeof name, "%.*s:", (int)strcspn(mistakes[_i], "="), mistakes[_i]);
     ck_assert(!read_environment(mistakes[_i], NULL));
     ck_assert_msg(strncmp(error.text, name, strlen(name)) == 0, "%s", error.text);
 }
-END_TEST
 
-START_TEST(a_name_with_slashes)
+LQ_TEST(a_name_with_slashes)
 {
     ck_assert(read_environment("LOQUETD_NAME=/rack/a", NULL));
     ck_assert_str_eq(config.name, "/rack/a");
 }
-END_TEST
 
 static uint32_t lock_quota_of(const char *identity)
 {
@@ -250,7 +238,7 @@ static uint32_t lock_quota_of(const char *identity)
     return lq_quota_of(&quota, (const uint8_t *)identity, strlen(identity));
 }
 
-START_TEST(quotas)
+LQ_TEST(quotas)
 {
     ck_assert(read_flags(FLAGS("--lock-quota=old=1", "--connection-quota=3",
                                "--lock-quota=a=5, 9,b=unlimited spiffe://x/y?z=1=7,"
@@ -266,9 +254,8 @@ START_TEST(quotas)
     ck_assert_uint_eq(lock_quota_of("a"), 5);
     ck_assert_uint_eq(lock_quota_of("b"), LQ_QUOTA_UNLIMITED);
 }
-END_TEST
 
-START_TEST(invalid_quotas)
+LQ_TEST(invalid_quotas)
 {
     refuses(FLAGS("--lock-quota=0"), "--lock-quota: invalid quota '0'");
     refuses(FLAGS("--connection-quota=5,web"), "--connection-quota: invalid quota 'web'");
@@ -288,10 +275,9 @@ START_TEST(invalid_quotas)
                   "--lock-quota=a=1"),
             "--segment-bytes: must be at least 16K");
 }
-END_TEST
 
 /* Each of these would be valid syntax for a quota that its author did not intend. */
-START_TEST(ambiguous_quotas)
+LQ_TEST(ambiguous_quotas)
 {
     refuses(FLAGS("--lock-quota=batch=2,500"), "'2,500' looks like one number");
     refuses(FLAGS("--lock-quota=a=1,batch=12 500,b=1"), "'12 500' looks like one number");
@@ -307,7 +293,6 @@ START_TEST(ambiguous_quotas)
     ck_assert(read_flags(FLAGS("--lock-quota=a=2,5000")));
     ck_assert(read_flags(FLAGS("--lock-quota=500,127.0.0.1=2")));
 }
-END_TEST
 
 /* Reads a lock quota with `n` overrides, whose identities have `len` bytes. */
 static bool read_overrides(int n, int len)
@@ -320,7 +305,7 @@ static bool read_overrides(int n, int len)
     return lq_config_read(&config, 1, (char *[]){text, NULL}, (char *[]){text, NULL}, &error);
 }
 
-START_TEST(overrides_are_bounded)
+LQ_TEST(overrides_are_bounded)
 {
     ck_assert(read_overrides(LQ_QUOTA_OVERRIDES_MAX, 27));
     ck_assert_uint_eq(lock_quota_of("000000000000000000000000255"), 1);
@@ -331,36 +316,4 @@ START_TEST(overrides_are_bounded)
     ck_assert(!read_overrides(1, LQ_NAME_MAX + 1));
     ck_assert(!read_overrides(1, 1000));
     ck_assert_ptr_nonnull(strstr(error.text, "too long"));
-}
-END_TEST
-
-static Suite *suite_of_config(void)
-{
-    Suite *suite = suite_create("config");
-    TCase *tcase = tcase_create("config");
-    tcase_add_test(tcase, bootstrapping_node);
-    tcase_add_test(tcase, the_id_of_a_new_cluster);
-    tcase_add_test(tcase, a_node_that_joins);
-    tcase_add_test(tcase, durations_accept_units);
-    tcase_add_test(tcase, modes_are_not_mixed);
-    tcase_add_test(tcase, required_cluster_options);
-    tcase_add_test(tcase, invalid_initial_members);
-    tcase_add_test(tcase, invalid_timings);
-    tcase_add_test(tcase, maintenance_commands);
-    tcase_add_loop_test(tcase, injected_variables_are_ignored, 0,
-                        (int)(sizeof injected_variables / sizeof *injected_variables));
-    tcase_add_loop_test(tcase, unknown_variables_are_rejected, 0,
-                        (int)(sizeof mistakes / sizeof *mistakes));
-    tcase_add_test(tcase, a_name_with_slashes);
-    tcase_add_test(tcase, quotas);
-    tcase_add_test(tcase, invalid_quotas);
-    tcase_add_test(tcase, ambiguous_quotas);
-    tcase_add_test(tcase, overrides_are_bounded);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_config());
 }

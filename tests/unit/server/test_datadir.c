@@ -15,6 +15,8 @@ static void tear_down(void)
     root_done();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 static void refuses(const char *expected)
 {
     ck_assert(!lq_datadir_open(&dir, data_path));
@@ -23,7 +25,7 @@ static void refuses(const char *expected)
     ck_assert_int_eq(dir.lock_fd, -1);
 }
 
-START_TEST(new_directory_is_private)
+LQ_TEST(new_directory_is_private)
 {
     struct stat status;
     open_datadir();
@@ -33,9 +35,8 @@ START_TEST(new_directory_is_private)
     ck_assert_uint_eq(status.st_mode & 0777, 0700);
     lq_datadir_close(&dir);
 }
-END_TEST
 
-START_TEST(identity_persists)
+LQ_TEST(identity_persists)
 {
     struct lq_buffer text;
     create_datadir();
@@ -52,7 +53,6 @@ START_TEST(identity_persists)
     lq_buffer_done(&text);
     lq_datadir_close(&dir);
 }
-END_TEST
 
 static const char *const bad_identities[] = {
     "",
@@ -74,7 +74,7 @@ static const char *const bad_identities[] = {
     "something else\n",
 };
 
-START_TEST(a_damaged_identity_is_refused)
+LQ_TABLE_TEST(a_damaged_identity_is_refused, bad_identities)
 {
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("identity", bad_identities[_i], strlen(bad_identities[_i]));
@@ -83,9 +83,8 @@ START_TEST(a_damaged_identity_is_refused)
     refuses("identity: the file is damaged");
     ck_assert(!exists("lock"));
 }
-END_TEST
 
-START_TEST(a_newer_layout_is_refused)
+LQ_TEST(a_newer_layout_is_refused)
 {
     static const char text[] = "loquet-data 2\nwhatever it says\n";
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
@@ -94,9 +93,8 @@ START_TEST(a_newer_layout_is_refused)
     ck_assert(!lq_datadir_open_read_only(&dir, data_path));
     assert_contains(dir.text, "newer version of Loquet");
 }
-END_TEST
 
-START_TEST(interrupted_first_start_is_accepted)
+LQ_TEST(interrupted_first_start_is_accepted)
 {
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("lock", "", 0);
@@ -106,9 +104,8 @@ START_TEST(interrupted_first_start_is_accepted)
     ck_assert(!dir.has_identity);
     lq_datadir_close(&dir);
 }
-END_TEST
 
-START_TEST(a_directory_with_unrelated_files_is_refused)
+LQ_LOOP_TEST(a_directory_with_unrelated_files_is_refused, 0, 4)
 {
     static const char *const names[] = {"passwd", "notes.tmp", "identity.old", "lock2"};
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
@@ -117,17 +114,15 @@ START_TEST(a_directory_with_unrelated_files_is_refused)
     assert_contains(dir.text, names[_i]);
     ck_assert(!exists("lock"));
 }
-END_TEST
 
-START_TEST(files_of_a_node_without_identity_are_refused)
+LQ_LOOP_TEST(files_of_a_node_without_identity_are_refused, 0, 2)
 {
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file(_i == 0 ? segment_of(1) : snapshot_of(5, 1), "x", 1);
     refuses("identity file is missing");
 }
-END_TEST
 
-START_TEST(invalid_path_is_refused)
+LQ_TEST(invalid_path_is_refused)
 {
     char path[400];
     ck_assert(!lq_datadir_open(&dir, ""));
@@ -145,9 +140,8 @@ START_TEST(invalid_path_is_refused)
     ck_assert(!lq_datadir_open(&dir, path));
     assert_contains(dir.text, "Not a directory");
 }
-END_TEST
 
-START_TEST(read_only_open_changes_nothing)
+LQ_TEST(read_only_open_changes_nothing)
 {
     ck_assert(!lq_datadir_open_read_only(&dir, data_path));
     assert_contains(dir.text, "cannot open");
@@ -158,7 +152,6 @@ START_TEST(read_only_open_changes_nothing)
     ck_assert_int_eq(dir.lock_fd, -1);
     lq_datadir_close(&dir);
 }
-END_TEST
 
 /* ---- Two processes that open the same directory. */
 
@@ -186,7 +179,7 @@ static pid_t hold(int *ret_fd)
     return pid;
 }
 
-START_TEST(a_directory_belongs_to_one_process)
+LQ_TEST(a_directory_belongs_to_one_process)
 {
     char expected[64];
     int fd;
@@ -202,9 +195,8 @@ START_TEST(a_directory_belongs_to_one_process)
     open_datadir();
     lq_datadir_close(&dir);
 }
-END_TEST
 
-START_TEST(a_killed_process_releases_the_directory_lock)
+LQ_TEST(a_killed_process_releases_the_directory_lock)
 {
     int fd;
     pid_t pid = hold(&fd);
@@ -215,7 +207,6 @@ START_TEST(a_killed_process_releases_the_directory_lock)
     lq_datadir_close(&dir);
     (void)close(fd);
 }
-END_TEST
 
 /* ---- Disk errors. */
 
@@ -226,7 +217,7 @@ static int failing_sync(int fd)
     return -1;
 }
 
-START_TEST(failed_sync_leaves_no_identity)
+LQ_TEST(failed_sync_leaves_no_identity)
 {
     open_datadir();
     lq_file_calls.fsync = failing_sync;
@@ -236,11 +227,10 @@ START_TEST(failed_sync_leaves_no_identity)
     ck_assert(!exists("identity"));
     lq_datadir_close(&dir);
 }
-END_TEST
 
 /* The server may crash after creating the data directory but before syncing its parent. Every later
  * startup must therefore sync the parent, until the node's identity file has been written. */
-START_TEST(a_directory_is_durable_before_it_has_an_identity)
+LQ_TEST(a_directory_is_durable_before_it_has_an_identity)
 {
     open_datadir();
     lq_datadir_close(&dir);
@@ -253,33 +243,4 @@ START_TEST(a_directory_is_durable_before_it_has_an_identity)
     lq_file_calls.fsync = failing_sync;
     open_datadir();
     lq_datadir_close(&dir);
-}
-END_TEST
-
-static Suite *datadir_suite(void)
-{
-    Suite *suite = suite_create("datadir");
-    TCase *tcase = tcase_create("datadir");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, new_directory_is_private);
-    tcase_add_test(tcase, identity_persists);
-    tcase_add_loop_test(tcase, a_damaged_identity_is_refused, 0,
-                        sizeof bad_identities / sizeof bad_identities[0]);
-    tcase_add_test(tcase, a_newer_layout_is_refused);
-    tcase_add_test(tcase, interrupted_first_start_is_accepted);
-    tcase_add_loop_test(tcase, a_directory_with_unrelated_files_is_refused, 0, 4);
-    tcase_add_loop_test(tcase, files_of_a_node_without_identity_are_refused, 0, 2);
-    tcase_add_test(tcase, invalid_path_is_refused);
-    tcase_add_test(tcase, read_only_open_changes_nothing);
-    tcase_add_test(tcase, a_directory_belongs_to_one_process);
-    tcase_add_test(tcase, a_killed_process_releases_the_directory_lock);
-    tcase_add_test(tcase, failed_sync_leaves_no_identity);
-    tcase_add_test(tcase, a_directory_is_durable_before_it_has_an_identity);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(datadir_suite());
 }

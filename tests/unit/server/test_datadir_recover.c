@@ -19,6 +19,8 @@ static void tear_down(void)
     root_done();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 static void write_snapshot(uint64_t index)
 {
     struct lq_buffer file = snapshot_at(index, CLUSTER);
@@ -42,14 +44,13 @@ static void cannot_be_read(const char *expected)
     assert_contains(dir.text, data_path);
 }
 
-START_TEST(an_empty_directory_is_blank)
+LQ_TEST(an_empty_directory_is_blank)
 {
     ck_assert_uint_eq(summary_of(LQ_RECOVERY_BLANK).last_index, 0);
     ck_assert_str_eq(dir.text, "");
 }
-END_TEST
 
-START_TEST(all_state_is_recovered)
+LQ_TEST(all_state_is_recovered)
 {
     struct lq_recovery_summary facts;
     write_segments(&rig.files);
@@ -62,9 +63,8 @@ START_TEST(all_state_is_recovered)
     ck_assert_uint_eq(facts.snapshot_index, 3);
     ck_assert_str_eq(dir.text, "");
 }
-END_TEST
 
-START_TEST(segments_are_read_in_the_order_of_their_numbers)
+LQ_TEST(segments_are_read_in_the_order_of_their_numbers)
 {
     rig_begin_segment(&rig);
     for (uint64_t index = LAST_INDEX + 1; rig.journal.segment.number < 12; index++) {
@@ -85,11 +85,10 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
         lq_recovery_free(recovery);
     }
 }
-END_TEST
 
 /* ---- Torn writes and corrupt files. */
 
-START_TEST(torn_tail_is_reported_and_dropped)
+LQ_TEST(torn_tail_is_reported_and_dropped)
 {
     struct lq_journal_write last;
     static const uint8_t zeros[LQ_SECTOR];
@@ -102,11 +101,10 @@ START_TEST(torn_tail_is_reported_and_dropped)
     assert_contains(dir.text, "torn");
     assert_contains(dir.text, data_path);
 }
-END_TEST
 
 /* Recovery must report a flipped bit as corruption, and not just discard the damaged records. This
  * holds both in the middle of the log and in the last batch. */
-START_TEST(a_flipped_bit_is_refused)
+LQ_LOOP_TEST(a_flipped_bit_is_refused, 0, 2)
 {
     struct lq_journal_write last;
     rig_put_term(&rig, SEEN_TERM + 1, 1);
@@ -121,9 +119,8 @@ START_TEST(a_flipped_bit_is_refused)
     assert_contains(dir.text, data_path);
     ck_assert(exists("spare-ready.tmp")); /* recovery removed nothing */
 }
-END_TEST
 
-START_TEST(a_missing_segment_is_refused)
+LQ_LOOP_TEST(a_missing_segment_is_refused, 0, 3)
 {
     rig_begin_segment(&rig);
     rig_put_term(&rig, SEEN_TERM + 1, 1);
@@ -134,9 +131,8 @@ START_TEST(a_missing_segment_is_refused)
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
     assert_contains(dir.text, _i == 1 ? "missing" : "segment");
 }
-END_TEST
 
-START_TEST(a_segment_of_the_wrong_size_is_refused)
+LQ_LOOP_TEST(a_segment_of_the_wrong_size_is_refused, 0, 4)
 {
     static const off_t sizes[] = {0, 100, SEGMENT_BYTES - 1, SEGMENT_BYTES + LQ_SECTOR};
     write_segments(&rig.files);
@@ -144,10 +140,9 @@ START_TEST(a_segment_of_the_wrong_size_is_refused)
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
     assert_contains(dir.text, "size");
 }
-END_TEST
 
 /* The files are sparse, and must be rejected by size without being read. */
-START_TEST(a_giant_file_is_not_read)
+LQ_LOOP_TEST(a_giant_file_is_not_read, 0, 2)
 {
     write_segments(&rig.files);
     write_snapshot(3);
@@ -156,18 +151,16 @@ START_TEST(a_giant_file_is_not_read)
                      0);
     cannot_be_read("File too large");
 }
-END_TEST
 
-START_TEST(special_file_is_not_read)
+LQ_LOOP_TEST(special_file_is_not_read, 0, 2)
 {
     ck_assert_int_eq(_i == 0 ? mkdir(path_of(segment_of(1)), 0700)
                              : symlink("/dev/zero", path_of(segment_of(1))),
                      0);
     cannot_be_read("segment-00000000000000000001");
 }
-END_TEST
 
-START_TEST(invalid_file_names_are_reported)
+LQ_LOOP_TEST(invalid_file_names_are_reported, 0, 8)
 {
     static const char *const names[] = {
         "segment-1",
@@ -184,9 +177,8 @@ START_TEST(invalid_file_names_are_reported)
     cannot_be_read("invalid segment or snapshot file name");
     assert_contains(dir.text, "/s");
 }
-END_TEST
 
-START_TEST(other_files_are_left_alone)
+LQ_TEST(other_files_are_left_alone)
 {
     write_segments(&rig.files);
     write_file("README", "x", 1);
@@ -194,11 +186,10 @@ START_TEST(other_files_are_left_alone)
     (void)summary_of(LQ_RECOVERY_GOOD);
     ck_assert(exists("README") && exists("mine.tmp"));
 }
-END_TEST
 
 /* ---- Snapshots and cleanup. */
 
-START_TEST(temp_files_and_old_snapshots_are_removed)
+LQ_TEST(temp_files_and_old_snapshots_are_removed)
 {
     write_segments(&rig.files);
     for (uint64_t index = 3; index <= 6; index++) {
@@ -221,9 +212,8 @@ START_TEST(temp_files_and_old_snapshots_are_removed)
     ck_assert(!exists("snapshot-00000000000000000007-00000000000000000001.own.tmp"));
     ck_assert(!exists("identity.tmp") && exists("identity") && exists(segment_of(1)));
 }
-END_TEST
 
-START_TEST(read_only_removes_and_syncs_nothing)
+LQ_TEST(read_only_removes_and_syncs_nothing)
 {
     write_segments(&rig.files);
     for (uint64_t index = 3; index <= 6; index++) {
@@ -236,9 +226,8 @@ START_TEST(read_only_removes_and_syncs_nothing)
     ck_assert_uint_eq(summary_of(LQ_RECOVERY_GOOD).snapshot_index, 6);
     ck_assert(exists("spare-ready.tmp") && exists(snapshot_of(3, 1)));
 }
-END_TEST
 
-START_TEST(misnamed_snapshot_is_reported)
+LQ_TEST(misnamed_snapshot_is_reported)
 {
     struct lq_buffer file = snapshot_at(4, CLUSTER);
     write_segments(&rig.files);
@@ -246,9 +235,8 @@ START_TEST(misnamed_snapshot_is_reported)
     lq_buffer_done(&file);
     cannot_be_read("contains the snapshot of index 4, term 1");
 }
-END_TEST
 
-START_TEST(segments_of_another_cluster_are_refused)
+LQ_TEST(segments_of_another_cluster_are_refused)
 {
     write_segments(&rig.files);
     lq_datadir_close(&dir);
@@ -258,7 +246,6 @@ START_TEST(segments_of_another_cluster_are_refused)
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
     assert_contains(dir.text, "cluster");
 }
-END_TEST
 
 /* ---- Disk errors. */
 
@@ -285,7 +272,7 @@ static int remove_or_fail(int fd, const char *name, int flags)
     return fails() ? -1 : unlinkat(fd, name, flags);
 }
 
-START_TEST(every_failure_is_reported)
+LQ_LOOP_TEST(every_failure_is_reported, 0, 3)
 {
     static const char *const expected[] = {"cannot sync: Input/output error",
                                            "cannot read: Input/output error",
@@ -314,9 +301,8 @@ START_TEST(every_failure_is_reported)
      * least three calls must have been hit: for the directory and for two files. */
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3);
 }
-END_TEST
 
-START_TEST(enospc_during_cleanup_is_ignored)
+LQ_TEST(enospc_during_cleanup_is_ignored)
 {
     write_segments(&rig.files);
     write_file("spare-making.tmp", "x", 1);
@@ -326,9 +312,8 @@ START_TEST(enospc_during_cleanup_is_ignored)
     (void)summary_of(LQ_RECOVERY_GOOD);
     ck_assert(exists("spare-making.tmp"));
 }
-END_TEST
 
-START_TEST(eintr_is_retried)
+LQ_TEST(eintr_is_retried)
 {
     write_segments(&rig.files);
     fail_with = EINTR;
@@ -341,38 +326,4 @@ START_TEST(eintr_is_retried)
     lq_file_calls.pread = read_or_fail; /* also returns short reads */
     ck_assert_uint_eq(summary_of(LQ_RECOVERY_GOOD).last_index, LAST_INDEX);
     ck_assert_int_gt(n_calls, SEGMENT_BYTES / 1000);
-}
-END_TEST
-
-static Suite *recover_suite(void)
-{
-    Suite *suite = suite_create("datadir_recover");
-    TCase *tcase = tcase_create("datadir_recover");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, an_empty_directory_is_blank);
-    tcase_add_test(tcase, all_state_is_recovered);
-    tcase_add_test(tcase, segments_are_read_in_the_order_of_their_numbers);
-    tcase_add_test(tcase, torn_tail_is_reported_and_dropped);
-    tcase_add_loop_test(tcase, a_flipped_bit_is_refused, 0, 2);
-    tcase_add_loop_test(tcase, a_missing_segment_is_refused, 0, 3);
-    tcase_add_loop_test(tcase, a_segment_of_the_wrong_size_is_refused, 0, 4);
-    tcase_add_loop_test(tcase, a_giant_file_is_not_read, 0, 2);
-    tcase_add_loop_test(tcase, special_file_is_not_read, 0, 2);
-    tcase_add_loop_test(tcase, invalid_file_names_are_reported, 0, 8);
-    tcase_add_test(tcase, other_files_are_left_alone);
-    tcase_add_test(tcase, temp_files_and_old_snapshots_are_removed);
-    tcase_add_test(tcase, read_only_removes_and_syncs_nothing);
-    tcase_add_test(tcase, misnamed_snapshot_is_reported);
-    tcase_add_test(tcase, segments_of_another_cluster_are_refused);
-    tcase_add_test(tcase, enospc_during_cleanup_is_ignored);
-    tcase_add_loop_test(tcase, every_failure_is_reported, 0, 3);
-    tcase_add_test(tcase, eintr_is_retried);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(recover_suite());
 }

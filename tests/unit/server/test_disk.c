@@ -10,9 +10,11 @@ static void is_zero(const char *name, uint64_t from, uint64_t to)
     lq_buffer_done(&bytes);
 }
 
+LQ_FIXTURE(.setup = disk_set_up, .teardown = disk_tear_down, .timeout_s = 60);
+
 /* ---- Segments. */
 
-START_TEST(an_allocated_file_is_filled_with_zeros)
+LQ_TEST(an_allocated_file_is_filled_with_zeros)
 {
     struct stat status;
     allocate();
@@ -22,9 +24,8 @@ START_TEST(an_allocated_file_is_filled_with_zeros)
     ck_assert_int_ge(status.st_blocks * 512, (long)SIZE); /* not sparse */
     ck_assert_uint_eq(status.st_mode & 0777, 0600);
 }
-END_TEST
 
-START_TEST(preallocated_file_becomes_a_segment_with_a_header)
+LQ_TEST(preallocated_file_becomes_a_segment_with_a_header)
 {
     struct lq_buffer bytes;
     next_segment();
@@ -35,9 +36,8 @@ START_TEST(preallocated_file_becomes_a_segment_with_a_header)
     is_zero(segment_of(1), LQ_SECTOR, SIZE);
     ck_assert(!exists("spare-ready.tmp"));
 }
-END_TEST
 
-START_TEST(previous_segment_is_sealed)
+LQ_TEST(previous_segment_is_sealed)
 {
     struct lq_buffer bytes;
     next_segment();
@@ -47,9 +47,8 @@ START_TEST(previous_segment_is_sealed)
     lq_buffer_done(&bytes);
     is_zero(segment_of(2), LQ_SECTOR, SIZE);
 }
-END_TEST
 
-START_TEST(a_batch_is_written_where_it_belongs)
+LQ_TEST(a_batch_is_written_where_it_belongs)
 {
     struct lq_buffer bytes;
     struct lq_disk_counters counters;
@@ -63,9 +62,8 @@ START_TEST(a_batch_is_written_where_it_belongs)
     ck_assert_uint_ge(counters.longest_us, counters.last_us);
     ck_assert_uint_gt(counters.free_bytes, 0);
 }
-END_TEST
 
-START_TEST(an_old_segment_is_removed)
+LQ_TEST(an_old_segment_is_removed)
 {
     next_segment();
     next_segment();
@@ -73,11 +71,10 @@ START_TEST(an_old_segment_is_removed)
     expect_result(LQ_DISK_DELETED);
     ck_assert(!exists(segment_of(1)) && exists(segment_of(2)));
 }
-END_TEST
 
 /* ALLOCATE requests a different size than was preallocated, as it does after a configuration
  * change. */
-START_TEST(preallocated_file_of_another_size_is_recreated)
+LQ_TEST(preallocated_file_of_another_size_is_recreated)
 {
     struct stat status;
     next_segment();
@@ -87,10 +84,9 @@ START_TEST(preallocated_file_of_another_size_is_recreated)
     ck_assert_int_eq(status.st_size, 3 * SIZE);
     is_zero("spare-ready.tmp", 0, 3 * SIZE);
 }
-END_TEST
 
 /* Round trip: the next start recovers everything that was written. */
-START_TEST(a_thousand_batches_are_recovered)
+LQ_TEST(a_thousand_batches_are_recovered)
 {
     uint64_t term = 0;
     struct lq_recovery *recovery;
@@ -104,9 +100,8 @@ START_TEST(a_thousand_batches_are_recovered)
     lq_recovery_free(recovery);
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));
 }
-END_TEST
 
-START_TEST(journal_resumes_after_restart)
+LQ_TEST(journal_resumes_after_restart)
 {
     struct lq_recovery *recovery;
     write_term(1);
@@ -118,11 +113,10 @@ START_TEST(journal_resumes_after_restart)
     ck_assert_uint_eq(lq_recovery_summary(recovery).term, 2);
     lq_recovery_free(recovery);
 }
-END_TEST
 
 /* The segment was created before a restart and has not been written since, so its file is not open.
  * Writing the segment's trailer (sealing it) must still work. */
-START_TEST(segment_of_an_earlier_boot_is_sealed)
+LQ_TEST(segment_of_an_earlier_boot_is_sealed)
 {
     struct lq_recovery *recovery;
     write_term(1);
@@ -135,11 +129,10 @@ START_TEST(segment_of_an_earlier_boot_is_sealed)
     ck_assert_uint_eq(lq_recovery_summary(recovery).term, 2);
     lq_recovery_free(recovery);
 }
-END_TEST
 
 /* ---- Snapshots. */
 
-START_TEST(a_snapshot_is_written_in_pieces)
+LQ_LOOP_TEST(a_snapshot_is_written_in_pieces, 0, 2)
 {
     bool is_incoming = _i == 1;
     write_snapshot_at(5, is_incoming, 0, "first, ");
@@ -151,9 +144,8 @@ START_TEST(a_snapshot_is_written_in_pieces)
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.own.tmp"));
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
 }
-END_TEST
 
-START_TEST(offset_0_restarts_a_snapshot)
+LQ_TEST(offset_0_restarts_a_snapshot)
 {
     write_snapshot_at(5, false, 0, "a longer beginning");
     write_snapshot_at(5, false, 0, "short");
@@ -161,9 +153,8 @@ START_TEST(offset_0_restarts_a_snapshot)
     expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     assert_file_equals(snapshot_of(5, 1), "short");
 }
-END_TEST
 
-START_TEST(local_and_incoming_snapshots_are_kept_separate)
+LQ_TEST(local_and_incoming_snapshots_are_kept_separate)
 {
     write_snapshot_at(5, false, 0, "own");
     write_snapshot_at(5, true, 0, "incoming");
@@ -177,9 +168,8 @@ START_TEST(local_and_incoming_snapshots_are_kept_separate)
     expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     assert_file_equals(snapshot_of(5, 1), "incoming");
 }
-END_TEST
 
-START_TEST(dropped_snapshot_is_removed)
+LQ_TEST(dropped_snapshot_is_removed)
 {
     write_snapshot_at(5, true, 0, "of no use");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DROP, 5, true));
@@ -193,9 +183,8 @@ START_TEST(dropped_snapshot_is_removed)
     expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert_uint_eq(answer.restored->total, 4);
 }
-END_TEST
 
-START_TEST(superseded_snapshot_is_removed)
+LQ_TEST(superseded_snapshot_is_removed)
 {
     write_snapshot_at(5, true, 0, "left behind");
     write_snapshot_at(6, true, 0, "newer");
@@ -203,7 +192,6 @@ START_TEST(superseded_snapshot_is_removed)
     expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
 }
-END_TEST
 
 static void expect_read(uint64_t index, uint64_t offset, size_t len, const char *text)
 {
@@ -217,7 +205,7 @@ static void expect_read(uint64_t index, uint64_t offset, size_t len, const char 
     ck_assert_mem_eq(answer.bytes, text, answer.len);
 }
 
-START_TEST(finished_snapshots_are_read_in_chunks)
+LQ_TEST(finished_snapshots_are_read_in_chunks)
 {
     for (uint64_t index = 5; index <= 6; index++) {
         write_snapshot_at(index, false, 0, index == 5 ? "the fifth" : "the sixth");
@@ -236,10 +224,9 @@ START_TEST(finished_snapshots_are_read_in_chunks)
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 5, false)); /* deleting twice is harmless */
     expect_read(6, 0, 3, "the");
 }
-END_TEST
 
 /* After a snapshot file is replaced, reads return the new contents. */
-START_TEST(replaced_snapshot_is_reopened)
+LQ_TEST(replaced_snapshot_is_reopened)
 {
     write_snapshot_at(5, false, 0, "old");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
@@ -249,36 +236,4 @@ START_TEST(replaced_snapshot_is_reopened)
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, true));
     expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     expect_read(5, 0, 3, "new");
-}
-END_TEST
-
-static Suite *disk_suite(void)
-{
-    Suite *suite = suite_create("disk");
-    TCase *tcase = tcase_create("disk");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, disk_set_up, disk_tear_down);
-    tcase_add_test(tcase, an_allocated_file_is_filled_with_zeros);
-    tcase_add_test(tcase, preallocated_file_becomes_a_segment_with_a_header);
-    tcase_add_test(tcase, previous_segment_is_sealed);
-    tcase_add_test(tcase, a_batch_is_written_where_it_belongs);
-    tcase_add_test(tcase, an_old_segment_is_removed);
-    tcase_add_test(tcase, preallocated_file_of_another_size_is_recreated);
-    tcase_add_test(tcase, a_thousand_batches_are_recovered);
-    tcase_add_test(tcase, journal_resumes_after_restart);
-    tcase_add_test(tcase, segment_of_an_earlier_boot_is_sealed);
-    tcase_add_loop_test(tcase, a_snapshot_is_written_in_pieces, 0, 2);
-    tcase_add_test(tcase, offset_0_restarts_a_snapshot);
-    tcase_add_test(tcase, local_and_incoming_snapshots_are_kept_separate);
-    tcase_add_test(tcase, dropped_snapshot_is_removed);
-    tcase_add_test(tcase, superseded_snapshot_is_removed);
-    tcase_add_test(tcase, finished_snapshots_are_read_in_chunks);
-    tcase_add_test(tcase, replaced_snapshot_is_reopened);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(disk_suite());
 }

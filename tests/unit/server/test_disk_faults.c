@@ -129,6 +129,8 @@ static void set_up(void)
     disk_set_up();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = disk_tear_down, .timeout_s = 60);
+
 /* Makes one kind of system call fail with `error`, from the `n`th call on. `which` points to the
  * flag that selects the kind of call. */
 static void break_disk(bool *which, int n, int error)
@@ -148,7 +150,7 @@ static void write_one_and_wait(void)
     expect_result(LQ_DISK_ALLOCATED);
 }
 
-START_TEST(failed_journal_write_is_fatal)
+LQ_LOOP_TEST(failed_journal_write_is_fatal, 0, 3)
 {
     static const int errors[] = {EIO, EROFS, EFBIG};
     write_one_and_wait();
@@ -160,11 +162,10 @@ START_TEST(failed_journal_write_is_fatal)
     expect_failure(strerror(errors[_i]));
     ck_assert_uint_eq(n_durable, 2); /* only the earlier header and batch */
 }
-END_TEST
 
 /* Fails each step of starting a new segment in turn: writing the header, the rename, the directory
  * sync, and sealing the old segment. */
-START_TEST(failed_segment_switch_is_fatal)
+LQ_LOOP_TEST(failed_segment_switch_is_fatal, 0, 4)
 {
     static const struct {
         bool *which;
@@ -179,18 +180,16 @@ START_TEST(failed_segment_switch_is_fatal)
     submit_segment();
     expect_failure(steps[_i].expected);
 }
-END_TEST
 
-START_TEST(failed_removal_is_fatal)
+LQ_LOOP_TEST(failed_removal_is_fatal, 0, 2)
 {
     write_one_and_wait();
     break_disk(_i == 0 ? &fail_removals : &fail_dir_syncs, 1, EIO);
     submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 1});
     expect_failure("segment-00000000000000000001: cannot");
 }
-END_TEST
 
-START_TEST(missing_segment_is_fatal)
+LQ_TEST(missing_segment_is_fatal)
 {
     put_term(1);
     last_write = (struct lq_journal_write){
@@ -198,10 +197,9 @@ START_TEST(missing_segment_is_fatal)
     submit_write();
     expect_failure("No such file");
 }
-END_TEST
 
 /* Simulates a kernel or file system that cannot write and sync in one call. */
-START_TEST(falls_back_to_write_and_sync)
+LQ_LOOP_TEST(falls_back_to_write_and_sync, 0, 2)
 {
     int before;
     write_one_and_wait();
@@ -214,9 +212,8 @@ START_TEST(falls_back_to_write_and_sync)
     fail_with = 0;
     lq_recovery_free(recover_datadir(LQ_RECOVERY_GOOD));
 }
-END_TEST
 
-START_TEST(eintr_is_retried)
+LQ_TEST(eintr_is_retried)
 {
     fail_writes = fail_syncs = fail_dir_syncs = fail_durable = fail_reserving = true;
     fail_with = EINTR;
@@ -226,7 +223,6 @@ START_TEST(eintr_is_retried)
     ck_assert_uint_gt(journal.segment.number, 1);
     ck_assert_int_lt(n_left, -200);
 }
-END_TEST
 
 /* ---- A full disk. */
 
@@ -265,32 +261,29 @@ static void expect_recovered_term(uint64_t term)
     lq_recovery_free(recovery);
 }
 
-START_TEST(a_journal_write_waits_for_space)
+LQ_LOOP_TEST(a_journal_write_waits_for_space, 0, 2)
 {
     block_a_write(_i == 0 ? ENOSPC : EDQUOT);
     free_space_and_expect(LQ_DISK_WRITTEN);
     expect_recovered_term(2);
 }
-END_TEST
 
-START_TEST(stopping_ends_a_wait_for_space)
+LQ_TEST(stopping_ends_a_wait_for_space)
 {
     block_a_write(ENOSPC);
     expect_recovered_term(1);
 }
-END_TEST
 
-START_TEST(an_io_error_ends_a_wait_for_space)
+LQ_TEST(an_io_error_ends_a_wait_for_space)
 {
     block_a_write(ENOSPC);
     fail_with = EIO;
     expect_failure(strerror(EIO));
 }
-END_TEST
 
 /* Runs out of space at each step of starting a new segment in turn: writing the header, the rename,
  * and sealing the old segment. */
-START_TEST(a_new_segment_waits_for_space)
+LQ_LOOP_TEST(a_new_segment_waits_for_space, 0, 3)
 {
     write_one_and_wait();
     break_disk(_i == 1 ? &fail_renames : &fail_durable, _i == 2 ? 2 : 1, ENOSPC);
@@ -300,9 +293,8 @@ START_TEST(a_new_segment_waits_for_space)
     write_term(2);
     expect_recovered_term(2);
 }
-END_TEST
 
-START_TEST(a_removal_waits_for_space)
+LQ_TEST(a_removal_waits_for_space)
 {
     write_one_and_wait();
     break_disk(&fail_removals, 1, ENOSPC);
@@ -310,20 +302,18 @@ START_TEST(a_removal_waits_for_space)
     expect_wait_for_space();
     free_space_and_expect(LQ_DISK_DELETED);
 }
-END_TEST
 
 /* A failed directory sync is fatal, because a second sync could succeed without writing anything.
  */
-START_TEST(a_directory_sync_is_never_retried)
+LQ_TEST(a_directory_sync_is_never_retried)
 {
     write_one_and_wait();
     break_disk(&fail_dir_syncs, 1, ENOSPC);
     submit_segment();
     expect_failure("cannot sync the directory");
 }
-END_TEST
 
-START_TEST(enospc_on_allocate_is_recoverable)
+LQ_LOOP_TEST(enospc_on_allocate_is_recoverable, 0, 3)
 {
     static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs};
     break_disk(which[_i], 1, _i == 1 ? EDQUOT : ENOSPC);
@@ -335,28 +325,25 @@ START_TEST(enospc_on_allocate_is_recoverable)
     fail_with = 0;
     write_term(1);
 }
-END_TEST
 
 /* A second sync would fail. On a slow disk, one per chunk would stall the journal. */
-START_TEST(an_awaited_segment_is_synced_once)
+LQ_TEST(an_awaited_segment_is_synced_once)
 {
     break_disk(&fail_syncs, 2, ENOSPC);
     allocate();
     expect_result(LQ_DISK_ALLOCATED);
 }
-END_TEST
 
-START_TEST(other_allocate_errors_are_fatal)
+LQ_LOOP_TEST(other_allocate_errors_are_fatal, 0, 4)
 {
     static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs, &fail_renames};
     break_disk(which[_i], 1, EIO);
     allocate();
     expect_failure("spare-making.tmp: cannot preallocate a journal segment");
 }
-END_TEST
 
 /* During background preallocation, a full disk is not reported, but an I/O error is. */
-START_TEST(preallocation_tolerates_enospc)
+LQ_LOOP_TEST(preallocation_tolerates_enospc, 0, 2)
 {
     allocate();
     expect_result(LQ_DISK_ALLOCATED);
@@ -379,9 +366,8 @@ START_TEST(preallocation_tolerates_enospc)
     fail_with = 0;
     write_term(1);
 }
-END_TEST
 
-START_TEST(snapshot_enospc_is_reported_once)
+LQ_LOOP_TEST(snapshot_enospc_is_reported_once, 0, 2)
 {
     bool is_incoming = _i == 1;
     break_disk(&fail_writes, 2, ENOSPC);
@@ -403,9 +389,8 @@ START_TEST(snapshot_enospc_is_reported_once)
     expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     assert_file_equals(snapshot_of(5, 1), "again");
 }
-END_TEST
 
-START_TEST(an_incoming_snapshot_is_written_without_syncs)
+LQ_TEST(an_incoming_snapshot_is_written_without_syncs)
 {
     static char text[(1 << 20) + 1];
     int before = n_syncs;
@@ -417,10 +402,9 @@ START_TEST(an_incoming_snapshot_is_written_without_syncs)
     ck_assert_uint_eq(lq_disk_incoming_backlog(disk), 0);
     ck_assert_int_eq(n_syncs, before);
 }
-END_TEST
 
 /* Some file systems report a full disk only on sync, or need space for the rename. */
-START_TEST(enospc_when_finishing_a_snapshot)
+LQ_LOOP_TEST(enospc_when_finishing_a_snapshot, 0, 2)
 {
     write_snapshot_at(5, false, 0, "one");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 5, false));
@@ -431,9 +415,8 @@ START_TEST(enospc_when_finishing_a_snapshot)
     ck_assert(!exists(snapshot_of(5, 1)));
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.own.tmp"));
 }
-END_TEST
 
-START_TEST(other_snapshot_errors_are_fatal)
+LQ_LOOP_TEST(other_snapshot_errors_are_fatal, 0, 5)
 {
     static bool *const which[] = {&fail_writes, &fail_syncs, &fail_renames, &fail_dir_syncs,
                                   &fail_removals};
@@ -446,9 +429,8 @@ START_TEST(other_snapshot_errors_are_fatal)
     }
     expect_failure("snapshot-00000000000000000005-00000000000000000001");
 }
-END_TEST
 
-START_TEST(unreadable_snapshot_reads_as_empty)
+LQ_TEST(unreadable_snapshot_reads_as_empty)
 {
     struct lq_effect effect = snapshot_effect(LQ_EFFECT_SNAPSHOT_READ, 5, false);
     write_snapshot_at(5, false, 0, "one");
@@ -460,11 +442,10 @@ START_TEST(unreadable_snapshot_reads_as_empty)
     expect_result(LQ_DISK_SNAPSHOT_READ);
     ck_assert_uint_eq(answer.len, 0);
 }
-END_TEST
 
 /* ---- Disk worker threads do not block each other. Stopping the workers. */
 
-START_TEST(workers_do_not_wait_for_each_other)
+LQ_TEST(workers_do_not_wait_for_each_other)
 {
     write_one_and_wait();
     set_gate(true);
@@ -483,7 +464,6 @@ START_TEST(workers_do_not_wait_for_each_other)
     set_gate(false);
     expect_result(LQ_DISK_WRITTEN);
 }
-END_TEST
 
 static void *open_gate(void *argument)
 {
@@ -497,7 +477,7 @@ static void *open_gate(void *argument)
 }
 
 /* Stopping waits for the operation in progress and drops the queued ones. */
-START_TEST(stopping_waits_for_what_is_in_progress)
+LQ_TEST(stopping_waits_for_what_is_in_progress)
 {
     pthread_t opener;
     struct lq_recovery *recovery;
@@ -518,10 +498,9 @@ START_TEST(stopping_waits_for_what_is_in_progress)
     ck_assert_uint_eq(lq_recovery_summary(recovery).term, 2);
     lq_recovery_free(recovery);
 }
-END_TEST
 
 /* Operations that finished before the failure still report their results, in order. */
-START_TEST(results_before_a_failure_are_delivered)
+LQ_TEST(results_before_a_failure_are_delivered)
 {
     write_one_and_wait();
     break_disk(&fail_removals, 1, EIO);
@@ -534,44 +513,4 @@ START_TEST(results_before_a_failure_are_delivered)
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 9, false));
     expect_result(LQ_DISK_WRITTEN);
     expect_failure("cannot remove");
-}
-END_TEST
-
-static Suite *faults_suite(void)
-{
-    Suite *suite = suite_create("disk_faults");
-    TCase *tcase = tcase_create("disk_faults");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, set_up, disk_tear_down);
-    tcase_add_loop_test(tcase, failed_journal_write_is_fatal, 0, 3);
-    tcase_add_loop_test(tcase, failed_segment_switch_is_fatal, 0, 4);
-    tcase_add_loop_test(tcase, failed_removal_is_fatal, 0, 2);
-    tcase_add_test(tcase, missing_segment_is_fatal);
-    tcase_add_loop_test(tcase, falls_back_to_write_and_sync, 0, 2);
-    tcase_add_test(tcase, eintr_is_retried);
-    tcase_add_loop_test(tcase, a_journal_write_waits_for_space, 0, 2);
-    tcase_add_test(tcase, stopping_ends_a_wait_for_space);
-    tcase_add_test(tcase, an_io_error_ends_a_wait_for_space);
-    tcase_add_loop_test(tcase, a_new_segment_waits_for_space, 0, 3);
-    tcase_add_test(tcase, a_removal_waits_for_space);
-    tcase_add_test(tcase, a_directory_sync_is_never_retried);
-    tcase_add_loop_test(tcase, enospc_on_allocate_is_recoverable, 0, 3);
-    tcase_add_test(tcase, an_awaited_segment_is_synced_once);
-    tcase_add_loop_test(tcase, other_allocate_errors_are_fatal, 0, 4);
-    tcase_add_loop_test(tcase, preallocation_tolerates_enospc, 0, 2);
-    tcase_add_loop_test(tcase, snapshot_enospc_is_reported_once, 0, 2);
-    tcase_add_test(tcase, an_incoming_snapshot_is_written_without_syncs);
-    tcase_add_loop_test(tcase, enospc_when_finishing_a_snapshot, 0, 2);
-    tcase_add_loop_test(tcase, other_snapshot_errors_are_fatal, 0, 5);
-    tcase_add_test(tcase, unreadable_snapshot_reads_as_empty);
-    tcase_add_test(tcase, workers_do_not_wait_for_each_other);
-    tcase_add_test(tcase, stopping_waits_for_what_is_in_progress);
-    tcase_add_test(tcase, results_before_a_failure_are_delivered);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(faults_suite());
 }

@@ -23,6 +23,8 @@ static void teardown(void)
     lq_eviction_done(&set);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* Adds one member per letter. The letter is the member's address. */
 static void add_all(const char *letters)
 {
@@ -41,7 +43,7 @@ static void churn(unsigned n)
     }
 }
 
-START_TEST(an_empty_set_has_no_victim)
+LQ_TEST(an_empty_set_has_no_victim)
 {
     lq_eviction_remove(&set, &members[0]);
     lq_eviction_authenticated(&set, &members[0]);
@@ -50,18 +52,16 @@ START_TEST(an_empty_set_has_no_victim)
     ck_assert_uint_eq(lq_eviction_due_ms(&set, NOW_MS), LQ_NEVER);
     ck_assert(!lq_eviction_is_flooded(&set, NOW_MS));
 }
-END_TEST
 
-START_TEST(a_flood_from_one_address_evicts_only_itself)
+LQ_TEST(a_flood_from_one_address_evicts_only_itself)
 {
     add_all("bcaa");
     churn(1000);
     ck_assert_uint_eq(members[0].sequence, 1);
     ck_assert_uint_eq(members[1].sequence, 2);
 }
-END_TEST
 
-START_TEST(evictions_shorten_the_grace_period_until_the_flood_ends)
+LQ_TEST(evictions_shorten_the_grace_period_until_the_flood_ends)
 {
     for (size_t i = 0; i < N; i++) {
         lq_eviction_add(&set, &members[i], "a", NOW_MS);
@@ -74,9 +74,8 @@ START_TEST(evictions_shorten_the_grace_period_until_the_flood_ends)
                       NOW_MS + LQ_EVICTION_GRACE_MIN_MS);
     ck_assert_uint_eq(lq_eviction_due_ms(&set, NOW_MS + LQ_EVICTION_MEMORY_MS), NOW_MS + GRACE_MS);
 }
-END_TEST
 
-START_TEST(only_a_source_that_authenticated_keeps_the_full_grace_period)
+LQ_TEST(only_a_source_that_authenticated_keeps_the_full_grace_period)
 {
     add_all("aaaabb");
     churn(100);
@@ -88,9 +87,8 @@ START_TEST(only_a_source_that_authenticated_keeps_the_full_grace_period)
     churn(1);
     ck_assert_uint_eq(lq_eviction_due_ms(&set, NOW_MS), NOW_MS + LQ_EVICTION_GRACE_MIN_MS);
 }
-END_TEST
 
-START_TEST(the_queue_alternates_between_sources)
+LQ_LOOP_TEST(the_queue_alternates_between_sources, 0, 3)
 {
     static const size_t orders[3][6] = {[LQ_QUEUE_OLDEST] = {0, 3, 5, 1, 4, 2},
                                         [LQ_QUEUE_NEWEST] = {2, 4, 5, 1, 3, 0},
@@ -102,7 +100,6 @@ START_TEST(the_queue_alternates_between_sources)
     }
     ck_assert_uint_eq(set.count, 0);
 }
-END_TEST
 
 #define SOURCES 40
 
@@ -123,7 +120,7 @@ static struct lq_evictable *expected_victim(const size_t *source_of, const size_
     return best == N ? NULL : &members[best];
 }
 
-START_TEST(the_victim_is_the_oldest_member_of_the_largest_source)
+LQ_TEST(the_victim_is_the_oldest_member_of_the_largest_source)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 0);
     size_t source_of[N] = {0}, added_at[N] = {0};
@@ -144,27 +141,4 @@ START_TEST(the_victim_is_the_oldest_member_of_the_largest_source)
         }
         ck_assert_ptr_eq(lq_eviction_victim(&set), expected_victim(source_of, added_at));
     }
-}
-END_TEST
-
-static Suite *eviction_suite(void)
-{
-    Suite *suite = suite_create("eviction");
-    TCase *tcase = tcase_create("eviction");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, an_empty_set_has_no_victim);
-    tcase_add_test(tcase, a_flood_from_one_address_evicts_only_itself);
-    tcase_add_test(tcase, evictions_shorten_the_grace_period_until_the_flood_ends);
-    tcase_add_test(tcase, only_a_source_that_authenticated_keeps_the_full_grace_period);
-    tcase_add_loop_test(tcase, the_queue_alternates_between_sources, 0, 3);
-    tcase_add_test(tcase, the_victim_is_the_oldest_member_of_the_largest_source);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(eviction_suite());
 }

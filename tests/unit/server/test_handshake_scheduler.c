@@ -29,6 +29,8 @@ static void teardown(void)
     lq_scheduler_done(&scheduler);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* Queues `n` connections, and returns the last one. */
 static struct lq_scheduled *arrive(const char *address, size_t n, uint64_t arrived_ms)
 {
@@ -66,7 +68,7 @@ static void stall_burst(void)
     ck_assert_uint_eq(n_started, LQ_STALLED_HANDSHAKES_MAX);
 }
 
-START_TEST(a_stalled_burst_completes_without_evictions)
+LQ_TEST(a_stalled_burst_completes_without_evictions)
 {
     stall_burst();
     arrive("a", BURST, START_MS); /* these connected with the burst, but sent their hellos later */
@@ -78,9 +80,8 @@ START_TEST(a_stalled_burst_completes_without_evictions)
     ck_assert_uint_eq(n_evicted, 0);
     ck_assert_uint_eq(scheduler.n_jumped, 0);
 }
-END_TEST
 
-START_TEST(other_clients_pass_a_stalled_burst_without_evictions)
+LQ_TEST(other_clients_pass_a_stalled_burst_without_evictions)
 {
     stall_burst();
     for (size_t i = 0; i < BURST; i++) {
@@ -91,9 +92,8 @@ START_TEST(other_clients_pass_a_stalled_burst_without_evictions)
     }
     ck_assert_uint_eq(n_evicted, 0);
 }
-END_TEST
 
-START_TEST(a_client_just_behind_a_burst_waits_one_grace_period)
+LQ_TEST(a_client_just_behind_a_burst_waits_one_grace_period)
 {
     struct lq_scheduled *conn;
     arrive("a", BURST, START_MS);
@@ -103,9 +103,8 @@ START_TEST(a_client_just_behind_a_burst_waits_one_grace_period)
     run(STALLED_MS);
     ck_assert_int_eq(conn->stage, LQ_STAGE_ANSWERED);
 }
-END_TEST
 
-START_TEST(bursts_from_other_addresses_share_the_reserve)
+LQ_TEST(bursts_from_other_addresses_share_the_reserve)
 {
     stall_burst();
     for (unsigned i = 0; i < RESERVE / LQ_HANDSHAKE_SHARE; i++) {
@@ -119,9 +118,8 @@ START_TEST(bursts_from_other_addresses_share_the_reserve)
     arrive("c", 1, STALLED_MS + LQ_GRACE_MS);
     ck_assert_ptr_eq(lq_scheduler_next(&scheduler, STALLED_MS + LQ_GRACE_MS).evict, &conns[0]);
 }
-END_TEST
 
-START_TEST(a_continuing_flood_evicts_one_handshake_per_arrival)
+LQ_TEST(a_continuing_flood_evicts_one_handshake_per_arrival)
 {
     struct lq_scheduled *conn;
     stall_burst();
@@ -134,9 +132,8 @@ START_TEST(a_continuing_flood_evicts_one_handshake_per_arrival)
     run(STALLED_MS + LQ_GRACE_MS);
     ck_assert_int_eq(conn->stage, LQ_STAGE_ANSWERED);
 }
-END_TEST
 
-START_TEST(a_few_stale_handshakes_do_not_make_a_burst_late)
+LQ_TEST(a_few_stale_handshakes_do_not_make_a_burst_late)
 {
     arrive("a", LQ_HANDSHAKE_SHARE - 1, START_MS);
     run(START_MS);
@@ -147,9 +144,8 @@ START_TEST(a_few_stale_handshakes_do_not_make_a_burst_late)
     run(STALLED_MS + LQ_GRACE_MS);
     ck_assert_uint_eq(n_evicted, 0);
 }
-END_TEST
 
-START_TEST(incomplete_hellos_are_evicted_for_any_queued_connection)
+LQ_TEST(incomplete_hellos_are_evicted_for_any_queued_connection)
 {
     are_hellos_complete = false;
     arrive("a", BURST, START_MS);
@@ -157,9 +153,8 @@ START_TEST(incomplete_hellos_are_evicted_for_any_queued_connection)
     ck_assert_uint_eq(run(STALLED_MS), LQ_NEVER);
     ck_assert_uint_eq(n_evicted, BURST - LQ_ACTIVE_HANDSHAKES_MAX);
 }
-END_TEST
 
-START_TEST(a_full_port_evicts_queued_connections_only_while_clients_stall)
+LQ_TEST(a_full_port_evicts_queued_connections_only_while_clients_stall)
 {
     arrive("a", BURST, START_MS - LQ_GRACE_MS);
     ck_assert_uint_eq(lq_scheduler_make_room(&scheduler, START_MS).again_ms, LQ_NEVER);
@@ -167,28 +162,4 @@ START_TEST(a_full_port_evicts_queued_connections_only_while_clients_stall)
     ck_assert_uint_eq(lq_scheduler_make_room(&scheduler, START_MS).again_ms, STALLED_MS);
     ck_assert_ptr_eq(lq_scheduler_make_room(&scheduler, STALLED_MS).evict,
                      &conns[LQ_SHARED_HANDSHAKES_MAX]);
-}
-END_TEST
-
-static Suite *scheduler_suite(void)
-{
-    Suite *suite = suite_create("handshake_scheduler");
-    TCase *tcase = tcase_create("handshake_scheduler");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_stalled_burst_completes_without_evictions);
-    tcase_add_test(tcase, other_clients_pass_a_stalled_burst_without_evictions);
-    tcase_add_test(tcase, a_client_just_behind_a_burst_waits_one_grace_period);
-    tcase_add_test(tcase, bursts_from_other_addresses_share_the_reserve);
-    tcase_add_test(tcase, a_continuing_flood_evicts_one_handshake_per_arrival);
-    tcase_add_test(tcase, a_few_stale_handshakes_do_not_make_a_burst_late);
-    tcase_add_test(tcase, incomplete_hellos_are_evicted_for_any_queued_connection);
-    tcase_add_test(tcase, a_full_port_evicts_queued_connections_only_while_clients_stall);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(scheduler_suite());
 }

@@ -125,6 +125,8 @@ static void teardown(void)
     lq_local_free(backend);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static void send_text(struct client *client, const char *text)
 {
     lq_http_conn_input(client->conn, (const uint8_t *)text, strlen(text), now_ms);
@@ -165,7 +167,7 @@ static uint64_t n_keys(void)
 
 /* ---- Grants. */
 
-START_TEST(a_grant_is_released_unless_a_byte_of_its_response_was_written)
+LQ_LOOP_TEST(a_grant_is_released_unless_a_byte_of_its_response_was_written, 0, 2)
 {
     post(a, "acquire", LOCK);
     ck_assert_uint_gt(lq_http_conn_output(a->conn).len, 1);
@@ -173,10 +175,9 @@ START_TEST(a_grant_is_released_unless_a_byte_of_its_response_was_written)
     disconnect(a);
     ck_assert_uint_eq(n_keys(), _i == 0 ? 0 : 1);
 }
-END_TEST
 
 /* The hub runs only after the hangup, as when a commit is slow. */
-START_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close)
+LQ_LOOP_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0, 2)
 {
     static const char text[] = "POST /v1/acquire" HEADERS "Content-Length: 29\r\n\r\n" LOCK;
     bool is_late = _i == 1;
@@ -192,9 +193,8 @@ START_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close)
     disconnect(a);
     ck_assert_uint_eq(n_keys(), !is_late);
 }
-END_TEST
 
-START_TEST(a_grant_after_the_end_of_input_waits_for_an_acknowledgment)
+LQ_LOOP_TEST(a_grant_after_the_end_of_input_waits_for_an_acknowledgment, 0, LQ_HTTP_RESET + 1)
 {
     static const char text[] =
         "POST /v1/acquire" HEADERS "Connection: close\r\nContent-Length: 29\r\n\r\n" LOCK;
@@ -218,9 +218,8 @@ START_TEST(a_grant_after_the_end_of_input_waits_for_an_acknowledgment)
     disconnect(a);
     ck_assert_uint_eq(n_keys(), is_reading);
 }
-END_TEST
 
-START_TEST(an_unwritten_100_continue_delays_the_request)
+LQ_TEST(an_unwritten_100_continue_delays_the_request)
 {
     send_text(a, "POST /v1/acquire" HEADERS "Expect: 100-continue\r\nContent-Length: 29\r\n\r\n");
     send_text(a, LOCK);
@@ -230,9 +229,8 @@ START_TEST(an_unwritten_100_continue_delays_the_request)
     disconnect(a);
     ck_assert_uint_eq(n_keys(), 0);
 }
-END_TEST
 
-START_TEST(a_request_may_arrive_byte_by_byte)
+LQ_TEST(a_request_may_arrive_byte_by_byte)
 {
     const char *text = "\r\nPOST /v1/acquire" HEADERS "Transfer-Encoding: chunked \r\n\r\n"
                        "1d\r\n" LOCK "\r\n0\r\n\r\n";
@@ -242,9 +240,8 @@ START_TEST(a_request_may_arrive_byte_by_byte)
     }
     assert_has(receive(a), "{\"token\":\"1\",\"key\":\"k\",\"lease_ms\":600000}\n");
 }
-END_TEST
 
-START_TEST(level_2_serves_all_but_values_and_watches)
+LQ_TEST(level_2_serves_all_but_values_and_watches)
 {
     backend->level = 2;
     post(a, "acquire", LOCK);
@@ -258,11 +255,10 @@ START_TEST(level_2_serves_all_but_values_and_watches)
     send_text(a, WATCH);
     assert_has(receive(a), "feature level 2");
 }
-END_TEST
 
 /* ---- Timers. */
 
-START_TEST(trickling_input_does_not_extend_the_time_for_a_request)
+LQ_TEST(trickling_input_does_not_extend_the_time_for_a_request)
 {
     send_text(a, "POST /");
     run_for(LQ_HTTP_REQUEST_MS - 1);
@@ -272,9 +268,8 @@ START_TEST(trickling_input_does_not_extend_the_time_for_a_request)
     assert_has(receive(a), "408 ");
     ck_assert_int_eq(lq_http_conn_action(a->conn), LQ_SESSION_ACTION_CLOSE);
 }
-END_TEST
 
-START_TEST(an_idle_connection_is_closed_but_a_waiting_one_is_not)
+LQ_TEST(an_idle_connection_is_closed_but_a_waiting_one_is_not)
 {
     post(a, "acquire", LOCK);
     assert_has(receive(a), "200 OK");
@@ -288,9 +283,8 @@ START_TEST(an_idle_connection_is_closed_but_a_waiting_one_is_not)
     run_for(600000);
     assert_has(receive(b), "\"token\":\"2\"");
 }
-END_TEST
 
-START_TEST(a_client_that_does_not_read_is_aborted)
+LQ_LOOP_TEST(a_client_that_does_not_read_is_aborted, 0, 2)
 {
     if (_i == 0) {
         post(a, "acquire", LOCK);
@@ -304,10 +298,9 @@ START_TEST(a_client_that_does_not_read_is_aborted)
     disconnect(a);
     ck_assert_uint_eq(n_keys(), 0);
 }
-END_TEST
 
 /* The hub does not run after the timeout, so the query for the holder gets no response. */
-START_TEST(a_409_does_not_wait_long_for_the_holder)
+LQ_TEST(a_409_does_not_wait_long_for_the_holder)
 {
     static const char second[] = "POST /v1/acquire" HEADERS "Content-Length: 29\r\n\r\n" LOCK;
     post(a, "acquire", LOCK);
@@ -321,11 +314,10 @@ START_TEST(a_409_does_not_wait_long_for_the_holder)
     assert_has(receive(b), "close\r\n\r\n{\"error\":\"held\",\"message\":\"the key is held\"}");
     ck_assert_str_eq(receive(b), "");
 }
-END_TEST
 
 /* ---- Watches. */
 
-START_TEST(a_silent_stream_has_heartbeats)
+LQ_TEST(a_silent_stream_has_heartbeats)
 {
     send_text(a, WATCH);
     assert_has(receive(a), "\"holders\":0");
@@ -336,9 +328,8 @@ START_TEST(a_silent_stream_has_heartbeats)
         ck_assert_str_eq(receive(a), "c\r\n: heartbeat\n\r\n");
     }
 }
-END_TEST
 
-START_TEST(a_slow_watcher_skips_states_and_gets_the_last)
+LQ_TEST(a_slow_watcher_skips_states_and_gets_the_last)
 {
     char body[64], last[1024] = "";
     unsigned n_events = 0;
@@ -357,7 +348,6 @@ START_TEST(a_slow_watcher_skips_states_and_gets_the_last)
     ck_assert_uint_le(n_events, 3);
     assert_has(last, "\"value\":\"last\"");
 }
-END_TEST
 
 /* ---- Bearer tokens. */
 
@@ -366,7 +356,7 @@ static struct lq_bearer_tokens *tokens_of(const char *text, struct lq_acl_fault 
     return lq_bearer_tokens_new(text, strlen(text), &(struct lq_bearer_digest){{1}}, ret_fault);
 }
 
-START_TEST(a_token_file_tolerates_editors_and_sha256sum)
+LQ_TEST(a_token_file_tolerates_editors_and_sha256sum)
 {
     struct lq_acl_fault fault;
     struct lq_bearer_tokens *tokens = tokens_of(
@@ -379,7 +369,6 @@ START_TEST(a_token_file_tolerates_editors_and_sha256sum)
     ck_assert_ptr_null(lq_bearer_tokens_find(tokens, &digests[2]));
     lq_bearer_tokens_free(tokens);
 }
-END_TEST
 
 static const char *const bad_files[] = {
     "\nname",
@@ -392,16 +381,15 @@ static const char *const bad_files[] = {
     "one sha256:" HASH_A "\ntwo sha256:" HASH_A,
 };
 
-START_TEST(an_invalid_token_file_names_the_line)
+LQ_TABLE_TEST(an_invalid_token_file_names_the_line, bad_files)
 {
     struct lq_acl_fault fault = {0};
     ck_assert_ptr_null(tokens_of(bad_files[_i], &fault));
     ck_assert_uint_eq(fault.line, 2);
 }
-END_TEST
 
 /* The connection may be a proxy's, whose next request has another token. */
-START_TEST(removing_the_token_of_an_earlier_request_keeps_the_connection)
+LQ_LOOP_TEST(removing_the_token_of_an_earlier_request_keeps_the_connection, 0, 2)
 {
     struct lq_acl_fault fault;
     struct lq_bearer_tokens *before = tokens_of("one sha256:" HASH_A, &fault);
@@ -423,39 +411,4 @@ START_TEST(removing_the_token_of_an_earlier_request_keeps_the_connection)
     assert_has(receive(a), "401 ");
     lq_bearer_tokens_free(before);
     lq_bearer_tokens_free(after);
-}
-END_TEST
-
-static Suite *http_conn_suite(void)
-{
-    Suite *suite = suite_create("http_conn");
-    TCase *tcase = tcase_create("http_conn");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, a_grant_is_released_unless_a_byte_of_its_response_was_written, 0, 2);
-    tcase_add_loop_test(tcase, a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0,
-                        2);
-    tcase_add_loop_test(tcase, a_grant_after_the_end_of_input_waits_for_an_acknowledgment, 0,
-                        LQ_HTTP_RESET + 1);
-    tcase_add_test(tcase, an_unwritten_100_continue_delays_the_request);
-    tcase_add_test(tcase, a_request_may_arrive_byte_by_byte);
-    tcase_add_test(tcase, level_2_serves_all_but_values_and_watches);
-    tcase_add_test(tcase, trickling_input_does_not_extend_the_time_for_a_request);
-    tcase_add_test(tcase, an_idle_connection_is_closed_but_a_waiting_one_is_not);
-    tcase_add_loop_test(tcase, a_client_that_does_not_read_is_aborted, 0, 2);
-    tcase_add_test(tcase, a_409_does_not_wait_long_for_the_holder);
-    tcase_add_test(tcase, a_silent_stream_has_heartbeats);
-    tcase_add_test(tcase, a_slow_watcher_skips_states_and_gets_the_last);
-    tcase_add_test(tcase, a_token_file_tolerates_editors_and_sha256sum);
-    tcase_add_loop_test(tcase, an_invalid_token_file_names_the_line, 0,
-                        sizeof bad_files / sizeof *bad_files);
-    tcase_add_loop_test(tcase, removing_the_token_of_an_earlier_request_keeps_the_connection, 0, 2);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(http_conn_suite());
 }

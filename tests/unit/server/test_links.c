@@ -5,18 +5,19 @@
 #include <signal.h>
 #include <sys/wait.h>
 
-static uint64_t seed;
 static struct rig rig;
 
 static void setup(void)
 {
-    rig_init(&rig, seed, 1);
+    rig_init(&rig, lq_test_seed(), 1);
 }
 
 static void teardown(void)
 {
     rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 120);
 
 /* Starts the first `n` nodes and waits until every pair is linked. */
 static void start(uint32_t n)
@@ -33,7 +34,7 @@ static void start(uint32_t n)
 }
 
 /* Only one node lists the other as a member. That node dials, and both end up linked. */
-START_TEST(a_link_comes_up_from_either_side)
+LQ_LOOP_TEST(a_link_comes_up_from_either_side, 1, 3)
 {
     struct node *dialer = &rig.nodes[_i], *other = &rig.nodes[3 - _i];
     node_start(dialer);
@@ -48,10 +49,9 @@ START_TEST(a_link_comes_up_from_either_side)
     ck_assert_uint_eq(log_lines(&rig, "msg=\"link up\""), 2);
     ck_assert_uint_eq(log_lines(&rig, "dialled_by=\"the peer\""), 1);
 }
-END_TEST
 
 /* Runs over IPv4, and over IPv6 if the machine supports it. */
-START_TEST(three_nodes_are_linked)
+LQ_LOOP_TEST(three_nodes_are_linked, 0, 2)
 {
     const struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
     int fd = socket(AF_INET6, SOCK_STREAM, 0);
@@ -64,10 +64,9 @@ START_TEST(three_nodes_are_linked)
         ck_assert_uint_eq(count_conns(&rig.nodes[id]), 2);
     }
 }
-END_TEST
 
 /* A node that does not know its boot counter yet neither sends nor accepts a HELLO. */
-START_TEST(no_link_before_a_node_can_send_hello)
+LQ_TEST(no_link_before_a_node_can_send_hello)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     node_start(a);
@@ -81,7 +80,6 @@ START_TEST(no_link_before_a_node_can_send_hello)
     RUN_UNTIL(&rig, are_linked(a, b));
     ck_assert_uint_eq(a->events[2].ups, 1);
 }
-END_TEST
 
 /* ---- Delivery of messages over a link. */
 
@@ -96,7 +94,7 @@ static size_t size_of(size_t i)
     return sizes[i] < 8 ? 8 : sizes[i];
 }
 
-START_TEST(messages_of_all_sizes_arrive_in_order)
+LQ_TEST(messages_of_all_sizes_arrive_in_order)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
@@ -119,9 +117,8 @@ START_TEST(messages_of_all_sizes_arrive_in_order)
     ck_assert_uint_eq(lq_links_status(a->links, 2).sent_bytes,
                       lq_links_status(b->links, 1).received_bytes);
 }
-END_TEST
 
-START_TEST(many_small_messages_arrive_in_order)
+LQ_TEST(many_small_messages_arrive_in_order)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     uint32_t n = 0, wanted = (uint32_t)lq_test_number("LQ_OPS", 100000);
@@ -137,10 +134,9 @@ START_TEST(many_small_messages_arrive_in_order)
     }
     RUN_UNTIL(&rig, b->events[1].messages == n);
 }
-END_TEST
 
 /* Nothing is written before the flush, and a message to a node without a link is dropped. */
-START_TEST(messages_wait_for_flush)
+LQ_TEST(messages_wait_for_flush)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
@@ -152,11 +148,10 @@ START_TEST(messages_wait_for_flush)
     node_flush(a);
     RUN_UNTIL(&rig, b->events[1].messages == 1);
 }
-END_TEST
 
 /* ---- A peer stops and restarts. */
 
-START_TEST(stopped_peer_is_reported_at_once)
+LQ_LOOP_TEST(stopped_peer_is_reported_at_once, 1, 3)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     struct events *events = &a->events[b->id];
@@ -176,7 +171,6 @@ START_TEST(stopped_peer_is_reported_at_once)
     ck_assert(!lq_links_status(a->links, b->id).is_up);
     ck_assert_str_eq(lq_links_status(a->links, b->id).text, "Connection refused");
 }
-END_TEST
 
 /* Runs node 2 in a child process until it is killed or orphaned. */
 static pid_t fork_peer(unsigned port)
@@ -186,7 +180,7 @@ static pid_t fork_peer(unsigned port)
     if (pid != 0) {
         return pid;
     }
-    rig_init(&own, seed, 2);
+    rig_init(&own, lq_test_seed(), 2);
     own.nodes[2].port = port;
     node_start(&own.nodes[2]);
     while (getppid() == parent) {
@@ -197,7 +191,7 @@ static pid_t fork_peer(unsigned port)
 
 /* Runs twice. The first run kills an idle peer. The second run kills a peer that has a lot of
  * unread input, so the peer's kernel resets the connection. */
-START_TEST(killed_peer_is_reported_at_once)
+LQ_LOOP_TEST(killed_peer_is_reported_at_once, 0, 2)
 {
     struct node *a = &rig.nodes[1];
     struct events *events = &a->events[2];
@@ -218,9 +212,8 @@ START_TEST(killed_peer_is_reported_at_once)
     ck_assert_uint_le(events->refused_down_ms - killed_ms, 500);
     ck_assert(waitpid(pid, NULL, 0) == pid);
 }
-END_TEST
 
-START_TEST(a_peer_that_comes_back_is_linked_again)
+LQ_TEST(a_peer_that_comes_back_is_linked_again)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
@@ -241,10 +234,9 @@ START_TEST(a_peer_that_comes_back_is_linked_again)
         RUN_UNTIL(&rig, b->events[1].messages == 1);
     }
 }
-END_TEST
 
 /* A restarted peer may connect before the close of its old connection is noticed. */
-START_TEST(later_boot_replaces_the_old_link)
+LQ_LOOP_TEST(later_boot_replaces_the_old_link, 1, 3)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     struct lq_hello hello;
@@ -260,9 +252,8 @@ START_TEST(later_boot_replaces_the_old_link)
     ck_assert_uint_eq(raw_waiting(fd), LQ_HELLO_BYTES);
     close(fd);
 }
-END_TEST
 
-START_TEST(unstarted_peer_is_reported_as_connection_refused)
+LQ_TEST(unstarted_peer_is_reported_as_connection_refused)
 {
     struct node *a = &rig.nodes[1];
     node_start(a);
@@ -275,13 +266,12 @@ START_TEST(unstarted_peer_is_reported_as_connection_refused)
     node_start(&rig.nodes[2]);
     RUN_UNTIL(&rig, are_linked(a, &rig.nodes[2]));
 }
-END_TEST
 
 /* ---- Closing a link on request, membership changes and host names. */
 
 /* lq_links_unlink sends the queued data before it closes the link. Only the peer is told that the
  * link is down. The link is then reestablished. */
-START_TEST(unlink_delivers_queued_messages)
+LQ_LOOP_TEST(unlink_delivers_queued_messages, 1, 3)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     start(2);
@@ -301,10 +291,9 @@ START_TEST(unlink_delivers_queued_messages)
     ck_assert_uint_eq(a->events[b->id].downs, 0);
     RUN_UNTIL(&rig, count_conns(a) == 1 && count_conns(b) == 1);
 }
-END_TEST
 
 /* The node may close a link from inside the callback that delivers a message. */
-START_TEST(a_link_may_be_closed_while_it_is_read)
+LQ_TEST(a_link_may_be_closed_while_it_is_read)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
@@ -317,9 +306,8 @@ START_TEST(a_link_may_be_closed_while_it_is_read)
     ck_assert_uint_eq(b->events[1].messages, 11);
     ck_assert_uint_eq(b->events[1].downs, 0);
 }
-END_TEST
 
-START_TEST(removed_member_keeps_its_link)
+LQ_TEST(removed_member_keeps_its_link)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
@@ -333,9 +321,8 @@ START_TEST(removed_member_keeps_its_link)
     ck_assert_uint_eq(a->events[2].refused_downs, 0); /* a former member is not dialed */
     RUN_UNTIL(&rig, lq_links_find(a->links, 2) == NULL);
 }
-END_TEST
 
-START_TEST(moved_member_is_reconnected)
+LQ_TEST(moved_member_is_reconnected)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     struct lq_members members = {.n = 0};
@@ -351,9 +338,8 @@ START_TEST(moved_member_is_reconnected)
     RUN_UNTIL(&rig, are_linked(a, b));
     ck_assert(lq_links_find(a->links, 2)->link->is_dialled);
 }
-END_TEST
 
-START_TEST(names_are_resolved)
+LQ_TEST(names_are_resolved)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     struct lq_members members = {.n = 0};
@@ -369,7 +355,6 @@ START_TEST(names_are_resolved)
     /* a DNS failure does not imply a dead process */
     ck_assert_uint_eq(a->events[3].refused_downs, 0);
 }
-END_TEST
 
 /* ---- Timeouts of silent links, and closing all links. */
 
@@ -379,7 +364,7 @@ static void send_one(struct node *from, uint32_t to)
     node_flush(from);
 }
 
-START_TEST(silent_link_is_reconnected)
+LQ_TEST(silent_link_is_reconnected)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     uint64_t begin_ms = lq_clock_ms();
@@ -391,9 +376,8 @@ START_TEST(silent_link_is_reconnected)
     RUN_UNTIL(&rig, a->events[2].ups == 2 && are_linked(a, b));
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }
-END_TEST
 
-START_TEST(active_link_does_not_time_out)
+LQ_TEST(active_link_does_not_time_out)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     a->silence_ms = 500;
@@ -405,11 +389,10 @@ START_TEST(active_link_does_not_time_out)
     ck_assert_uint_eq(a->events[2].messages, 12);
     ck_assert_uint_eq(a->events[2].downs, 0);
 }
-END_TEST
 
 /* When this process resumes after a pause, its timers fire before it reads the input that arrived
  * during the pause. That must not time out the link. */
-START_TEST(own_pause_does_not_time_out_a_link)
+LQ_TEST(own_pause_does_not_time_out_a_link)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     a->silence_ms = 500;
@@ -422,11 +405,10 @@ START_TEST(own_pause_does_not_time_out_a_link)
     ck_assert_uint_eq(a->events[2].messages, 3);
     ck_assert_uint_eq(a->events[2].downs, 0);
 }
-END_TEST
 
 /* Closes the links at random points during setup, with connections in every state. A sanitizer
  * detects any leaks. */
-START_TEST(closing_during_setup_leaks_nothing)
+LQ_TEST(closing_during_setup_leaks_nothing)
 {
     for (int round = 0; round < 60; round++) {
         int fds[3];
@@ -454,36 +436,4 @@ START_TEST(closing_during_setup_leaks_nothing)
             close(fds[i]);
         }
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("links");
-    TCase *tests = tcase_create("links");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, a_link_comes_up_from_either_side, 1, 3);
-    tcase_add_loop_test(tests, three_nodes_are_linked, 0, 2);
-    tcase_add_test(tests, no_link_before_a_node_can_send_hello);
-    tcase_add_test(tests, messages_of_all_sizes_arrive_in_order);
-    tcase_add_test(tests, many_small_messages_arrive_in_order);
-    tcase_add_test(tests, messages_wait_for_flush);
-    tcase_add_loop_test(tests, stopped_peer_is_reported_at_once, 1, 3);
-    tcase_add_loop_test(tests, killed_peer_is_reported_at_once, 0, 2);
-    tcase_add_test(tests, a_peer_that_comes_back_is_linked_again);
-    tcase_add_loop_test(tests, later_boot_replaces_the_old_link, 1, 3);
-    tcase_add_test(tests, unstarted_peer_is_reported_as_connection_refused);
-    tcase_add_loop_test(tests, unlink_delivers_queued_messages, 1, 3);
-    tcase_add_test(tests, a_link_may_be_closed_while_it_is_read);
-    tcase_add_test(tests, removed_member_keeps_its_link);
-    tcase_add_test(tests, moved_member_is_reconnected);
-    tcase_add_test(tests, names_are_resolved);
-    tcase_add_test(tests, closing_during_setup_leaks_nothing);
-    tcase_add_test(tests, silent_link_is_reconnected);
-    tcase_add_test(tests, active_link_does_not_time_out);
-    tcase_add_test(tests, own_pause_does_not_time_out_a_link);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

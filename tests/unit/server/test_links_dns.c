@@ -34,32 +34,20 @@ static void setup(void)
     RUN_UNTIL(&rig, sem_trywait(&asked) == 0);
 }
 
-START_TEST(a_node_stops_while_a_name_is_looked_up)
+LQ_FIXTURE(.setup = setup, .timeout_s = 30);
+
+LQ_TEST(a_node_stops_while_a_name_is_looked_up)
 {
     rig_done(&rig);
     ck_assert(sem_post(&answered) == 0); /* the lookup's result is discarded */
     /* Wait until the lookup has finished. Otherwise it could consume the next test's sem_post. */
     ck_assert(sem_wait(&heard) == 0);
 }
-END_TEST
 
-START_TEST(slow_dns_result_is_used)
+LQ_TEST(slow_dns_result_is_used)
 {
     node_start(&rig.nodes[2]);
     ck_assert(sem_post(&answered) == 0);
     RUN_UNTIL(&rig, are_linked(&rig.nodes[1], &rig.nodes[2]));
     rig_done(&rig);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("links_names");
-    TCase *tests = tcase_create("links_names");
-    tcase_set_timeout(tests, 30);
-    tcase_add_checked_fixture(tests, setup, NULL);
-    tcase_add_test(tests, a_node_stops_while_a_name_is_looked_up);
-    tcase_add_test(tests, slow_dns_result_is_used);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

@@ -3,7 +3,6 @@
  */
 #include "support/links_rig.h"
 
-static uint64_t seed;
 static struct rig rig;
 static struct node *a; /* node 1, which supports both HELLO versions */
 static int port_fd;    /* listening socket of node 2, the old node */
@@ -12,7 +11,7 @@ static void setup(void)
 {
     struct lq_members members = {0};
     unsigned port;
-    rig_init(&rig, seed, 7);
+    rig_init(&rig, lq_test_seed(), 7);
     a = &rig.nodes[1];
     a->level = 2;
     a->log_level = 1;
@@ -29,6 +28,8 @@ static void teardown(void)
     close(port_fd);
     rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
 /* Accepts the next connection to the old node and decodes its HELLO. Returns the socket. */
 static int take_hello(struct lq_hello *ret_hello)
@@ -63,7 +64,7 @@ static int link_with_old(void)
     return fd;
 }
 
-START_TEST(dialer_falls_back_to_version_1)
+LQ_TEST(dialer_falls_back_to_version_1)
 {
     uint64_t before_ms = lq_clock_ms();
     int fd = link_with_old();
@@ -73,11 +74,10 @@ START_TEST(dialer_falls_back_to_version_1)
     ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 0);
     close(fd);
 }
-END_TEST
 
 /* After falling back to version 1, the node periodically tries a version 2 HELLO on a separate
  * connection. This does not affect the established connection. */
-START_TEST(old_peer_is_probed_again)
+LQ_TEST(old_peer_is_probed_again)
 {
     struct lq_hello hello;
     int link = link_with_old(), fd = take_hello(&hello);
@@ -90,11 +90,10 @@ START_TEST(old_peer_is_probed_again)
     ck_assert_uint_eq(log_lines(&rig, "link down"), 0);
     close(link);
 }
-END_TEST
 
 /* The peer supports version 2 after all, and closed the first connection for some other reason. It
  * replies when the node tries version 2 again, and the node reconnects with that version. */
-START_TEST(mistaken_fallback_is_corrected)
+LQ_TEST(mistaken_fallback_is_corrected)
 {
     struct lq_hello hello, mine = old_hello;
     int link = link_with_old(), fd = take_hello(&hello);
@@ -112,9 +111,8 @@ START_TEST(mistaken_fallback_is_corrected)
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
     close(fd);
 }
-END_TEST
 
-START_TEST(probe_gets_a_reply_but_no_link)
+LQ_TEST(probe_gets_a_reply_but_no_link)
 {
     struct lq_hello ask = old_hello, hello;
     uint8_t bytes[LQ_HELLO_2_BYTES];
@@ -134,10 +132,9 @@ START_TEST(probe_gets_a_reply_but_no_link)
     close(fd);
     close(link);
 }
-END_TEST
 
 /* Earlier releases reject a HELLO with this flag, and would then overlook the node. */
-START_TEST(only_a_recent_prober_is_told_that_the_node_is_leaderless)
+LQ_LOOP_TEST(only_a_recent_prober_is_told_that_the_node_is_leaderless, 2, 5)
 {
     struct lq_hello ask = old_hello, hello;
     uint8_t bytes[LQ_HELLO_2_BYTES];
@@ -155,10 +152,9 @@ START_TEST(only_a_recent_prober_is_told_that_the_node_is_leaderless)
     close(fd);
     close(link);
 }
-END_TEST
 
 /* A version 1 HELLO gets a version 1 reply. */
-START_TEST(old_dialer_gets_a_version_1_reply)
+LQ_TEST(old_dialer_gets_a_version_1_reply)
 {
     int fd = raw_connect(a->port);
     raw_hello(fd, &old_hello);
@@ -166,7 +162,6 @@ START_TEST(old_dialer_gets_a_version_1_reply)
     RUN_UNTIL(&rig, raw_waiting(fd) == LQ_HELLO_BYTES);
     close(fd);
 }
-END_TEST
 
 static void refuse_as_copy(int fd)
 {
@@ -182,7 +177,7 @@ static void refuse_as_copy(int fd)
 /* Release 0.2.0 can wrongly conclude from a version 1 HELLO that the sender's disk was rolled back,
  * regardless of which side dialed. A node that is refused for this reason therefore retries with
  * version 2. */
-START_TEST(refused_version_1_hello_is_retried_with_version_2)
+LQ_LOOP_TEST(refused_version_1_hello_is_retried_with_version_2, 0, 2)
 {
     struct lq_hello hello;
     int fd;
@@ -205,12 +200,11 @@ START_TEST(refused_version_1_hello_is_retried_with_version_2)
     RUN_UNTIL(&rig, a->events[2].refusals == 1);
     ck_assert_int_eq(a->events[2].refusal, LQ_LINK_ROLLED_BACK);
 }
-END_TEST
 
 /* The node sends a version 1 HELLO and is refused for a disk rollback. In this test a version 2
  * HELLO would add no information about the node's earlier runs, so the node accepts the refusal and
  * does not retry. */
-START_TEST(refusal_is_final_if_version_2_would_add_nothing)
+LQ_TEST(refusal_is_final_if_version_2_would_add_nothing)
 {
     struct lq_hello hello;
     close(take_hello(&hello));
@@ -218,11 +212,10 @@ START_TEST(refusal_is_final_if_version_2_would_add_nothing)
     RUN_UNTIL(&rig, a->events[2].refusals == 1);
     ck_assert_int_eq(a->events[2].refusal, LQ_LINK_ROLLED_BACK);
 }
-END_TEST
 
 /* ---- Tests in which the log requires a feature level that the old node does not support. */
 
-START_TEST(no_version_1_fallback_if_the_log_needs_level_2)
+LQ_TEST(no_version_1_fallback_if_the_log_needs_level_2)
 {
     struct lq_hello hello;
     int fd;
@@ -237,11 +230,10 @@ START_TEST(no_version_1_fallback_if_the_log_needs_level_2)
     ck_assert_int_lt(accept(port_fd, NULL, NULL), 0);
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }
-END_TEST
 
 /* The old node would not understand a REFUSAL with the reason LQ_REFUSAL_OLD_LEVEL, so node 1 just
  * closes the connection. */
-START_TEST(connection_from_an_old_node_is_closed)
+LQ_TEST(connection_from_an_old_node_is_closed)
 {
     int fd = raw_connect(a->port);
     a->log_level = 2;
@@ -253,10 +245,9 @@ START_TEST(connection_from_an_old_node_is_closed)
     ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "release is too old"));
     close(fd);
 }
-END_TEST
 
 /* A peer whose release knows LQ_REFUSAL_OLD_LEVEL gets a REFUSAL with that reason. */
-START_TEST(newer_node_receives_the_reason)
+LQ_TEST(newer_node_receives_the_reason)
 {
     struct node *b = &rig.nodes[2];
     b->level = 2;
@@ -267,27 +258,4 @@ START_TEST(newer_node_receives_the_reason)
     RUN_UNTIL(&rig, b->events[1].refusals > 0);
     ck_assert_int_eq(b->events[1].refusal, LQ_LINK_OLD_LEVEL);
     ck_assert_uint_eq(log_lines(&rig, "install the release of node 1 here"), 1);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("links_forms");
-    TCase *tests = tcase_create("links_forms");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 60);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, dialer_falls_back_to_version_1);
-    tcase_add_test(tests, old_peer_is_probed_again);
-    tcase_add_test(tests, mistaken_fallback_is_corrected);
-    tcase_add_test(tests, probe_gets_a_reply_but_no_link);
-    tcase_add_loop_test(tests, only_a_recent_prober_is_told_that_the_node_is_leaderless, 2, 5);
-    tcase_add_test(tests, old_dialer_gets_a_version_1_reply);
-    tcase_add_loop_test(tests, refused_version_1_hello_is_retried_with_version_2, 0, 2);
-    tcase_add_test(tests, refusal_is_final_if_version_2_would_add_nothing);
-    tcase_add_test(tests, no_version_1_fallback_if_the_log_needs_level_2);
-    tcase_add_test(tests, connection_from_an_old_node_is_closed);
-    tcase_add_test(tests, newer_node_receives_the_reason);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

@@ -3,14 +3,13 @@
  * does not read harms only its own link. */
 #include "support/links_rig.h"
 
-static uint64_t seed;
 static struct rig rig;
 static struct node *a, *b;
 
 /* Links nodes 1 and 2. Bad input must not disturb that link. */
 static void setup(void)
 {
-    rig_init(&rig, seed, 2);
+    rig_init(&rig, lq_test_seed(), 2);
     a = &rig.nodes[1];
     b = &rig.nodes[2];
     node_start(a);
@@ -24,6 +23,8 @@ static void teardown(void)
 {
     rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 120);
 
 /* Asserts that the original link between nodes 1 and 2 still carries messages. */
 static void check_unharmed(void)
@@ -65,7 +66,7 @@ static const struct {
 #undef BYTES
 };
 
-START_TEST(non_peer_is_disconnected_and_logged_once)
+LQ_TABLE_TEST(non_peer_is_disconnected_and_logged_once, garbage)
 {
     int fd = raw_connect(a->port);
     unsigned before = log_lines(&rig, "");
@@ -80,10 +81,9 @@ START_TEST(non_peer_is_disconnected_and_logged_once)
     check_unharmed();
     close(fd);
 }
-END_TEST
 
 /* Simulates peers that dialed while this node was paused and then gave up. */
-START_TEST(closed_connection_never_becomes_a_link)
+LQ_TEST(closed_connection_never_becomes_a_link)
 {
     for (int i = 0; i < 10; i++) {
         int fd = raw_connect(a->port);
@@ -95,11 +95,10 @@ START_TEST(closed_connection_never_becomes_a_link)
     ck_assert_uint_eq(log_lines(&rig, "link up"), 2); /* only the link between nodes 1 and 2 */
     check_unharmed();
 }
-END_TEST
 
 /* Bad connections from one address are logged at most once per second, however often the client
  * reconnects. */
-START_TEST(bad_connections_from_one_address_are_logged_once_per_second)
+LQ_TEST(bad_connections_from_one_address_are_logged_once_per_second)
 {
     uint64_t begin_ms = lq_clock_ms(), took_s;
     for (int i = 0; i < 200; i++) {
@@ -116,11 +115,10 @@ START_TEST(bad_connections_from_one_address_are_logged_once_per_second)
     ck_assert_uint_le(log_lines(&rig, "closed a connection"), took_s + 1);
     check_unharmed();
 }
-END_TEST
 
 /* When more than LQ_UNIDENTIFIED_MAX connections have sent no HELLO, the oldest are closed, so a
  * real peer can still connect. */
-START_TEST(idle_connections_do_not_block_peers)
+LQ_TEST(idle_connections_do_not_block_peers)
 {
     enum { N_SILENT = 3 * LQ_UNIDENTIFIED_MAX };
     int fds[N_SILENT];
@@ -142,11 +140,10 @@ START_TEST(idle_connections_do_not_block_peers)
         close(fds[i]);
     }
 }
-END_TEST
 
 /* ---- Handshake timeouts. All cases share one test, so the timeout is waited out only once. */
 
-START_TEST(silent_handshakes_time_out)
+LQ_TEST(silent_handshakes_time_out)
 {
     int silent = raw_connect(a->port), half = raw_connect(a->port), held, mute;
     uint64_t begin_ms = lq_clock_ms();
@@ -172,12 +169,11 @@ START_TEST(silent_handshakes_time_out)
     close(half);
     close(held);
 }
-END_TEST
 
 /* ---- Replayed and stale HELLOs. */
 
 /* A third party replays node 2's HELLO. The live link is kept, even if it is briefly idle. */
-START_TEST(a_replayed_hello_changes_nothing)
+LQ_TEST(a_replayed_hello_changes_nothing)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = hello_of(b, 1);
@@ -193,10 +189,9 @@ START_TEST(a_replayed_hello_changes_nothing)
     check_unharmed();
     close(fd);
 }
-END_TEST
 
 /* A peer whose old connection went silent because its host crashed can reconnect after a delay. */
-START_TEST(a_silent_link_is_replaced)
+LQ_TEST(a_silent_link_is_replaced)
 {
     int old = raw_connect(a->port), new;
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
@@ -212,9 +207,8 @@ START_TEST(a_silent_link_is_replaced)
     close(old);
     close(new);
 }
-END_TEST
 
-START_TEST(earlier_boot_is_refused)
+LQ_TEST(earlier_boot_is_refused)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = hello_of(b, 1);
@@ -225,7 +219,6 @@ START_TEST(earlier_boot_is_refused)
     check_unharmed();
     close(fd);
 }
-END_TEST
 
 /* ---- Bad messages over a link. */
 
@@ -247,7 +240,7 @@ static const struct {
 #undef BYTES
 };
 
-START_TEST(a_bad_message_ends_the_link)
+LQ_TABLE_TEST(a_bad_message_ends_the_link, bad_messages)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
@@ -261,10 +254,9 @@ START_TEST(a_bad_message_ends_the_link)
     check_unharmed();
     close(fd);
 }
-END_TEST
 
 /* The buffer grows with the bytes received, not with the announced length. */
-START_TEST(length_prefix_allocates_nothing)
+LQ_TEST(length_prefix_allocates_nothing)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
@@ -276,7 +268,6 @@ START_TEST(length_prefix_allocates_nothing)
     check_unharmed();
     close(fd);
 }
-END_TEST
 
 /* ---- Nodes that refuse each other's HELLO. */
 
@@ -293,7 +284,7 @@ static const struct {
 };
 
 /* The dialer receives the reason on every attempt, but logs it only once. */
-START_TEST(refused_dialer_receives_the_reason)
+LQ_TABLE_TEST(refused_dialer_receives_the_reason, refusals)
 {
     struct node *c = &rig.nodes[3];
     a->verdicts[3] = refusals[_i].verdict;
@@ -312,11 +303,10 @@ START_TEST(refused_dialer_receives_the_reason)
         RUN_UNTIL(&rig, are_linked(a, c));
     }
 }
-END_TEST
 
 /* The accepting node replies with its own HELLO and then considers the link established. If the
  * dialing node refuses that HELLO, the accepting node receives the reason over the link. */
-START_TEST(dialer_may_refuse_the_reply)
+LQ_TABLE_TEST(dialer_may_refuse_the_reply, refusals)
 {
     struct node *c = &rig.nodes[3];
     c->verdicts[1] = refusals[_i].verdict;
@@ -330,9 +320,8 @@ START_TEST(dialer_may_refuse_the_reply)
     ck_assert_uint_le(log_lines(&rig, "link down\" node=3"), 1);
     check_unharmed();
 }
-END_TEST
 
-START_TEST(a_node_of_another_cluster_is_refused)
+LQ_TEST(a_node_of_another_cluster_is_refused)
 {
     struct node *c = &rig.nodes[3];
     c->cluster = 0xC2;
@@ -343,11 +332,10 @@ START_TEST(a_node_of_another_cluster_is_refused)
     ck_assert_uint_eq(log_lines(&rig, "its_cluster=00000000000000c1"), 1);
     check_unharmed();
 }
-END_TEST
 
 /* ---- A peer that does not read. */
 
-START_TEST(a_peer_that_does_not_read_is_full_and_recovers)
+LQ_TEST(a_peer_that_does_not_read_is_full_and_recovers)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
@@ -369,9 +357,8 @@ START_TEST(a_peer_that_does_not_read_is_full_and_recovers)
     ck_assert_uint_eq(a->events[3].downs, 0);
     close(fd);
 }
-END_TEST
 
-START_TEST(send_queue_is_bounded)
+LQ_TEST(send_queue_is_bounded)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
@@ -391,33 +378,4 @@ START_TEST(send_queue_is_bounded)
     ck_assert_uint_eq(log_lines(&rig, "send queue overflowed"), 1);
     check_unharmed();
     close(fd);
-}
-END_TEST
-
-#define N(table) ((int)(sizeof(table) / sizeof *(table)))
-
-int main(void)
-{
-    Suite *suite = suite_create("links_hostile");
-    TCase *tests = tcase_create("links_hostile");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, non_peer_is_disconnected_and_logged_once, 0, N(garbage));
-    tcase_add_test(tests, closed_connection_never_becomes_a_link);
-    tcase_add_test(tests, bad_connections_from_one_address_are_logged_once_per_second);
-    tcase_add_test(tests, idle_connections_do_not_block_peers);
-    tcase_add_test(tests, silent_handshakes_time_out);
-    tcase_add_test(tests, a_replayed_hello_changes_nothing);
-    tcase_add_test(tests, a_silent_link_is_replaced);
-    tcase_add_test(tests, earlier_boot_is_refused);
-    tcase_add_loop_test(tests, a_bad_message_ends_the_link, 0, N(bad_messages));
-    tcase_add_test(tests, length_prefix_allocates_nothing);
-    tcase_add_loop_test(tests, refused_dialer_receives_the_reason, 0, N(refusals));
-    tcase_add_loop_test(tests, dialer_may_refuse_the_reply, 0, N(refusals));
-    tcase_add_test(tests, a_node_of_another_cluster_is_refused);
-    tcase_add_test(tests, a_peer_that_does_not_read_is_full_and_recovers);
-    tcase_add_test(tests, send_queue_is_bounded);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

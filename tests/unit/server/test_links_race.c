@@ -6,7 +6,6 @@
 #define DELAY_MAX_MS 8
 #define ENDS_MAX     64
 
-static uint64_t seed;
 static struct rig rig;
 static struct node *a, *b;
 
@@ -190,7 +189,7 @@ static void join(struct node *node)
 
 static void setup(void)
 {
-    rig_init(&rig, seed, 3);
+    rig_init(&rig, lq_test_seed(), 3);
     a = &rig.nodes[1];
     b = &rig.nodes[2];
     net_start();
@@ -203,6 +202,8 @@ static void teardown(void)
     net_stop();
     rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 180);
 
 /* Asserts that each node has exactly one connection, which carries messages both ways. */
 static void check_linked(unsigned ups)
@@ -221,7 +222,7 @@ static void check_linked(unsigned ups)
     ck_assert_uint_eq(a->events[2].refused_downs + b->events[1].refused_downs, 0);
 }
 
-START_TEST(both_dial_at_once)
+LQ_TEST(both_dial_at_once)
 {
     unsigned by_a = 0, rounds = (unsigned)lq_test_number("LQ_ROUNDS", 150);
     for (unsigned round = 0; round < rounds; round++) {
@@ -243,10 +244,9 @@ START_TEST(both_dial_at_once)
     ck_assert_uint_gt(by_a, rounds / 10); /* each node's connection wins sometimes */
     ck_assert_uint_lt(by_a, rounds);
 }
-END_TEST
 
 /* Both nodes see the link break at about the same time, so both dial. */
-START_TEST(both_dial_again_at_once)
+LQ_TEST(both_dial_again_at_once)
 {
     unsigned rounds = (unsigned)lq_test_number("LQ_ROUNDS", 100);
     for (unsigned round = 0; round < rounds; round++) {
@@ -262,18 +262,4 @@ START_TEST(both_dial_again_at_once)
         node_stop(b);
         RUN_UNTIL(&rig, net.n == 0);
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("links_race");
-    TCase *tests = tcase_create("links_race");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 180);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, both_dial_at_once);
-    tcase_add_test(tests, both_dial_again_at_once);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

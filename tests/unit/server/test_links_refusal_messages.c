@@ -24,7 +24,7 @@ static void refuse(enum lq_link_verdict verdict, bool is_new, bool is_other_new)
     lq_link_refusal_of_other(verdict, &mine, &theirs, &words);
 }
 
-START_TEST(different_clusters)
+LQ_TEST(different_clusters)
 {
     refuse(LQ_LINK_WRONG_CLUSTER, true, true);
     assert_text("another cluster", "cluster-name and initial-cluster identical");
@@ -38,9 +38,8 @@ START_TEST(different_clusters)
     refuse(LQ_LINK_WRONG_CLUSTER, false, false);
     assert_text("another cluster", "both nodes have data");
 }
-END_TEST
 
-START_TEST(wrong_addresses)
+LQ_TEST(wrong_addresses)
 {
     struct lq_hello mine = {.from = 1, .to = 2}, theirs = {.from = 1, .to = 3};
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
@@ -52,9 +51,8 @@ START_TEST(wrong_addresses)
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
     assert_text("not a member", "loquet member add 2");
 }
-END_TEST
 
-START_TEST(lost_and_rolled_back_disks_are_explained)
+LQ_TEST(lost_and_rolled_back_disks_are_explained)
 {
     refuse(LQ_LINK_LOST_DISK, false, true);
     assert_text("came back with an empty data directory", "loquet member replace 2,");
@@ -62,10 +60,9 @@ START_TEST(lost_and_rolled_back_disks_are_explained)
     refuse(LQ_LINK_ROLLED_BACK, false, false);
     assert_text("old copy", "loquet member replace 2 NEW");
 }
-END_TEST
 
 /* Both sides have a text for each verdict, and even the largest ids do not truncate it. */
-START_TEST(no_text_is_truncated)
+LQ_TEST(no_text_is_truncated)
 {
     const struct lq_hello mine = {.from = MOST, .to = MOST - 1, .cluster = UINT64_MAX};
     struct lq_hello theirs = {.from = MOST - 1, .to = MOST - 2, .cluster = 1, .is_blank = true};
@@ -81,22 +78,4 @@ START_TEST(no_text_is_truncated)
         assert_text("", "");
     }
     ck_assert_int_eq((int)lq_link_refusal_of(LQ_REFUSAL_DUPLICATE), LQ_LINK_OK);
-}
-END_TEST
-
-static Suite *suite_of_verdicts(void)
-{
-    Suite *suite = suite_create("links_verdict");
-    TCase *tcase = tcase_create("verdict");
-    tcase_add_test(tcase, different_clusters);
-    tcase_add_test(tcase, wrong_addresses);
-    tcase_add_test(tcase, lost_and_rolled_back_disks_are_explained);
-    tcase_add_test(tcase, no_text_is_truncated);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_verdicts());
 }

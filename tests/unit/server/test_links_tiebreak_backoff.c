@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static uint64_t seed;
-
 /* ---- Choosing between two connections to the same peer. */
 
 /* An independent statement of the rules in lq_link_tiebreak_backoff.h. */
@@ -25,7 +23,9 @@ static enum lq_link_policy expected(const struct lq_link_policy_state *state)
                                                                  : LQ_LINK_POLICY_TAKE;
 }
 
-START_TEST(every_state_follows_the_rules)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(every_state_follows_the_rules)
 {
     static const uint64_t waits[] = {0, 1, LQ_LINK_POLICY_HOLD_MS - 1, LQ_LINK_POLICY_HOLD_MS,
                                      60000};
@@ -50,22 +50,20 @@ START_TEST(every_state_follows_the_rules)
     ck_assert(seen[LQ_LINK_POLICY_TAKE] > 0 && seen[LQ_LINK_POLICY_WAIT] > 0 &&
               seen[LQ_LINK_POLICY_DROP] > 0);
 }
-END_TEST
 
 /* When two nodes dial each other at once, the node with the higher id accepts the incoming
  * connection, and the other node waits. */
-START_TEST(both_sides_keep_the_same_connection)
+LQ_TEST(both_sides_keep_the_same_connection)
 {
     struct lq_link_policy_state low = {.node = 1, .peer = 2, .awaits_hello_reply = true};
     struct lq_link_policy_state high = {.node = 2, .peer = 1, .awaits_hello_reply = true};
     ck_assert_int_eq(lq_link_policy_decide(&low), LQ_LINK_POLICY_WAIT);
     ck_assert_int_eq(lq_link_policy_decide(&high), LQ_LINK_POLICY_TAKE);
 }
-END_TEST
 
 /* ---- The backoff between connection attempts. */
 
-START_TEST(backoff_doubles_up_to_the_maximum)
+LQ_TEST(backoff_doubles_up_to_the_maximum)
 {
     static const uint64_t wanted[] = {20, 40, 80, 160, 320, 640, 1000, 1000};
     uint64_t delay_ms = 0;
@@ -76,11 +74,10 @@ START_TEST(backoff_doubles_up_to_the_maximum)
     ck_assert_uint_eq(lq_backoff_next(7, 7, 7), 7);
     ck_assert_uint_eq(lq_backoff_next(5000, 20, 1000), 1000);
 }
-END_TEST
 
-START_TEST(jitter_is_between_half_and_all)
+LQ_TEST(jitter_is_between_half_and_all)
 {
-    struct lq_rand rand = lq_rand_of(seed, 1);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     uint64_t smallest = UINT64_MAX, largest = 0;
     ck_assert_uint_eq(lq_backoff_jitter(0, lq_rand_next(&rand)), 0);
     ck_assert_uint_eq(lq_backoff_jitter(1, lq_rand_next(&rand)), 1);
@@ -92,11 +89,10 @@ START_TEST(jitter_is_between_half_and_all)
     ck_assert_uint_eq(smallest, 10);
     ck_assert_uint_eq(largest, 20);
 }
-END_TEST
 
 /* ---- The log rate limiter. */
 
-START_TEST(a_key_is_logged_once_per_period)
+LQ_TEST(a_key_is_logged_once_per_period)
 {
     static struct lq_limiter limiter;
     ck_assert(lq_limiter_allows(&limiter, "a", 1000, 100));
@@ -107,11 +103,10 @@ START_TEST(a_key_is_logged_once_per_period)
     ck_assert(!lq_limiter_allows(&limiter, "b", 1149, 100));
     ck_assert(!lq_limiter_allows(&limiter, "a", 1199, 100));
 }
-END_TEST
 
 /* However many distinct message keys arrive, the number of log lines does not exceed the size of
  * the rate limiter's table. */
-START_TEST(distinct_keys_are_limited)
+LQ_TEST(distinct_keys_are_limited)
 {
     static struct lq_limiter limiter;
     unsigned n_logged = 0;
@@ -124,7 +119,6 @@ START_TEST(distinct_keys_are_limited)
     }
     ck_assert_uint_eq(n_logged, LQ_LIMITER_ITEMS);
 }
-END_TEST
 
 /* ---- The send queue. */
 
@@ -142,10 +136,10 @@ static bool is_next(const struct lq_outqueue *queue, const uint8_t *bytes, size_
     return n > 0 ? sum <= queue->len : queue->len == 0;
 }
 
-START_TEST(what_is_queued_comes_out_in_order)
+LQ_TEST(what_is_queued_comes_out_in_order)
 {
     enum { ALL = 8 << 20 };
-    struct lq_rand rand = lq_rand_of(seed, 2);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     uint8_t *bytes = lq_malloc(ALL);
     struct lq_outqueue queue;
     size_t added = 0, taken = 0;
@@ -168,22 +162,4 @@ START_TEST(what_is_queued_comes_out_in_order)
     lq_outqueue_done(&queue);
     ck_assert(is_next(&queue, bytes, 4) && queue.len == 0);
     lq_free(bytes);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("links_contest");
-    TCase *tests = tcase_create("links_contest");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, every_state_follows_the_rules);
-    tcase_add_test(tests, both_sides_keep_the_same_connection);
-    tcase_add_test(tests, backoff_doubles_up_to_the_maximum);
-    tcase_add_test(tests, jitter_is_between_half_and_all);
-    tcase_add_test(tests, a_key_is_logged_once_per_period);
-    tcase_add_test(tests, distinct_keys_are_limited);
-    tcase_add_test(tests, what_is_queued_comes_out_in_order);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

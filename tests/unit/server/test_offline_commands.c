@@ -52,6 +52,8 @@ static void tear_down(void)
     root_done();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+
 static FILE *capture_output(void)
 {
     FILE *out;
@@ -102,7 +104,7 @@ static int n_directories(void)
 
 /* ---- Inspecting. */
 
-START_TEST(inspect_prints_text)
+LQ_TEST(inspect_prints_text)
 {
     static const char *const lines[] = {
         "cluster: 00000000000000c1\n",
@@ -130,9 +132,8 @@ START_TEST(inspect_prints_text)
     }
     assert_contains(output, ", state good\n");
 }
-END_TEST
 
-START_TEST(inspect_prints_json)
+LQ_TEST(inspect_prints_json)
 {
     json_t *object, *member;
     ck_assert_int_eq(inspect(true), 0);
@@ -147,9 +148,8 @@ START_TEST(inspect_prints_json)
     ck_assert_str_eq(json_string_value(json_object_get(member, "state")), "good");
     json_decref(object);
 }
-END_TEST
 
-START_TEST(empty_directory_is_inspected)
+LQ_TEST(empty_directory_is_inspected)
 {
     remove_tree(data_path);
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
@@ -158,18 +158,16 @@ START_TEST(empty_directory_is_inspected)
     assert_contains(output, "held_keys: 0\n");
     ck_assert(!exists("lock"));
 }
-END_TEST
 
-START_TEST(unreadable_directory_exits_1)
+LQ_LOOP_TEST(unreadable_directory_exits_1, 0, 2)
 {
     remove_tree(data_path);
     ck_assert_int_eq(inspect(_i == 1), 1);
     assert_contains(output, "error");
     assert_contains(output, "No such file");
 }
-END_TEST
 
-START_TEST(damage_exits_2)
+LQ_LOOP_TEST(damage_exits_2, 0, 3)
 {
     static const char *const expected[] = {"verdict: corrupt\n", "state a checksum is wrong",
                                            "the contents do not match the file name"};
@@ -186,9 +184,8 @@ START_TEST(damage_exits_2)
     /* last_index is omitted if the log is corrupt. */
     ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0);
 }
-END_TEST
 
-START_TEST(torn_journal_warns_that_a_node_may_be_running)
+LQ_TEST(torn_journal_warns_that_a_node_may_be_running)
 {
     static const uint8_t zeros[LQ_SECTOR];
     struct lq_journal_write last;
@@ -201,7 +198,6 @@ START_TEST(torn_journal_warns_that_a_node_may_be_running)
     assert_contains(output, "verdict: torn\n");
     assert_contains(output, "if a node is running on this directory");
 }
-END_TEST
 
 /* ---- Recovering and restoring. */
 
@@ -228,7 +224,7 @@ static void check_new_datadir(uint32_t node)
     ck_assert_int_eq(n_directories(), 2);
 }
 
-START_TEST(a_surviving_data_directory_is_recovered)
+LQ_LOOP_TEST(a_surviving_data_directory_is_recovered, 0, 2)
 {
     struct lq_buffer before = read_file(segment_of(1)), after;
     if (_i == 1) { /* an existing empty directory, with a trailing slash */
@@ -250,9 +246,8 @@ START_TEST(a_surviving_data_directory_is_recovered)
     lq_buffer_done(&before);
     lq_buffer_done(&after);
 }
-END_TEST
 
-START_TEST(a_backup_is_restored)
+LQ_TEST(a_backup_is_restored)
 {
     struct lq_offline_options options = options_of(backup_path);
     write_snapshot("backup", 5);
@@ -266,9 +261,8 @@ START_TEST(a_backup_is_restored)
     ck_assert_ptr_null(strstr(output, "WARNING"));
     check_new_datadir(9);
 }
-END_TEST
 
-START_TEST(new_cluster_can_be_inspected)
+LQ_TEST(new_cluster_can_be_inspected)
 {
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
     (void)snprintf(data_path, sizeof data_path, "%s", new_path);
@@ -278,7 +272,6 @@ START_TEST(new_cluster_can_be_inspected)
     assert_contains(output, "waiters: 0\n");
     assert_contains(output, "member: node 3, address three.example:7000, role voter\n");
 }
-END_TEST
 
 static void refuses(int status, const char *expected)
 {
@@ -287,7 +280,7 @@ static void refuses(int status, const char *expected)
     ck_assert_int_eq(n_directories(), access(new_path, F_OK) == 0 ? 2 : 1);
 }
 
-START_TEST(bad_options_are_refused)
+LQ_LOOP_TEST(bad_options_are_refused, 0, 5)
 {
     struct lq_offline_options options = options_of(data_path);
     static const char *const expected[] = {"id must not be 0", "HOST:PORT", "HOST:PORT",
@@ -302,9 +295,8 @@ START_TEST(bad_options_are_refused)
         refuses(run_operation(lq_offline_restore, options), expected[_i]);
     }
 }
-END_TEST
 
-START_TEST(a_target_that_is_in_use_is_refused)
+LQ_LOOP_TEST(a_target_that_is_in_use_is_refused, 0, 2)
 {
     char path[PATH_LEN + 8];
     (void)snprintf(path, sizeof path, "%s", new_path);
@@ -316,9 +308,8 @@ START_TEST(a_target_that_is_in_use_is_refused)
     refuses(run_operation(lq_offline_recover, options_of(data_path)), "already exists");
     ck_assert_int_eq(access(path, F_OK), 0);
 }
-END_TEST
 
-START_TEST(a_target_that_can_not_be_made_is_refused)
+LQ_LOOP_TEST(a_target_that_can_not_be_made_is_refused, 0, 3)
 {
     static char long_path[400];
     struct lq_offline_options options = options_of(data_path);
@@ -326,9 +317,8 @@ START_TEST(a_target_that_can_not_be_made_is_refused)
     options.to = _i == 0 ? "" : _i == 1 ? long_path : "/no/such/place";
     refuses(run_operation(lq_offline_recover, options), _i < 2 ? "1 to 248 bytes" : "No such file");
 }
-END_TEST
 
-START_TEST(a_running_node_is_not_recovered)
+LQ_TEST(a_running_node_is_not_recovered)
 {
     int fd = open(path_of("lock"), O_RDWR);
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
@@ -338,9 +328,8 @@ START_TEST(a_running_node_is_not_recovered)
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
     ck_assert(!exists("lock"));
 }
-END_TEST
 
-START_TEST(damage_is_not_recovered)
+LQ_TEST(damage_is_not_recovered)
 {
     flip(segment_of(1), 2 * LQ_SECTOR + 9);
     refuses(run_operation(lq_offline_recover, options_of(data_path)), "Use another surviving node");
@@ -351,7 +340,6 @@ START_TEST(damage_is_not_recovered)
     refuses(run_operation(lq_offline_restore, options_of(backup_path)), "No such file");
     refuses(run_operation(lq_offline_restore, options_of(data_path)), "Invalid argument");
 }
-END_TEST
 
 /* ---- Disk errors while the new directory is written. */
 
@@ -363,7 +351,7 @@ static int sync_or_fail(int fd)
     return n_left-- > 0 ? fsync(fd) : -1;
 }
 
-START_TEST(failed_recovery_leaves_nothing)
+LQ_TEST(failed_recovery_leaves_nothing)
 {
     int n = 0;
     lq_file_calls.fsync = sync_or_fail;
@@ -380,35 +368,4 @@ START_TEST(failed_recovery_leaves_nothing)
         n, 7); /* syncs: parent, snapshot, segment, directory, identity, directory, parent */
     lq_file_calls.fsync = fsync;
     check_new_datadir(NODE);
-}
-END_TEST
-
-static Suite *offline_suite(void)
-{
-    Suite *suite = suite_create("offline");
-    TCase *tcase = tcase_create("offline");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, inspect_prints_text);
-    tcase_add_test(tcase, inspect_prints_json);
-    tcase_add_test(tcase, empty_directory_is_inspected);
-    tcase_add_loop_test(tcase, unreadable_directory_exits_1, 0, 2);
-    tcase_add_loop_test(tcase, damage_exits_2, 0, 3);
-    tcase_add_test(tcase, torn_journal_warns_that_a_node_may_be_running);
-    tcase_add_loop_test(tcase, a_surviving_data_directory_is_recovered, 0, 2);
-    tcase_add_test(tcase, a_backup_is_restored);
-    tcase_add_test(tcase, new_cluster_can_be_inspected);
-    tcase_add_loop_test(tcase, bad_options_are_refused, 0, 5);
-    tcase_add_loop_test(tcase, a_target_that_is_in_use_is_refused, 0, 2);
-    tcase_add_loop_test(tcase, a_target_that_can_not_be_made_is_refused, 0, 3);
-    tcase_add_test(tcase, a_running_node_is_not_recovered);
-    tcase_add_test(tcase, damage_is_not_recovered);
-    tcase_add_test(tcase, failed_recovery_leaves_nothing);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(offline_suite());
 }

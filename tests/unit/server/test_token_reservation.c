@@ -23,15 +23,14 @@ static uint64_t begin_after(uint64_t last, uint64_t clock_us, uint64_t now_us)
     return behind_us;
 }
 
-START_TEST(the_first_run_begins_at_the_clock)
+LQ_TEST(the_first_run_begins_at_the_clock)
 {
     ck_assert_uint_eq(begin_after(0, 0, NOW), 0);
     ck_assert_uint_eq(first, NOW);
     ck_assert_uint_eq(next.clock_us, NOW);
 }
-END_TEST
 
-START_TEST(clock_ahead_of_the_last_token)
+LQ_TEST(clock_ahead_of_the_last_token)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 2 * HOUR), 0);
     ck_assert_uint_eq(first, NOW + 2 * HOUR);
@@ -40,9 +39,8 @@ START_TEST(clock_ahead_of_the_last_token)
     ck_assert_uint_eq(first, NOW + 1);
     ck_assert_uint_eq(next.clock_us, NOW + HOUR);
 }
-END_TEST
 
-START_TEST(a_clock_that_was_set_back)
+LQ_TEST(a_clock_that_was_set_back)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW - HOUR), 2 * HOUR);
     ck_assert_uint_eq(first, NOW + 1);
@@ -50,19 +48,17 @@ START_TEST(a_clock_that_was_set_back)
     ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW - HOUR / 2), HOUR + HOUR / 2);
     ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* the clock was reset to 1970 */
 }
-END_TEST
 
 /* Tokens are derived from the wall clock and reserved in advance. After a kill, the highest
  * reserved token is therefore ahead of the clock. The next start must not report this as a clock
  * error. */
-START_TEST(a_start_right_after_a_kill)
+LQ_TEST(a_start_right_after_a_kill)
 {
     (void)begin_after(0, 0, NOW);
     ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW + 1000), 0);
 }
-END_TEST
 
-START_TEST(limit_is_raised_in_advance)
+LQ_TEST(limit_is_raised_in_advance)
 {
     uint64_t last = lq_tokens_next_bound(0, NOW, STEP);
     ck_assert_uint_eq(last, NOW + STEP);
@@ -70,9 +66,8 @@ START_TEST(limit_is_raised_in_advance)
     ck_assert_uint_eq(lq_tokens_next_bound(last, NOW + STEP / 2, STEP), NOW + STEP / 2 + STEP);
     ck_assert_uint_gt(lq_tokens_next_bound(last, last, STEP), last);
 }
-END_TEST
 
-START_TEST(format_round_trips)
+LQ_TEST(format_round_trips)
 {
     static const struct lq_tokens some[] = {
         {.last = 0}, {.last = NOW, .clock_us = NOW + 1}, {LQ_TOKENS_MAX, LQ_TOKENS_MAX}};
@@ -85,10 +80,9 @@ START_TEST(format_round_trips)
         ck_assert_uint_eq(read.clock_us, some[i].clock_us);
     }
 }
-END_TEST
 
 /* Corrupts every byte in turn, and truncates the text at every length. */
-START_TEST(damage_is_noticed)
+LQ_TEST(damage_is_noticed)
 {
     const struct lq_tokens tokens = {.last = NOW, .clock_us = NOW};
     struct lq_tokens read = {.last = 1};
@@ -107,25 +101,4 @@ START_TEST(damage_is_noticed)
     /* A token above LQ_TOKENS_MAX is rejected even with a valid checksum. */
     lq_tokens_format(&(struct lq_tokens){.last = LQ_TOKENS_MAX + 1}, text);
     ck_assert(!lq_tokens_parse(text, &read));
-}
-END_TEST
-
-static Suite *suite_of_tokens(void)
-{
-    Suite *suite = suite_create("tokens");
-    TCase *tcase = tcase_create("tokens");
-    tcase_add_test(tcase, the_first_run_begins_at_the_clock);
-    tcase_add_test(tcase, clock_ahead_of_the_last_token);
-    tcase_add_test(tcase, a_clock_that_was_set_back);
-    tcase_add_test(tcase, a_start_right_after_a_kill);
-    tcase_add_test(tcase, limit_is_raised_in_advance);
-    tcase_add_test(tcase, format_round_trips);
-    tcase_add_test(tcase, damage_is_noticed);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_tokens());
 }

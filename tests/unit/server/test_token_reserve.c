@@ -39,6 +39,8 @@ static void teardown(void)
     root_done();
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 /* ---- Starting and stopping a server. */
 
 static uint64_t start(void)
@@ -91,7 +93,7 @@ static void finish_writing(void)
 
 /* ---- Reserving and issuing tokens. */
 
-START_TEST(tokens_are_reserved_ahead_of_use)
+LQ_TEST(tokens_are_reserved_ahead_of_use)
 {
     (void)start();
     for (int i = 0; i < 50; i++) {
@@ -100,9 +102,8 @@ START_TEST(tokens_are_reserved_ahead_of_use)
     }
     stop();
 }
-END_TEST
 
-START_TEST(no_token_is_issued_before_it_is_reserved)
+LQ_TEST(no_token_is_issued_before_it_is_reserved)
 {
     (void)start();
     /* Startup reserves STEP + 1 tokens, so only that many acquires are granted. */
@@ -113,9 +114,8 @@ START_TEST(no_token_is_issued_before_it_is_reserved)
     finish_writing();
     stop();
 }
-END_TEST
 
-START_TEST(write_pending_for_two_checks_is_stalled)
+LQ_TEST(write_pending_for_two_checks_is_stalled)
 {
     (void)start();
     for (int i = 0; i < 2; i++) {
@@ -128,9 +128,8 @@ START_TEST(write_pending_for_two_checks_is_stalled)
     ck_assert(!lq_token_reserve_is_stalled(reserve));
     stop();
 }
-END_TEST
 
-START_TEST(tokens_increase_after_a_restart)
+LQ_TEST(tokens_increase_after_a_restart)
 {
     uint64_t last, next;
     (void)start();
@@ -142,11 +141,10 @@ START_TEST(tokens_increase_after_a_restart)
     ck_assert_uint_gt(next, last);
     stop();
 }
-END_TEST
 
 /* While the server runs, the `tokens` file stores an upper bound on all issued fencing tokens. A
  * server that restarts after a crash continues above that bound. */
-START_TEST(tokens_increase_after_a_crash)
+LQ_TEST(tokens_increase_after_a_crash)
 {
     struct lq_tokens tokens;
     struct lq_buffer bytes;
@@ -162,9 +160,8 @@ START_TEST(tokens_increase_after_a_crash)
     ck_assert_uint_gt(tokens.last, last_token());
     stop();
 }
-END_TEST
 
-START_TEST(a_disk_that_is_full_for_a_while)
+LQ_TEST(a_disk_that_is_full_for_a_while)
 {
     struct lq_answer answer;
     size_t n_granted;
@@ -190,9 +187,8 @@ START_TEST(a_disk_that_is_full_for_a_while)
     finish_writing();
     stop();
 }
-END_TEST
 
-START_TEST(unwritable_disk_at_startup)
+LQ_TEST(unwritable_disk_at_startup)
 {
     fail_with = EROFS;
     ck_assert_ptr_null(lq_token_reserve_new(&loop, data_path, STEP));
@@ -200,7 +196,6 @@ START_TEST(unwritable_disk_at_startup)
     (void)start(); /* the failed start did not leave the directory locked */
     stop();
 }
-END_TEST
 
 /* ---- Which data directories are accepted. */
 
@@ -212,7 +207,7 @@ static void refuses(const char *about)
     ck_assert_msg(strstr(dir.text, about) != NULL, "\"%s\" does not say \"%s\"", dir.text, about);
 }
 
-START_TEST(one_server_at_a_time)
+LQ_TEST(one_server_at_a_time)
 {
     (void)start();
     refuses("in use by process");
@@ -220,9 +215,8 @@ START_TEST(one_server_at_a_time)
     ck_assert(lq_standalone_datadir_open(&dir, data_path, &before));
     lq_datadir_close(&dir);
 }
-END_TEST
 
-START_TEST(a_damaged_file)
+LQ_TEST(a_damaged_file)
 {
     (void)start();
     stop();
@@ -235,9 +229,8 @@ START_TEST(a_damaged_file)
     ck_assert_int_eq(mkdir(path_of("tokens"), 0700), 0);
     refuses("tokens: cannot read");
 }
-END_TEST
 
-START_TEST(interrupted_write)
+LQ_TEST(interrupted_write)
 {
     (void)start();
     stop();
@@ -246,9 +239,8 @@ START_TEST(interrupted_write)
     stop();
     ck_assert(!exists("tokens.tmp"));
 }
-END_TEST
 
-START_TEST(foreign_directories_are_rejected)
+LQ_TEST(foreign_directories_are_rejected)
 {
     ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("letter.txt", "x", 1);
@@ -259,40 +251,12 @@ START_TEST(foreign_directories_are_rejected)
     lq_datadir_close(&dir);
     refuses("--node-id 7");
 }
-END_TEST
 
-START_TEST(cluster_node_rejects_a_standalone_directory)
+LQ_TEST(cluster_node_rejects_a_standalone_directory)
 {
     (void)start();
     stop();
     ck_assert(!lq_datadir_open(&dir, data_path));
     ck_assert_ptr_nonnull(strstr(dir.text, "a standalone server"));
     ck_assert(!lq_datadir_open_read_only(&dir, data_path));
-}
-END_TEST
-
-static Suite *suite_of_reserve(void)
-{
-    Suite *suite = suite_create("reserve");
-    TCase *tcase = tcase_create("reserve");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, tokens_are_reserved_ahead_of_use);
-    tcase_add_test(tcase, no_token_is_issued_before_it_is_reserved);
-    tcase_add_test(tcase, write_pending_for_two_checks_is_stalled);
-    tcase_add_test(tcase, tokens_increase_after_a_restart);
-    tcase_add_test(tcase, tokens_increase_after_a_crash);
-    tcase_add_test(tcase, a_disk_that_is_full_for_a_while);
-    tcase_add_test(tcase, unwritable_disk_at_startup);
-    tcase_add_test(tcase, one_server_at_a_time);
-    tcase_add_test(tcase, a_damaged_file);
-    tcase_add_test(tcase, interrupted_write);
-    tcase_add_test(tcase, foreign_directories_are_rejected);
-    tcase_add_test(tcase, cluster_node_rejects_a_standalone_directory);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(suite_of_reserve());
 }

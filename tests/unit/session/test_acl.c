@@ -39,7 +39,7 @@ static const struct {
     {"# old line ends\rlock a k\r", "a", "k", LQ_NEED_KEY, 2},
 };
 
-START_TEST(rules_allow_what_they_say)
+LQ_TABLE_TEST(rules_allow_what_they_say, cases)
 {
     struct lq_acl_fault fault;
     struct lq_acl *acl = parse_acl(cases[_i].text, &fault);
@@ -51,7 +51,6 @@ START_TEST(rules_allow_what_they_say)
     }
     lq_acl_free(acl);
 }
-END_TEST
 
 static const struct {
     const char *text, *why;
@@ -64,16 +63,15 @@ static const struct {
     {"\nlock a caf\xe9", "UTF-8", 2},      {"backup a k*", "must be *", 1},
 };
 
-START_TEST(errors_report_line_and_cause)
+LQ_TABLE_TEST(errors_report_line_and_cause, faults)
 {
     struct lq_acl_fault fault = {0};
     ck_assert_ptr_null(parse_acl(faults[_i].text, &fault));
     ck_assert_uint_eq(fault.line, faults[_i].line);
     ck_assert_ptr_nonnull(strstr(fault.why, faults[_i].why));
 }
-END_TEST
 
-START_TEST(lookup_among_many_names)
+LQ_TEST(lookup_among_many_names)
 {
     char text[4096], name[16], key[16];
     struct lq_acl_fault fault;
@@ -91,7 +89,6 @@ START_TEST(lookup_among_many_names)
     }
     lq_acl_free(acl);
 }
-END_TEST
 
 static uint64_t digest_of(const char *text)
 {
@@ -103,7 +100,7 @@ static uint64_t digest_of(const char *text)
     return digest;
 }
 
-START_TEST(digest_depends_on_the_rules_only)
+LQ_TEST(digest_depends_on_the_rules_only)
 {
     static const char *const texts[] = {"",         "see a *",   "backup a *",
                                         "lock a *", "admin a *", "see a k",
@@ -115,18 +112,4 @@ START_TEST(digest_depends_on_the_rules_only)
     }
     ck_assert_uint_eq(digest_of("see a k\nlock a j"),
                       digest_of("# rules\r\nLOCK  a j\r\nsee a k "));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("rights");
-    TCase *tcase = tcase_create("rights");
-    tcase_add_loop_test(tcase, rules_allow_what_they_say, 0, (int)(sizeof cases / sizeof *cases));
-    tcase_add_loop_test(tcase, errors_report_line_and_cause, 0,
-                        (int)(sizeof faults / sizeof *faults));
-    tcase_add_test(tcase, lookup_among_many_names);
-    tcase_add_test(tcase, digest_depends_on_the_rules_only);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

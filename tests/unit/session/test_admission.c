@@ -33,6 +33,8 @@ static void set_up(void)
     n_items = 0;
 }
 
+LQ_FIXTURE(.setup = set_up, .timeout_s = 60);
+
 /* Adds `n` items, and returns the last. */
 static struct item *add(unsigned queue, enum lq_admission_kind kind, unsigned n)
 {
@@ -59,7 +61,7 @@ static void count(unsigned n, unsigned ret_counts[N_QUEUES])
     }
 }
 
-START_TEST(identities_get_equal_shares_whatever_their_connections)
+LQ_TEST(identities_get_equal_shares_whatever_their_connections)
 {
     unsigned counts[N_QUEUES] = {0};
     for (unsigned i = 3; i < 11; i++) {
@@ -72,9 +74,8 @@ START_TEST(identities_get_equal_shares_whatever_their_connections)
         ck_assert_uint_eq(counts[i], 2 * LQ_ADMISSION_TURN);
     }
 }
-END_TEST
 
-START_TEST(a_light_connection_passes_the_floods_of_its_own_identity)
+LQ_TEST(a_light_connection_passes_the_floods_of_its_own_identity)
 {
     struct item *quiet;
     for (unsigned i = 3; i < 39; i++) {
@@ -84,9 +85,8 @@ START_TEST(a_light_connection_passes_the_floods_of_its_own_identity)
     quiet = add(39, LQ_ADMIT_NORMAL, 1);
     ck_assert_ptr_eq(take(PLENTY), quiet);
 }
-END_TEST
 
-START_TEST(renewals_and_releases_pass_other_acquires)
+LQ_TEST(renewals_and_releases_pass_other_acquires)
 {
     struct item *acquire = add(0, LQ_ADMIT_NORMAL, 1);
     struct item *release = add(1, LQ_ADMIT_RELEASE, 1);
@@ -95,9 +95,8 @@ START_TEST(renewals_and_releases_pass_other_acquires)
     ck_assert_ptr_eq(take(PLENTY), renewal);
     ck_assert_ptr_eq(take(PLENTY), acquire);
 }
-END_TEST
 
-START_TEST(a_renewal_passes_its_own_acquires_but_not_its_own_releases)
+LQ_TEST(a_renewal_passes_its_own_acquires_but_not_its_own_releases)
 {
     struct item *first = add(0, LQ_ADMIT_NORMAL, 1), *release, *renewal;
     add(0, LQ_ADMIT_NORMAL, 500);
@@ -109,9 +108,8 @@ START_TEST(a_renewal_passes_its_own_acquires_but_not_its_own_releases)
     ck_assert_ptr_null(take(0));
     ck_assert_ptr_eq(take(1), first);
 }
-END_TEST
 
-START_TEST(only_light_and_urgent_requests_use_the_headroom)
+LQ_TEST(only_light_and_urgent_requests_use_the_headroom)
 {
     struct item *quiet;
     add(0, LQ_ADMIT_NORMAL, LQ_ADMISSION_LIGHT + 1);
@@ -120,10 +118,9 @@ START_TEST(only_light_and_urgent_requests_use_the_headroom)
     ck_assert_ptr_null(take(-LQ_ADMISSION_HEADROOM));
     ck_assert_ptr_eq(take(1 - LQ_ADMISSION_HEADROOM), quiet);
 }
-END_TEST
 
 /* Each lane is kept busy, and the backend never has room. */
-START_TEST(no_lane_starves)
+LQ_TEST(no_lane_starves)
 {
     unsigned counts[3] = {0};
     add(0, LQ_ADMIT_URGENT, 9000);
@@ -140,9 +137,8 @@ START_TEST(no_lane_starves)
         ck_assert_uint_eq(counts[i], 10 * LQ_ADMISSION_TURN);
     }
 }
-END_TEST
 
-START_TEST(a_flood_of_renewals_delays_another_renewal_by_one_turn)
+LQ_TEST(a_flood_of_renewals_delays_another_renewal_by_one_turn)
 {
     struct item *renewal;
     unsigned n_before = 0;
@@ -155,9 +151,8 @@ START_TEST(a_flood_of_renewals_delays_another_renewal_by_one_turn)
     }
     ck_assert_uint_le(n_before, LQ_ADMISSION_LIGHT);
 }
-END_TEST
 
-START_TEST(the_read_ahead_is_shared_by_identity_and_then_by_connection)
+LQ_TEST(the_read_ahead_is_shared_by_identity_and_then_by_connection)
 {
     ck_assert_uint_eq(lq_admission_read_ahead(&admission, &queues[0]), LQ_READ_AHEAD_MAX);
     for (unsigned i = 3; i < 35; i++) {
@@ -168,7 +163,6 @@ START_TEST(the_read_ahead_is_shared_by_identity_and_then_by_connection)
     add(0, LQ_ADMIT_NORMAL, 1);
     ck_assert_uint_eq(lq_admission_read_ahead(&admission, &queues[3]), LQ_READ_AHEAD_TOTAL / 64);
 }
-END_TEST
 
 /* Checks that `item` was taken in an order that its connection allows. `next` has the lowest ID
  * that may follow, for normal items and for the others. */
@@ -185,7 +179,7 @@ static void check_order(const struct item *item, unsigned next[2], unsigned n_ur
     next[!is_normal] = item->id + 1;
 }
 
-START_TEST(random_traffic_keeps_the_order_of_each_connection)
+LQ_TEST(random_traffic_keeps_the_order_of_each_connection)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 0);
     unsigned next[N_QUEUES][2] = {{0}}, n_urgent[N_QUEUES] = {0}, n_taken = 0;
@@ -210,25 +204,4 @@ START_TEST(random_traffic_keeps_the_order_of_each_connection)
     ck_assert_uint_eq(n_taken, n_items);
     ck_assert_uint_eq(admission.n_active, 0);
     ck_assert_ptr_null(take(PLENTY));
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("admission");
-    TCase *tcase = tcase_create("order");
-    (void)lq_test_seed();
-    tcase_add_checked_fixture(tcase, set_up, NULL);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, identities_get_equal_shares_whatever_their_connections);
-    tcase_add_test(tcase, a_light_connection_passes_the_floods_of_its_own_identity);
-    tcase_add_test(tcase, renewals_and_releases_pass_other_acquires);
-    tcase_add_test(tcase, a_renewal_passes_its_own_acquires_but_not_its_own_releases);
-    tcase_add_test(tcase, only_light_and_urgent_requests_use_the_headroom);
-    tcase_add_test(tcase, no_lane_starves);
-    tcase_add_test(tcase, a_flood_of_renewals_delays_another_renewal_by_one_turn);
-    tcase_add_test(tcase, the_read_ahead_is_shared_by_identity_and_then_by_connection);
-    tcase_add_test(tcase, random_traffic_keeps_the_order_of_each_connection);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -29,6 +29,8 @@ static void teardown(void)
     lq_local_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* Acquires `n` uncontended keys with a 2 s lease. */
 static void register_many(size_t n)
 {
@@ -42,7 +44,7 @@ static void register_many(size_t n)
 
 /* ---- Results of requests. */
 
-START_TEST(each_request_is_answered)
+LQ_TEST(each_request_is_answered)
 {
     struct lq_request *first, *waiter, *other;
     lq_local_rig_begin(&rig, START);
@@ -69,11 +71,10 @@ START_TEST(each_request_is_answered)
     lq_local_rig_end(&rig);
     lq_local_rig_check_none(&rig);
 }
-END_TEST
 
 /* A waiting acquire is granted, and is then canceled in the same event loop iteration. Its final
  * result must be the grant. */
-START_TEST(grant_wins_over_a_later_cancel)
+LQ_TEST(grant_wins_over_a_later_cancel)
 {
     struct lq_request *waiter;
     lq_local_rig_begin(&rig, START);
@@ -86,9 +87,8 @@ START_TEST(grant_wins_over_a_later_cancel)
     lq_local_rig_check(&rig, waiter, LQ_ANSWER_GRANTED, 2);
     lq_local_rig_check_none(&rig);
 }
-END_TEST
 
-START_TEST(tokens_start_at_first_token)
+LQ_TEST(tokens_start_at_first_token)
 {
     struct lq_local_options options = lq_local_rig_defaults();
     options.first_token = UINT64_C(1700000000000000);
@@ -99,11 +99,10 @@ START_TEST(tokens_start_at_first_token)
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "j", 0), LQ_ANSWER_GRANTED,
                        UINT64_C(1700000000000001));
 }
-END_TEST
 
 /* Each waiter reserves a fencing token, so granting it the lock later cannot exceed the token
  * limit. */
-START_TEST(tokens_never_exceed_the_limit)
+LQ_TEST(tokens_never_exceed_the_limit)
 {
     struct lq_local_options options = lq_local_rig_defaults();
     struct lq_request *waiter, *other;
@@ -133,11 +132,10 @@ START_TEST(tokens_never_exceed_the_limit)
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 0), LQ_ANSWER_GRANTED, 13);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "h", 0), LQ_ANSWER_BUSY, 0);
 }
-END_TEST
 
 /* ---- Expiry. */
 
-START_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
+LQ_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
 {
     lq_local_rig_begin(&rig, START);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 1);
@@ -152,9 +150,8 @@ START_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_TIMEOUT, 0);
     lq_local_rig_end(&rig);
 }
-END_TEST
 
-START_TEST(expired_readers_do_not_block_a_writer)
+LQ_TEST(expired_readers_do_not_block_a_writer)
 {
     rig.limit = 65535;
     lq_local_rig_begin(&rig, START);
@@ -167,9 +164,8 @@ START_TEST(expired_readers_do_not_block_a_writer)
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 4);
     lq_local_rig_end(&rig);
 }
-END_TEST
 
-START_TEST(a_waiter_is_granted_at_the_deadline)
+LQ_TEST(a_waiter_is_granted_at_the_deadline)
 {
     struct lq_request *waiter;
     lq_local_rig_begin(&rig, START);
@@ -188,7 +184,6 @@ START_TEST(a_waiter_is_granted_at_the_deadline)
     lq_local_rig_end(&rig);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + SWEEP_MS);
 }
-END_TEST
 
 static void name_key(size_t i, char ret_key[32])
 {
@@ -213,7 +208,7 @@ static size_t find_due(size_t n)
 
 /* More locks expire than one event loop iteration can process. If an acquire arrives for a key that
  * was not processed yet, the lock must go to the key's existing waiter first. */
-START_TEST(contended_locks_expire_in_batches)
+LQ_TEST(contended_locks_expire_in_batches)
 {
     size_t n = LQ_ITERATION_EXPIRES + 7, at;
     struct lq_request *late;
@@ -241,12 +236,11 @@ START_TEST(contended_locks_expire_in_batches)
     ck_assert_uint_gt(lq_local_rig_deadline(&rig), rig.now_ms);
     lq_local_rig_drop_answers(&rig);
 }
-END_TEST
 
 /* ---- The sweep. */
 
 /* Sweeps for expired locks run at fixed intervals from startup, even if one of them is late. */
-START_TEST(sweep_keeps_a_fixed_schedule)
+LQ_TEST(sweep_keeps_a_fixed_schedule)
 {
     lq_local_rig_begin(&rig, START);
     (void)lq_local_rig_acquire(&rig, "k", 0);
@@ -267,9 +261,8 @@ START_TEST(sweep_keeps_a_fixed_schedule)
     lq_local_rig_iterate(&rig, START + 2 * SWEEP_MS);
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
 }
-END_TEST
 
-START_TEST(sweep_keeps_unexpired_locks)
+LQ_TEST(sweep_keeps_unexpired_locks)
 {
     lq_local_rig_begin(&rig, START);
     (void)lq_local_rig_acquire(&rig, "k", 0);
@@ -285,9 +278,8 @@ START_TEST(sweep_keeps_unexpired_locks)
     lq_local_rig_check(&rig, lq_local_rig_submit(&rig, LQ_OP_RELEASE, "j", 0, 2),
                        LQ_ANSWER_RELEASED, 0);
 }
-END_TEST
 
-START_TEST(sweep_runs_in_batches)
+LQ_TEST(sweep_runs_in_batches)
 {
     size_t n = 3 * LQ_ITERATION_EXPIRES + 5;
     lq_local_rig_begin(&rig, START);
@@ -305,11 +297,10 @@ START_TEST(sweep_runs_in_batches)
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
 }
-END_TEST
 
 /* An acquire ends all expired holders of its key, but removes only one. The sweep then removes the
  * others in batches, ahead of its schedule. */
-START_TEST(many_expired_holders_are_removed_in_batches)
+LQ_TEST(many_expired_holders_are_removed_in_batches)
 {
     struct lq_request *writer;
     lq_local_rig_begin(&rig, START);
@@ -331,11 +322,10 @@ START_TEST(many_expired_holders_are_removed_in_batches)
     ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, 1);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + SWEEP_MS);
 }
-END_TEST
 
 /* The sweep for expired locks works in batches. If a batch ends exactly at the last key, one empty
  * batch follows and the sweep finishes. */
-START_TEST(sweep_of_exactly_one_batch)
+LQ_TEST(sweep_of_exactly_one_batch)
 {
     lq_local_rig_begin(&rig, START);
     register_many(LQ_ITERATION_EXPIRES);
@@ -345,15 +335,13 @@ START_TEST(sweep_of_exactly_one_batch)
     lq_local_rig_iterate(&rig, rig.now_ms);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
 }
-END_TEST
 
-START_TEST(idle_backend_has_no_deadline)
+LQ_TEST(idle_backend_has_no_deadline)
 {
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
     lq_local_rig_iterate(&rig, START + 1000000);
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
 }
-END_TEST
 
 /* ---- Quarantine. */
 
@@ -365,7 +353,7 @@ static void begin_in_quarantine(void)
     begin_with(&options);
 }
 
-START_TEST(quarantine_delays_acquires)
+LQ_TEST(quarantine_delays_acquires)
 {
     struct lq_request *first, *second, *third;
     begin_in_quarantine();
@@ -399,46 +387,13 @@ START_TEST(quarantine_delays_acquires)
     lq_local_rig_check(&rig, second, LQ_ANSWER_CANCELLED, 0);
     lq_local_rig_end(&rig);
 }
-END_TEST
 
 /* If no acquire is waiting, the backend sets no timer for the end of the quarantine. The quarantine
  * must still end. */
-START_TEST(quarantine_ends_without_waiters)
+LQ_TEST(quarantine_ends_without_waiters)
 {
     begin_in_quarantine();
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
     lq_local_rig_begin(&rig, START + 2001);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 1);
-}
-END_TEST
-
-static Suite *local_suite(void)
-{
-    Suite *suite = suite_create("local");
-    TCase *tcase = tcase_create("local");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, each_request_is_answered);
-    tcase_add_test(tcase, grant_wins_over_a_later_cancel);
-    tcase_add_test(tcase, tokens_start_at_first_token);
-    tcase_add_test(tcase, tokens_never_exceed_the_limit);
-    tcase_add_test(tcase, an_expired_key_is_taken_over_by_the_next_acquire);
-    tcase_add_test(tcase, expired_readers_do_not_block_a_writer);
-    tcase_add_test(tcase, a_waiter_is_granted_at_the_deadline);
-    tcase_add_test(tcase, contended_locks_expire_in_batches);
-    tcase_add_test(tcase, sweep_keeps_a_fixed_schedule);
-    tcase_add_test(tcase, sweep_keeps_unexpired_locks);
-    tcase_add_test(tcase, sweep_runs_in_batches);
-    tcase_add_test(tcase, many_expired_holders_are_removed_in_batches);
-    tcase_add_test(tcase, sweep_of_exactly_one_batch);
-    tcase_add_test(tcase, idle_backend_has_no_deadline);
-    tcase_add_test(tcase, quarantine_delays_acquires);
-    tcase_add_test(tcase, quarantine_ends_without_waiters);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(local_suite());
 }

@@ -123,7 +123,9 @@ static void check_taken(struct model *model)
     LQ_FAST_ASSERT(model->out.unread == 0);
 }
 
-START_TEST(empty_buffer_has_nothing_to_write)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(empty_buffer_has_nothing_to_write)
 {
     struct model model;
     model_init(&model, 4);
@@ -132,11 +134,10 @@ START_TEST(empty_buffer_has_nothing_to_write)
     check_taken(&model);
     model_done(&model);
 }
-END_TEST
 
 /* Drains the buffer in fixed-size writes: one byte, about a frame, about a chunk, and everything.
  */
-START_TEST(is_written_in_pieces_of_any_size)
+LQ_LOOP_TEST(is_written_in_pieces_of_any_size, 0, 9)
 {
     static const size_t pieces[] = {1, 31, 32, 33, 1024, CHUNK - 1, CHUNK, CHUNK + 1, 100000};
     struct model model;
@@ -158,11 +159,10 @@ START_TEST(is_written_in_pieces_of_any_size)
     }
     model_done(&model);
 }
-END_TEST
 
 /* Simulates a disconnect just before, at and just after every frame and chunk boundary. Eight
  * frames of 1024 bytes fill a chunk exactly. */
-START_TEST(unsent_grants_are_read_back)
+LQ_TEST(unsent_grants_are_read_back)
 {
     for (size_t boundary = 0; boundary <= 20; boundary++) {
         for (size_t off = 0; off < 3; off++) {
@@ -179,10 +179,9 @@ START_TEST(unsent_grants_are_read_back)
         }
     }
 }
-END_TEST
 
 /* Interleaves random frames, up to the maximum size, with random writes, and then disconnects. */
-START_TEST(matches_a_flat_buffer_under_random_use)
+LQ_LOOP_TEST(matches_a_flat_buffer_under_random_use, 0, 40)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     static const uint8_t ops[] = "ATBRKNPE";
@@ -204,11 +203,10 @@ START_TEST(matches_a_flat_buffer_under_random_use)
     check_taken(&model);
     model_done(&model);
 }
-END_TEST
 
 /* ---- The pool of buffer chunks. */
 
-START_TEST(pool_respects_its_cache_limit)
+LQ_TEST(pool_respects_its_cache_limit)
 {
     struct lq_pool pool;
     void *pieces[10];
@@ -235,9 +233,8 @@ START_TEST(pool_respects_its_cache_limit)
     }
     lq_pool_done(&pool);
 }
-END_TEST
 
-START_TEST(a_reused_outbuf_allocates_nothing)
+LQ_TEST(a_reused_outbuf_allocates_nothing)
 {
     struct model model;
     struct lq_frame frame = frame_of(50, 1);
@@ -253,9 +250,8 @@ START_TEST(a_reused_outbuf_allocates_nothing)
     }
     model_done(&model);
 }
-END_TEST
 
-START_TEST(short_responses_to_many_connections_take_few_chunks)
+LQ_TEST(short_responses_to_many_connections_take_few_chunks)
 {
     static struct lq_outbuf others[1000];
     struct lq_frame frame = frame_of(50, 1);
@@ -284,30 +280,4 @@ START_TEST(short_responses_to_many_connections_take_few_chunks)
     }
     ck_assert_uint_eq(model.pool.n_idle, 128);
     model_done(&model);
-}
-END_TEST
-
-static Suite *outbuf_suite(void)
-{
-    Suite *suite = suite_create("outbuf");
-    TCase *out = tcase_create("outbuf");
-    TCase *pool = tcase_create("pool");
-    tcase_set_timeout(out, 60);
-    tcase_set_timeout(pool, 60);
-    tcase_add_test(out, empty_buffer_has_nothing_to_write);
-    tcase_add_loop_test(out, is_written_in_pieces_of_any_size, 0, 9);
-    tcase_add_test(out, unsent_grants_are_read_back);
-    tcase_add_loop_test(out, matches_a_flat_buffer_under_random_use, 0, 40);
-    tcase_add_test(pool, pool_respects_its_cache_limit);
-    tcase_add_test(pool, a_reused_outbuf_allocates_nothing);
-    tcase_add_test(pool, short_responses_to_many_connections_take_few_chunks);
-    suite_add_tcase(suite, out);
-    suite_add_tcase(suite, pool);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(outbuf_suite());
 }

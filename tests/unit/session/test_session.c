@@ -6,9 +6,11 @@
 
 #include <string.h>
 
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
 /* ---- Acquire and release. */
 
-START_TEST(a_free_key_is_granted)
+LQ_TEST(a_free_key_is_granted)
 {
     lq_rig_send_text(a, "A 0 5 7 k; A 255 255 8 j");
     lq_rig_run_until_idle(rig);
@@ -16,9 +18,8 @@ START_TEST(a_free_key_is_granted)
     LQ_RECEIVES(b, "");
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
 }
-END_TEST
 
-START_TEST(wait_0_on_a_held_key_is_one_attempt)
+LQ_TEST(wait_0_on_a_held_key_is_one_attempt)
 {
     lq_rig_send_text(a, "A 0 5 7 k; A 0 5 8 k");
     lq_rig_send_text(b, "A 0 5 9 k");
@@ -27,18 +28,16 @@ START_TEST(wait_0_on_a_held_key_is_one_attempt)
     LQ_RECEIVES(b, "T 9 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
-START_TEST(release_needs_the_token)
+LQ_TEST(release_needs_the_token)
 {
     lq_rig_send_text(a, "A 0 5 7 k; R 2 k; R 1 j; R 1 k; R 1 k");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 7 k; N 2 k; N 1 j; R 1 k; N 1 k");
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
 }
-END_TEST
 
-START_TEST(any_connection_may_release)
+LQ_TEST(any_connection_may_release)
 {
     lq_rig_send_text(a, "A 0 5 7 k");
     lq_rig_run_until_idle(rig);
@@ -49,9 +48,8 @@ START_TEST(any_connection_may_release)
     LQ_RECEIVES(b, "R 1 k");
     LQ_RECEIVES(c, "A 2 7 k");
 }
-END_TEST
 
-START_TEST(release_grants_to_waiters_in_order)
+LQ_TEST(release_grants_to_waiters_in_order)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k");
     lq_rig_send_text(b, "A 9 5 3 k; A 9 5 4 k");
@@ -68,9 +66,8 @@ START_TEST(release_grants_to_waiters_in_order)
     LQ_RECEIVES(b, "A 3 3 k; A 4 4 k");
     LQ_RECEIVES(c, "A 5 5 k");
 }
-END_TEST
 
-START_TEST(a_hundred_waiters_are_served_in_order)
+LQ_TEST(a_hundred_waiters_are_served_in_order)
 {
     struct lq_rig_client *waiters[100];
     lq_rig_send_text(a, "A 0 5 1 k");
@@ -91,10 +88,9 @@ START_TEST(a_hundred_waiters_are_served_in_order)
         ck_assert_uint_eq(answer.token, i + 2);
     }
 }
-END_TEST
 
 /* The owner field only correlates an acquire with its response; locks are not reentrant. */
-START_TEST(the_same_owner_gets_no_special_treatment)
+LQ_TEST(the_same_owner_gets_no_special_treatment)
 {
     lq_rig_send_text(a, "A 0 5 7 k; A 0 5 7 k; A 9 5 7 k; A 9 5 7 k");
     lq_rig_send_text(b, "A 9 5 7 k");
@@ -106,19 +102,17 @@ START_TEST(the_same_owner_gets_no_special_treatment)
     LQ_RECEIVES(a, "A 2 7 k; A 3 7 k");
     LQ_RECEIVES(b, "A 4 7 k");
 }
-END_TEST
 
 /* The requests of one read are executed, and responded to, in order. */
-START_TEST(requests_may_be_pipelined)
+LQ_TEST(requests_may_be_pipelined)
 {
     lq_rig_send_text(a, "A 0 5 1 k; R 1 k; A 0 5 2 k; K 5 2 k; R 2 k; K 5 2 k; R 2 k; A 0 5 3 k");
     lq_rig_iterate(rig);
     LQ_RECEIVES(a, "A 1 1 k; R 1 k; A 2 2 k; K 2 k; R 2 k; N 2 k; N 2 k; A 3 3 k");
 }
-END_TEST
 
 /* Sends more requests than fit into one read or one event loop iteration. */
-START_TEST(ten_thousand_requests_in_one_write)
+LQ_TEST(ten_thousand_requests_in_one_write)
 {
     struct lq_frame answer;
     for (unsigned i = 0; i < 10000; i++) {
@@ -135,10 +129,9 @@ START_TEST(ten_thousand_requests_in_one_write)
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 5000);
 }
-END_TEST
 
 /* Covers every key length, and with it every request size class. */
-START_TEST(keys_of_every_length)
+LQ_TEST(keys_of_every_length)
 {
     char key[LQ_KEY_MAX + 1];
     memset(key, 'x', sizeof key);
@@ -157,11 +150,10 @@ START_TEST(keys_of_every_length)
     }
     ck_assert_uint_eq(lq_rig_counts(rig).keys, LQ_KEY_MAX);
 }
-END_TEST
 
 /* ---- Renew. */
 
-START_TEST(renew_keeps_token_and_lock)
+LQ_TEST(renew_keeps_token_and_lock)
 {
     lq_rig_send_text(a, "A 0 2 7 k");
     lq_rig_run_until_idle(rig);
@@ -175,9 +167,8 @@ START_TEST(renew_keeps_token_and_lock)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "T 7 k");
 }
-END_TEST
 
-START_TEST(renew_is_refused_without_the_grant)
+LQ_TEST(renew_is_refused_without_the_grant)
 {
     lq_rig_send_text(a, "A 0 2 7 k; K 5 2 k; K 5 1 j");
     lq_rig_run_until_idle(rig);
@@ -191,11 +182,10 @@ START_TEST(renew_is_refused_without_the_grant)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "N 1 k");
 }
-END_TEST
 
 /* ---- Cancel. */
 
-START_TEST(cancel_removes_a_waiting_acquire)
+LQ_TEST(cancel_removes_a_waiting_acquire)
 {
     lq_rig_send_text(a, "A 0 5 1 k");
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -208,9 +198,8 @@ START_TEST(cancel_removes_a_waiting_acquire)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
 }
-END_TEST
 
-START_TEST(cancel_in_the_same_read)
+LQ_TEST(cancel_in_the_same_read)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; C 2 k; A 9 5 3 k");
     lq_rig_run_until_idle(rig);
@@ -219,9 +208,8 @@ START_TEST(cancel_in_the_same_read)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 1 k; A 2 3 k");
 }
-END_TEST
 
-START_TEST(cancel_of_a_completed_acquire_is_ignored)
+LQ_TEST(cancel_of_a_completed_acquire_is_ignored)
 {
     lq_rig_send_text(a, "C 1 k; A 0 5 1 k; C 1 k; A 0 5 2 k; C 2 k");
     lq_rig_run_until_idle(rig);
@@ -231,10 +219,9 @@ START_TEST(cancel_of_a_completed_acquire_is_ignored)
     LQ_RECEIVES(a, "");
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
 }
-END_TEST
 
 /* A cancel must match the acquire's connection, owner and key. */
-START_TEST(cancel_must_match_connection_owner_and_key)
+LQ_TEST(cancel_must_match_connection_owner_and_key)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 j");
     lq_rig_send_text(b, "A 9 5 7 k; A 9 5 7 j; A 9 5 8 k");
@@ -252,10 +239,9 @@ START_TEST(cancel_must_match_connection_owner_and_key)
     LQ_RECEIVES(b, "T 7 j");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 3);
 }
-END_TEST
 
 /* Of several acquires with the same owner and key, a cancel removes the oldest. */
-START_TEST(cancel_of_duplicates_takes_the_oldest)
+LQ_TEST(cancel_of_duplicates_takes_the_oldest)
 {
     lq_rig_send_text(a, "A 0 1 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; A 9 5 8 k; C 7 k");
     lq_rig_run_until_idle(rig);
@@ -271,12 +257,11 @@ START_TEST(cancel_of_duplicates_takes_the_oldest)
     LQ_RECEIVES(a, "R 2 k; A 3 8 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
 /* Three acquires with the same owner and key have waits of 10, 20 and 30 s, in that order. The
  * client sends two cancels. The remaining acquire times out after 30 s, which shows that the two
  * oldest were canceled. */
-START_TEST(second_cancel_takes_the_next_oldest)
+LQ_TEST(second_cancel_takes_the_next_oldest)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; C 7 k; C 7 k");
     lq_rig_run_until_idle(rig);
@@ -286,10 +271,9 @@ START_TEST(second_cancel_takes_the_next_oldest)
     lq_rig_advance(rig, 1);
     LQ_RECEIVES(a, "T 7 k");
 }
-END_TEST
 
 /* Removes duplicate acquires from the front, the middle and the end of their list. */
-START_TEST(cancel_of_many_duplicates)
+LQ_TEST(cancel_of_many_duplicates)
 {
     lq_rig_send_text(a, "A 0 200 1 k");
     for (unsigned i = 0; i < 100; i++) {
@@ -309,11 +293,10 @@ START_TEST(cancel_of_many_duplicates)
     LQ_RECEIVES(a, "T 7 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
 /* ---- Ping and counters. */
 
-START_TEST(ping_is_answered_in_every_state)
+LQ_TEST(ping_is_answered_in_every_state)
 {
     lq_rig_send_text(a, "P 0; P 18446744073709551615; A 0 5 1 k; P 10");
     lq_rig_iterate(rig);
@@ -325,9 +308,8 @@ START_TEST(ping_is_answered_in_every_state)
     lq_rig_iterate(rig);
     LQ_RECEIVES(b, "P 4");
 }
-END_TEST
 
-START_TEST(counters_are_updated)
+LQ_TEST(counters_are_updated)
 {
     struct lq_hub_counters counters;
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 k; A 9 5 3 k; R 1 k; K 5 2 k; P 1; C 9 k");
@@ -344,38 +326,4 @@ START_TEST(counters_are_updated)
     ck_assert_uint_eq(counters.errors, 1);
     ck_assert_uint_eq(counters.taken_back, 0);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 1);
-}
-END_TEST
-
-static Suite *session_suite(void)
-{
-    Suite *suite = suite_create("session");
-    TCase *tcase = lq_three_clients_case(suite, "requests");
-    tcase_add_test(tcase, a_free_key_is_granted);
-    tcase_add_test(tcase, wait_0_on_a_held_key_is_one_attempt);
-    tcase_add_test(tcase, release_needs_the_token);
-    tcase_add_test(tcase, any_connection_may_release);
-    tcase_add_test(tcase, release_grants_to_waiters_in_order);
-    tcase_add_test(tcase, a_hundred_waiters_are_served_in_order);
-    tcase_add_test(tcase, the_same_owner_gets_no_special_treatment);
-    tcase_add_test(tcase, requests_may_be_pipelined);
-    tcase_add_test(tcase, ten_thousand_requests_in_one_write);
-    tcase_add_test(tcase, keys_of_every_length);
-    tcase_add_test(tcase, renew_keeps_token_and_lock);
-    tcase_add_test(tcase, renew_is_refused_without_the_grant);
-    tcase_add_test(tcase, cancel_removes_a_waiting_acquire);
-    tcase_add_test(tcase, cancel_in_the_same_read);
-    tcase_add_test(tcase, cancel_of_a_completed_acquire_is_ignored);
-    tcase_add_test(tcase, cancel_must_match_connection_owner_and_key);
-    tcase_add_test(tcase, cancel_of_duplicates_takes_the_oldest);
-    tcase_add_test(tcase, second_cancel_takes_the_next_oldest);
-    tcase_add_test(tcase, cancel_of_many_duplicates);
-    tcase_add_test(tcase, ping_is_answered_in_every_state);
-    tcase_add_test(tcase, counters_are_updated);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_suite());
 }

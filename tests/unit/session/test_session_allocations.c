@@ -25,6 +25,8 @@ static void teardown(void)
     lq_rig_free(rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* Sends the requests of client number `i` for one round. */
 typedef void send_fn(struct lq_rig_client *client, unsigned i, unsigned round);
 
@@ -75,7 +77,7 @@ static void send_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
     }
 }
 
-START_TEST(acquire_and_release_reuse_memory)
+LQ_TEST(acquire_and_release_reuse_memory)
 {
     struct lq_hub_counters counters;
     uint64_t allocations = count_allocations(send_pairs, &counters);
@@ -88,7 +90,6 @@ START_TEST(acquire_and_release_reuse_memory)
     ck_assert_uint_eq(allocations, 0);
 #endif
 }
-END_TEST
 
 /* ---- Requests that need neither a new key nor a waiter. */
 
@@ -102,7 +103,7 @@ static void send_small(struct lq_rig_client *client, unsigned i, unsigned round)
     }
 }
 
-START_TEST(other_requests_allocate_nothing)
+LQ_TEST(other_requests_allocate_nothing)
 {
     struct lq_hub_counters counters;
     lq_rig_send_text(clients[0], "A 0 255 1 held");
@@ -111,7 +112,6 @@ START_TEST(other_requests_allocate_nothing)
     ck_assert_uint_eq(counters.requests, 7 * ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_eq(counters.timeouts, ROUNDS * N_CLIENTS * DEPTH);
 }
-END_TEST
 
 /* ---- One contended key: acquires wait and get the lock in order. */
 
@@ -141,7 +141,7 @@ static void send_alternating(struct lq_rig_client *client, unsigned i, unsigned 
     (round % 2 == 0 ? send_shared : send_release)(client, i, round);
 }
 
-START_TEST(a_waiter_allocates_twice_at_most)
+LQ_TEST(a_waiter_allocates_twice_at_most)
 {
     struct lq_hub_counters counters;
     uint64_t allocations = count_allocations(send_alternating, &counters);
@@ -149,7 +149,6 @@ START_TEST(a_waiter_allocates_twice_at_most)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_le(allocations, 2 * counters.granted);
 }
-END_TEST
 
 /* ---- Waiting acquires whose CANCEL arrives in the same socket read. */
 
@@ -162,7 +161,7 @@ static void send_cancelled(struct lq_rig_client *client, unsigned i, unsigned ro
     }
 }
 
-START_TEST(a_cancelled_waiter_allocates_twice_at_most)
+LQ_TEST(a_cancelled_waiter_allocates_twice_at_most)
 {
     struct lq_hub_counters counters;
     uint64_t allocations;
@@ -172,7 +171,6 @@ START_TEST(a_cancelled_waiter_allocates_twice_at_most)
     ck_assert_uint_eq(counters.timeouts, 2 * ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_le(allocations, 2 * counters.timeouts);
 }
-END_TEST
 
 /* ---- Keys that are acquired again and again after their leases expire. */
 
@@ -187,31 +185,10 @@ static void send_expired(struct lq_rig_client *client, unsigned i, unsigned roun
     }
 }
 
-START_TEST(acquiring_an_expired_key_allocates_once_at_most)
+LQ_TEST(acquiring_an_expired_key_allocates_once_at_most)
 {
     struct lq_hub_counters counters;
     uint64_t allocations = count_allocations(send_expired, &counters);
     ck_assert_uint_eq(counters.granted, ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_le(allocations, counters.granted);
-}
-END_TEST
-
-static Suite *session_memory_suite(void)
-{
-    Suite *suite = suite_create("session_memory");
-    TCase *tcase = tcase_create("memory");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, acquire_and_release_reuse_memory);
-    tcase_add_test(tcase, other_requests_allocate_nothing);
-    tcase_add_test(tcase, a_waiter_allocates_twice_at_most);
-    tcase_add_test(tcase, a_cancelled_waiter_allocates_twice_at_most);
-    tcase_add_test(tcase, acquiring_an_expired_key_allocates_once_at_most);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_memory_suite());
 }

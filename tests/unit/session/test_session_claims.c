@@ -10,7 +10,9 @@ static void ask(struct lq_rig_client *client, const char *requests, const char *
     LQ_RECEIVES(client, responses);
 }
 
-START_TEST(attempts_and_abandons_get_their_responses)
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
+LQ_TEST(attempts_and_abandons_get_their_responses)
 {
     ask(a, "Q 0 5000 1 1 a1 k; Q 0 5000 1 2 a1 k; Q 9000 5000 1 3 b1 k", "A 1 1 k; F Q 14 2 k");
     ask(b, "Q 0 5000 1 4 a2 k; Z 5 b1 k", "A 2 4 k; Z 5 k");
@@ -19,16 +21,14 @@ START_TEST(attempts_and_abandons_get_their_responses)
     lq_rig_advance(rig, 1000);
     lq_three_clients_check_idle(3);
 }
-END_TEST
 
-START_TEST(a_claim_or_attempt_of_0_is_out_of_range)
+LQ_TEST(a_claim_or_attempt_of_0_is_out_of_range)
 {
     ask(a, "Q 0 5000 1 1 _1 k; Q 0 5000 1 2 a0 k; Q 0 999 1 3 a1 k; Z 4 _1 k; Z 5 a0 k",
         "F Q 2 1 k; F Q 2 2 k; F Q 2 3 k; F Z 2 4 k; F Z 2 5 k");
 }
-END_TEST
 
-START_TEST(the_reserved_field_must_be_0)
+LQ_TEST(the_reserved_field_must_be_0)
 {
     struct lq_frame frame = {.op = LQ_OP_CLAIM,
                              .lease_ms = 5000,
@@ -42,10 +42,9 @@ START_TEST(the_reserved_field_must_be_0)
     lq_rig_send(a, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
     ask(a, "", "F Q 2 7 k");
 }
-END_TEST
 
 /* A broken connection (0) and a half-close (1) keep the position; a cancel (2) and a timeout (3) do not. */
-START_TEST(only_an_involuntary_departure_keeps_the_position)
+LQ_LOOP_TEST(only_an_involuntary_departure_keeps_the_position, 0, 4)
 {
     lq_three_clients_hold();
     ask(b, "Q 1000 60000 1 2 b1 k", "");
@@ -62,11 +61,10 @@ START_TEST(only_an_involuntary_departure_keeps_the_position)
     ask(a, "Q 9000 60000 1 4 b2 k; R 1 k", _i < 2 ? "R 1 k; A 2 4 k" : "R 1 k");
     LQ_RECEIVES(c, _i < 2 ? "" : "A 2 3 k");
 }
-END_TEST
 
 /* ---- Silence. */
 
-START_TEST(each_silent_waiter_leaves_after_half_its_lease_and_at_least_3_s)
+LQ_TEST(each_silent_waiter_leaves_after_half_its_lease_and_at_least_3_s)
 {
     lq_three_clients_hold();
     ask(b, "Q 60000 1000 1 1 a1 k; Q 60000 20000 1 2 b1 k; A 60 1 3 k", "");
@@ -82,9 +80,8 @@ START_TEST(each_silent_waiter_leaves_after_half_its_lease_and_at_least_3_s)
     LQ_RECEIVES(b, "");
     ask(c, "Q 60000 1000 1 4 a2 k; R 1 k", "R 1 k; A 2 4 k");
 }
-END_TEST
 
-START_TEST(a_waiter_that_pings_stays)
+LQ_TEST(a_waiter_that_pings_stays)
 {
     lq_three_clients_hold();
     ask(b, "Q 60000 1000 1 1 a1 k", "");
@@ -93,9 +90,8 @@ START_TEST(a_waiter_that_pings_stays)
         ask(b, "P 1", "P 1");
     }
 }
-END_TEST
 
-START_TEST(a_pause_of_the_server_is_not_silence)
+LQ_TEST(a_pause_of_the_server_is_not_silence)
 {
     lq_three_clients_hold();
     ask(b, "Q 60000 1000 1 1 a1 k", "");
@@ -104,9 +100,8 @@ START_TEST(a_pause_of_the_server_is_not_silence)
     lq_rig_advance(rig, 2000);
     LQ_RECEIVES(b, "");
 }
-END_TEST
 
-START_TEST(a_client_that_cannot_ping_is_never_silent)
+LQ_TEST(a_client_that_cannot_ping_is_never_silent)
 {
     lq_three_clients_hold();
     lq_session_set_cannot_ping(b->session);
@@ -115,9 +110,8 @@ START_TEST(a_client_that_cannot_ping_is_never_silent)
     ask(a, "R 1 k", "R 1 k");
     LQ_RECEIVES(b, "A 2 1 k");
 }
-END_TEST
 
-START_TEST(many_silent_waiters_leave_together)
+LQ_TEST(many_silent_waiters_leave_together)
 {
     enum { N = 3 * LQ_ITERATION_CLOSE_WORK };
     lq_three_clients_hold();
@@ -129,21 +123,4 @@ START_TEST(many_silent_waiters_leave_together)
     lq_rig_advance(rig, 3500);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_FAILED), N);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("session claims");
-    TCase *tcase = lq_three_clients_case(suite, "claims");
-    tcase_add_test(tcase, attempts_and_abandons_get_their_responses);
-    tcase_add_test(tcase, a_claim_or_attempt_of_0_is_out_of_range);
-    tcase_add_test(tcase, the_reserved_field_must_be_0);
-    tcase_add_loop_test(tcase, only_an_involuntary_departure_keeps_the_position, 0, 4);
-    tcase_add_test(tcase, each_silent_waiter_leaves_after_half_its_lease_and_at_least_3_s);
-    tcase_add_test(tcase, a_waiter_that_pings_stays);
-    tcase_add_test(tcase, a_pause_of_the_server_is_not_silence);
-    tcase_add_test(tcase, a_client_that_cannot_ping_is_never_silent);
-    tcase_add_test(tcase, many_silent_waiters_leave_together);
-    return lq_test_run(suite);
 }

@@ -6,9 +6,11 @@
 
 #include <stdlib.h>
 
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
 /* ---- EOF. */
 
-START_TEST(eof_without_requests)
+LQ_TEST(eof_without_requests)
 {
     lq_rig_send_eof(a);
     lq_rig_iterate(rig);
@@ -16,10 +18,9 @@ START_TEST(eof_without_requests)
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* The client sends its requests and closes right away, as `printf ... | nc -N` does. */
-START_TEST(eof_after_requests)
+LQ_TEST(eof_after_requests)
 {
     lq_rig_send_text(a, "A 9 5 7 k; A 0 5 8 j; K 5 2 j; R 9 k; P 3");
     lq_rig_send(a, "A", 1); /* a partial frame, which is ignored */
@@ -30,11 +31,10 @@ START_TEST(eof_after_requests)
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2); /* granted locks stay held */
 }
-END_TEST
 
 /* The acquire and the EOF arrive in the same event loop iteration, before the acquire reaches the
  * table. */
-START_TEST(acquire_and_eof_in_one_iteration)
+LQ_TEST(acquire_and_eof_in_one_iteration)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
     lq_three_clients_hold();
@@ -45,9 +45,8 @@ START_TEST(acquire_and_eof_in_one_iteration)
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(eof_cancels_waiting_acquires)
+LQ_TEST(eof_cancels_waiting_acquires)
 {
     lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
@@ -62,11 +61,10 @@ START_TEST(eof_cancels_waiting_acquires)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "A 3 4 k"); /* c is now first in the queue */
 }
-END_TEST
 
 /* A waiter's EOF and the holder's release arrive in the same event loop iteration. The lock goes to
  * the next waiter. */
-START_TEST(eof_in_the_iteration_of_its_grant)
+LQ_TEST(eof_in_the_iteration_of_its_grant)
 {
     lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -79,9 +77,8 @@ START_TEST(eof_in_the_iteration_of_its_grant)
     LQ_RECEIVES(c, "A 2 4 k");
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(eof_in_the_iteration_of_an_expiry)
+LQ_TEST(eof_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_run_until_idle(rig);
@@ -96,11 +93,10 @@ START_TEST(eof_in_the_iteration_of_an_expiry)
     LQ_RECEIVES(c, "A 2 4 k");
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* An acquire, its client's EOF and the holder's release arrive in the same event loop iteration.
  * The departed client must not end up with the lock. */
-START_TEST(acquire_eof_and_release_in_one_iteration)
+LQ_TEST(acquire_eof_and_release_in_one_iteration)
 {
     static const uint8_t acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x02k\n";
     lq_rig_send_text(b, "A 0 5 1 k");
@@ -115,11 +111,10 @@ START_TEST(acquire_eof_and_release_in_one_iteration)
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* The client has more waiters than one event loop iteration can cancel. None of them may end up
  * with the lock. */
-START_TEST(eof_with_many_waiters_during_a_release)
+LQ_TEST(eof_with_many_waiters_during_a_release)
 {
     lq_three_clients_hold();
     for (int i = 0; i < 3 * LQ_ITERATION_CLOSE_WORK; i++) {
@@ -133,10 +128,9 @@ START_TEST(eof_with_many_waiters_during_a_release)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* A client that has half-closed and reads slowly still gets all its responses before the close. */
-START_TEST(eof_closes_after_the_last_answer)
+LQ_TEST(eof_closes_after_the_last_answer)
 {
     lq_rig_set_window(a, 0);
     lq_rig_send_text(a, "A 0 5 7 k; P 1");
@@ -154,10 +148,9 @@ START_TEST(eof_closes_after_the_last_answer)
     LQ_RECEIVES(a, "A 1 7 k");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
 /* Input after EOF, and a second EOF, are ignored. */
-START_TEST(input_after_eof_is_ignored)
+LQ_TEST(input_after_eof_is_ignored)
 {
     lq_three_clients_hold();
     lq_rig_set_window(b, 0);
@@ -171,11 +164,10 @@ START_TEST(input_after_eof_is_ignored)
     LQ_RECEIVES(b, "T 2 k");
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* ---- Malformed frames (see also test_session_input.c). */
 
-START_TEST(error_cancels_waiting_acquires_silently)
+LQ_TEST(error_cancels_waiting_acquires_silently)
 {
     lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 0 5 3 j");
@@ -192,19 +184,17 @@ START_TEST(error_cancels_waiting_acquires_silently)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
 }
-END_TEST
 
 /* ---- A broken connection. */
 
-START_TEST(broken_while_idle)
+LQ_TEST(broken_while_idle)
 {
     lq_rig_break(a);
     lq_rig_iterate(rig);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(broken_with_half_a_frame)
+LQ_TEST(broken_with_half_a_frame)
 {
     lq_rig_send(a, "A\x09", 2);
     lq_rig_iterate(rig);
@@ -212,11 +202,10 @@ START_TEST(broken_with_half_a_frame)
     lq_rig_iterate(rig);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* Requests received just before the connection breaks are still executed. Afterwards, the client's
  * waiting acquires are canceled and its undelivered grants are released. */
-START_TEST(connection_breaks_before_its_requests_execute)
+LQ_TEST(connection_breaks_before_its_requests_execute)
 {
     struct lq_rig_bytes bytes = {0};
     lq_three_clients_hold();
@@ -228,9 +217,8 @@ START_TEST(connection_breaks_before_its_requests_execute)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(broken_while_waiting)
+LQ_TEST(broken_while_waiting)
 {
     lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
@@ -244,11 +232,10 @@ START_TEST(broken_while_waiting)
     LQ_RECEIVES(c, "A 2 4 k");
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* The holder releases the lock in the same event loop iteration in which the waiter's connection
  * breaks. If the dead client gets the lock, the server must release it right away. */
-START_TEST(broken_in_the_iteration_of_its_grant)
+LQ_TEST(broken_in_the_iteration_of_its_grant)
 {
     lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -260,11 +247,10 @@ START_TEST(broken_in_the_iteration_of_its_grant)
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* The holder's lease expires in the same event loop iteration in which the waiter's connection
  * breaks. The dead client must not keep the lock. */
-START_TEST(broken_in_the_iteration_of_an_expiry)
+LQ_TEST(broken_in_the_iteration_of_an_expiry)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_run_until_idle(rig);
@@ -277,9 +263,8 @@ START_TEST(broken_in_the_iteration_of_an_expiry)
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_ACQUIRE), 1);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(connection_breaks_while_the_session_closes)
+LQ_TEST(connection_breaks_while_the_session_closes)
 {
     lq_three_clients_hold();
     lq_rig_set_window(b, 0);
@@ -293,9 +278,8 @@ START_TEST(connection_breaks_while_the_session_closes)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(connection_breaks_while_input_is_paused)
+LQ_TEST(connection_breaks_while_input_is_paused)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = 1;
@@ -311,11 +295,10 @@ START_TEST(connection_breaks_while_input_is_paused)
     lq_rig_run_until_idle(rig);
     lq_three_clients_check_idle(1);
 }
-END_TEST
 
 /* ---- Shutdown. */
 
-START_TEST(stop_notifies_all_clients)
+LQ_TEST(stop_notifies_all_clients)
 {
     lq_three_clients_hold();
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -337,10 +320,9 @@ START_TEST(stop_notifies_all_clients)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_hub_stop(rig->hub);
 }
-END_TEST
 
 /* Requests that were read before the shutdown are executed and get responses. */
-START_TEST(stop_after_requests)
+LQ_TEST(stop_after_requests)
 {
     struct lq_rig_bytes bytes = {0};
     lq_three_clients_hold();
@@ -354,11 +336,10 @@ START_TEST(stop_after_requests)
     LQ_RECEIVES(c, ""); /* client `c` sent EOF before the shutdown, so it gets no ERROR */
     lq_three_clients_check_idle(0);
 }
-END_TEST
 
 /* ---- Freeing a hub in any state must not leak (checked by the sanitizer). */
 
-START_TEST(hub_is_freed_with_requests_pending)
+LQ_TEST(hub_is_freed_with_requests_pending)
 {
     struct lq_rig_bytes bytes = {0};
     lq_three_clients_hold();
@@ -372,41 +353,4 @@ START_TEST(hub_is_freed_with_requests_pending)
     lq_session_input(a->session, bytes.at, bytes.len);
     lq_rig_break(c);
     free(bytes.at);
-}
-END_TEST
-
-static Suite *session_close_suite(void)
-{
-    Suite *suite = suite_create("session_endings");
-    TCase *eof = lq_three_clients_case(suite, "eof");
-    TCase *broken = lq_three_clients_case(suite, "broken");
-    TCase *stop = lq_three_clients_case(suite, "stop");
-    tcase_add_test(eof, eof_without_requests);
-    tcase_add_test(eof, eof_after_requests);
-    tcase_add_test(eof, acquire_and_eof_in_one_iteration);
-    tcase_add_test(eof, eof_cancels_waiting_acquires);
-    tcase_add_test(eof, eof_in_the_iteration_of_its_grant);
-    tcase_add_test(eof, eof_in_the_iteration_of_an_expiry);
-    tcase_add_test(eof, acquire_eof_and_release_in_one_iteration);
-    tcase_add_test(eof, eof_with_many_waiters_during_a_release);
-    tcase_add_test(eof, eof_closes_after_the_last_answer);
-    tcase_add_test(eof, input_after_eof_is_ignored);
-    tcase_add_test(eof, error_cancels_waiting_acquires_silently);
-    tcase_add_test(broken, broken_while_idle);
-    tcase_add_test(broken, broken_with_half_a_frame);
-    tcase_add_test(broken, connection_breaks_before_its_requests_execute);
-    tcase_add_test(broken, broken_while_waiting);
-    tcase_add_test(broken, broken_in_the_iteration_of_its_grant);
-    tcase_add_test(broken, broken_in_the_iteration_of_an_expiry);
-    tcase_add_test(broken, connection_breaks_while_the_session_closes);
-    tcase_add_test(broken, connection_breaks_while_input_is_paused);
-    tcase_add_test(stop, stop_notifies_all_clients);
-    tcase_add_test(stop, stop_after_requests);
-    tcase_add_test(stop, hub_is_freed_with_requests_pending);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_close_suite());
 }

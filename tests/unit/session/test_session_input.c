@@ -23,6 +23,8 @@ static void teardown(void)
     lq_rig_free(rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 120);
+
 /* ---- Split input. */
 
 /* Returns a stream of requests, followed by the bytes `end`. The stream has all basic opcodes, keys
@@ -98,7 +100,7 @@ static char *sorted(char *answers)
 
 /* If the server gets all pieces before it executes any request, the responses and their order do
  * not depend on the split. */
-START_TEST(split_input_gives_identical_responses)
+LQ_LOOP_TEST(split_input_gives_identical_responses, 0, N_ENDS)
 {
     const char *end = ends[_i];
     struct lq_rig_bytes bytes = conversation(end, strlen(end));
@@ -117,11 +119,10 @@ START_TEST(split_input_gives_identical_responses)
     free(cut);
     free(bytes.at);
 }
-END_TEST
 
 /* If the server executes requests between the pieces, the responses are the same but their order
  * may differ. */
-START_TEST(execution_between_reads_only_reorders_responses)
+LQ_LOOP_TEST(execution_between_reads_only_reorders_responses, 0, N_ENDS)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     const char *end = ends[_i];
@@ -143,11 +144,10 @@ START_TEST(execution_between_reads_only_reorders_responses)
     free(cut);
     free(bytes.at);
 }
-END_TEST
 
 /* A partial frame can wait indefinitely without affecting other clients, and executes once it is
  * complete. */
-START_TEST(partial_frame_executes_once_complete)
+LQ_TEST(partial_frame_executes_once_complete)
 {
     lq_rig_send(a, "A\0\x05\0\0\0\0\0\0\0\x07ke", 13);
     lq_rig_run_until_idle(rig);
@@ -160,7 +160,6 @@ START_TEST(partial_frame_executes_once_complete)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 2 7 key");
 }
-END_TEST
 
 /* ---- Malformed frames. */
 
@@ -203,7 +202,7 @@ static const struct fault faults[] = {
 
 /* Sends each malformed frame whole, and then byte by byte. Earlier requests get their responses,
  * then ERROR is sent and the connection closes. Later requests are ignored. */
-START_TEST(bad_frame_gets_its_error_code)
+LQ_LOOP_TEST(bad_frame_gets_its_error_code, 0, N_FAULTS)
 {
     const struct fault *fault = &faults[_i];
     struct lq_rig_client *clients[] = {a, b};
@@ -224,10 +223,9 @@ START_TEST(bad_frame_gets_its_error_code)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).errors, 2);
 }
-END_TEST
 
 /* A key is rejected as soon as 1025 bytes have arrived without a newline; 1024 are accepted. */
-START_TEST(a_key_is_too_long_at_1025)
+LQ_TEST(a_key_is_too_long_at_1025)
 {
     char key[LQ_KEY_MAX + 1];
     memset(key, 'k', sizeof key);
@@ -243,10 +241,9 @@ START_TEST(a_key_is_too_long_at_1025)
     LQ_RECEIVES(a, "E 3");
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_NOT_HELD), 1);
 }
-END_TEST
 
 /* An ERROR frame carries a human-readable message. */
-START_TEST(an_error_has_a_text)
+LQ_TEST(an_error_has_a_text)
 {
     struct lq_frame answer;
     lq_rig_send(a, "?", 1);
@@ -255,22 +252,20 @@ START_TEST(an_error_has_a_text)
     ck_assert_uint_eq(answer.code, LQ_WIRE_UNKNOWN_OP);
     ck_assert_uint_gt(answer.key_len, 10);
 }
-END_TEST
 
 /* An acquire that the client canceled before the malformed frame gets TIMEOUT. An acquire that is
  * canceled because of the malformed frame gets no response. */
-START_TEST(a_cancel_before_a_bad_frame_is_answered)
+LQ_TEST(a_cancel_before_a_bad_frame_is_answered)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; C 2 k");
     lq_rig_send(a, "?", 1);
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; T 2 k; E 1");
 }
-END_TEST
 
 /* A grant caused by a request before the malformed frame is delivered, even to a waiter on the same
  * connection. */
-START_TEST(a_grant_before_a_bad_frame_is_answered)
+LQ_TEST(a_grant_before_a_bad_frame_is_answered)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; R 1 k");
     lq_rig_send(a, "?", 1);
@@ -278,10 +273,9 @@ START_TEST(a_grant_before_a_bad_frame_is_answered)
     LQ_RECEIVES(a, "A 1 1 k; R 1 k; A 2 2 k; E 1");
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 2);
 }
-END_TEST
 
 /* The session stops reading after a malformed frame. */
-START_TEST(input_after_a_bad_frame_is_ignored)
+LQ_TEST(input_after_a_bad_frame_is_ignored)
 {
     lq_rig_set_window(a, 0);
     lq_rig_send(a, "?", 1);
@@ -291,30 +285,4 @@ START_TEST(input_after_a_bad_frame_is_ignored)
     lq_rig_run_until_idle(rig);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(a, "E 1");
-}
-END_TEST
-
-static Suite *session_input_suite(void)
-{
-    Suite *suite = suite_create("session_input");
-    TCase *tcase = tcase_create("input");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, split_input_gives_identical_responses, 0, (int)N_ENDS);
-    tcase_add_loop_test(tcase, execution_between_reads_only_reorders_responses, 0, (int)N_ENDS);
-    tcase_add_test(tcase, partial_frame_executes_once_complete);
-    tcase_add_loop_test(tcase, bad_frame_gets_its_error_code, 0, (int)N_FAULTS);
-    tcase_add_test(tcase, a_key_is_too_long_at_1025);
-    tcase_add_test(tcase, an_error_has_a_text);
-    tcase_add_test(tcase, a_cancel_before_a_bad_frame_is_answered);
-    tcase_add_test(tcase, a_grant_before_a_bad_frame_is_answered);
-    tcase_add_test(tcase, input_after_a_bad_frame_is_ignored);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(session_input_suite());
 }

@@ -30,9 +30,11 @@ static void hold(void)
     LQ_RECEIVES(a, "A 1 1 k; A 2 1 j");
 }
 
+LQ_FIXTURE(.teardown = lq_three_clients_teardown, .timeout_s = 60);
+
 /* ---- Pending requests. */
 
-START_TEST(acquire_over_the_limit_is_busy)
+LQ_TEST(acquire_over_the_limit_is_busy)
 {
     begin_with_requests_max(2);
     hold();
@@ -48,10 +50,9 @@ START_TEST(acquire_over_the_limit_is_busy)
     LQ_RECEIVES(b, "A 3 7 free");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 4);
 }
-END_TEST
 
 /* Requests that were received but not yet submitted count against the limit. */
-START_TEST(limit_counts_unsubmitted_requests)
+LQ_TEST(limit_counts_unsubmitted_requests)
 {
     begin_with_requests_max(2);
     lq_rig_send_text(a, "A 0 5 1 k; A 0 5 2 j; A 0 5 3 i");
@@ -61,9 +62,8 @@ START_TEST(limit_counts_unsubmitted_requests)
     lq_rig_iterate(rig);
     LQ_RECEIVES(a, "A 3 3 i");
 }
-END_TEST
 
-START_TEST(cancel_is_exempt_from_the_request_limit)
+LQ_TEST(cancel_is_exempt_from_the_request_limit)
 {
     begin_with_requests_max(1);
     lq_rig_send_text(a, "C 7 k; C 8 k; A 0 5 7 k; C 7 k; C 8 k");
@@ -73,11 +73,10 @@ START_TEST(cancel_is_exempt_from_the_request_limit)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "T 1 k");
 }
-END_TEST
 
 /* Releases and renewals over the limit are held back instead of rejected, along with all later
  * input. They execute in order once a slot is free. */
-START_TEST(releases_over_the_limit_are_held_back)
+LQ_TEST(releases_over_the_limit_are_held_back)
 {
     begin_with_requests_max(1);
     hold();
@@ -93,11 +92,10 @@ START_TEST(releases_over_the_limit_are_held_back)
     LQ_RECEIVES(b, "T 1 k; P 1; B 2 j; B 3 j; R 2 j; P 2; N 9 j");
     ck_assert(lq_session_wants_input(b->session));
 }
-END_TEST
 
 /* With a limit of one pending request, a long run of releases executes in order, one per event loop
  * iteration. */
-START_TEST(held_back_input_resumes_incrementally)
+LQ_TEST(held_back_input_resumes_incrementally)
 {
     struct lq_frame answer;
     begin_with_requests_max(1);
@@ -113,9 +111,8 @@ START_TEST(held_back_input_resumes_incrementally)
     }
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
-START_TEST(bad_frame_after_held_back_input)
+LQ_TEST(bad_frame_after_held_back_input)
 {
     begin_with_requests_max(1);
     hold();
@@ -127,12 +124,11 @@ START_TEST(bad_frame_after_held_back_input)
     LQ_RECEIVES(b, "T 1 k; R 2 j; N 9 j; E 1");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
 /* The client has too many pending requests, so the server postpones one of its acquires. When the
  * server resumes processing the input, that acquire starts to wait for the lock. The next frame is
  * malformed, which must cancel the wait. */
-START_TEST(bad_frame_after_a_held_back_acquire)
+LQ_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);
     hold();
@@ -145,11 +141,10 @@ START_TEST(bad_frame_after_a_held_back_acquire)
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
 /* If the request limit has delayed some input, a later EOF is noticed only once that input has been
  * processed. */
-START_TEST(eof_after_held_back_input)
+LQ_TEST(eof_after_held_back_input)
 {
     begin_with_requests_max(1);
     hold();
@@ -161,9 +156,8 @@ START_TEST(eof_after_held_back_input)
     LQ_RECEIVES(b, "T 1 k; R 2 j; N 9 j");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
-START_TEST(stop_with_input_held_back)
+LQ_TEST(stop_with_input_held_back)
 {
     begin_with_requests_max(1);
     hold();
@@ -175,11 +169,10 @@ START_TEST(stop_with_input_held_back)
     ck_assert_uint_eq(lq_rig_holder(rig, "j", 1), 2);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
 }
-END_TEST
 
 /* ---- Unread responses. */
 
-START_TEST(reading_pauses_while_answers_pile_up)
+LQ_TEST(reading_pauses_while_answers_pile_up)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
@@ -199,11 +192,10 @@ START_TEST(reading_pauses_while_answers_pile_up)
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
     LQ_RECEIVES(a, "P 1; P 2; P 3; A 1 1 k");
 }
-END_TEST
 
 /* The server aborts a connection whose unread responses stay over the limit for 30 s. It also
  * releases the lock whose grant it could not send to that client. */
-START_TEST(a_client_that_does_not_read_is_aborted)
+LQ_TEST(a_client_that_does_not_read_is_aborted)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
@@ -217,11 +209,10 @@ START_TEST(a_client_that_does_not_read_is_aborted)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 2);
 }
-END_TEST
 
 /* The abort timeout restarts when a client's unread responses drop below the limit. It does not
  * restart if the client reads a little but stays above the limit. */
-START_TEST(stall_timer_runs_while_over_the_limit)
+LQ_TEST(stall_timer_runs_while_over_the_limit)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
@@ -242,12 +233,11 @@ START_TEST(stall_timer_runs_while_over_the_limit)
     lq_rig_advance(rig, 20000);
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
 }
-END_TEST
 
 /* The server aborts a client that stops reading, after a timeout. Here the server has been idle for
  * a long time when that timeout starts. The timeout must count from the current time, not from the
  * previous event loop iteration. */
-START_TEST(stall_timeout_excludes_earlier_idle_time)
+LQ_TEST(stall_timeout_excludes_earlier_idle_time)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
@@ -262,11 +252,10 @@ START_TEST(stall_timeout_excludes_earlier_idle_time)
     lq_rig_advance(rig, 1);
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
 }
-END_TEST
 
 /* A client has ended its input, and the server only has responses left to deliver. The server
  * aborts the session if the client stops reading them. */
-START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
+LQ_TEST(a_finished_session_is_aborted_when_nothing_is_read)
 {
     begin_with_unread_max(1000, 1000000);
     lq_rig_set_window(a, 0);
@@ -291,12 +280,11 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
-END_TEST
 
 /* Several clients can together exceed the server-wide limit on unread responses, although each is
  * below the per-client limit. Clients with unread responses are then paused, while a client that
  * reads is still served. */
-START_TEST(total_unread_limit_pauses_slow_clients)
+LQ_TEST(total_unread_limit_pauses_slow_clients)
 {
     begin_with_unread_max(1000, 50);
     lq_rig_set_window(a, 0);
@@ -320,11 +308,10 @@ START_TEST(total_unread_limit_pauses_slow_clients)
     lq_rig_run_until_idle(rig);
     ck_assert(lq_session_wants_input(b->session));
 }
-END_TEST
 
 /* While the server-wide limit on unread responses is exceeded, the server aborts a client that does
  * not read, so that this client cannot block the others forever. */
-START_TEST(total_unread_limit_aborts_slow_clients)
+LQ_TEST(total_unread_limit_aborts_slow_clients)
 {
     begin_with_unread_max(1000, 30);
     lq_rig_set_window(a, 0);
@@ -337,11 +324,10 @@ START_TEST(total_unread_limit_aborts_slow_clients)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
-END_TEST
 
 /* ---- Lock table limits. */
 
-START_TEST(table_limits_give_busy)
+LQ_TEST(table_limits_give_busy)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.local.limits = (struct lq_table_limits){
@@ -355,10 +341,9 @@ START_TEST(table_limits_give_busy)
     LQ_RECEIVES(b, "B 1 i; B 2 i; B 5 k; T 6 k");
     LQ_RECEIVES(c, "B 8 j; T 9 j");
 }
-END_TEST
 
 /* An expired key can be acquired again even when the table is at its key limit. */
-START_TEST(expired_key_is_taken_over_at_the_limit)
+LQ_TEST(expired_key_is_taken_over_at_the_limit)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.local.limits.keys = 1;
@@ -369,38 +354,4 @@ START_TEST(expired_key_is_taken_over_at_the_limit)
     lq_rig_send_text(a, "A 0 5 2 k; A 0 5 3 j");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; A 2 2 k; B 3 j");
-}
-END_TEST
-
-static Suite *session_limits_suite(void)
-{
-    Suite *suite = suite_create("session_caps");
-    TCase *tcase = tcase_create("limits");
-    tcase_add_checked_fixture(tcase, NULL, lq_three_clients_teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, acquire_over_the_limit_is_busy);
-    tcase_add_test(tcase, limit_counts_unsubmitted_requests);
-    tcase_add_test(tcase, cancel_is_exempt_from_the_request_limit);
-    tcase_add_test(tcase, releases_over_the_limit_are_held_back);
-    tcase_add_test(tcase, held_back_input_resumes_incrementally);
-    tcase_add_test(tcase, bad_frame_after_held_back_input);
-    tcase_add_test(tcase, bad_frame_after_a_held_back_acquire);
-    tcase_add_test(tcase, eof_after_held_back_input);
-    tcase_add_test(tcase, stop_with_input_held_back);
-    tcase_add_test(tcase, reading_pauses_while_answers_pile_up);
-    tcase_add_test(tcase, a_client_that_does_not_read_is_aborted);
-    tcase_add_test(tcase, stall_timer_runs_while_over_the_limit);
-    tcase_add_test(tcase, stall_timeout_excludes_earlier_idle_time);
-    tcase_add_test(tcase, a_finished_session_is_aborted_when_nothing_is_read);
-    tcase_add_test(tcase, total_unread_limit_pauses_slow_clients);
-    tcase_add_test(tcase, total_unread_limit_aborts_slow_clients);
-    tcase_add_test(tcase, table_limits_give_busy);
-    tcase_add_test(tcase, expired_key_is_taken_over_at_the_limit);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_limits_suite());
 }

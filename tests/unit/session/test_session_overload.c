@@ -16,6 +16,8 @@ static void set_up(void)
     lq_three_clients_hold();
 }
 
+LQ_FIXTURE(.setup = set_up, .teardown = lq_three_clients_teardown, .timeout_s = 60);
+
 static void flood(struct lq_rig_client *client, unsigned n)
 {
     static unsigned next_key;
@@ -30,7 +32,7 @@ static uint64_t last_token(void)
     return lq_rig_counts(rig).last_token;
 }
 
-START_TEST(grants_never_outrun_the_clock)
+LQ_TEST(grants_never_outrun_the_clock)
 {
     flood(b, 20000);
     for (uint64_t ms = 1; ms < 200; ms++) {
@@ -39,17 +41,15 @@ START_TEST(grants_never_outrun_the_clock)
     }
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), 20000);
 }
-END_TEST
 
-START_TEST(unused_credit_allows_a_burst_of_one_second)
+LQ_TEST(unused_credit_allows_a_burst_of_one_second)
 {
     lq_rig_advance(rig, 60000);
     flood(b, 1100 * GRANTS_PER_MS);
     ck_assert_uint_eq(last_token(), 1 + 1000 * GRANTS_PER_MS);
 }
-END_TEST
 
-START_TEST(a_flood_waits_in_its_socket_while_others_are_served)
+LQ_TEST(a_flood_waits_in_its_socket_while_others_are_served)
 {
     flood(b, 50000);
     ck_assert(!lq_session_wants_input(b->session));
@@ -61,9 +61,8 @@ START_TEST(a_flood_waits_in_its_socket_while_others_are_served)
     LQ_RECEIVES(a, "K 1 k");
     LQ_RECEIVES(c, "A 101 7 quiet");
 }
-END_TEST
 
-START_TEST(pings_cancels_and_renewals_pass_the_backlog_of_their_connection)
+LQ_TEST(pings_cancels_and_renewals_pass_the_backlog_of_their_connection)
 {
     lq_rig_send_text(a, "A 60 5 77 k");
     flood(a, 2000);
@@ -72,9 +71,8 @@ START_TEST(pings_cancels_and_renewals_pass_the_backlog_of_their_connection)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "P 5; T 77 k; K 1 k");
 }
-END_TEST
 
-START_TEST(a_cancel_stays_behind_its_acquire)
+LQ_TEST(a_cancel_stays_behind_its_acquire)
 {
     flood(b, 500);
     lq_rig_send_text(b, "A 60 5 77 k; C 77 k");
@@ -82,9 +80,8 @@ START_TEST(a_cancel_stays_behind_its_acquire)
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), 1);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
-START_TEST(a_half_closed_connection_gets_every_response)
+LQ_TEST(a_half_closed_connection_gets_every_response)
 {
     flood(b, 10000);
     lq_rig_send_eof(b);
@@ -92,10 +89,9 @@ START_TEST(a_half_closed_connection_gets_every_response)
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), 10000);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
 /* The backlog ends with a cancel, which does not count as a pending request. */
-START_TEST(the_backlog_of_a_closed_connection_leaves_no_lock_behind)
+LQ_TEST(the_backlog_of_a_closed_connection_leaves_no_lock_behind)
 {
     lq_rig_send_text(b, "A 60 5 77 k");
     flood(b, 1000);
@@ -108,9 +104,8 @@ START_TEST(the_backlog_of_a_closed_connection_leaves_no_lock_behind)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, GRANTS_PER_MS); /* the delivered grants */
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(a_broken_connection_is_read_beyond_its_read_ahead)
+LQ_TEST(a_broken_connection_is_read_beyond_its_read_ahead)
 {
     flood(a, 2 * LQ_READ_AHEAD_MAX);
     lq_rig_send_text(a, "R 1 k");
@@ -120,9 +115,8 @@ START_TEST(a_broken_connection_is_read_beyond_its_read_ahead)
     lq_rig_advance(rig, 200);
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 0);
 }
-END_TEST
 
-START_TEST(a_shutdown_responds_to_every_request_that_was_read)
+LQ_TEST(a_shutdown_responds_to_every_request_that_was_read)
 {
     uint64_t n_read;
     flood(b, 10000);
@@ -133,9 +127,8 @@ START_TEST(a_shutdown_responds_to_every_request_that_was_read)
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n_read);
     ck_assert_uint_eq(last_token(), 1 + n_read);
 }
-END_TEST
 
-START_TEST(a_new_acl_applies_to_queued_acquires)
+LQ_TEST(a_new_acl_applies_to_queued_acquires)
 {
     static const char rules[] = "lock other *\n";
     struct lq_acl_fault fault;
@@ -153,10 +146,9 @@ START_TEST(a_new_acl_applies_to_queued_acquires)
     lq_hub_set_acl(rig->hub, NULL);
     lq_acl_free(acl);
 }
-END_TEST
 
 /* Neither pings nor names pass admission, so they need their own backpressure. */
-START_TEST(pings_and_names_are_processed_in_turns)
+LQ_LOOP_TEST(pings_and_names_are_processed_in_turns, 0, 2)
 {
     enum { N_CLIENTS = 64, N_EACH = 800 };
     uint64_t n_expected = lq_hub_counters(rig->hub).requests + N_CLIENTS * N_EACH;
@@ -176,9 +168,8 @@ START_TEST(pings_and_names_are_processed_in_turns)
     }
     ck_assert_uint_eq(lq_hub_counters(rig->hub).requests, n_expected);
 }
-END_TEST
 
-START_TEST(a_broken_connection_is_not_read_beyond_a_flood_of_pings)
+LQ_TEST(a_broken_connection_is_not_read_beyond_a_flood_of_pings)
 {
     lq_session_broken(b->session);
     for (int i = 0; i < 10 * LQ_ITERATION_WORK && lq_session_wants_input(b->session); i++) {
@@ -187,10 +178,9 @@ START_TEST(a_broken_connection_is_not_read_beyond_a_flood_of_pings)
     ck_assert_uint_eq(lq_hub_input_work(rig->hub), LQ_ITERATION_WORK);
     lq_rig_break(b);
 }
-END_TEST
 
 /* The read-ahead pauses the connection just when it reaches its limit on pending requests. */
-START_TEST(a_connection_at_its_request_limit_resumes_after_a_pause)
+LQ_TEST(a_connection_at_its_request_limit_resumes_after_a_pause)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.requests_max = 1;
@@ -205,28 +195,4 @@ START_TEST(a_connection_at_its_request_limit_resumes_after_a_pause)
     lq_rig_send_text(b, "P 5; C 77 k");
     lq_rig_advance(rig, 10);
     LQ_RECEIVES(b, "P 5; T 77 k");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("session_overload");
-    TCase *tcase = tcase_create("overload");
-    tcase_add_checked_fixture(tcase, set_up, lq_three_clients_teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, grants_never_outrun_the_clock);
-    tcase_add_test(tcase, unused_credit_allows_a_burst_of_one_second);
-    tcase_add_test(tcase, a_flood_waits_in_its_socket_while_others_are_served);
-    tcase_add_test(tcase, pings_cancels_and_renewals_pass_the_backlog_of_their_connection);
-    tcase_add_test(tcase, a_cancel_stays_behind_its_acquire);
-    tcase_add_test(tcase, a_half_closed_connection_gets_every_response);
-    tcase_add_test(tcase, the_backlog_of_a_closed_connection_leaves_no_lock_behind);
-    tcase_add_test(tcase, a_broken_connection_is_read_beyond_its_read_ahead);
-    tcase_add_test(tcase, a_shutdown_responds_to_every_request_that_was_read);
-    tcase_add_test(tcase, a_new_acl_applies_to_queued_acquires);
-    tcase_add_loop_test(tcase, pings_and_names_are_processed_in_turns, 0, 2);
-    tcase_add_test(tcase, a_broken_connection_is_not_read_beyond_a_flood_of_pings);
-    tcase_add_test(tcase, a_connection_at_its_request_limit_resumes_after_a_pause);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

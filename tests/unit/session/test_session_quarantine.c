@@ -29,7 +29,9 @@ static void teardown(void)
     lq_rig_free(rig);
 }
 
-START_TEST(quarantine_grants_nothing)
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
+LQ_TEST(quarantine_grants_nothing)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 1 5 2 k; A 9 5 3 k; R 1 k; K 5 1 k; P 1");
     lq_rig_send_text(b, "A 9 5 4 k; A 2 5 5 j; A 9 5 6 i");
@@ -51,11 +53,10 @@ START_TEST(quarantine_grants_nothing)
     LQ_RECEIVES(c, "R 1 k; A 4 1 h");
     LQ_RECEIVES(b, "A 3 4 k");
 }
-END_TEST
 
 /* An acquire that waits through the quarantine and then joins a wait queue keeps its original
  * deadline. */
-START_TEST(quarantine_does_not_lengthen_waits)
+LQ_TEST(quarantine_does_not_lengthen_waits)
 {
     lq_rig_send_text(a, "A 9 50 1 k; A 4 5 2 k; A 9 5 3 k; A 5 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -70,9 +71,8 @@ START_TEST(quarantine_does_not_lengthen_waits)
     LQ_RECEIVES(a, "T 4 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
-START_TEST(quarantined_acquires_can_be_cancelled)
+LQ_TEST(quarantined_acquires_can_be_cancelled)
 {
     lq_rig_send_text(a, "A 9 5 1 k; A 9 5 2 k; C 1 k");
     lq_rig_send_text(b, "A 9 5 3 k");
@@ -90,9 +90,8 @@ START_TEST(quarantined_acquires_can_be_cancelled)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 1);
 }
-END_TEST
 
-START_TEST(quarantine_enforces_the_waiter_limit)
+LQ_TEST(quarantine_enforces_the_waiter_limit)
 {
     teardown();
     begin(2);
@@ -108,11 +107,10 @@ START_TEST(quarantine_enforces_the_waiter_limit)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "R 1 k; A 2 5 k");
 }
-END_TEST
 
 /* Many acquires are waiting for the quarantine to end, more than one event loop iteration can
  * apply. They must still be applied in order, and a new acquire must not overtake them. */
-START_TEST(many_quarantined_acquires_are_applied_in_order)
+LQ_TEST(many_quarantined_acquires_are_applied_in_order)
 {
     unsigned n = LQ_ITERATION_EXPIRES + 100;
     struct lq_frame answer;
@@ -135,25 +133,4 @@ START_TEST(many_quarantined_acquires_are_applied_in_order)
     }
     LQ_RECEIVES(b, "");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
-}
-END_TEST
-
-static Suite *session_quarantine_suite(void)
-{
-    Suite *suite = suite_create("session_quarantine");
-    TCase *tcase = tcase_create("quarantine");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, quarantine_grants_nothing);
-    tcase_add_test(tcase, quarantine_does_not_lengthen_waits);
-    tcase_add_test(tcase, quarantined_acquires_can_be_cancelled);
-    tcase_add_test(tcase, quarantine_enforces_the_waiter_limit);
-    tcase_add_test(tcase, many_quarantined_acquires_are_applied_in_order);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_quarantine_suite());
 }

@@ -36,6 +36,8 @@ static void teardown(void)
     lq_rig_free(rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown);
+
 static struct lq_rig_client *connect_as(const char *identity, bool is_within_quota)
 {
     struct lq_rig_client *client = lq_rig_connect(rig);
@@ -61,7 +63,7 @@ static uint64_t refusals(enum lq_quota_kind kind)
 
 /* ---- The lock quota. */
 
-START_TEST(holders_and_waiters_of_all_connections_share_the_quota)
+LQ_TEST(holders_and_waiters_of_all_connections_share_the_quota)
 {
     struct lq_rig_client *first, *second;
     options.local.limits.lock_quota = two;
@@ -78,9 +80,8 @@ START_TEST(holders_and_waiters_of_all_connections_share_the_quota)
     EXCHANGE(first, "K 9 1 k; R 1 k", "K 1 k; R 1 k");
     EXCHANGE(second, "A 0 9 6 i; A 0 9 7 h", "A 3 2 k; A 4 6 i; B 7 h");
 }
-END_TEST
 
-START_TEST(overrides_lower_and_lift_the_lock_quota)
+LQ_TEST(overrides_lower_and_lift_the_lock_quota)
 {
     options.local.limits.lock_quota = two;
     rig = lq_rig_new(&options);
@@ -88,9 +89,8 @@ START_TEST(overrides_lower_and_lift_the_lock_quota)
     EXCHANGE(connect_as("free", true), "A 0 9 1 a; A 0 9 2 b; A 0 9 3 c",
              "A 2 1 a; A 3 2 b; A 4 3 c");
 }
-END_TEST
 
-START_TEST(an_expired_lock_stops_counting_before_the_next_sweep)
+LQ_TEST(an_expired_lock_stops_counting_before_the_next_sweep)
 {
     struct lq_rig_client *client;
     options.local.limits.lock_quota = two;
@@ -101,9 +101,8 @@ START_TEST(an_expired_lock_stops_counting_before_the_next_sweep)
     lq_rig_advance(rig, 1100);
     EXCHANGE(client, "A 0 1 3 j", "A 2 3 j");
 }
-END_TEST
 
-START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_quota)
+LQ_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_quota)
 {
     struct lq_rig_client *greedy, *other;
     options.local.limits.lock_quota = two;
@@ -120,9 +119,8 @@ START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_quota)
     EXCHANGE(greedy, "A 0 9 6 f", "A 1 2 b; A 3 5 e; B 6 f");
     EXCHANGE(other, "A 0 9 2 j", "A 2 1 k; A 4 2 j");
 }
-END_TEST
 
-START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit)
+LQ_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit)
 {
     struct lq_rig_client *client;
     options.local.limits.state_bytes = LQ_NAME_BYTES + 3 + 2 * (lq_waiter_bytes(1) + 2 * 4);
@@ -137,7 +135,6 @@ START_TEST(acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit)
     lq_rig_advance(rig, 2100);
     EXCHANGE(client, "P 1", "A 1 3 c; A 2 5 e; P 1");
 }
-END_TEST
 
 /* Each row lowers one limit so that it refuses the last of these acquires. */
 static const struct {
@@ -153,7 +150,7 @@ static const struct {
     {{9, 9, 9, 9999, 0, {0}}, 1, "A 0 9 3 j", "B 3 j", "F A 12 3 j"},
 };
 
-START_TEST(only_a_level_3_client_learns_the_limit)
+LQ_TABLE_TEST(only_a_level_3_client_learns_the_limit, causes)
 {
     struct lq_rig_client *client;
     options.local.limits = causes[_i].limits;
@@ -169,7 +166,6 @@ START_TEST(only_a_level_3_client_learns_the_limit)
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 2);
     ck_assert_uint_eq(refusals(LQ_QUOTA_LOCKS), _i == 0 ? 2 : 0);
 }
-END_TEST
 
 /* Starts `n` watches, and returns how many the server has accepted. */
 static uint64_t start_watches(struct lq_rig_client *client, unsigned n)
@@ -183,7 +179,7 @@ static uint64_t start_watches(struct lq_rig_client *client, unsigned n)
     return lq_hub_counters(rig->hub).watches - before;
 }
 
-START_TEST(the_lock_quota_bounds_the_watches_of_all_connections)
+LQ_TEST(the_lock_quota_bounds_the_watches_of_all_connections)
 {
     const unsigned many = LQ_WATCHES_BEYOND_QUOTA + 9;
     struct lq_rig_client *first, *second;
@@ -201,7 +197,6 @@ START_TEST(the_lock_quota_bounds_the_watches_of_all_connections)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(start_watches(connect_as("web", true), 9), 3);
 }
-END_TEST
 
 /* ---- The connection quota. */
 
@@ -214,7 +209,7 @@ static const struct {
     {"R 1 k", ""},
 };
 
-START_TEST(an_excess_connection_executes_nothing)
+LQ_TABLE_TEST(an_excess_connection_executes_nothing, excess)
 {
     struct lq_rig_client *client;
     options.hub.connection_quota = two;
@@ -228,9 +223,8 @@ START_TEST(an_excess_connection_executes_nothing)
     ck_assert_uint_eq(refusals(LQ_QUOTA_CONNECTIONS), 1);
     ck_assert_str_eq(refused, "low");
 }
-END_TEST
 
-START_TEST(only_open_connections_within_the_quota_count)
+LQ_TEST(only_open_connections_within_the_quota_count)
 {
     const struct lq_ranked *top[LQ_RANKING_TOP_MAX];
     struct lq_rig_client *first, *third;
@@ -250,30 +244,4 @@ START_TEST(only_open_connections_within_the_quota_count)
     ck_assert_mem_eq(top[0]->name, "free", 4);
     ck_assert_uint_eq(top[0]->count, 3);
     ck_assert_uint_eq(top[1]->count, 2);
-}
-END_TEST
-
-static Suite *quota_suite(void)
-{
-    Suite *suite = suite_create("session_quota");
-    TCase *tcase = tcase_create("quota");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, holders_and_waiters_of_all_connections_share_the_quota);
-    tcase_add_test(tcase, overrides_lower_and_lift_the_lock_quota);
-    tcase_add_test(tcase, an_expired_lock_stops_counting_before_the_next_sweep);
-    tcase_add_test(tcase, acquires_that_wait_for_a_quarantine_count_toward_the_quota);
-    tcase_add_test(tcase, acquires_that_wait_for_a_quarantine_count_toward_the_memory_limit);
-    tcase_add_test(tcase, the_lock_quota_bounds_the_watches_of_all_connections);
-    tcase_add_loop_test(tcase, only_a_level_3_client_learns_the_limit, 0,
-                        (int)(sizeof causes / sizeof *causes));
-    tcase_add_loop_test(tcase, an_excess_connection_executes_nothing, 0,
-                        (int)(sizeof excess / sizeof *excess));
-    tcase_add_test(tcase, only_open_connections_within_the_quota_count);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(quota_suite());
 }

@@ -248,7 +248,10 @@ static void print_summary(const struct run *run)
            (unsigned long long)run->taken_back, (unsigned long long)run->aborted);
 }
 
-START_TEST(invariants_hold_under_random_clients)
+/* No timeout, because LQ_OPS sets the test's length. */
+LQ_FIXTURE(.timeout_s = LQ_NO_TIMEOUT);
+
+LQ_TEST(invariants_hold_under_random_clients)
 {
     uint64_t n = lq_test_number("LQ_OPS", OPS_DEFAULT);
     struct run run = {.rand = lq_rand_of(lq_test_seed(), 1)};
@@ -266,21 +269,4 @@ START_TEST(invariants_hold_under_random_clients)
         ck_assert_msg(run.seen[(uint8_t)*op] > 0, "response %c never occurred", *op);
     }
     ck_assert(n < OPS_DEFAULT / 10 || (run.taken_back > 0 && run.aborted > 0));
-}
-END_TEST
-
-static Suite *session_random_suite(void)
-{
-    Suite *suite = suite_create("session_random");
-    TCase *tcase = tcase_create("random");
-    tcase_set_timeout(tcase, 0); /* no timeout, because LQ_OPS sets the test's length */
-    tcase_add_test(tcase, invariants_hold_under_random_clients);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(session_random_suite());
 }

@@ -12,18 +12,19 @@ static void become_ready(bool is_ready)
     lq_rig_run_until_idle(rig);
 }
 
+LQ_FIXTURE(.setup = lq_script_setup, .teardown = lq_script_teardown, .timeout_s = 60);
+
 /* ---- The probe: a PING with which a client opts in to notifications. */
 
-START_TEST(probe_gets_info_then_pong)
+LQ_TEST(probe_gets_info_then_pong)
 {
     lq_rig_send_text(a, "I somebody; P 7; P probe; P 8");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "P 7; I 2 1 ; P probe; P 8");
     ck_assert_uint_eq(lq_script.n_submitted, 0);
 }
-END_TEST
 
-START_TEST(the_server_has_a_name)
+LQ_TEST(the_server_has_a_name)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.name = "node1\nand what no frame can hold";
@@ -33,9 +34,8 @@ START_TEST(the_server_has_a_name)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "I 2 1 node1; P probe");
 }
-END_TEST
 
-START_TEST(only_probing_clients_get_notifications)
+LQ_TEST(only_probing_clients_get_notifications)
 {
     struct lq_rig_client *other = lq_rig_connect(rig);
     lq_rig_send_text(a, "P probe");
@@ -52,10 +52,9 @@ START_TEST(only_probing_clients_get_notifications)
     LQ_RECEIVES(a, "I 2 1 ");
     LQ_RECEIVES(other, "");
 }
-END_TEST
 
 /* A client name may contain any bytes, up to the maximum key length. */
-START_TEST(client_reports_its_name)
+LQ_TEST(client_reports_its_name)
 {
     char name[LQ_KEY_MAX + 2];
     memset(name, 0xff, sizeof name);
@@ -71,11 +70,10 @@ START_TEST(client_reports_its_name)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "E 3");
 }
-END_TEST
 
 /* ---- Rejected requests. */
 
-START_TEST(probing_clients_get_failed_with_a_reason)
+LQ_TEST(probing_clients_get_failed_with_a_reason)
 {
     lq_rig_send_text(a, "P probe");
     lq_rig_run_until_idle(rig);
@@ -90,10 +88,9 @@ START_TEST(probing_clients_get_failed_with_a_reason)
     ck_assert_uint_eq(lq_hub_counters(rig->hub).busy, 2);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
 }
-END_TEST
 
 /* Clients take F 3 as final for the whole cluster. */
-START_TEST(only_a_ready_server_says_that_the_level_is_too_low)
+LQ_TEST(only_a_ready_server_says_that_the_level_is_too_low)
 {
     static const char all[] = "S 0 5000 1 1 k; L 5000 2 k; W 3 k; X 5000 4 k; V 0 5000 1 5 v k; "
                               "O 0 6 k; Q 0 5000 1 7 a1 k; Z 8 a1 k";
@@ -109,9 +106,8 @@ START_TEST(only_a_ready_server_says_that_the_level_is_too_low)
     LQ_RECEIVES(a, "F S 3 1 k; F L 3 2 k; F W 3 3 k; F X 3 4 k; F V 3 5 k; F O 3 6 k; F Q 3 7 k; "
                    "F Z 3 8 k");
 }
-END_TEST
 
-START_TEST(renewals_fail_in_order_while_the_level_is_unknown)
+LQ_TEST(renewals_fail_in_order_while_the_level_is_unknown)
 {
     lq_script.backend.level = 1;
     become_ready(false);
@@ -120,9 +116,8 @@ START_TEST(renewals_fail_in_order_while_the_level_is_unknown)
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
     LQ_RECEIVES(a, "F K 4 4 k; F L 4 4 k");
 }
-END_TEST
 
-START_TEST(old_clients_get_busy_or_error)
+LQ_TEST(old_clients_get_busy_or_error)
 {
     lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k; A 9 5 5 j");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
@@ -135,12 +130,11 @@ START_TEST(old_clients_get_busy_or_error)
     LQ_RECEIVES(a, "E 7");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
 /* An older client sends a renewal and then a release. The server rejects the renewal, but the old
  * protocol has no response for a rejected renewal. The server must then also withhold the release's
  * "not held" response. Otherwise the client would mistake it for the response to the renewal. */
-START_TEST(no_response_follows_an_omitted_one)
+LQ_TEST(no_response_follows_an_omitted_one)
 {
     lq_script_begin("K 5 4 k; R 4 k");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
@@ -148,9 +142,8 @@ START_TEST(no_response_follows_an_omitted_one)
     LQ_RECEIVES(a, "");
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
 }
-END_TEST
 
-START_TEST(refused_after_disconnect)
+LQ_TEST(refused_after_disconnect)
 {
     lq_script_begin("A 9 5 1 k; R 3 k");
     lq_rig_break(a);
@@ -158,11 +151,10 @@ START_TEST(refused_after_disconnect)
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);
     ck_assert(lq_hub_is_empty(rig->hub));
 }
-END_TEST
 
 /* ---- Graceful shutdown. */
 
-START_TEST(shutdown_is_announced)
+LQ_TEST(shutdown_is_announced)
 {
     lq_rig_send_text(a, "P probe");
     lq_rig_run_until_idle(rig);
@@ -176,9 +168,8 @@ START_TEST(shutdown_is_announced)
     become_ready(true);
     LQ_RECEIVES(a, "");
 }
-END_TEST
 
-START_TEST(stop_cancels_waiting_acquires)
+LQ_TEST(stop_cancels_waiting_acquires)
 {
     lq_rig_send_text(a, "P probe");
     lq_rig_run_until_idle(rig);
@@ -200,11 +191,10 @@ START_TEST(stop_cancels_waiting_acquires)
     ck_assert(lq_hub_has_stopped(rig->hub));
     ck_assert(lq_hub_is_empty(rig->hub));
 }
-END_TEST
 
 /* A server that is shutting down cancels a waiting acquire, but the lock is granted first. The
  * grant cannot be delivered to the client. The server must release the lock before it exits. */
-START_TEST(stop_releases_undelivered_grants)
+LQ_TEST(stop_releases_undelivered_grants)
 {
     lq_script_begin("A 9 5 1 k");
     lq_rig_set_window(a, 0);
@@ -219,33 +209,4 @@ START_TEST(stop_releases_undelivered_grants)
     ck_assert_uint_eq(lq_script.submitted[1]->token, 7);
     lq_script_answer(1, LQ_ANSWER_RELEASED, 0);
     ck_assert(lq_hub_is_empty(rig->hub));
-}
-END_TEST
-
-static Suite *session_notifications_suite(void)
-{
-    Suite *suite = suite_create("session_news");
-    TCase *tcase = tcase_create("news");
-    tcase_add_checked_fixture(tcase, lq_script_setup, lq_script_teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, probe_gets_info_then_pong);
-    tcase_add_test(tcase, the_server_has_a_name);
-    tcase_add_test(tcase, only_probing_clients_get_notifications);
-    tcase_add_test(tcase, client_reports_its_name);
-    tcase_add_test(tcase, probing_clients_get_failed_with_a_reason);
-    tcase_add_test(tcase, only_a_ready_server_says_that_the_level_is_too_low);
-    tcase_add_test(tcase, renewals_fail_in_order_while_the_level_is_unknown);
-    tcase_add_test(tcase, old_clients_get_busy_or_error);
-    tcase_add_test(tcase, no_response_follows_an_omitted_one);
-    tcase_add_test(tcase, refused_after_disconnect);
-    tcase_add_test(tcase, shutdown_is_announced);
-    tcase_add_test(tcase, stop_cancels_waiting_acquires);
-    tcase_add_test(tcase, stop_releases_undelivered_grants);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_notifications_suite());
 }

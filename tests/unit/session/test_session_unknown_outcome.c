@@ -25,9 +25,11 @@ static void check_aborted(const char *words)
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
 }
 
+LQ_FIXTURE(.setup = lq_script_setup, .teardown = lq_script_teardown, .timeout_s = 60);
+
 /* ---- Requests whose outcome is not known in time (LQ_ANSWER_OVERDUE). */
 
-START_TEST(overdue_then_granted)
+LQ_TEST(overdue_then_granted)
 {
     lq_script_begin("A 9 5 1 k");
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
@@ -39,9 +41,8 @@ START_TEST(overdue_then_granted)
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).granted, 0);
 }
-END_TEST
 
-START_TEST(overdue_and_granted_before_the_close)
+LQ_TEST(overdue_and_granted_before_the_close)
 {
     lq_script_begin("A 9 5 1 k");
     lq_script_give(0, LQ_ANSWER_OVERDUE, 0);
@@ -50,9 +51,8 @@ START_TEST(overdue_and_granted_before_the_close)
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
     check_released(2, 7);
 }
-END_TEST
 
-START_TEST(overdue_then_cancelled)
+LQ_TEST(overdue_then_cancelled)
 {
     lq_script_begin("A 9 5 1 k");
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
@@ -60,11 +60,10 @@ START_TEST(overdue_then_cancelled)
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_submitted, 1);
 }
-END_TEST
 
 /* The backend reports that an acquire's outcome is overdue (LQ_ANSWER_OVERDUE). At that point, it
  * has not yet reported the acquire as waiting (LQ_ANSWER_OPEN). */
-START_TEST(overdue_before_reported_as_waiting)
+LQ_TEST(overdue_before_reported_as_waiting)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 5 2 j");
     lq_rig_run_until_idle(rig);
@@ -78,9 +77,8 @@ START_TEST(overdue_before_reported_as_waiting)
     lq_script_answer(1, LQ_ANSWER_CANCELLED, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
 }
-END_TEST
 
-START_TEST(overdue_release_and_renewal)
+LQ_TEST(overdue_release_and_renewal)
 {
     lq_script_begin("R 3 k; K 5 4 j");
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
@@ -90,11 +88,10 @@ START_TEST(overdue_release_and_renewal)
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_submitted, 2);
 }
-END_TEST
 
 /* The wait expires, but the cancel cannot be committed in time, as happens when there is no leader.
  */
-START_TEST(overdue_after_its_timeout)
+LQ_TEST(overdue_after_its_timeout)
 {
     lq_script_begin("A 1 5 1 k");
     lq_rig_advance(rig, 1001);
@@ -106,9 +103,8 @@ START_TEST(overdue_after_its_timeout)
     lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
     check_released(2, 7);
 }
-END_TEST
 
-START_TEST(overdue_while_the_client_cancels)
+LQ_TEST(overdue_while_the_client_cancels)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k");
     lq_rig_send_text(a, "C 1 k");
@@ -120,11 +116,10 @@ START_TEST(overdue_while_the_client_cancels)
     lq_script_answer(0, LQ_ANSWER_CANCELLED, 0);
     lq_script_answer(1, LQ_ANSWER_CANCELLED, 0);
 }
-END_TEST
 
 /* ---- Requests whose outcome will never be known (LQ_ANSWER_LOST). */
 
-START_TEST(outcome_lost_while_other_requests_are_pending)
+LQ_TEST(outcome_lost_while_other_requests_are_pending)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 2 j; A 9 5 3 i; R 9 k");
     lq_script_answer(0, LQ_ANSWER_LOST, 0);
@@ -135,11 +130,10 @@ START_TEST(outcome_lost_while_other_requests_are_pending)
     lq_script_answer(2, LQ_ANSWER_GRANTED, 7);
     check_released(5, 7);
 }
-END_TEST
 
 /* The outcomes of all requests become unknown at once, as happens when the cluster stops accepting
  * this node's commands. */
-START_TEST(all_outcomes_are_lost_at_once)
+LQ_TEST(all_outcomes_are_lost_at_once)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k; R 9 k; K 5 9 k; A 0 5 2 j");
     for (size_t i = 0; i < 5; i++) {
@@ -150,18 +144,16 @@ START_TEST(all_outcomes_are_lost_at_once)
     ck_assert_uint_eq(lq_script.n_submitted, 5);
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
 }
-END_TEST
 
-START_TEST(lost_after_overdue)
+LQ_TEST(lost_after_overdue)
 {
     lq_script_begin("A 9 5 1 k");
     lq_script_give(0, LQ_ANSWER_OVERDUE, 0);
     lq_script_answer(0, LQ_ANSWER_LOST, 0);
     check_aborted("");
 }
-END_TEST
 
-START_TEST(lost_after_eof)
+LQ_TEST(lost_after_eof)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_send_eof(a);
@@ -171,9 +163,8 @@ START_TEST(lost_after_eof)
     lq_script_answer(1, LQ_ANSWER_LOST, 0);
     check_aborted("T 1 k");
 }
-END_TEST
 
-START_TEST(lost_after_a_bad_frame)
+LQ_TEST(lost_after_a_bad_frame)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_send(a, "?", 1);
@@ -184,11 +175,10 @@ START_TEST(lost_after_a_bad_frame)
     check_aborted("");
     lq_script_answer(1, LQ_ANSWER_RELEASED, 0);
 }
-END_TEST
 
 /* The session hub cannot deliver a grant, so it releases the lock itself. The outcome of that
  * release then becomes unknown. */
-START_TEST(lost_release_without_a_session)
+LQ_TEST(lost_release_without_a_session)
 {
     lq_script_begin("A 9 5 1 k");
     lq_rig_break(a);
@@ -198,11 +188,10 @@ START_TEST(lost_release_without_a_session)
     lq_script_answer(1, LQ_ANSWER_LOST, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
 }
-END_TEST
 
 /* ---- After a disconnect or a shutdown. */
 
-START_TEST(overdue_when_the_connection_is_gone)
+LQ_TEST(overdue_when_the_connection_is_gone)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_break(a);
@@ -214,9 +203,8 @@ START_TEST(overdue_when_the_connection_is_gone)
     check_released(3, 7);
     ck_assert_int_eq(a->end, LQ_RIG_BROKEN);
 }
-END_TEST
 
-START_TEST(lost_when_the_connection_is_gone)
+LQ_TEST(lost_when_the_connection_is_gone)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_break(a);
@@ -226,11 +214,10 @@ START_TEST(lost_when_the_connection_is_gone)
     ck_assert_uint_eq(lq_script.n_submitted, 2);
     ck_assert_int_eq(a->end, LQ_RIG_BROKEN);
 }
-END_TEST
 
 /* The error LQ_WIRE_SHUTTING_DOWN tells the client that its unanswered requests were not executed.
  * So the server must not send it while any outcome is unknown. */
-START_TEST(unknown_when_the_server_stops)
+LQ_TEST(unknown_when_the_server_stops)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
     lq_rig_stop(rig);
@@ -246,11 +233,10 @@ START_TEST(unknown_when_the_server_stops)
     lq_script_answer(1, LQ_ANSWER_RELEASED, 0);
     ck_assert(lq_hub_is_empty(rig->hub));
 }
-END_TEST
 
 /* ---- What happens just before and after an unknown outcome aborts the session. */
 
-START_TEST(responses_before_the_abort_stay_in_order)
+LQ_TEST(responses_before_the_abort_stay_in_order)
 {
     lq_script_begin("R 1 k; R 2 k; A 9 5 3 k; R 4 k");
     lq_script_give(1, LQ_ANSWER_NOT_HELD, 0);
@@ -262,10 +248,9 @@ START_TEST(responses_before_the_abort_stay_in_order)
     check_aborted("P 1; N 2 k; R 1 k");
     lq_script_answer(2, LQ_ANSWER_CANCELLED, 0);
 }
-END_TEST
 
 /* A grant that was queued but never written is released, as on any close. */
-START_TEST(unsent_grant_is_released)
+LQ_TEST(unsent_grant_is_released)
 {
     lq_script_begin("A 0 5 1 k; R 9 j");
     lq_rig_set_window(a, 0);
@@ -274,11 +259,10 @@ START_TEST(unsent_grant_is_released)
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
     check_released(3, 7);
 }
-END_TEST
 
 /* Until the I/O layer closes it, an aborted session reads nothing, sends nothing and starts
  * nothing. */
-START_TEST(aborted_session_ignores_all_events)
+LQ_TEST(aborted_session_ignores_all_events)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
     lq_script_begin("A 9 5 1 k; R 9 j");
@@ -303,11 +287,10 @@ START_TEST(aborted_session_ignores_all_events)
     ck_assert_uint_eq(lq_script.n_submitted, 2);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), 0);
 }
-END_TEST
 
 /* Requests that were held back by the limit on pending requests are not executed once the session
  * is aborted, even when the pending requests complete. */
-START_TEST(held_back_input_is_not_executed)
+LQ_TEST(held_back_input_is_not_executed)
 {
     lq_script_teardown();
     lq_script_setup_with_limit(1);
@@ -317,16 +300,14 @@ START_TEST(held_back_input_is_not_executed)
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_submitted, 1);
 }
-END_TEST
 
 /* Freeing the hub while an overdue request is pending must not leak (checked by the sanitizer). */
-START_TEST(hub_is_freed_with_an_overdue_request)
+LQ_TEST(hub_is_freed_with_an_overdue_request)
 {
     lq_script_begin("A 9 5 1 k; R 9 j; A 9 5 2 k");
     lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
 }
-END_TEST
 
 /* ---- A client half-closes its connection, and its waiting acquire is granted while the server is
  * canceling it. */
@@ -350,7 +331,7 @@ static void grant_after_eof(void)
 
 static const enum lq_answer_kind lock_is_gone[] = {LQ_ANSWER_RELEASED, LQ_ANSWER_NOT_HELD};
 
-START_TEST(timeout_follows_the_release_of_an_unwanted_grant)
+LQ_LOOP_TEST(timeout_follows_the_release_of_an_unwanted_grant, 0, 2)
 {
     grant_after_eof();
     lq_rig_advance(rig, 9001); /* the wait expires, but must not trigger a second cancel */
@@ -360,73 +341,29 @@ START_TEST(timeout_follows_the_release_of_an_unwanted_grant)
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
 }
-END_TEST
 
 static const enum lq_answer_kind lock_may_remain[] = {LQ_ANSWER_LOST, LQ_ANSWER_REFUSED};
 
-START_TEST(no_timeout_if_the_release_of_an_unwanted_grant_fails)
+LQ_LOOP_TEST(no_timeout_if_the_release_of_an_unwanted_grant_fails, 0, 2)
 {
     grant_after_eof();
     lq_script_answer(1, lock_may_remain[_i], 0);
     check_aborted("");
 }
-END_TEST
 
-START_TEST(no_timeout_if_the_release_of_an_unwanted_grant_is_overdue)
+LQ_TEST(no_timeout_if_the_release_of_an_unwanted_grant_is_overdue)
 {
     grant_after_eof();
     lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
     check_released(2, 7);
 }
-END_TEST
 
-START_TEST(connection_breaks_during_the_release_of_an_unwanted_grant)
+LQ_TEST(connection_breaks_during_the_release_of_an_unwanted_grant)
 {
     grant_after_eof();
     lq_rig_break(a);
     lq_rig_run_until_idle(rig);
     check_released(2, 7);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
-}
-END_TEST
-
-static Suite *session_unknown_suite(void)
-{
-    Suite *suite = suite_create("session_unknown");
-    TCase *tcase = tcase_create("unknown");
-    tcase_add_checked_fixture(tcase, lq_script_setup, lq_script_teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, overdue_then_granted);
-    tcase_add_test(tcase, overdue_and_granted_before_the_close);
-    tcase_add_test(tcase, overdue_then_cancelled);
-    tcase_add_test(tcase, overdue_before_reported_as_waiting);
-    tcase_add_test(tcase, overdue_release_and_renewal);
-    tcase_add_test(tcase, overdue_after_its_timeout);
-    tcase_add_test(tcase, overdue_while_the_client_cancels);
-    tcase_add_test(tcase, outcome_lost_while_other_requests_are_pending);
-    tcase_add_test(tcase, all_outcomes_are_lost_at_once);
-    tcase_add_test(tcase, lost_after_overdue);
-    tcase_add_test(tcase, lost_after_eof);
-    tcase_add_test(tcase, lost_after_a_bad_frame);
-    tcase_add_test(tcase, lost_release_without_a_session);
-    tcase_add_test(tcase, overdue_when_the_connection_is_gone);
-    tcase_add_test(tcase, lost_when_the_connection_is_gone);
-    tcase_add_test(tcase, unknown_when_the_server_stops);
-    tcase_add_test(tcase, responses_before_the_abort_stay_in_order);
-    tcase_add_test(tcase, unsent_grant_is_released);
-    tcase_add_test(tcase, aborted_session_ignores_all_events);
-    tcase_add_test(tcase, held_back_input_is_not_executed);
-    tcase_add_test(tcase, hub_is_freed_with_an_overdue_request);
-    tcase_add_loop_test(tcase, timeout_follows_the_release_of_an_unwanted_grant, 0, 2);
-    tcase_add_loop_test(tcase, no_timeout_if_the_release_of_an_unwanted_grant_fails, 0, 2);
-    tcase_add_test(tcase, no_timeout_if_the_release_of_an_unwanted_grant_is_overdue);
-    tcase_add_test(tcase, connection_breaks_during_the_release_of_an_unwanted_grant);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_unknown_suite());
 }

@@ -5,7 +5,9 @@
 
 #include <stdio.h>
 
-START_TEST(unsent_grant_is_released)
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
+LQ_TEST(unsent_grant_is_released)
 {
     lq_three_clients_hold();
     lq_rig_set_window(b, 0);
@@ -21,9 +23,8 @@ START_TEST(unsent_grant_is_released)
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
-START_TEST(partly_sent_grant_is_not_released)
+LQ_TEST(partly_sent_grant_is_not_released)
 {
     lq_rig_set_window(b, 1);
     lq_rig_send_text(b, "A 9 200 2 k");
@@ -34,11 +35,10 @@ START_TEST(partly_sent_grant_is_not_released)
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 0);
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* Interleaves 22-byte grants with 10-byte pongs across several chunks, and disconnects after
  * various numbers of bytes. Exactly the grants of which no byte was sent must be released. */
-START_TEST(exactly_the_unsent_grants_are_released)
+LQ_TEST(exactly_the_unsent_grants_are_released)
 {
     const size_t grant = 22, ping = 10, n = 600;
     for (size_t sent = 0; sent < n * (grant + ping); sent += sent % 7 == 0 ? 131 : 1) {
@@ -65,10 +65,9 @@ START_TEST(exactly_the_unsent_grants_are_released)
     }
     lq_three_clients_check_idle(3);
 }
-END_TEST
 
 /* Other unsent responses are simply dropped; a release or renewal is not undone. */
-START_TEST(other_unsent_answers_undo_nothing)
+LQ_TEST(other_unsent_answers_undo_nothing)
 {
     lq_rig_send_text(a, "A 0 200 1 k; A 0 2 2 j");
     lq_rig_run_until_idle(rig);
@@ -80,21 +79,4 @@ START_TEST(other_unsent_answers_undo_nothing)
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 0);
     ck_assert_uint_eq(lq_rig_holder(rig, "j", 1), 2);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 0);
-}
-END_TEST
-
-static Suite *session_unsent_suite(void)
-{
-    Suite *suite = suite_create("session_unsent");
-    TCase *tcase = lq_three_clients_case(suite, "unsent");
-    tcase_add_test(tcase, unsent_grant_is_released);
-    tcase_add_test(tcase, partly_sent_grant_is_not_released);
-    tcase_add_test(tcase, exactly_the_unsent_grants_are_released);
-    tcase_add_test(tcase, other_unsent_answers_undo_nothing);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_unsent_suite());
 }

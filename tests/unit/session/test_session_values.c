@@ -7,7 +7,9 @@
 
 #include <string.h>
 
-START_TEST(level_2_rejects_a_value)
+LQ_FIXTURE(.setup = lq_script_setup, .teardown = lq_script_teardown);
+
+LQ_TEST(level_2_rejects_a_value)
 {
     lq_script.backend.level = 2;
     lq_rig_run_until_idle(rig);
@@ -16,9 +18,8 @@ START_TEST(level_2_rejects_a_value)
     LQ_RECEIVES(a, "F V 3 1 k; F V 3 2 k");
     ck_assert_uint_eq(lq_script.n_submitted, 0);
 }
-END_TEST
 
-START_TEST(failures_name_the_opcode_and_the_owner)
+LQ_TEST(failures_name_the_opcode_and_the_owner)
 {
     lq_script.backend.level = 3;
     lq_script_begin("V 0 1000 1 1 v k; V 0 1000 1 2 v k; V 0 1000 1 3 v k; V 0 999 1 4 v k");
@@ -28,10 +29,9 @@ START_TEST(failures_name_the_opcode_and_the_owner)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "F V 2 4 k; F V 4 1 k; F V 2 2 k; B 3 k");
 }
-END_TEST
 
 /* The lengths cover each size class of requests. */
-START_TEST(the_command_has_the_key_and_the_value)
+LQ_LOOP_TEST(the_command_has_the_key_and_the_value, 0, 9)
 {
     static const int lens[] = {1, 32, 33, 65, 129, 257, 512, 513, LQ_VALUE_MAX};
     static char keys[LQ_KEY_MAX], values[LQ_VALUE_MAX];
@@ -47,10 +47,9 @@ START_TEST(the_command_has_the_key_and_the_value)
     ck_assert_mem_eq(command.key, keys, command.key_len);
     ck_assert_mem_eq(command.value, values, command.value_len);
 }
-END_TEST
 
 /* The acquire's request is reused for the release, which cannot have a value. */
-START_TEST(an_undeliverable_grant_is_released_without_its_value)
+LQ_TEST(an_undeliverable_grant_is_released_without_its_value)
 {
     struct lq_command release;
     lq_script.backend.level = 3;
@@ -63,28 +62,12 @@ START_TEST(an_undeliverable_grant_is_released_without_its_value)
     ck_assert_uint_eq(release.type, LQ_COMMAND_RELEASE);
     ck_assert_uint_eq(release.value_len, 0);
 }
-END_TEST
 
-START_TEST(too_many_requests_make_a_value_busy)
+LQ_TEST(too_many_requests_make_a_value_busy)
 {
     lq_script_teardown();
     lq_script_setup_with_limit(1);
     lq_script.backend.level = 3;
     lq_script_begin("V 0 1000 1 1 v k; V 0 1000 1 2 v k");
     LQ_RECEIVES(a, "B 2 k");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("session_values");
-    TCase *script = tcase_create("script");
-    tcase_add_checked_fixture(script, lq_script_setup, lq_script_teardown);
-    tcase_add_test(script, level_2_rejects_a_value);
-    tcase_add_test(script, failures_name_the_opcode_and_the_owner);
-    tcase_add_loop_test(script, the_command_has_the_key_and_the_value, 0, 9);
-    tcase_add_test(script, an_undeliverable_grant_is_released_without_its_value);
-    tcase_add_test(script, too_many_requests_make_a_value_busy);
-    suite_add_tcase(suite, script);
-    return lq_test_run(suite);
 }

@@ -5,11 +5,13 @@
 #include "lq_test.h"
 #include "support/session_three_clients.h"
 
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
 /* ---- Waits. */
 
 /* A wait never times out early, even with a millisecond clock. It times out in the first event loop
  * iteration after its deadline. */
-START_TEST(a_wait_times_out_just_after_its_deadline)
+LQ_TEST(a_wait_times_out_just_after_its_deadline)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -32,10 +34,9 @@ START_TEST(a_wait_times_out_just_after_its_deadline)
     LQ_RECEIVES(a, "T 4 k");
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
 }
-END_TEST
 
 /* A wait is measured from the arrival of the request, not from server startup. */
-START_TEST(a_wait_counts_from_its_request)
+LQ_TEST(a_wait_counts_from_its_request)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
     lq_rig_run_until_idle(rig);
@@ -47,10 +48,9 @@ START_TEST(a_wait_counts_from_its_request)
     lq_rig_advance(rig, 1);
     LQ_RECEIVES(b, "T 2 k");
 }
-END_TEST
 
 /* If the server wakes up late, it times out all waits that have expired in the meantime. */
-START_TEST(late_iteration_times_out_all_expired_waits)
+LQ_TEST(late_iteration_times_out_all_expired_waits)
 {
     lq_rig_send_text(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
     lq_rig_run_until_idle(rig);
@@ -59,11 +59,10 @@ START_TEST(late_iteration_times_out_all_expired_waits)
     lq_rig_iterate(rig);
     LQ_RECEIVES(a, "T 2 k; T 3 k");
 }
-END_TEST
 
 /* If more waits expire than one event loop iteration can handle, the hub requests more iterations
  * immediately. */
-START_TEST(many_waits_time_out_in_batches)
+LQ_TEST(many_waits_time_out_in_batches)
 {
     unsigned n = 3 * LQ_ITERATION_TIMEOUTS + 10;
     struct lq_table_counts before;
@@ -83,11 +82,10 @@ START_TEST(many_waits_time_out_in_batches)
     } while (lq_rig_counts(rig).waiters > 0);
     ck_assert_uint_eq(lq_rig_recv_count(a, LQ_OP_TIMEOUT), n);
 }
-END_TEST
 
 /* ---- Expiry. */
 
-START_TEST(an_expired_key_is_taken_over)
+LQ_TEST(an_expired_key_is_taken_over)
 {
     lq_rig_send_text(a, "A 0 1 1 k; A 0 1 1 j");
     lq_rig_run_until_idle(rig);
@@ -104,11 +102,10 @@ START_TEST(an_expired_key_is_taken_over)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "N 1 k; N 2 j");
 }
-END_TEST
 
 /* Even without client input, the server wakes up when a lease expires and grants the lock to the
  * first waiter. */
-START_TEST(expiry_grants_to_waiters_in_order)
+LQ_TEST(expiry_grants_to_waiters_in_order)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_run_until_idle(rig);
@@ -130,10 +127,9 @@ START_TEST(expiry_grants_to_waiters_in_order)
     lq_rig_advance(rig, 1001);
     LQ_RECEIVES(b, "A 4 4 k");
 }
-END_TEST
 
 /* A lease starts at the grant, however long the wait was. */
-START_TEST(a_lease_counts_from_its_grant)
+LQ_TEST(a_lease_counts_from_its_grant)
 {
     lq_rig_send_text(a, "A 0 5 1 k; A 9 3 2 k");
     lq_rig_run_until_idle(rig);
@@ -150,10 +146,9 @@ START_TEST(a_lease_counts_from_its_grant)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "A 3 3 k");
 }
-END_TEST
 
 /* A renewal postpones the expiry, but not the waiters' deadlines. */
-START_TEST(a_renewal_postpones_expiry_but_not_wait_deadlines)
+LQ_TEST(a_renewal_postpones_expiry_but_not_wait_deadlines)
 {
     lq_rig_send_text(a, "A 0 2 1 k");
     lq_rig_send_text(b, "A 3 5 2 k");
@@ -165,10 +160,9 @@ START_TEST(a_renewal_postpones_expiry_but_not_wait_deadlines)
     lq_rig_advance(rig, 1501);
     LQ_RECEIVES(b, "T 2 k");
 }
-END_TEST
 
 /* More contended locks expire at once than one event loop iteration can process. */
-START_TEST(many_locks_expire_in_batches)
+LQ_TEST(many_locks_expire_in_batches)
 {
     unsigned n = 2 * LQ_ITERATION_EXPIRES + 10;
     for (unsigned i = 0; i < n; i++) {
@@ -186,23 +180,21 @@ START_TEST(many_locks_expire_in_batches)
     ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_TIMEOUT), 2);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_ACQUIRE), n - LQ_ITERATION_EXPIRES);
 }
-END_TEST
 
 /* ---- The order of events within one event loop iteration. */
 
 /* If a lease and a wait expire at the same instant, the waiter gets the lock. */
-START_TEST(a_grant_wins_over_a_timeout)
+LQ_TEST(a_grant_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 2 5 2 k");
     lq_rig_run_until_idle(rig);
     lq_rig_advance(rig, 2001);
     LQ_RECEIVES(a, "A 1 1 k; A 2 2 k");
 }
-END_TEST
 
 /* If a release arrives in the event loop iteration in which the wait expires, the waiter gets the
  * lock. */
-START_TEST(a_release_wins_over_a_timeout)
+LQ_TEST(a_release_wins_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
     lq_rig_send_text(b, "A 2 5 2 k");
@@ -212,11 +204,10 @@ START_TEST(a_release_wins_over_a_timeout)
     lq_rig_iterate(rig);
     LQ_RECEIVES(b, "A 2 2 k");
 }
-END_TEST
 
 /* A client sends a malformed frame just as its wait expires. It gets only ERROR and no TIMEOUT,
  * because each event loop iteration closes sessions before it times out waits. */
-START_TEST(a_protocol_error_takes_precedence_over_a_timeout)
+LQ_TEST(a_protocol_error_takes_precedence_over_a_timeout)
 {
     lq_rig_send_text(a, "A 0 9 1 k");
     lq_rig_send_text(b, "A 2 5 2 k");
@@ -226,11 +217,10 @@ START_TEST(a_protocol_error_takes_precedence_over_a_timeout)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "E 1");
 }
-END_TEST
 
 /* An event loop iteration first ends the expired leases of locks that have waiters. Only then does
  * it execute releases, renewals and acquires. */
-START_TEST(contended_leases_expire_before_requests_run)
+LQ_TEST(contended_leases_expire_before_requests_run)
 {
     lq_rig_send_text(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
     lq_rig_send_text(b, "A 9 5 2 k");
@@ -246,11 +236,10 @@ START_TEST(contended_leases_expire_before_requests_run)
     LQ_RECEIVES(a, "N 1 k; N 2 j; R 3 i");
     LQ_RECEIVES(c, "T 3 k; A 5 3 j");
 }
-END_TEST
 
 /* ---- The periodic sweep, which removes expired locks. */
 
-START_TEST(the_sweep_removes_what_has_expired)
+LQ_TEST(the_sweep_removes_what_has_expired)
 {
     lq_rig_advance(rig, 1000);
     lq_rig_send_text(a, "A 0 1 1 k; A 0 9 2 j");
@@ -271,9 +260,8 @@ START_TEST(the_sweep_removes_what_has_expired)
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_eq(lq_hub_deadline(rig->hub), LQ_NEVER);
 }
-END_TEST
 
-START_TEST(release_succeeds_until_the_sweep)
+LQ_TEST(release_succeeds_until_the_sweep)
 {
     lq_rig_send_text(a, "A 0 1 1 k");
     lq_rig_run_until_idle(rig);
@@ -281,35 +269,4 @@ START_TEST(release_succeeds_until_the_sweep)
     lq_rig_send_text(a, "R 1 k");
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(a, "A 1 1 k; R 1 k");
-}
-END_TEST
-
-static Suite *session_waits_suite(void)
-{
-    Suite *suite = suite_create("session_waits");
-    TCase *waits = lq_three_clients_case(suite, "waits");
-    TCase *expiry = lq_three_clients_case(suite, "expiry");
-    TCase *order = lq_three_clients_case(suite, "order");
-    TCase *sweep = lq_three_clients_case(suite, "sweep");
-    tcase_add_test(waits, a_wait_times_out_just_after_its_deadline);
-    tcase_add_test(waits, a_wait_counts_from_its_request);
-    tcase_add_test(waits, late_iteration_times_out_all_expired_waits);
-    tcase_add_test(waits, many_waits_time_out_in_batches);
-    tcase_add_test(expiry, an_expired_key_is_taken_over);
-    tcase_add_test(expiry, expiry_grants_to_waiters_in_order);
-    tcase_add_test(expiry, a_lease_counts_from_its_grant);
-    tcase_add_test(expiry, a_renewal_postpones_expiry_but_not_wait_deadlines);
-    tcase_add_test(expiry, many_locks_expire_in_batches);
-    tcase_add_test(order, a_grant_wins_over_a_timeout);
-    tcase_add_test(order, a_release_wins_over_a_timeout);
-    tcase_add_test(order, a_protocol_error_takes_precedence_over_a_timeout);
-    tcase_add_test(order, contended_leases_expire_before_requests_run);
-    tcase_add_test(sweep, the_sweep_removes_what_has_expired);
-    tcase_add_test(sweep, release_succeeds_until_the_sweep);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_waits_suite());
 }

@@ -36,7 +36,9 @@ static void change_key(void)
 
 static const int per_connection[] = {1, 100, N_WATCHES};
 
-START_TEST(each_iteration_sends_a_bounded_batch)
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
+LQ_LOOP_TEST(each_iteration_sends_a_bounded_batch, 0, 3)
 {
     uint64_t most = per_connection[_i] == 1 ? LQ_WATCH_WRITES : LQ_ITERATION_WATCH_WORK;
     int n_iterations = 0;
@@ -51,10 +53,9 @@ START_TEST(each_iteration_sends_a_bounded_batch)
     ck_assert_uint_eq(n_events(), 2 * N_WATCHES);
     ck_assert_int_le(n_iterations, N_WATCHES / LQ_WATCH_WRITES + 1);
 }
-END_TEST
 
 /* The I/O layer writes nothing here, as if it were busy with other connections. */
-START_TEST(events_do_not_build_a_backlog_of_writes)
+LQ_TEST(events_do_not_build_a_backlog_of_writes)
 {
     int n_touched = 0;
     (void)start_watches(1);
@@ -69,9 +70,8 @@ START_TEST(events_do_not_build_a_backlog_of_writes)
     ck_assert_int_gt(n_touched, 0);
     ck_assert_int_le(n_touched, LQ_WATCH_WRITES + OVERSHOOT);
 }
-END_TEST
 
-START_TEST(a_hot_key_starves_nobody)
+LQ_LOOP_TEST(a_hot_key_starves_nobody, 0, 3)
 {
     struct lq_rig_client *last = start_watches(per_connection[_i]);
     struct lq_frame event = {0};
@@ -93,9 +93,8 @@ START_TEST(a_hot_key_starves_nobody)
     }
     ck_assert(has_reached_last);
 }
-END_TEST
 
-START_TEST(a_slow_reader_gets_the_latest_state_from_a_bounded_buffer)
+LQ_TEST(a_slow_reader_gets_the_latest_state_from_a_bounded_buffer)
 {
     struct lq_rig_client *slow = start_watches(N_WATCHES);
     struct lq_frame event;
@@ -115,9 +114,8 @@ START_TEST(a_slow_reader_gets_the_latest_state_from_a_bounded_buffer)
     }
     ck_assert_int_eq(n_held, N_WATCHES);
 }
-END_TEST
 
-START_TEST(unread_responses_do_not_hold_events_back)
+LQ_TEST(unread_responses_do_not_hold_events_back)
 {
     lq_rig_send_text(b, "O 0 7 k");
     lq_rig_set_window(b, 0);
@@ -128,9 +126,8 @@ START_TEST(unread_responses_do_not_hold_events_back)
     lq_three_clients_hold();
     ck_assert_uint_eq(n_events(), 2);
 }
-END_TEST
 
-START_TEST(watches_end_in_batches)
+LQ_LOOP_TEST(watches_end_in_batches, 0, 2)
 {
     struct lq_rig_client *client = start_watches(N_WATCHES);
     if (_i == 0) {
@@ -148,23 +145,4 @@ START_TEST(watches_end_in_batches)
     lq_rig_run_until_idle(rig);
     ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_FAILED), _i == 0 ? 0 : N_WATCHES);
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), _i == 0 ? 3 : 0);
-}
-END_TEST
-
-static Suite *fanout_suite(void)
-{
-    Suite *suite = suite_create("session_watch_fanout");
-    TCase *tcase = lq_three_clients_case(suite, "fanout");
-    tcase_add_loop_test(tcase, each_iteration_sends_a_bounded_batch, 0, 3);
-    tcase_add_test(tcase, events_do_not_build_a_backlog_of_writes);
-    tcase_add_loop_test(tcase, a_hot_key_starves_nobody, 0, 3);
-    tcase_add_test(tcase, a_slow_reader_gets_the_latest_state_from_a_bounded_buffer);
-    tcase_add_test(tcase, unread_responses_do_not_hold_events_back);
-    tcase_add_loop_test(tcase, watches_end_in_batches, 0, 2);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(fanout_suite());
 }

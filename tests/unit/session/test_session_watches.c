@@ -26,7 +26,9 @@ static void watch_free_key(void)
 
 /* ---- Events. */
 
-START_TEST(an_event_describes_the_oldest_holder)
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
+LQ_TEST(an_event_describes_the_oldest_holder)
 {
     watch_free_key();
     send(a, "I old; V 0 9000 3 1 here k");
@@ -38,9 +40,8 @@ START_TEST(an_event_describes_the_oldest_holder)
     send(a, "R 2 k");
     LQ_RECEIVES(b, "O 7 0 '' '' k");
 }
-END_TEST
 
-START_TEST(renewals_waiters_and_other_keys_cause_no_event)
+LQ_TEST(renewals_waiters_and_other_keys_cause_no_event)
 {
     lq_three_clients_hold();
     send(b, "O 0 7 k");
@@ -48,9 +49,8 @@ START_TEST(renewals_waiters_and_other_keys_cause_no_event)
     send(a, "K 9 1 k; A 9 9 2 k; C 2 k; A 0 9 3 k; R 9 k; W 0 k; A 0 9 4 j; O 0 7 k");
     LQ_RECEIVES(b, "");
 }
-END_TEST
 
-START_TEST(a_change_that_restores_the_state_causes_an_event)
+LQ_TEST(a_change_that_restores_the_state_causes_an_event)
 {
     struct lq_frame first, second;
     send(b, "O 0 7 k");
@@ -62,19 +62,17 @@ START_TEST(a_change_that_restores_the_state_causes_an_event)
     ck_assert_uint_eq(second.instance, lq_rig_defaults().local.instance);
     LQ_RECEIVES(b, "");
 }
-END_TEST
 
 /* The command that causes this grant has no key. */
-START_TEST(a_grant_after_a_cancel_causes_an_event)
+LQ_TEST(a_grant_after_a_cancel_causes_an_event)
 {
     send(a, "S 0 9000 2 1 k; A 9 9 2 k; S 9000 9000 2 3 k");
     send(b, "O 0 7 k");
     send(a, "C 2 k");
     LQ_RECEIVES(b, "O 7 1 '' '' k; O 7 2 '' '' k");
 }
-END_TEST
 
-START_TEST(only_mode_0_and_1_report_a_forced_release)
+LQ_TEST(only_mode_0_and_1_report_a_forced_release)
 {
     struct lq_force_release *force =
         lq_force_release_new(&(struct lq_force_release_params){"", "", ""});
@@ -91,9 +89,8 @@ START_TEST(only_mode_0_and_1_report_a_forced_release)
     LQ_RECEIVES(b, "O 7 0 '' '' k");
     LQ_RECEIVES(c, "O 5 1 '' '' k; O 5 0 '' '' k");
 }
-END_TEST
 
-START_TEST(only_a_level_3_client_sees_the_address_of_a_certificate_holder)
+LQ_TEST(only_a_level_3_client_sees_the_address_of_a_certificate_holder)
 {
     lq_session_set_names(a->session, "worker", "host");
     lq_three_clients_hold();
@@ -104,7 +101,6 @@ START_TEST(only_a_level_3_client_sees_the_address_of_a_certificate_holder)
     LQ_RECEIVES(b, "O 7 1 'worker' '' k");
     LQ_RECEIVES(c, "O 7 1 'worker  host' '' k");
 }
-END_TEST
 
 /* ---- Expiry. */
 
@@ -121,7 +117,7 @@ static const struct {
     {"S 0 9000 9 1 k", "S 0 1000 9 2 k; S 0 1000 9 3 k; S 0 1000 9 4 k", 1000, "O 7 1 '' '' k"},
 };
 
-START_TEST(a_watched_lease_expires_on_time)
+LQ_TABLE_TEST(a_watched_lease_expires_on_time, expiries)
 {
     send(a, expiries[_i].before);
     send(b, "O 0 7 k");
@@ -134,11 +130,10 @@ START_TEST(a_watched_lease_expires_on_time)
     lq_rig_advance(rig, 5000); /* removing ended holders is not another change */
     LQ_RECEIVES(b, "");
 }
-END_TEST
 
 /* Another command advances the table's time past the end of more leases than one iteration expires.
  */
-START_TEST(an_event_excludes_holders_that_await_their_expiry)
+LQ_TEST(an_event_excludes_holders_that_await_their_expiry)
 {
     enum { N_KEYS = 4 * LQ_ITERATION_EXPIRES };
     struct lq_frame event;
@@ -162,11 +157,10 @@ START_TEST(an_event_excludes_holders_that_await_their_expiry)
     ck_assert_uint_ne(lq_rig_holder(rig, "k", 1), 0);
     ck_assert_uint_eq(event.holders, 0);
 }
-END_TEST
 
 /* ---- Ending. */
 
-START_TEST(unwatch_ends_only_the_watch_with_that_id_key_and_connection)
+LQ_TEST(unwatch_ends_only_the_watch_with_that_id_key_and_connection)
 {
     send(b, "O 0 7 k; O 0 8 k; O 0 7 j; O 0 9 k; U 9 k");
     LQ_RECEIVES(b, "O 7 0 '' '' k; O 8 0 '' '' k; O 7 0 '' '' j");
@@ -175,9 +169,8 @@ START_TEST(unwatch_ends_only_the_watch_with_that_id_key_and_connection)
     LQ_RECEIVES(b, "O 8 1 '' '' k; O 7 1 '' '' j");
     ck_assert_uint_eq(n_watches(), 2);
 }
-END_TEST
 
-START_TEST(a_second_request_replaces_a_watch_even_if_it_fails)
+LQ_TEST(a_second_request_replaces_a_watch_even_if_it_fails)
 {
     send(b, "O 0 7 k; O 0 7 k; O 0 8 k");
     LQ_RECEIVES(b, "O 7 0 '' '' k; O 8 0 '' '' k");
@@ -186,9 +179,8 @@ START_TEST(a_second_request_replaces_a_watch_even_if_it_fails)
     LQ_RECEIVES(b, "F O 2 8 k; O 7 0 '' '' k");
     ck_assert_uint_eq(n_watches(), 1);
 }
-END_TEST
 
-START_TEST(only_first_events_follow_the_end_of_input)
+LQ_TEST(only_first_events_follow_the_end_of_input)
 {
     watch_free_key();
     lq_rig_send_eof(b);
@@ -198,17 +190,15 @@ START_TEST(only_first_events_follow_the_end_of_input)
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(n_watches(), 0);
 }
-END_TEST
 
-START_TEST(shutdown_ends_watches_before_the_error)
+LQ_TEST(shutdown_ends_watches_before_the_error)
 {
     watch_free_key();
     lq_rig_stop(rig);
     LQ_RECEIVES(b, "F O 5 7 k; E 6");
 }
-END_TEST
 
-START_TEST(an_announced_shutdown_leaves_only_single_reads)
+LQ_TEST(an_announced_shutdown_leaves_only_single_reads)
 {
     watch_free_key();
     lq_hub_announce_shutdown(rig->hub);
@@ -216,9 +206,8 @@ START_TEST(an_announced_shutdown_leaves_only_single_reads)
     send(b, "O 0 8 k; O 2 9 k");
     LQ_RECEIVES(b, "F O 5 7 k; F O 5 8 k; O 9 0 '' '' k");
 }
-END_TEST
 
-START_TEST(an_expired_certificate_ends_watches_but_not_waits)
+LQ_TEST(an_expired_certificate_ends_watches_but_not_waits)
 {
     lq_three_clients_hold();
     send(b, "O 0 7 j; A 9 9 2 k");
@@ -232,10 +221,9 @@ START_TEST(an_expired_certificate_ends_watches_but_not_waits)
     send(a, "R 1 k");
     LQ_RECEIVES(b, "O 7 0 '' '' j; F O 5 7 j; F O 5 8 j; A 2 2 k; E 11");
 }
-END_TEST
 
 /* More watches are denied than one iteration checks, and their key changes at once. */
-START_TEST(no_event_follows_the_removal_of_a_permission)
+LQ_TEST(no_event_follows_the_removal_of_a_permission)
 {
     enum { N = 3 * LQ_ITERATION_CLOSE_WORK };
     static const char rules[] = "see viewer j\n";
@@ -261,9 +249,8 @@ START_TEST(no_event_follows_the_removal_of_a_permission)
     lq_hub_set_acl(rig->hub, NULL);
     lq_acl_free(acl);
 }
-END_TEST
 
-START_TEST(limits_count_live_watches)
+LQ_TEST(limits_count_live_watches)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.hub.watches_per_connection_max = 2;
@@ -279,11 +266,12 @@ START_TEST(limits_count_live_watches)
     send(b, "O 0 2 k");
     LQ_RECEIVES(b, "O 2 0 '' '' k");
 }
-END_TEST
 
 /* ---- Watches whose first event is delayed. */
 
-START_TEST(watches_are_pending_requests_until_their_first_event)
+LQ_FIXTURE(.setup = lq_script_setup, .teardown = lq_script_teardown);
+
+LQ_TEST(watches_are_pending_requests_until_their_first_event)
 {
     lq_script_teardown();
     lq_script_setup_with_limit(2);
@@ -295,10 +283,9 @@ START_TEST(watches_are_pending_requests_until_their_first_event)
     LQ_RECEIVES(a, "O 1 0 '' '' k; F O 4 2 k; F O 6 3 k");
     ck_assert_uint_eq(n_watches(), 1);
 }
-END_TEST
 
 /* The first query may have been applied before the second request was sent. */
-START_TEST(a_replacement_awaits_its_own_query)
+LQ_TEST(a_replacement_awaits_its_own_query)
 {
     lq_script_begin("O 0 1 k");
     lq_script_begin("O 0 1 k");
@@ -307,9 +294,8 @@ START_TEST(a_replacement_awaits_its_own_query)
     lq_script_answer(1, LQ_ANSWER_FOUND, 0);
     LQ_RECEIVES(a, "O 1 0 '' '' k");
 }
-END_TEST
 
-START_TEST(a_starting_watch_ends_with_its_connection)
+LQ_TEST(a_starting_watch_ends_with_its_connection)
 {
     lq_script_begin("O 0 1 k");
     lq_rig_break(a);
@@ -318,48 +304,10 @@ START_TEST(a_starting_watch_ends_with_its_connection)
     ck_assert_uint_eq(n_watches(), 0);
     ck_assert(lq_hub_is_empty(rig->hub));
 }
-END_TEST
 
-START_TEST(watches_need_level_3)
+LQ_TEST(watches_need_level_3)
 {
     lq_script.backend.level = 2;
     lq_script_begin("O 0 1 k; U 1 k");
     LQ_RECEIVES(a, "F O 3 1 k");
-}
-END_TEST
-
-static Suite *watches_suite(void)
-{
-    Suite *suite = suite_create("session_watches");
-    TCase *tcase = lq_three_clients_case(suite, "standalone");
-    tcase_add_test(tcase, an_event_describes_the_oldest_holder);
-    tcase_add_test(tcase, renewals_waiters_and_other_keys_cause_no_event);
-    tcase_add_test(tcase, a_change_that_restores_the_state_causes_an_event);
-    tcase_add_test(tcase, a_grant_after_a_cancel_causes_an_event);
-    tcase_add_test(tcase, only_mode_0_and_1_report_a_forced_release);
-    tcase_add_test(tcase, only_a_level_3_client_sees_the_address_of_a_certificate_holder);
-    tcase_add_loop_test(tcase, a_watched_lease_expires_on_time, 0,
-                        (int)(sizeof expiries / sizeof *expiries));
-    tcase_add_test(tcase, an_event_excludes_holders_that_await_their_expiry);
-    tcase_add_test(tcase, unwatch_ends_only_the_watch_with_that_id_key_and_connection);
-    tcase_add_test(tcase, a_second_request_replaces_a_watch_even_if_it_fails);
-    tcase_add_test(tcase, only_first_events_follow_the_end_of_input);
-    tcase_add_test(tcase, shutdown_ends_watches_before_the_error);
-    tcase_add_test(tcase, an_announced_shutdown_leaves_only_single_reads);
-    tcase_add_test(tcase, an_expired_certificate_ends_watches_but_not_waits);
-    tcase_add_test(tcase, no_event_follows_the_removal_of_a_permission);
-    tcase_add_test(tcase, limits_count_live_watches);
-    tcase = tcase_create("scripted");
-    tcase_add_checked_fixture(tcase, lq_script_setup, lq_script_teardown);
-    tcase_add_test(tcase, watches_are_pending_requests_until_their_first_event);
-    tcase_add_test(tcase, a_replacement_awaits_its_own_query);
-    tcase_add_test(tcase, a_starting_watch_ends_with_its_connection);
-    tcase_add_test(tcase, watches_need_level_3);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(watches_suite());
 }

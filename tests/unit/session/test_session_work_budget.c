@@ -39,7 +39,9 @@ static void hold_four(void)
     lq_rig_run_until_idle(rig);
 }
 
-START_TEST(eof_with_many_waiters)
+LQ_FIXTURE(LQ_THREE_CLIENTS);
+
+LQ_TEST(eof_with_many_waiters)
 {
     hold_four();
     queue_many(b);
@@ -48,11 +50,10 @@ START_TEST(eof_with_many_waiters)
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_TIMEOUT), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
-END_TEST
 
 /* All sessions close at shutdown, even if there are too many to close in a single event loop
  * iteration. */
-START_TEST(a_stop_with_many_clients)
+LQ_TEST(a_stop_with_many_clients)
 {
     enum { N_CLIENTS = 3 * LQ_ITERATION_CLOSE_WORK };
     for (int i = 0; i < N_CLIENTS; i++) {
@@ -68,11 +69,10 @@ START_TEST(a_stop_with_many_clients)
         ck_assert_uint_eq(lq_rig_recv_count(rig->clients[i], LQ_OP_ERROR), 1);
     }
 }
-END_TEST
 
 /* If responses are still unwritten at the end of an event loop iteration, lq_hub_deadline requests
  * another iteration immediately. */
-START_TEST(unwritten_responses_request_an_iteration)
+LQ_TEST(unwritten_responses_request_an_iteration)
 {
     lq_rig_send_text(a, "A 0 255 1 k");
     lq_rig_iterate(rig);
@@ -83,20 +83,18 @@ START_TEST(unwritten_responses_request_an_iteration)
     ck_assert_ptr_eq(lq_hub_take_touched(rig->hub), a->session);
     ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
 }
-END_TEST
 
-START_TEST(connection_breaks_with_many_waiters)
+LQ_TEST(connection_breaks_with_many_waiters)
 {
     hold_four();
     queue_many(b);
     lq_rig_break(b);
     check_batches();
 }
-END_TEST
 
 /* The connection breaks after the first batch of its waiters was canceled. The remaining waiters
  * are canceled without responses. */
-START_TEST(connection_breaks_between_cancel_batches)
+LQ_TEST(connection_breaks_between_cancel_batches)
 {
     hold_four();
     queue_many(b);
@@ -108,9 +106,8 @@ START_TEST(connection_breaks_between_cancel_batches)
     check_batches();
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 0);
 }
-END_TEST
 
-START_TEST(stop_with_many_waiters)
+LQ_TEST(stop_with_many_waiters)
 {
     hold_four();
     (void)lq_rig_recv_text(a);
@@ -128,10 +125,9 @@ START_TEST(stop_with_many_waiters)
     LQ_RECEIVES(c, "E 6");
     lq_three_clients_check_idle(0);
 }
-END_TEST
 
 /* Thousands of unsent grants are released in batches. */
-START_TEST(connection_breaks_with_many_unsent_grants)
+LQ_TEST(connection_breaks_with_many_unsent_grants)
 {
     lq_rig_set_window(b, 0);
     for (unsigned i = 0; i < N_WAITERS; i++) {
@@ -148,10 +144,9 @@ START_TEST(connection_breaks_with_many_unsent_grants)
     }
     lq_three_clients_check_idle(2);
 }
-END_TEST
 
 /* A session that takes many iterations to close does not delay other clients. */
-START_TEST(slow_close_does_not_delay_other_clients)
+LQ_TEST(slow_close_does_not_delay_other_clients)
 {
     hold_four();
     queue_many(b);
@@ -159,25 +154,4 @@ START_TEST(slow_close_does_not_delay_other_clients)
     lq_rig_send_text(c, "A 0 5 7 free");
     lq_rig_iterate(rig);
     LQ_RECEIVES(c, "A 5 7 free");
-}
-END_TEST
-
-static Suite *session_batches_suite(void)
-{
-    Suite *suite = suite_create("session_slices");
-    TCase *tcase = lq_three_clients_case(suite, "slices");
-    tcase_add_test(tcase, eof_with_many_waiters);
-    tcase_add_test(tcase, a_stop_with_many_clients);
-    tcase_add_test(tcase, unwritten_responses_request_an_iteration);
-    tcase_add_test(tcase, connection_breaks_with_many_waiters);
-    tcase_add_test(tcase, connection_breaks_between_cancel_batches);
-    tcase_add_test(tcase, stop_with_many_waiters);
-    tcase_add_test(tcase, connection_breaks_with_many_unsent_grants);
-    tcase_add_test(tcase, slow_close_does_not_delay_other_clients);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(session_batches_suite());
 }

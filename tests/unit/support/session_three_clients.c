@@ -11,7 +11,7 @@ void lq_three_clients_begin(const struct lq_rig_options *options)
     c = lq_rig_connect(rig);
 }
 
-static void setup(void)
+void lq_three_clients_setup(void)
 {
     lq_three_clients_begin(NULL);
 }
@@ -35,13 +35,4 @@ void lq_three_clients_check_idle(uint64_t n)
     ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), n);
     ck_assert_uint_eq(lq_hub_input_work(rig->hub), 0);
     ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
-}
-
-TCase *lq_three_clients_case(Suite *suite, const char *name)
-{
-    TCase *tcase = tcase_create(name);
-    tcase_add_checked_fixture(tcase, setup, lq_three_clients_teardown);
-    tcase_set_timeout(tcase, 60);
-    suite_add_tcase(suite, tcase);
-    return tcase;
 }

@@ -7,8 +7,10 @@
 extern struct lq_rig *rig;
 extern struct lq_rig_client *a, *b, *c;
 
-/* Adds a test case to `suite` whose tests start with the three clients and a default server. */
-TCase *lq_three_clients_case(Suite *suite, const char *name);
+/* For LQ_FIXTURE: each test starts with the three clients and a default server. */
+#define LQ_THREE_CLIENTS                                                                           \
+    .setup = lq_three_clients_setup, .teardown = lq_three_clients_teardown, .timeout_s = 60
+void lq_three_clients_setup(void);
 
 /* Manual setup and teardown, for tests that need other server options. */
 void lq_three_clients_begin(const struct lq_rig_options *options);

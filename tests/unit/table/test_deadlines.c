@@ -90,16 +90,17 @@ static void check_first(const struct checked_queue *checked)
     LQ_FAST_ASSERT(first == NULL || first->end_ms == end_ms);
 }
 
-START_TEST(a_deadline_never_expires_early)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(a_deadline_never_expires_early)
 {
     ck_assert_uint_eq(lq_deadline_end(0, 1), 1001);
     ck_assert_uint_eq(lq_deadline_end(5, 255), 255006);
 }
-END_TEST
 
 /* A rounded duration is never shorter than the requested duration, and exceeds it by less than
  * 1/64. */
-START_TEST(lengths_are_rounded_up)
+LQ_TEST(lengths_are_rounded_up)
 {
     for (uint32_t ms = LQ_LEASE_MIN_MS; ms <= LQ_LEASE_MAX_MS; ms += 1 + ms / 3000) {
         uint16_t length = lq_deadline_length_class(ms);
@@ -114,7 +115,6 @@ START_TEST(lengths_are_rounded_up)
     ck_assert_uint_eq(lq_deadline_ms(lq_deadline_length_class(LQ_LEASE_MAX_MS)),
                       LQ_DEADLINE_MAX_MS);
 }
-END_TEST
 
 static void begin_some(struct checked_queue *checked, size_t at, struct lq_rand *rand,
                        uint64_t n_lengths)
@@ -135,7 +135,7 @@ static void begin_some(struct checked_queue *checked, size_t at, struct lq_rand 
 /* Runs with an even `_i` use few distinct durations, which produces long lists. The clock often
  * stands still, so these runs also produce equal expiry times. Runs with an odd `_i` use many
  * durations. */
-START_TEST(matches_an_array_on_random_operations)
+LQ_LOOP_TEST(matches_an_array_on_random_operations, 0, 20)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     uint64_t n_lengths = _i % 2 == 0 ? 3 : 255;
@@ -154,10 +154,9 @@ START_TEST(matches_an_array_on_random_operations)
     }
     checked_done(&checked);
 }
-END_TEST
 
 /* Deadlines of the same duration expire in FIFO order, even if their expiry times are equal. */
-START_TEST(equal_lengths_keep_their_order)
+LQ_TEST(equal_lengths_keep_their_order)
 {
     struct checked_queue checked;
     checked_init(&checked, 100);
@@ -177,7 +176,6 @@ START_TEST(equal_lengths_keep_their_order)
     check_first(&checked);
     checked_done(&checked);
 }
-END_TEST
 
 static void record_expired(const struct lq_deadline *deadline, void *argument)
 {
@@ -187,7 +185,7 @@ static void record_expired(const struct lq_deadline *deadline, void *argument)
 
 /* Deadlines are grouped by duration. Expired deadlines are taken from the groups in round-robin
  * order, so that no group starves. */
-START_TEST(expired_deadlines_are_visited_round_robin)
+LQ_TEST(expired_deadlines_are_visited_round_robin)
 {
     static const uint32_t lengths_ms[] = {1000, 1000, 1000, 2000, 2000, 1500, 9000};
     struct checked_queue checked;
@@ -208,25 +206,4 @@ START_TEST(expired_deadlines_are_visited_round_robin)
     ck_assert_uint_eq(lq_deadlines_each_expired(&checked.deadlines, 5000, 9, record_expired, &next),
                       6);
     checked_done(&checked);
-}
-END_TEST
-
-static Suite *deadlines_suite(void)
-{
-    Suite *suite = suite_create("deadlines");
-    TCase *tcase = tcase_create("deadlines");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_deadline_never_expires_early);
-    tcase_add_test(tcase, lengths_are_rounded_up);
-    tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 20);
-    tcase_add_test(tcase, equal_lengths_keep_their_order);
-    tcase_add_test(tcase, expired_deadlines_are_visited_round_robin);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    (void)lq_test_seed();
-    return lq_test_run(deadlines_suite());
 }

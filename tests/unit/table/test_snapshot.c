@@ -16,7 +16,6 @@
  * commands, by this to get the number of snapshots to take. */
 #define STEPS_USUAL 200
 
-static uint64_t seed;
 static const uint8_t secret[16] = {1};
 static const uint8_t other_secret[16] = {2};
 
@@ -37,7 +36,7 @@ static bool is_level_2(const struct bench *bench)
 
 static void bench_init(struct bench *bench, uint64_t stream)
 {
-    *bench = (struct bench){.rand = lq_rand_of(seed, stream)};
+    *bench = (struct bench){.rand = lq_rand_of(lq_test_seed(), stream)};
     bench->tables[0] = lq_table_new(secret, 1);
     lq_outcomes_init(&bench->outcomes);
     bench->stamp = (struct lq_stamp){
@@ -221,7 +220,9 @@ static void take_incrementally(struct bench *bench, bool is_raised)
     lq_buffer_done(&incremental);
 }
 
-START_TEST(an_incremental_snapshot_has_the_state_at_its_start)
+LQ_FIXTURE(.timeout_s = 300);
+
+LQ_TEST(an_incremental_snapshot_has_the_state_at_its_start)
 {
     struct bench bench;
     bench_init(&bench, 1);
@@ -233,10 +234,9 @@ START_TEST(an_incremental_snapshot_has_the_state_at_its_start)
     }
     bench_done(&bench);
 }
-END_TEST
 
 /* A restored table has a different hash secret, yet the same commands lead to the same states. */
-START_TEST(a_restored_table_behaves_like_the_original)
+LQ_TEST(a_restored_table_behaves_like_the_original)
 {
     struct bench bench;
     bench_init(&bench, 2);
@@ -265,7 +265,6 @@ START_TEST(a_restored_table_behaves_like_the_original)
     }
     bench_done(&bench);
 }
-END_TEST
 
 static bool is_accepted(const uint8_t *bytes, size_t len)
 {
@@ -286,7 +285,8 @@ static struct lq_buffer draw_snapshot(struct bench *bench)
     return take(bench->tables[0]);
 }
 
-START_TEST(every_bit_flip_and_truncation_is_rejected)
+/* Runs once per feature level. */
+LQ_LOOP_TEST(every_bit_flip_and_truncation_is_rejected, 0, 2)
 {
     struct bench bench;
     struct lq_buffer bytes;
@@ -309,9 +309,8 @@ START_TEST(every_bit_flip_and_truncation_is_rejected)
     lq_buffer_done(&bytes);
     bench_done(&bench);
 }
-END_TEST
 
-START_TEST(an_empty_table_has_a_snapshot_too)
+LQ_TEST(an_empty_table_has_a_snapshot_too)
 {
     struct lq_table *table = lq_table_new(secret, 77);
     struct lq_buffer bytes = take(table);
@@ -321,20 +320,4 @@ START_TEST(an_empty_table_has_a_snapshot_too)
     lq_buffer_done(&bytes);
     lq_table_free(restored);
     lq_table_free(table);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("snapshot");
-    TCase *tests = tcase_create("snapshot");
-    seed = lq_test_seed();
-    tcase_set_timeout(tests, 300);
-    tcase_add_test(tests, an_incremental_snapshot_has_the_state_at_its_start);
-    tcase_add_test(tests, a_restored_table_behaves_like_the_original);
-    /* Each loop test runs once per feature level. */
-    tcase_add_loop_test(tests, every_bit_flip_and_truncation_is_rejected, 0, 2);
-    tcase_add_test(tests, an_empty_table_has_a_snapshot_too);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

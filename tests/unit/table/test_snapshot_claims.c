@@ -25,6 +25,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static struct lq_buffer take_snapshot(void)
 {
     struct lq_buffer whole = {0};
@@ -39,7 +41,7 @@ static struct lq_table *restore(void)
     return lq_snapshot_restore(bytes.bytes, bytes.len, (const uint8_t[16]){9});
 }
 
-START_TEST(a_restored_table_continues_every_claim)
+LQ_TEST(a_restored_table_continues_every_claim)
 {
     bytes = take_snapshot();
     lq_table_free(rig.table);
@@ -51,10 +53,9 @@ START_TEST(a_restored_table_continues_every_claim)
          "2/4 queued; 2/5 queued; 2/6 abandoned; 1/3 superseded");
     RUNS("F 2 k; F 2 k", "2/7 released; 2/5 granted 4; 2/8 released; 1/5 granted 5");
 }
-END_TEST
 
 /* The changes start after _i records have been written. */
-START_TEST(a_snapshot_in_progress_ignores_returning_waiters)
+LQ_LOOP_TEST(a_snapshot_in_progress_ignores_returning_waiters, 0, 7)
 {
     struct lq_buffer wanted = take_snapshot();
     struct lq_snapshot *snapshot = lq_snapshot_begin(rig.table, &bytes);
@@ -68,9 +69,8 @@ START_TEST(a_snapshot_in_progress_ignores_returning_waiters)
     ck_assert_mem_eq(bytes.bytes, wanted.bytes, wanted.len);
     lq_buffer_done(&wanted);
 }
-END_TEST
 
-START_TEST(every_damaged_or_missing_byte_is_detected)
+LQ_TEST(every_damaged_or_missing_byte_is_detected)
 {
     bytes = take_snapshot();
     for (size_t at = 0; at < bytes.len; at++) {
@@ -81,18 +81,4 @@ START_TEST(every_damaged_or_missing_byte_is_detected)
             bytes.bytes[at] ^= (uint8_t)bit;
         }
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("snapshot claims");
-    TCase *tcase = tcase_create("claims");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_restored_table_continues_every_claim);
-    tcase_add_loop_test(tcase, a_snapshot_in_progress_ignores_returning_waiters, 0, 7);
-    tcase_add_test(tcase, every_damaged_or_missing_byte_is_detected);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -46,7 +46,9 @@ static void add_longest_revocations(struct lq_table *table)
     }
 }
 
-START_TEST(the_most_claim_records_and_revocations_are_restored)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(the_most_claim_records_and_revocations_are_restored)
 {
     static const uint8_t secret[16];
     struct lq_table_rig rig;
@@ -68,15 +70,4 @@ START_TEST(the_most_claim_records_and_revocations_are_restored)
     lq_table_free(restored);
     lq_table_rig_done(&rig);
     lq_buffer_done(&bytes);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("snapshot_stream");
-    TCase *tests = tcase_create("snapshot_stream");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, the_most_claim_records_and_revocations_are_restored);
-    suite_add_tcase(suite, tests);
-    return lq_test_run(suite);
 }

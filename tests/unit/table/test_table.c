@@ -19,6 +19,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 #define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 #define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
@@ -29,7 +31,7 @@ static struct lq_table_counts counts(void)
 
 /* ---- Acquire. */
 
-START_TEST(an_unregistered_key_is_granted)
+LQ_TEST(an_unregistered_key_is_granted)
 {
     DO("A 1 0 5 7 k", "1/1 granted 1");
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 5000);
@@ -40,33 +42,29 @@ START_TEST(an_unregistered_key_is_granted)
     ck_assert_uint_eq(counts().waiters, 0);
     ck_assert_uint_eq(counts().last_token, 2);
 }
-END_TEST
 
-START_TEST(wait_0_on_a_held_key_times_out)
+LQ_TEST(wait_0_on_a_held_key_times_out)
 {
     DO("A 1 0 5 7 k; A 1 0 5 8 k; A 2 0 5 9 k", "1/1 granted 1; 1/2 timeout; 2/1 timeout");
     ck_assert_uint_eq(counts().waiters, 0);
 }
-END_TEST
 
-START_TEST(the_same_owner_gets_no_special_treatment)
+LQ_TEST(the_same_owner_gets_no_special_treatment)
 {
     DO("A 1 0 5 7 k; A 1 0 5 7 k; A 1 10 5 7 k; A 1 10 5 7 k",
        "1/1 granted 1; 1/2 timeout; 1/3 queued; 1/4 queued");
     DO("R 1 1 k; R 1 2 k; R 1 3 k",
        "1/5 released; 1/3 granted 2; 1/6 released; 1/4 granted 3; 1/7 released");
 }
-END_TEST
 
-START_TEST(an_expired_holder_still_holds_until_its_expire)
+LQ_TEST(an_expired_holder_still_holds_until_its_expire)
 {
     DO("A 1 0 1 7 k", "1/1 granted 1");
     AFTER(5000, "A 1 0 1 7 k; A 1 9 1 7 k", "1/2 timeout; 1/3 queued");
     DO("X 1 k", "expired; 1/3 granted 2");
 }
-END_TEST
 
-START_TEST(a_key_may_contain_any_byte)
+LQ_TEST(a_key_may_contain_any_byte)
 {
     uint8_t key[LQ_KEY_MAX];
     struct lq_command command = {.type = LQ_COMMAND_ACQUIRE,
@@ -88,20 +86,18 @@ START_TEST(a_key_may_contain_any_byte)
     }
     ck_assert_uint_eq(counts().keys, LQ_KEY_MAX);
 }
-END_TEST
 
 /* ---- Release. */
 
-START_TEST(release_with_the_token_deletes_the_key)
+LQ_TEST(release_with_the_token_deletes_the_key)
 {
     DO("A 1 0 5 7 k; R 2 1 k; R 2 1 k", "1/1 granted 1; 2/1 released; 2/2 not held");
     ck_assert_uint_eq(counts().keys, 0);
     ck_assert_uint_eq(counts().state_bytes, 0);
     DO("A 1 0 5 7 k", "1/2 granted 2");
 }
-END_TEST
 
-START_TEST(release_hands_over_in_order)
+LQ_TEST(release_hands_over_in_order)
 {
     DO("A 1 0 5 1 k; A 2 9 6 2 k; A 1 9 7 3 k; A 2 9 8 4 k",
        "1/1 granted 1; 2/1 queued; 1/2 queued; 2/2 queued");
@@ -114,35 +110,31 @@ START_TEST(release_hands_over_in_order)
                                              "1/9 released");
     ck_assert_uint_eq(counts().keys, 0);
 }
-END_TEST
 
-START_TEST(release_with_another_token_does_nothing)
+LQ_TEST(release_with_another_token_does_nothing)
 {
     DO("A 1 0 5 7 k; A 1 9 5 8 k", "1/1 granted 1; 1/2 queued");
     DO("R 1 0 k; R 1 2 k; R 1 18446744073709551615 k; R 1 1 j",
        "1/3 not held; 1/4 not held; 1/5 not held; 1/6 not held");
     DO("R 1 1 k; R 1 1 k", "1/7 released; 1/2 granted 2; 1/8 not held");
 }
-END_TEST
 
-START_TEST(release_of_an_expired_key_is_released)
+LQ_TEST(release_of_an_expired_key_is_released)
 {
     DO("A 1 0 1 7 k", "1/1 granted 1");
     AFTER(10000, "R 1 1 k; R 1 1 k", "1/2 released; 1/3 not held");
 }
-END_TEST
 
-START_TEST(force_release_needs_no_token)
+LQ_TEST(force_release_needs_no_token)
 {
     DO("A 1 0 5 7 k; A 1 9 5 8 k", "1/1 granted 1; 1/2 queued");
     DO("F 2 k; F 2 k; F 2 k", "2/1 released; 1/2 granted 2; 2/2 released; 2/3 not held");
     ck_assert_uint_eq(counts().keys, 0);
 }
-END_TEST
 
 /* ---- Renew. */
 
-START_TEST(renew_counts_from_now)
+LQ_TEST(renew_counts_from_now)
 {
     DO("A 1 0 5 7 k", "1/1 granted 1");
     AFTER(4000, "K 2 2 1 k", "2/1 renewed"); /* expiry moves from 6001 to 7001 */
@@ -150,16 +142,14 @@ START_TEST(renew_counts_from_now)
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), 7001);
     AFTER(1, "X 1 k", "expired");
 }
-END_TEST
 
-START_TEST(renew_may_shorten)
+LQ_TEST(renew_may_shorten)
 {
     DO("A 1 0 255 7 k; K 1 1 1 k", "1/1 granted 1; 1/2 renewed");
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), 2001);
 }
-END_TEST
 
-START_TEST(renew_is_refused_without_the_grant)
+LQ_TEST(renew_is_refused_without_the_grant)
 {
     DO("A 1 0 5 7 k", "1/1 granted 1");
     DO("K 1 5 2 k; K 1 5 0 k; K 1 5 1 j", "1/2 not held; 1/3 not held; 1/4 not held");
@@ -168,20 +158,18 @@ START_TEST(renew_is_refused_without_the_grant)
     ck_assert_uint_eq(counts().keys, 1);
     DO("X 1 k; K 1 5 1 k", "expired; 1/7 not held");
 }
-END_TEST
 
-START_TEST(renew_postpones_the_grant_to_waiters)
+LQ_TEST(renew_postpones_the_grant_to_waiters)
 {
     DO("A 1 0 1 7 k; A 1 9 1 8 k", "1/1 granted 1; 1/2 queued");
     AFTER(1000, "K 1 9 1 k", "1/3 renewed");
     AFTER(1000, "X 1 k", "stale");
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), 11001);
 }
-END_TEST
 
 /* ---- Cancel. */
 
-START_TEST(cancel_removes_the_waiter)
+LQ_TEST(cancel_removes_the_waiter)
 {
     DO("A 1 0 5 1 k; A 1 9 5 2 k; A 1 9 5 3 k; A 1 9 5 4 k",
        "1/1 granted 1; 1/2 queued; 1/3 queued; 1/4 queued");
@@ -190,18 +178,16 @@ START_TEST(cancel_removes_the_waiter)
        "1/4 granted 3; 1/9 released");
     ck_assert_uint_eq(counts().waiters, 0);
 }
-END_TEST
 
-START_TEST(cancel_of_head_and_tail)
+LQ_TEST(cancel_of_head_and_tail)
 {
     DO("A 1 0 5 1 k; A 1 9 5 2 k; A 1 9 5 3 k; A 1 9 5 4 k; C 1 2; C 1 4",
        "1/1 granted 1; 1/2 queued; 1/3 queued; 1/4 queued; 1/2 cancelled; 1/4 cancelled");
     DO("A 1 9 5 5 k; R 1 1 k; R 1 2 k",
        "1/7 queued; 1/8 released; 1/3 granted 2; 1/9 released; 1/7 granted 3");
 }
-END_TEST
 
-START_TEST(cancel_of_what_is_not_queued)
+LQ_TEST(cancel_of_what_is_not_queued)
 {
     DO("A 1 0 5 1 k; C 1 1; C 1 99; C 1 2", "1/1 granted 1; 1/2 not queued; 1/3 not queued; "
                                             "1/4 not queued");
@@ -212,20 +198,18 @@ START_TEST(cancel_of_what_is_not_queued)
     DO("R 1 1 k", "1/6 released");
     ck_assert_uint_eq(counts().state_bytes, 0);
 }
-END_TEST
 
 /* ---- Expire. */
 
-START_TEST(expire_needs_token_and_time)
+LQ_TEST(expire_needs_token_and_time)
 {
     DO("A 1 0 5 7 k; X 1 k", "1/1 granted 1; stale");
     AFTER(5000, "X 1 k", "stale");
     AFTER(1, "X 2 k; X 1 j; X 1 k; X 1 k", "stale; stale; expired; stale");
     ck_assert_uint_eq(counts().keys, 0);
 }
-END_TEST
 
-START_TEST(expire_hands_over_in_order)
+LQ_TEST(expire_hands_over_in_order)
 {
     DO("A 1 0 1 1 k; A 1 9 2 2 k; A 1 9 3 3 k", "1/1 granted 1; 1/2 queued; 1/3 queued");
     AFTER(1001, "X 1 k", "expired; 1/2 granted 2");
@@ -234,11 +218,10 @@ START_TEST(expire_hands_over_in_order)
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_CONTENDED), LQ_NEVER);
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_LEASES_ALL), 1000 + 1001 + 2001 + 3001);
 }
-END_TEST
 
 /* Expired leases are reported in order of expiry, and never before they expire. LQ_LEASES_ALL also
  * selects the locks that have waiters. */
-START_TEST(expired_locks_are_reported_on_time)
+LQ_TEST(expired_locks_are_reported_on_time)
 {
     DO("A 1 0 3 1 a; A 1 0 2 2 b; A 1 0 1 3 c; A 1 9 1 4 b",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 queued");
@@ -258,9 +241,8 @@ START_TEST(expired_locks_are_reported_on_time)
     DO("X 1 a", "expired");
     ck_assert_str_eq(lq_table_rig_due(&rig, LQ_LEASES_ALL), "");
 }
-END_TEST
 
-START_TEST(expiry_can_be_queried_for_one_key)
+LQ_TEST(expiry_can_be_queried_for_one_key)
 {
     struct lq_command expire = {.token = 99};
     DO("A 1 0 1 1 k", "1/1 granted 1");
@@ -271,41 +253,4 @@ START_TEST(expiry_can_be_queried_for_one_key)
     ck_assert_uint_eq(expire.type, LQ_COMMAND_EXPIRE);
     ck_assert_uint_eq(expire.token, 1);
     ck_assert_uint_eq(expire.key_len, 1);
-}
-END_TEST
-
-static Suite *table_suite(void)
-{
-    Suite *suite = suite_create("table");
-    TCase *tcase = tcase_create("table");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, an_unregistered_key_is_granted);
-    tcase_add_test(tcase, wait_0_on_a_held_key_times_out);
-    tcase_add_test(tcase, the_same_owner_gets_no_special_treatment);
-    tcase_add_test(tcase, an_expired_holder_still_holds_until_its_expire);
-    tcase_add_test(tcase, a_key_may_contain_any_byte);
-    tcase_add_test(tcase, release_with_the_token_deletes_the_key);
-    tcase_add_test(tcase, release_hands_over_in_order);
-    tcase_add_test(tcase, release_with_another_token_does_nothing);
-    tcase_add_test(tcase, release_of_an_expired_key_is_released);
-    tcase_add_test(tcase, force_release_needs_no_token);
-    tcase_add_test(tcase, renew_counts_from_now);
-    tcase_add_test(tcase, renew_may_shorten);
-    tcase_add_test(tcase, renew_is_refused_without_the_grant);
-    tcase_add_test(tcase, renew_postpones_the_grant_to_waiters);
-    tcase_add_test(tcase, cancel_removes_the_waiter);
-    tcase_add_test(tcase, cancel_of_head_and_tail);
-    tcase_add_test(tcase, cancel_of_what_is_not_queued);
-    tcase_add_test(tcase, expire_needs_token_and_time);
-    tcase_add_test(tcase, expire_hands_over_in_order);
-    tcase_add_test(tcase, expired_locks_are_reported_on_time);
-    tcase_add_test(tcase, expiry_can_be_queried_for_one_key);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(table_suite());
 }

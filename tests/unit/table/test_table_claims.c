@@ -23,6 +23,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static uint64_t n_records(void)
 {
     return lq_table_counts(rig.table).records;
@@ -30,30 +32,27 @@ static uint64_t n_records(void)
 
 /* ---- Superseding and abandoning. */
 
-START_TEST(a_later_attempt_replaces_an_unseen_grant_ahead_of_the_queue)
+LQ_TEST(a_later_attempt_replaces_an_unseen_grant_ahead_of_the_queue)
 {
     RUNS("T 1 a1 9 1 k; A 1 9 5 7 k", "1/1 granted 1; 1/2 queued");
     RUNS("T 2 a2 0 1 k", "2/1 granted 2");
     RUNS("R 1 1 k; R 2 2 k", "1/3 not held; 2/2 released; 1/2 granted 3");
 }
-END_TEST
 
-START_TEST(a_later_attempt_takes_no_second_slot_of_a_semaphore)
+LQ_TEST(a_later_attempt_takes_no_second_slot_of_a_semaphore)
 {
     RUNS("T 1 a1 9 2 k; T 2 a2 9 2 k; T 1 b1 0 2 k", "1/1 granted 1; 2/1 granted 2; 1/2 granted 3");
     RUNS("T 1 c1 9 2 k; T 2 b2 0 2 k", "1/3 queued; 2/2 granted 4");
     ck_assert_uint_eq(lq_table_counts(rig.table).sharers, 2);
 }
-END_TEST
 
-START_TEST(an_attempt_with_another_limit_ends_the_grant_and_queues)
+LQ_TEST(an_attempt_with_another_limit_ends_the_grant_and_queues)
 {
     RUNS("T 1 a1 9 2 k; T 1 b1 9 2 k; T 1 c1 9 2 k", "1/1 granted 1; 1/2 granted 2; 1/3 queued");
     RUNS("T 2 a2 9 1 k", "1/3 granted 3; 2/1 queued");
 }
-END_TEST
 
-START_TEST(a_later_attempt_takes_the_position_of_a_waiter)
+LQ_TEST(a_later_attempt_takes_the_position_of_a_waiter)
 {
     RUNS("A 1 0 5 1 k; T 1 a1 9 1 k; T 1 b1 9 1 k; A 1 9 5 2 k",
          "1/1 granted 1; 1/2 queued; 1/3 queued; 1/4 queued");
@@ -61,9 +60,8 @@ START_TEST(a_later_attempt_takes_the_position_of_a_waiter)
     RUNS("F 1 k; F 1 k; F 1 k",
          "1/5 released; 2/2 granted 2; 1/6 released; 2/1 granted 3; 1/7 released; 1/4 granted 4");
 }
-END_TEST
 
-START_TEST(a_repeated_or_late_attempt_has_no_effect)
+LQ_TEST(a_repeated_or_late_attempt_has_no_effect)
 {
     RUNS("T 1 a2 9 1 k; T 2 a2 9 1 k; T 2 a1 9 1 k",
          "1/1 granted 1; 2/1 superseded; 2/2 superseded");
@@ -72,17 +70,15 @@ START_TEST(a_repeated_or_late_attempt_has_no_effect)
     RUNS("T 2 a1 9 1 k", "2/4 superseded");
     ck_assert_uint_eq(lq_table_counts(rig.table).keys, 0);
 }
-END_TEST
 
-START_TEST(a_claim_belongs_to_one_key)
+LQ_TEST(a_claim_belongs_to_one_key)
 {
     RUNS("T 1 a1 0 1 k; T 1 a2 0 1 other; Z 1 a3 third",
          "1/1 granted 1; 1/2 granted 2; 1/3 abandoned");
     RUNS("R 1 1 k; R 1 2 other", "1/4 released; 1/5 released");
 }
-END_TEST
 
-START_TEST(an_abandon_ends_its_attempt_and_earlier_ones_only)
+LQ_TEST(an_abandon_ends_its_attempt_and_earlier_ones_only)
 {
     RUNS("T 1 a2 9 1 k; T 1 b1 9 1 k; T 1 c1 9 1 k", "1/1 granted 1; 1/2 queued; 1/3 queued");
     RUNS("Z 2 a1 k", "2/1 abandoned");
@@ -91,10 +87,9 @@ START_TEST(an_abandon_ends_its_attempt_and_earlier_ones_only)
     RUNS("Z 2 d1 free; T 1 d1 0 1 free; T 1 d2 0 1 free",
          "2/5 abandoned; 1/5 superseded; 1/6 granted 3");
 }
-END_TEST
 
 /* _i + 1 is the holder limit. */
-START_TEST(only_a_renewal_by_the_client_makes_a_grant_immune)
+LQ_LOOP_TEST(only_a_renewal_by_the_client_makes_a_grant_immune, 0, 2)
 {
     char script[128];
     (void)snprintf(script, sizeof script, "T 1 a1 0 %d k; M 1 30000 1 k; T 1 a2 0 %d k; K 1 30 2 k",
@@ -103,9 +98,8 @@ START_TEST(only_a_renewal_by_the_client_makes_a_grant_immune)
     RUNS("T 2 a2 0 1 k; Z 2 a2 k; T 2 a3 9 1 k", "2/1 superseded; 2/2 abandoned; 2/3 queued");
     RUNS("R 1 2 k", "1/5 released; 2/3 granted 3");
 }
-END_TEST
 
-START_TEST(a_replacement_cannot_exceed_a_limit)
+LQ_TEST(a_replacement_cannot_exceed_a_limit)
 {
     RUNS("I one; T 1 a1 0 1 k; I two; A 1 0 5 1 other", "1/1 granted 1; 1/2 granted 2");
     rig.stamp.limits.lock_quota.limit = 1;
@@ -117,9 +111,8 @@ START_TEST(a_replacement_cannot_exceed_a_limit)
     rig.value_len = 14;
     RUNS("T 1 a5 0 1 k", "1/6 busy");
 }
-END_TEST
 
-START_TEST(claims_count_toward_the_state_size)
+LQ_TEST(claims_count_toward_the_state_size)
 {
     lq_table_rig_do(&rig, "T 1 a1 0 1 k; T 1 b1 9 1 k");
     ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes,
@@ -128,11 +121,10 @@ START_TEST(claims_count_toward_the_state_size)
     lq_table_rig_do(&rig, "K 1 5 1 k; T 1 a2 0 1 k; R 1 1 k; Z 1 b1 k");
     ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, 0);
 }
-END_TEST
 
 /* ---- Positions and records. */
 
-START_TEST(a_waiter_returns_to_its_position)
+LQ_LOOP_TEST(a_waiter_returns_to_its_position, 0, 3)
 {
     static const char *const departures[] = {"U 2 1", "Q 2; O 2.2", "O 2.2"};
     lq_table_rig_do(&rig, "A 1 0 5 1 k; A 1 9 5 2 k; T 2 a1 9 1 k; A 1 9 5 3 k");
@@ -141,34 +133,30 @@ START_TEST(a_waiter_returns_to_its_position)
     RUNS("T 1 a1 9 1 k; T 1 a2 9 1 k", "1/4 superseded; 1/5 queued");
     RUNS("F 1 k; F 1 k", "1/6 released; 1/2 granted 2; 1/7 released; 1/5 granted 3");
 }
-END_TEST
 
-START_TEST(a_busy_attempt_keeps_the_position)
+LQ_TEST(a_busy_attempt_keeps_the_position)
 {
     rig.stamp.limits.waiters_per_key = 2;
     lq_table_rig_do(&rig, "A 1 0 5 1 k; T 2 a1 9 1 k; A 1 9 5 2 k; U 2 1; A 1 9 5 3 k");
     RUNS("T 2 a2 9 1 k; C 1 3; T 2 a3 9 1 k", "2/3 busy; 1/3 cancelled; 2/4 queued");
     RUNS("R 1 1 k", "1/5 released; 2/4 granted 2");
 }
-END_TEST
 
-START_TEST(a_position_is_used_only_once)
+LQ_TEST(a_position_is_used_only_once)
 {
     lq_table_rig_do(
         &rig, "A 1 0 5 1 k; T 2 a1 9 1 k; A 1 9 5 2 k; A 1 9 5 3 k; T 2 a2 9 1 k; F 1 k; F 1 k");
     RUNS("T 2 a3 9 1 k; F 1 k", "2/3 queued; 1/6 released; 1/3 granted 4");
 }
-END_TEST
 
-START_TEST(a_returning_reader_passes_a_later_writer)
+LQ_TEST(a_returning_reader_passes_a_later_writer)
 {
     lq_table_rig_do(&rig, "A 1 0 5 1 k; T 2 a1 9 9 k; T 1 b1 9 9 k; A 1 9 5 2 k; U 2 1");
     RUNS("R 1 1 k; T 1 c1 0 9 k", "1/4 released; 1/2 granted 2; 1/5 timeout");
     RUNS("T 2 a2 0 9 k", "2/3 granted 3");
 }
-END_TEST
 
-START_TEST(waiters_from_before_level_4_stay_first)
+LQ_TEST(waiters_from_before_level_4_stay_first)
 {
     teardown();
     lq_table_rig_init(&rig);
@@ -177,24 +165,21 @@ START_TEST(waiters_from_before_level_4_stay_first)
     lq_table_rig_do(&rig, "T 2 a1 9 1 k; U 2 1; T 2 a2 9 1 k");
     RUNS("F 1 k; F 1 k", "1/3 released; 1/2 granted 2; 1/4 released; 2/3 granted 3");
 }
-END_TEST
 
-START_TEST(a_first_attempt_that_ends_normally_leaves_no_record)
+LQ_TEST(a_first_attempt_that_ends_normally_leaves_no_record)
 {
     lq_table_rig_do(&rig,
                     "T 1 a1 0 1 k; T 1 b1 0 1 k; T 1 c1 9 1 k; C 1 3; A 1 9 5 1 k; U 1 5; R 1 1 k");
     ck_assert_uint_eq(n_records(), 0);
 }
-END_TEST
 
-START_TEST(records_expire)
+LQ_TEST(records_expire)
 {
     lq_table_rig_do(&rig, "Z 1 a1 k; Z 1 b1 k");
     ck_assert_str_eq(lq_table_rig_after(&rig, LQ_RECORD_MS - 1, "T 1 a1 0 1 k"), "1/3 superseded");
     ck_assert_str_eq(lq_table_rig_after(&rig, 1, "T 1 a1 0 1 k"), "1/4 granted 1");
     ck_assert_uint_eq(n_records(), 0);
 }
-END_TEST
 
 /* Bypasses the script, which would recompute the digest after each command. */
 static void abandon_many(const char *identity, uint32_t n)
@@ -214,7 +199,7 @@ static void abandon_many(const char *identity, uint32_t n)
     }
 }
 
-START_TEST(one_identity_cannot_displace_the_records_of_others)
+LQ_TEST(one_identity_cannot_displace_the_records_of_others)
 {
     lq_table_rig_do(&rig, "I calm; Z 1 a1 k; I noisy; Z 1 b1 k");
     abandon_many("noisy host", LQ_RECORDS_MAX);
@@ -226,11 +211,10 @@ START_TEST(one_identity_cannot_displace_the_records_of_others)
     ck_assert_uint_eq(n_records(), LQ_RECORDS_MAX);
     RUNS("T 1 a1 0 1 k", "1/5 timeout");
 }
-END_TEST
 
 /* ---- Monitoring. */
 
-START_TEST(an_unseen_grant_is_not_counted_as_a_release_or_a_loss)
+LQ_TEST(an_unseen_grant_is_not_counted_as_a_release_or_a_loss)
 {
     struct lq_monitor monitor;
     lq_monitor_init(&monitor, 0);
@@ -242,34 +226,4 @@ START_TEST(an_unseen_grant_is_not_counted_as_a_release_or_a_loss)
     ck_assert_uint_eq(monitor.counts.handovers, 1);
     ck_assert_uint_eq(monitor.counts.releases + monitor.counts.expiries + monitor.counts.forced, 0);
     lq_monitor_done(&monitor);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("table claims");
-    TCase *tcase = tcase_create("claims");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_later_attempt_replaces_an_unseen_grant_ahead_of_the_queue);
-    tcase_add_test(tcase, a_later_attempt_takes_no_second_slot_of_a_semaphore);
-    tcase_add_test(tcase, an_attempt_with_another_limit_ends_the_grant_and_queues);
-    tcase_add_test(tcase, a_later_attempt_takes_the_position_of_a_waiter);
-    tcase_add_test(tcase, a_repeated_or_late_attempt_has_no_effect);
-    tcase_add_test(tcase, a_claim_belongs_to_one_key);
-    tcase_add_test(tcase, an_abandon_ends_its_attempt_and_earlier_ones_only);
-    tcase_add_loop_test(tcase, only_a_renewal_by_the_client_makes_a_grant_immune, 0, 2);
-    tcase_add_test(tcase, a_replacement_cannot_exceed_a_limit);
-    tcase_add_test(tcase, claims_count_toward_the_state_size);
-    tcase_add_loop_test(tcase, a_waiter_returns_to_its_position, 0, 3);
-    tcase_add_test(tcase, a_busy_attempt_keeps_the_position);
-    tcase_add_test(tcase, a_position_is_used_only_once);
-    tcase_add_test(tcase, a_returning_reader_passes_a_later_writer);
-    tcase_add_test(tcase, waiters_from_before_level_4_stay_first);
-    tcase_add_test(tcase, a_first_attempt_that_ends_normally_leaves_no_record);
-    tcase_add_test(tcase, records_expire);
-    tcase_add_test(tcase, one_identity_cannot_displace_the_records_of_others);
-    tcase_add_test(tcase, an_unseen_grant_is_not_counted_as_a_release_or_a_loss);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

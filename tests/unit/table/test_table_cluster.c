@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static uint64_t seed;
 static struct lq_table_rig rig;
 
 static void setup(void)
@@ -23,6 +22,8 @@ static void teardown(void)
 {
     lq_table_rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
 #define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 
@@ -62,7 +63,7 @@ static void check_due(uint64_t time_ms, size_t max, const char *script)
     ck_assert_uint_eq(lq_table_digest_recomputed(rig.table), digest);
 }
 
-START_TEST(nothing_is_due)
+LQ_TEST(nothing_is_due)
 {
     check_due(UINT64_MAX, SIZE_MAX, "");
     run_script("A 1 0 2 7 k");
@@ -71,11 +72,10 @@ START_TEST(nothing_is_due)
     check_due(3001, 0, "");
     check_due(UINT64_MAX, SIZE_MAX, "1 k");
 }
-END_TEST
 
 /* Expired leases are grouped by duration. The listing takes one lease from each group in turn.
  * Within a group, leases are listed in order of expiry. */
-START_TEST(expired_leases_are_listed_round_robin_by_duration)
+LQ_TEST(expired_leases_are_listed_round_robin_by_duration)
 {
     run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
     (void)lq_table_rig_after(&rig, 1, "A 1 0 1 7 e; A 2 0 1 7 f; K 1 1 1 a");
@@ -87,7 +87,6 @@ START_TEST(expired_leases_are_listed_round_robin_by_duration)
     check_due(300000, 4, "3 c; 4 d; 2 b; 5 e");
     check_due(300000, 2, "3 c; 4 d");
 }
-END_TEST
 
 struct expiries {
     struct lq_table *table;
@@ -107,9 +106,9 @@ static void check_expiry(void *context, const struct lq_command *expire)
 
 /* With random leases, lq_table_due_all finds as many expired leases as repeated calls to
  * lq_table_due. */
-START_TEST(random_leases)
+LQ_TEST(random_leases)
 {
-    struct lq_rand rand = lq_rand_of(seed, 1);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     struct expiries all;
     struct lq_command expire;
     size_t n = 0;
@@ -131,7 +130,6 @@ START_TEST(random_leases)
     ck_assert_uint_eq(all.n, n);
     check_due(rig.stamp.time_ms, SIZE_MAX, "");
 }
-END_TEST
 
 /* ---- Querying origins (the node incarnations that submit commands). */
 
@@ -147,7 +145,7 @@ static void check_origin(uint32_t node, uint64_t incarnation, bool is_open, uint
     ck_assert_uint_eq(state.n_waiters, n_waiters);
 }
 
-START_TEST(origins_are_reported)
+LQ_TEST(origins_are_reported)
 {
     struct lq_origin_state states[5] = {{.last_seq = 99}};
     ck_assert(!lq_table_origin(rig.table, 3, states));
@@ -173,7 +171,6 @@ START_TEST(origins_are_reported)
     ck_assert_uint_eq(states[2].id.node, 99);
     ck_assert_uint_eq(lq_table_origins(rig.table, states, 0), 0);
 }
-END_TEST
 
 /* ---- The status of an acquire. */
 
@@ -207,7 +204,7 @@ static void check_holds(uint32_t node, uint64_t seq, const char *key, uint64_t t
     ck_assert_uint_eq(outcome.stamp_ms, stamp_ms);
 }
 
-START_TEST(acquire_status)
+LQ_TEST(acquire_status)
 {
     struct lq_outcome outcome;
     run_script("A 1 0 5 1 k; A 1 9 6 2 k; A 2 9 7 3 k; A 1 0 5 4 k; A 1 0 5 5 j");
@@ -229,11 +226,10 @@ START_TEST(acquire_status)
     check_holds(1, 2, "k", 3, 9, 1750);
     check_status(2, 1, "k", LQ_ACQUIRE_GONE); /* canceled */
 }
-END_TEST
 
 /* A lock with an expired lease counts as held until its EXPIRE is applied. A lock also stays held
  * after the origin (node incarnation) that acquired it is closed. */
-START_TEST(acquire_status_after_expiry_and_close)
+LQ_TEST(acquire_status_after_expiry_and_close)
 {
     struct lq_outcome outcome;
     run_script("A 1 0 5 1 k; A 1 9 6 2 k");
@@ -250,7 +246,6 @@ START_TEST(acquire_status_after_expiry_and_close)
     ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_ACQUIRE_HOLDING);
     ck_assert_uint_eq(outcome.stamp_ms, 10000);
 }
-END_TEST
 
 /* Replaces the fixture's table with one restored from a snapshot. */
 static void restore(const struct lq_buffer *bytes)
@@ -273,7 +268,7 @@ static void pass_through_snapshot(void)
     lq_buffer_done(&bytes);
 }
 
-START_TEST(a_snapshot_keeps_acquire_status_and_origins)
+LQ_TEST(a_snapshot_keeps_acquire_status_and_origins)
 {
     run_script("A 1 0 255 1 k; A 1 9 6 2 k; A 2 9 7 3 k; A 2 0 1 4 j; K 2 9 1 k; Q 2");
     pass_through_snapshot();
@@ -285,7 +280,6 @@ START_TEST(a_snapshot_keeps_acquire_status_and_origins)
     check_origin(2, 1, false, 3, 0);
     check_due(2001, SIZE_MAX, "2 j");
 }
-END_TEST
 
 /* ---- Closing an origin (a node's right to submit commands) that has many waiters. The fixture
  * verifies the table's digest after each command. */
@@ -323,7 +317,7 @@ static const struct closing closings[] = {
     {"1122112211", "2/1 2/2 2/3 2/4 "},
 };
 
-START_TEST(closing_an_origin_removes_consecutive_waiters)
+LQ_TABLE_TEST(closing_an_origin_removes_consecutive_waiters, closings)
 {
     const struct closing *closing = &closings[_i];
     size_t n_gone = strlen(closing->queue) - strlen(closing->left) / strlen("2/1 ");
@@ -343,11 +337,10 @@ START_TEST(closing_an_origin_removes_consecutive_waiters)
     run_script("F 4 k; F 4 j");
     ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, 0);
 }
-END_TEST
 
 /* Closing a node's origin (its right to submit commands) drops its waiters from the table, but not
  * from a snapshot that is already in progress. */
-START_TEST(closing_during_a_snapshot)
+LQ_TEST(closing_during_a_snapshot)
 {
     struct lq_buffer bytes = {0};
     struct lq_snapshot *snapshot;
@@ -364,11 +357,10 @@ START_TEST(closing_during_a_snapshot)
     ck_assert_uint_eq(lq_table_digest(rig.table), digest);
     check_origin(1, 1, true, 3, 3);
 }
-END_TEST
 
 /* ---- Forced recovery. */
 
-START_TEST(recovery_closes_origins_and_raises_tokens)
+LQ_TEST(recovery_closes_origins_and_raises_tokens)
 {
     run_script("O 3; Q 3; A 1 0 5 1 k; A 1 9 5 2 k; A 2 9 5 3 k; A 2 0 9 4 j; A 1 9 5 5 j");
     lq_table_disaster_recovery(rig.table, UINT64_C(1) << 40, 0);
@@ -387,9 +379,8 @@ START_TEST(recovery_closes_origins_and_raises_tokens)
                      "expired; 2.2/2 granted 1099511627779");
     pass_through_snapshot();
 }
-END_TEST
 
-START_TEST(recovery_of_an_empty_table)
+LQ_TEST(recovery_of_an_empty_table)
 {
     struct lq_table *table = lq_table_new((const uint8_t[16]){1}, 1);
     lq_table_disaster_recovery(table, 0, 0);
@@ -399,40 +390,9 @@ START_TEST(recovery_of_an_empty_table)
     ck_assert_uint_eq(lq_table_digest(table), lq_table_digest_recomputed(table));
     lq_table_free(table);
 }
-END_TEST
 
-START_TEST(token_overflow_aborts)
+LQ_TEST(token_overflow_aborts, .signal = SIGABRT)
 {
     run_script("A 1 0 5 1 k");
     lq_table_disaster_recovery(rig.table, UINT64_MAX, 0);
-}
-END_TEST
-
-static Suite *table_cluster_suite(void)
-{
-    Suite *suite = suite_create("table_cluster");
-    TCase *tcase = tcase_create("cluster");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, nothing_is_due);
-    tcase_add_test(tcase, expired_leases_are_listed_round_robin_by_duration);
-    tcase_add_test(tcase, random_leases);
-    tcase_add_test(tcase, origins_are_reported);
-    tcase_add_test(tcase, acquire_status);
-    tcase_add_test(tcase, acquire_status_after_expiry_and_close);
-    tcase_add_test(tcase, a_snapshot_keeps_acquire_status_and_origins);
-    tcase_add_loop_test(tcase, closing_an_origin_removes_consecutive_waiters, 0,
-                        (int)(sizeof closings / sizeof *closings));
-    tcase_add_test(tcase, closing_during_a_snapshot);
-    tcase_add_test(tcase, recovery_closes_origins_and_raises_tokens);
-    tcase_add_test(tcase, recovery_of_an_empty_table);
-    tcase_add_test_raise_signal(tcase, token_overflow_aborts, SIGABRT);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    seed = lq_test_seed();
-    return lq_test_run(table_cluster_suite());
 }

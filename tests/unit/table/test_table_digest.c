@@ -45,7 +45,9 @@ static const char *const others[] = {
     BASE "; K 1 6 1 key", /* a renewed lease */
 };
 
-START_TEST(distinguishes_states)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_TEST(distinguishes_states)
 {
     uint64_t digests[sizeof others / sizeof *others + 2];
     size_t n = 0;
@@ -61,7 +63,6 @@ START_TEST(distinguishes_states)
         }
     }
 }
-END_TEST
 
 /* Returns the digest after running a script at feature level 2. */
 static uint64_t digest_at_2(const char *script)
@@ -92,7 +93,7 @@ static const char *const others_2[] = {
     "S 1 0 5000 3 6 j; I a; S 1 0 5000 3 7 key; R 1 1 j",
 };
 
-START_TEST(distinguishes_level_2_states)
+LQ_TEST(distinguishes_level_2_states)
 {
     const size_t n = sizeof others_2 / sizeof *others_2;
     for (size_t i = 0; i < n; i++) {
@@ -105,10 +106,9 @@ START_TEST(distinguishes_level_2_states)
      * recorded grant times differ. */
     ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE));
 }
-END_TEST
 
 /* Different command sequences that lead to the same state have the same digest. */
-START_TEST(does_not_depend_on_command_history)
+LQ_TEST(does_not_depend_on_command_history)
 {
     ck_assert_uint_eq(digest_at(1000, "O 4; O 3; O 5"), digest_at(1000, "O 5; O 3; O 4"));
     ck_assert_uint_eq(digest_at(1000, "O 3; Q 3; O 3.2"), digest_at(1000, "O 3.2"));
@@ -117,22 +117,20 @@ START_TEST(does_not_depend_on_command_history)
     ck_assert_uint_eq(digest_at(1000, "A 1 0 5 7 k; A 1 9 5 8 k; A 2 9 5 9 k; A 1 9 5 9 k; C 1 2"),
                       digest_at(1000, "A 1 0 5 7 k; A 1 0 5 8 k; A 2 9 5 9 k; A 1 9 5 9 k; C 1 2"));
 }
-END_TEST
 
 /* A refused command changes only the submitting node's sequence number. These commands change
  * nothing at all:
  * - a command that is skipped as a duplicate or as out of sequence
  * - an EXPIRE for a grant that has not expired or does not exist */
-START_TEST(ineffective_commands_change_at_most_the_sequence_number)
+LQ_TEST(ineffective_commands_change_at_most_the_sequence_number)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; X 1 key; X 9 key; X 1 j"));
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; A 1/1 0 5 7 k; R 3/1 1 key"));
     ck_assert_uint_eq(digest_at(1000, BASE "; R 1 9 key"), digest_at(1000, BASE "; K 1 5 1 key"));
 }
-END_TEST
 
 /* Uses enough keys to resize the hash maps, and two secrets that give the maps different orders. */
-START_TEST(does_not_depend_on_secret_or_map)
+LQ_TEST(does_not_depend_on_secret_or_map)
 {
     uint64_t digests[2];
     for (int which = 0; which < 2; which++) {
@@ -165,31 +163,9 @@ START_TEST(does_not_depend_on_secret_or_map)
     }
     ck_assert_uint_eq(digests[0], digests[1]);
 }
-END_TEST
 
 /* Digests are compared across versions and machines, so this value must not change. */
-START_TEST(has_a_fixed_value)
+LQ_TEST(has_a_fixed_value)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), UINT64_C(16026286668612992767));
-}
-END_TEST
-
-static Suite *table_digest_suite(void)
-{
-    Suite *suite = suite_create("table_digest");
-    TCase *tcase = tcase_create("digest");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, distinguishes_states);
-    tcase_add_test(tcase, distinguishes_level_2_states);
-    tcase_add_test(tcase, does_not_depend_on_command_history);
-    tcase_add_test(tcase, ineffective_commands_change_at_most_the_sequence_number);
-    tcase_add_test(tcase, does_not_depend_on_secret_or_map);
-    tcase_add_test(tcase, has_a_fixed_value);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(table_digest_suite());
 }

@@ -19,6 +19,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 #define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 #define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
@@ -41,7 +43,7 @@ static uint64_t size(void)
     return lq_table_counts(rig.table).state_bytes;
 }
 
-START_TEST(raising_the_level_changes_no_lock)
+LQ_TEST(raising_the_level_changes_no_lock)
 {
     uint64_t before_bytes;
     DO("A 1 0 5 1 a; A 2 9 5 2 a", "1/1 granted 1; 2/1 queued");
@@ -58,9 +60,8 @@ START_TEST(raising_the_level_changes_no_lock)
         rig.table, &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never decrease */
     DO("R 1 101 a; A 1 0 5 1 a", "1/4 released; 1/5 granted 102");
 }
-END_TEST
 
-START_TEST(leases_are_rounded_up)
+LQ_TEST(leases_are_rounded_up)
 {
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("S 1 0 1001 1 1 a", "1/1 granted 1");
@@ -75,9 +76,8 @@ START_TEST(leases_are_rounded_up)
     ck_assert_uint_eq(holder("a").end_ms, 1050 + 87031808 + 1);
     ck_assert_uint_eq(holder("a").granted_ms, 1000);
 }
-END_TEST
 
-START_TEST(max_lease_is_enforced)
+LQ_TEST(max_lease_is_enforced)
 {
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     rig.stamp.limits.lease_ms = 60001;
@@ -89,9 +89,8 @@ START_TEST(max_lease_is_enforced)
      * max_lease does not apply to such a renewal. */
     DO("L 1 0 1 a; L 1 60000 1 a", "1/8 renewed; 1/9 too long");
 }
-END_TEST
 
-START_TEST(holder_name_is_fixed_at_acquire_time)
+LQ_TEST(holder_name_is_fixed_at_acquire_time)
 {
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; I web-2; A 1 9 5 1 a; I web-3; K 1 5 1 a; A 1 0 5 1 b",
@@ -102,9 +101,8 @@ START_TEST(holder_name_is_fixed_at_acquire_time)
     assert_name("a", "web-2");
     assert_name("c", "");
 }
-END_TEST
 
-START_TEST(a_name_counts_once_toward_the_state_size)
+LQ_TEST(a_name_counts_once_toward_the_state_size)
 {
     uint64_t plain_bytes = LQ_LOCK_BYTES + 1, name_bytes = LQ_NAME_BYTES + 5;
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
@@ -118,10 +116,9 @@ START_TEST(a_name_counts_once_toward_the_state_size)
     DO("A 1 0 5 1 a; I web-2; A 1 0 5 1 b; I web-1; A 1 0 5 1 b",
        "1/7 granted 4; 1/8 busy; 1/9 granted 5");
 }
-END_TEST
 
 /* Interns many names, some of which stay referenced while others are released. */
-START_TEST(many_names)
+LQ_TEST(many_names)
 {
     char script[64];
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
@@ -145,36 +142,12 @@ START_TEST(many_names)
     }
     ck_assert_uint_eq(size(), 0);
 }
-END_TEST
 
-START_TEST(tokens_keep_increasing_after_disaster_recovery)
+LQ_TEST(tokens_keep_increasing_after_disaster_recovery)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
     lq_table_disaster_recovery(rig.table, 10, 5);
     DO("O 3; A 3 0 5 1 b", "3/0 opened; 3/1 granted 12");
     lq_table_disaster_recovery(rig.table, 10, 1000);
     DO("O 4; A 4 0 5 1 c", "4/0 opened; 4/1 granted 1001");
-}
-END_TEST
-
-static Suite *table_level_2_suite(void)
-{
-    Suite *suite = suite_create("table_level_2");
-    TCase *tcase = tcase_create("level 2");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, raising_the_level_changes_no_lock);
-    tcase_add_test(tcase, leases_are_rounded_up);
-    tcase_add_test(tcase, max_lease_is_enforced);
-    tcase_add_test(tcase, holder_name_is_fixed_at_acquire_time);
-    tcase_add_test(tcase, a_name_counts_once_toward_the_state_size);
-    tcase_add_test(tcase, many_names);
-    tcase_add_test(tcase, tokens_keep_increasing_after_disaster_recovery);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(table_level_2_suite());
 }

@@ -10,7 +10,6 @@
 #define GRANTS_MAX 4096
 
 static struct lq_table_rig rig;
-static uint64_t seed;
 
 /* Every grant so far, indexed by token. */
 static struct grant {
@@ -30,6 +29,8 @@ static void teardown(void)
 {
     lq_table_rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
 static uint64_t last_token(void)
 {
@@ -95,7 +96,7 @@ static const char *visits_of(struct lq_grant_scan scan)
     return text;
 }
 
-START_TEST(a_holder_is_an_identity_or_a_whole_name)
+LQ_TEST(a_holder_is_an_identity_or_a_whole_name)
 {
     static const char *const names[] = {"10.0.0.1",      "10.0.0.1 job",      "10.0.0.1 job 2",
                                         "10.0.0.12 job", "10.0.0.9 10.0.0.1", ""};
@@ -115,7 +116,6 @@ START_TEST(a_holder_is_an_identity_or_a_whole_name)
     first_only.filter.is_one_per_key = true;
     ck_assert_str_eq(visits_of(first_only), "1000001");
 }
-END_TEST
 
 static void change(struct lq_rand *rand)
 {
@@ -129,9 +129,9 @@ static void change(struct lq_rand *rand)
     }
 }
 
-START_TEST(each_lasting_grant_is_visited_once_and_no_later_grant)
+LQ_LOOP_TEST(each_lasting_grant_is_visited_once_and_no_later_grant, 0, 20)
 {
-    struct lq_rand rand = {seed + (uint64_t)_i};
+    struct lq_rand rand = {lq_test_seed() + (uint64_t)_i};
     struct lq_grant_scan scan;
     unsigned steps = 0;
     while (last_token() < 150) {
@@ -155,11 +155,10 @@ START_TEST(each_lasting_grant_is_visited_once_and_no_later_grant)
         ck_assert_uint_ge(grant->visits, matches && is_held(token));
     }
 }
-END_TEST
 
 /* The scan passes 300 locks that stay, and then 300 locks and 300 shared holders that are released
  * after each step. No step may examine more than its budget, or start again from the first lock. */
-START_TEST(releasing_the_matches_causes_no_rescan)
+LQ_TEST(releasing_the_matches_causes_no_rescan)
 {
     struct lq_grant_scan scan;
     uint64_t released = 300;
@@ -177,19 +176,4 @@ START_TEST(releasing_the_matches_causes_no_rescan)
         ck_assert_uint_eq(released, step <= 30 ? 300 : 10 * step);
         scan.id++;
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("table_grant_scan");
-    TCase *tcase = tcase_create("scan");
-    seed = lq_test_seed();
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_holder_is_an_identity_or_a_whole_name);
-    tcase_add_loop_test(tcase, each_lasting_grant_is_visited_once_and_no_later_grant, 0, 20);
-    tcase_add_test(tcase, releasing_the_matches_causes_no_rescan);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -15,9 +15,11 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 #define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 
-START_TEST(keys)
+LQ_TEST(keys)
 {
     rig.stamp.limits.keys = 2;
     DO("A 1 0 5 1 a; A 1 9 5 2 b; A 1 0 5 3 c; A 1 9 5 4 c",
@@ -27,9 +29,8 @@ START_TEST(keys)
     /* The released key passes to its waiter, so it still counts toward the key limit. */
     DO("R 1 1 a; A 1 0 5 9 b", "1/10 released; 1/6 granted 4; 1/11 busy");
 }
-END_TEST
 
-START_TEST(waiters_per_key)
+LQ_TEST(waiters_per_key)
 {
     rig.stamp.limits.waiters_per_key = 2;
     DO("A 1 0 5 1 a; A 1 9 5 2 a; A 2 9 5 3 a; A 1 9 5 4 a; A 2 0 5 5 a",
@@ -38,9 +39,8 @@ START_TEST(waiters_per_key)
     DO("C 1 2; A 1 9 5 8 a; A 1 9 5 9 a", "1/2 cancelled; 1/7 queued; 1/8 busy");
     DO("R 1 1 a; A 1 9 5 9 a", "1/9 released; 2/1 granted 3; 1/10 queued");
 }
-END_TEST
 
-START_TEST(waiters)
+LQ_TEST(waiters)
 {
     rig.stamp.limits.waiters = 2;
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 b; A 1 9 5 5 a; A 1 9 5 6 b",
@@ -49,17 +49,15 @@ START_TEST(waiters)
     DO("A 1 0 5 7 a; A 1 9 5 8 c", "1/7 timeout; 1/8 granted 3");
     DO("R 1 1 a; A 1 9 5 9 b", "1/9 released; 1/3 granted 4; 1/10 queued");
 }
-END_TEST
 
-START_TEST(no_waiters_at_all)
+LQ_TEST(no_waiters_at_all)
 {
     rig.stamp.limits.waiters = 0;
     DO("A 1 0 5 1 a; A 1 9 5 2 a; A 1 0 5 3 a", "1/1 granted 1; 1/2 busy; 1/3 timeout");
 }
-END_TEST
 
 /* The size limit has room for the lock "abc" and exactly one more lock with a 4-byte key. */
-START_TEST(state_bytes_for_a_key)
+LQ_TEST(state_bytes_for_a_key)
 {
     rig.stamp.limits.state_bytes = 2 * LQ_LOCK_BYTES + 3 + 4;
     DO("A 1 0 5 1 abc; A 1 0 5 2 abcde", "1/1 granted 1; 1/2 busy");
@@ -68,9 +66,8 @@ START_TEST(state_bytes_for_a_key)
     DO("A 1 0 5 5 abc; A 1 9 5 6 abc", "1/5 timeout; 1/6 busy");
     DO("R 1 1 abc; A 1 0 5 7 abc", "1/7 released; 1/8 granted 3");
 }
-END_TEST
 
-START_TEST(state_bytes_for_a_waiter)
+LQ_TEST(state_bytes_for_a_waiter)
 {
     rig.stamp.limits.state_bytes = LQ_LOCK_BYTES + 1 + 2 * lq_waiter_bytes(1);
     DO("A 1 0 5 1 a; A 1 9 5 2 a; A 1 9 5 3 a; A 1 9 5 4 a; A 1 0 5 5 a",
@@ -78,13 +75,12 @@ START_TEST(state_bytes_for_a_waiter)
     ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, rig.stamp.limits.state_bytes);
     DO("R 1 1 a; A 1 9 5 6 a; A 1 9 5 7 a", "1/6 released; 1/2 granted 2; 1/7 queued; 1/8 busy");
 }
-END_TEST
 
 /* An acquire is checked in this order:
  * 1. If the key is new, the limit on the number of keys applies.
  * 2. If the key is held and the acquire does not wait, it times out regardless of any limit.
  * 3. The limits on the number of waiters apply. */
-START_TEST(the_order_of_the_limit_checks)
+LQ_TEST(the_order_of_the_limit_checks)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
     rig.stamp.limits = (struct lq_table_limits){0};
@@ -93,10 +89,9 @@ START_TEST(the_order_of_the_limit_checks)
     DO("K 1 5 1 a; R 1 1 a; R 1 1 a; A 1 0 5 6 a",
        "1/6 renewed; 1/7 released; 1/8 not held; 1/9 busy"); /* release and renew ignore limits */
 }
-END_TEST
 
 /* Lowering a limit below the current usage refuses new acquires but evicts nothing. */
-START_TEST(limits_may_change_with_every_command)
+LQ_TEST(limits_may_change_with_every_command)
 {
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 a",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued; 1/4 queued");
@@ -109,9 +104,8 @@ START_TEST(limits_may_change_with_every_command)
     rig.stamp.limits.state_bytes++;
     DO("A 1 0 5 9 c", "1/13 granted 5");
 }
-END_TEST
 
-START_TEST(counts_add_up)
+LQ_TEST(counts_add_up)
 {
     struct lq_table_counts counts;
     DO("A 1 0 5 1 abc; A 1 9 5 2 abc; A 2 9 5 3 abc; A 1 0 5 4 d",
@@ -124,29 +118,4 @@ START_TEST(counts_add_up)
     ck_assert_uint_eq(counts.time_ms, 1000);
     ck_assert_str_eq(lq_table_rig_after(&rig, 5, "X 2 d"), "stale");
     ck_assert_uint_eq(lq_table_counts(rig.table).time_ms, 1005);
-}
-END_TEST
-
-static Suite *table_caps_suite(void)
-{
-    Suite *suite = suite_create("table_caps");
-    TCase *tcase = tcase_create("limits");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, keys);
-    tcase_add_test(tcase, waiters_per_key);
-    tcase_add_test(tcase, waiters);
-    tcase_add_test(tcase, no_waiters_at_all);
-    tcase_add_test(tcase, state_bytes_for_a_key);
-    tcase_add_test(tcase, state_bytes_for_a_waiter);
-    tcase_add_test(tcase, the_order_of_the_limit_checks);
-    tcase_add_test(tcase, limits_may_change_with_every_command);
-    tcase_add_test(tcase, counts_add_up);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(table_caps_suite());
 }

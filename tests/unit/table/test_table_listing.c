@@ -14,7 +14,6 @@
 #define STEPS_MAX 400
 
 static struct lq_table_rig rig;
-static uint64_t seed;
 
 /* The expected state of one key. `place` holds the token of the grant that made the key held. */
 struct seen {
@@ -38,6 +37,8 @@ static void teardown(void)
 {
     lq_table_rig_done(&rig);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
 /* Updates the array `present`, the expected state of each key, after a command. If none of a key's
  * earlier holders remain, the key counts as newly acquired. */
@@ -134,10 +135,10 @@ static struct lq_listing_query draw_query(struct lq_rand *rand, uint64_t number)
     return query;
 }
 
-START_TEST(a_listing_matches_the_state_at_its_index)
+LQ_TEST(a_listing_matches_the_state_at_its_index)
 {
     static struct seen moments[STEPS_MAX][KEYS];
-    struct lq_rand rand = lq_rand_of(seed, 1);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     uint64_t n_queries = lq_test_number("LQ_OPS", 30000) / 10, n_incremental = 0;
     for (uint64_t number = 1; number <= n_queries; number++) {
         struct lq_listing_query query = draw_query(&rand, number);
@@ -158,7 +159,6 @@ START_TEST(a_listing_matches_the_state_at_its_index)
     }
     ck_assert_uint_gt(n_incremental, n_queries / 4);
 }
-END_TEST
 
 /* Completes a query in steps of ten locks, and returns the number of steps. */
 static unsigned steps_of(struct lq_listing_query *query, const struct lq_listing **ret_listing)
@@ -171,7 +171,7 @@ static unsigned steps_of(struct lq_listing_query *query, const struct lq_listing
     return n;
 }
 
-START_TEST(repeating_and_paging_rescan_nothing)
+LQ_TEST(repeating_and_paging_rescan_nothing)
 {
     struct lq_listing_query rare = {.limit = 5, .prefix = "z", .prefix_len = 1},
                             pages = {.limit = 9};
@@ -190,18 +190,4 @@ START_TEST(repeating_and_paging_rescan_nothing)
         ck_assert_uint_eq(listing->rows[0]->holder.token, 9 * page + 1);
         pages.after = listing->rows[8]->place;
     }
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("table_listing");
-    TCase *tcase = tcase_create("listing");
-    seed = lq_test_seed();
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_listing_matches_the_state_at_its_index);
-    tcase_add_test(tcase, repeating_and_paging_rescan_nothing);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

@@ -264,7 +264,9 @@ static void begin(struct history *history, uint8_t level)
     }
 }
 
-START_TEST(matches_the_release)
+LQ_FIXTURE(.timeout_s = 60);
+
+LQ_LOOP_TEST(matches_the_release, 1, 4)
 {
     static const struct known *const releases[] = {NULL, level_1, level_2, level_3};
     const struct known *known = releases[_i];
@@ -283,20 +285,4 @@ START_TEST(matches_the_release)
     }
     lq_outcomes_done(&history.outcomes);
     lq_table_free(history.table);
-}
-END_TEST
-
-static Suite *released_levels_suite(void)
-{
-    Suite *suite = suite_create("table_released_levels");
-    TCase *tcase = tcase_create("released levels");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, matches_the_release, 1, 4);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(released_levels_suite());
 }

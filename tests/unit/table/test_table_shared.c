@@ -21,6 +21,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 #define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 #define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
@@ -37,7 +39,7 @@ static struct lq_holder holder(size_t index)
     return is;
 }
 
-START_TEST(the_lowest_limit_bounds_the_holders)
+LQ_TEST(the_lowest_limit_bounds_the_holders)
 {
     DO("S 1 0 5000 3 1 k; S 1 0 5000 9 2 k; S 2 0 5000 3 3 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 granted 3");
@@ -52,9 +54,8 @@ START_TEST(the_lowest_limit_bounds_the_holders)
     ck_assert_uint_eq(holder(0).n_holders, 4);
     ck_assert_uint_eq(holder(3).token, 6);
 }
-END_TEST
 
-START_TEST(read_write_lock)
+LQ_TEST(read_write_lock)
 {
     DO("S 1 0 5000 65535 1 k; S 1 0 5000 65535 2 k; A 1 9 5 3 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued");
@@ -67,7 +68,6 @@ START_TEST(read_write_lock)
     ck_assert_uint_eq(lq_table_counts(rig.table).keys, 0);
     ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, 0);
 }
-END_TEST
 
 /* Two readers hold the lock, a writer waits, and a third reader waits after the writer. */
 #define BLOCKED "S 1 0 3000 9 1 k; S 1 0 9000 9 2 k; A 2 9 5 3 k; S 1 900 5000 9 4 k"
@@ -84,15 +84,14 @@ static const struct {
     {"G 1 2 k; X 1 k", "1/4 released; expired; 2/1 granted 3"},
 };
 
-START_TEST(a_freed_slot_admits_the_first_waiter)
+LQ_TABLE_TEST(a_freed_slot_admits_the_first_waiter, events)
 {
     DO(BLOCKED, "1/1 granted 1; 1/2 granted 2; 2/1 queued; 1/3 queued");
     AFTER(3001, events[_i].event, events[_i].outcomes);
     ck_assert(!has_admit());
 }
-END_TEST
 
-START_TEST(commands_that_free_no_slot_admit_no_waiter)
+LQ_TEST(commands_that_free_no_slot_admit_no_waiter)
 {
     DO(BLOCKED "; S 1 900 5000 9 5 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 queued; 1/3 queued; 1/4 queued");
@@ -100,11 +99,10 @@ START_TEST(commands_that_free_no_slot_admit_no_waiter)
        "1/3 cancelled; admitted; admitted; 1/6 renewed; 1/7 not held");
     ck_assert(!has_admit());
 }
-END_TEST
 
 /* Closing an origin (a node incarnation) drops all of its waiters, but does not grant the lock to
  * the waiters behind them. That takes a separate ADMIT command. */
-START_TEST(closing_an_origin_admits_no_waiter)
+LQ_TEST(closing_an_origin_admits_no_waiter)
 {
     DO("S 2 0 5000 9 1 k; A 2 9 5 2 k; S 2 900 5000 9 3 k; S 1 900 5000 9 4 k; Q 2",
        "2/1 granted 1; 2/2 queued; 2/3 queued; 1/1 queued; 2/0 closed");
@@ -113,9 +111,8 @@ START_TEST(closing_an_origin_admits_no_waiter)
     DO("D k", "admitted; 1/1 granted 2");
     ck_assert(!has_admit());
 }
-END_TEST
 
-START_TEST(each_holder_has_its_own_lease)
+LQ_TEST(each_holder_has_its_own_lease)
 {
     struct lq_command expire;
     DO("S 1 0 9000 9 1 k; S 1 0 2500 9 2 k; S 1 0 4000 9 3 k",
@@ -133,11 +130,10 @@ START_TEST(each_holder_has_its_own_lease)
     ck_assert_uint_eq(holder(0).n_holders, 1);
     ck_assert_uint_eq(holder(0).token, 1);
 }
-END_TEST
 
 /* One EXPIRE ends all expired grants of a key, so the next acquire is not blocked by any of them.
  */
-START_TEST(expired_shared_grants_end_together)
+LQ_TEST(expired_shared_grants_end_together)
 {
     DO("S 1 0 2000 9 1 k; S 1 0 1500 9 2 k; S 1 0 9000 9 3 k; S 1 0 1000 9 4 k; S 1 900 5000 3 5 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 granted 4; 1/5 queued");
@@ -147,11 +143,10 @@ START_TEST(expired_shared_grants_end_together)
     AFTER(9000, "A 1 9 5 6 k; X 5 k", "1/6 queued; expired; 1/6 granted 6");
     ck_assert_uint_eq(holder(0).n_holders, 1);
 }
-END_TEST
 
 /* In standalone mode, each EXPIRE command ends just one grant. The server can therefore stop
  * between grants when it reaches its work limit for one event loop iteration. */
-START_TEST(a_standalone_table_expires_shared_grants_singly)
+LQ_TEST(a_standalone_table_expires_shared_grants_singly)
 {
     static const uint8_t secret[16] = {1};
     struct lq_command expire;
@@ -168,9 +163,8 @@ START_TEST(a_standalone_table_expires_shared_grants_singly)
     ck_assert_int_eq(n, 2);
     ck_assert_uint_eq(holder(0).n_holders, 1);
 }
-END_TEST
 
-START_TEST(acquire_status_of_shared_holders)
+LQ_TEST(acquire_status_of_shared_holders)
 {
     struct lq_outcome grant;
     const uint8_t *key = (const uint8_t *)"k";
@@ -190,9 +184,8 @@ START_TEST(acquire_status_of_shared_holders)
     ck_assert_int_eq(lq_table_acquire_status(rig.table, origin, 3, key, 1, &grant),
                      LQ_ACQUIRE_HOLDING);
 }
-END_TEST
 
-START_TEST(shared_holders_count_toward_the_state_size)
+LQ_TEST(shared_holders_count_toward_the_state_size)
 {
     rig.stamp.limits.state_bytes = LQ_LOCK_BYTES + 1 + 2 * LQ_SHARER_BYTES;
     DO("S 1 0 5000 9 1 k; S 1 0 5000 9 2 k; S 1 0 5000 9 3 k",
@@ -201,7 +194,6 @@ START_TEST(shared_holders_count_toward_the_state_size)
     DO("R 1 1 k; R 1 2 k; S 1 0 5000 9 1 k; A 1 0 5 1 k",
        "1/4 released; 1/5 released; 1/6 busy; 1/7 granted 3");
 }
-END_TEST
 
 /* ---- Many holders and waiters. */
 
@@ -219,7 +211,7 @@ static void acquire(uint32_t wait_ms, uint16_t limit)
     lq_table_apply(rig.table, &command, &rig.stamp, &rig.outcomes);
 }
 
-START_TEST(ten_thousand_readers_behind_a_writer)
+LQ_TEST(ten_thousand_readers_behind_a_writer)
 {
     struct lq_command admit;
     uint64_t n_in = LQ_ADMIT_INLINE, n_admits = 0;
@@ -241,9 +233,8 @@ START_TEST(ten_thousand_readers_behind_a_writer)
     ck_assert_uint_eq(n_admits, (10000 - LQ_ADMIT_INLINE + LQ_ADMIT_MAX - 1) / LQ_ADMIT_MAX);
     ck_assert_uint_eq(holder(999).token, 1001);
 }
-END_TEST
 
-START_TEST(maximum_number_of_holders)
+LQ_TEST(maximum_number_of_holders)
 {
     for (int i = 0; i < 65535; i++) {
         acquire(0, 65535);
@@ -253,33 +244,4 @@ START_TEST(maximum_number_of_holders)
     acquire(0, 65535);
     ck_assert_uint_eq(rig.outcomes.items[0].kind, LQ_OUTCOME_TIMEOUT);
     DO("R 1 40000 k; S 1 0 5000 65535 1 k", "1/65537 released; 1/65538 granted 65536");
-}
-END_TEST
-
-static Suite *table_shared_suite(void)
-{
-    Suite *suite = suite_create("table_shared");
-    TCase *tcase = tcase_create("shared");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, the_lowest_limit_bounds_the_holders);
-    tcase_add_test(tcase, read_write_lock);
-    tcase_add_loop_test(tcase, a_freed_slot_admits_the_first_waiter, 0,
-                        sizeof events / sizeof *events);
-    tcase_add_test(tcase, commands_that_free_no_slot_admit_no_waiter);
-    tcase_add_test(tcase, closing_an_origin_admits_no_waiter);
-    tcase_add_test(tcase, each_holder_has_its_own_lease);
-    tcase_add_test(tcase, expired_shared_grants_end_together);
-    tcase_add_test(tcase, a_standalone_table_expires_shared_grants_singly);
-    tcase_add_test(tcase, acquire_status_of_shared_holders);
-    tcase_add_test(tcase, shared_holders_count_toward_the_state_size);
-    tcase_add_test(tcase, ten_thousand_readers_behind_a_writer);
-    tcase_add_test(tcase, maximum_number_of_holders);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(table_shared_suite());
 }

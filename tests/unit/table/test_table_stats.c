@@ -11,7 +11,6 @@
 static struct lq_table_rig rig;
 static struct lq_monitor monitor;
 static unsigned n_losses;
-static uint64_t seed;
 
 static void on_loss(void *context, const struct lq_event *event)
 {
@@ -36,6 +35,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
     lq_monitor_done(&monitor);
 }
+
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
 static void after(uint64_t ms, const char *script)
 {
@@ -69,7 +70,7 @@ static const char *history_text(struct lq_history_search search)
 
 static const struct lq_history_search all = {.limit = 20};
 
-START_TEST(every_kind_of_event)
+LQ_TEST(every_kind_of_event)
 {
     after(0, "I a; A 1 0 5 1 k; I b; A 1 9 5 1 k; I c; A 1 9 5 1 k; I d; A 1 9 5 1 k; A 2 9 5 1 k");
     after(1000, "C 1 4; Q 2; I x; K 1 5 1 k; I y; K 1 5 1 k; I a; K 1 5 1 k");
@@ -89,17 +90,15 @@ START_TEST(every_kind_of_event)
     ck_assert_uint_eq(monitor.counts.hold.sum_us, 6003000);
     ck_assert_uint_eq(monitor.counts.expiry_delay.sum_us, 2000);
 }
-END_TEST
 
-START_TEST(a_probe_with_token_0_is_not_a_late_renewal)
+LQ_TEST(a_probe_with_token_0_is_not_a_late_renewal)
 {
     after(0, "I a; K 1 5 0 k; A 1 0 5 1 k; I b; K 1 5 0 k");
     ck_assert_str_eq(history_text(all), "granted 1 a/; end");
     ck_assert_uint_eq(monitor.counts.late_renewals, 0);
 }
-END_TEST
 
-START_TEST(every_event_of_a_claim)
+LQ_TEST(every_event_of_a_claim)
 {
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
     lq_table_rig_do(&rig,
@@ -110,9 +109,8 @@ START_TEST(every_event_of_a_claim)
                      "suspended 0 c/; granted 2 b/; superseded 1 a/b; granted 1 a/; end");
     ck_assert_uint_eq(n_losses, 0);
 }
-END_TEST
 
-START_TEST(the_first_and_last_late_renewal_are_kept)
+LQ_TEST(the_first_and_last_late_renewal_are_kept)
 {
     after(0, "I a; A 1 0 5 1 k");
     after(5003, "I first; K 1 5 1 k; I -; X 1 k; I b; K 1 5 1 k; K 1 5 1 k; I last; K 1 5 1 k");
@@ -121,9 +119,8 @@ START_TEST(the_first_and_last_late_renewal_are_kept)
     ck_assert_str_eq(history_text((struct lq_history_search){.limit = 3, .only_losses = true}),
                      "late 1 /last; expired 1 a/; late 1 /first; end");
 }
-END_TEST
 
-START_TEST(shared_holders_are_admitted_by_a_cancel_and_expire_together)
+LQ_TEST(shared_holders_are_admitted_by_a_cancel_and_expire_together)
 {
     after(0, "S 1 0 1000 9 1 k; A 1 9 5 1 k; S 1 9000 1000 9 1 k");
     after(1, "C 1 2");
@@ -131,18 +128,16 @@ START_TEST(shared_holders_are_admitted_by_a_cancel_and_expire_together)
     ck_assert_str_eq(history_text(all),
                      "expired 2 /; expired 1 /; handed 2 /; cancelled 0 /; granted 1 /; end");
 }
-END_TEST
 
-START_TEST(replayed_entries_are_recorded_but_not_counted)
+LQ_TEST(replayed_entries_are_recorded_but_not_counted)
 {
     monitor.index = 7;
     after(0, "A 1 0 5 1 k; G 1 1 k");
     ck_assert_str_eq(history_text(all), "forced 1 /; granted 1 /; end");
     ck_assert_uint_eq(n_losses + monitor.counts.grants + monitor.counts.forced, 0);
 }
-END_TEST
 
-START_TEST(other_events_do_not_evict_a_loss)
+LQ_TEST(other_events_do_not_evict_a_loss)
 {
     char script[60];
     after(0, "A 1 0 5 1 k; G 1 1 k");
@@ -154,7 +149,6 @@ START_TEST(other_events_do_not_evict_a_loss)
     ck_assert_uint_eq(lq_history_reach(monitor.history).losses_ms, 0);
     ck_assert_uint_gt(lq_history_reach(monitor.history).all_ms, 1500);
 }
-END_TEST
 
 /* Adds event number `n`. Its name and reason have random lengths, and each of their bytes is the
  * low byte of `n`. */
@@ -173,10 +167,10 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
 /* The history's ring buffers wrap around during a search. Every event that the search returns must
  * be intact. The history also reports the time since which it is complete. No event after that time
  * may be missing. */
-START_TEST(a_search_survives_ring_wraparound)
+LQ_LOOP_TEST(a_search_survives_ring_wraparound, 0, 2)
 {
     static const uint8_t key[LQ_KEY_MAX];
-    struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     uint16_t key_len = _i == 0 ? 1 : LQ_KEY_MAX;
     for (uint64_t n = 0; n < 5000;) {
         struct lq_history_search search = {.key = key, .key_len = key_len, .limit = SIZE_MAX};
@@ -198,9 +192,8 @@ START_TEST(a_search_survives_ring_wraparound)
         lq_buffer_done(&search.found);
     }
 }
-END_TEST
 
-START_TEST(hot_keys_are_exact_at_low_rates_and_age_out)
+LQ_TEST(hot_keys_are_exact_at_low_rates_and_age_out)
 {
     struct lq_hottest hottest;
     after(0, "A 1 0 60 1 a; A 1 0 60 1 b");
@@ -211,11 +204,10 @@ START_TEST(hot_keys_are_exact_at_low_rates_and_age_out)
     ck_assert_uint_eq(lq_hot_read(monitor.hot, 10000).n, 1);
     ck_assert_uint_eq(lq_hot_read(monitor.hot, 15000).n, 0);
 }
-END_TEST
 
 /* One key gets every second acquire, and another gets every eighth. All other keys occur only once.
  * Sampling must find the two frequent (hot) keys. */
-START_TEST(hot_keys_are_sampled_at_high_rates)
+LQ_TEST(hot_keys_are_sampled_at_high_rates)
 {
     struct lq_hottest hottest;
     for (uint64_t i = 0; i < 800000; i++) {
@@ -226,26 +218,4 @@ START_TEST(hot_keys_are_sampled_at_high_rates)
     ck_assert(!hottest.is_exact && hottest.n == 2);
     ck_assert_double_eq_tol((double)hottest.keys[0].acquires, 400000, 60000);
     ck_assert_double_eq_tol((double)hottest.keys[1].acquires, 100000, 30000);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("table_monitor");
-    TCase *tcase = tcase_create("monitor");
-    seed = lq_test_seed();
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, every_kind_of_event);
-    tcase_add_test(tcase, every_event_of_a_claim);
-    tcase_add_test(tcase, a_probe_with_token_0_is_not_a_late_renewal);
-    tcase_add_test(tcase, the_first_and_last_late_renewal_are_kept);
-    tcase_add_test(tcase, shared_holders_are_admitted_by_a_cancel_and_expire_together);
-    tcase_add_test(tcase, replayed_entries_are_recorded_but_not_counted);
-    tcase_add_test(tcase, other_events_do_not_evict_a_loss);
-    tcase_add_loop_test(tcase, a_search_survives_ring_wraparound, 0, 2);
-    tcase_add_test(tcase, hot_keys_are_exact_at_low_rates_and_age_out);
-    tcase_add_test(tcase, hot_keys_are_sampled_at_high_rates);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

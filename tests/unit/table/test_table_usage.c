@@ -19,6 +19,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 /* Runs a script as the client `name`, which may contain spaces. */
 static const char *run_as(const char *name, const char *script)
 {
@@ -65,7 +67,7 @@ static void acquire_many(const char *name, size_t n)
     }
 }
 
-START_TEST(holders_and_waiters_count_for_the_first_word_of_the_name)
+LQ_TEST(holders_and_waiters_count_for_the_first_word_of_the_name)
 {
     (void)run_as("web pid 1", "A 1 0 5 1 a; S 1 0 5000 3 2 b; S 1 0 5000 3 3 b");
     (void)run_as("web pid 2", "A 1 9 5 4 a");
@@ -76,9 +78,8 @@ START_TEST(holders_and_waiters_count_for_the_first_word_of_the_name)
     ck_assert_uint_eq(locks_of("we"), 0);
     ck_assert_uint_eq(lq_table_identity_count(rig.table), 2);
 }
-END_TEST
 
-START_TEST(every_way_of_leaving_lowers_the_usage)
+LQ_TEST(every_way_of_leaving_lowers_the_usage)
 {
     (void)run_as("a", "A 1 0 5 1 x; A 1 0 5 2 y; A 1 0 5 3 z; A 1 9 5 4 x; A 2 9 5 1 x");
     (void)run_as("b", "A 1 9 5 5 y; A 1 0 5 6 y");
@@ -95,9 +96,8 @@ START_TEST(every_way_of_leaving_lowers_the_usage)
     ck_assert_str_eq(top(8), "");
     ck_assert_uint_eq(lq_table_identity_count(rig.table), 0);
 }
-END_TEST
 
-START_TEST(the_largest_users_come_first)
+LQ_TEST(the_largest_users_come_first)
 {
     acquire_many("four", 4);
     acquire_many("seven", 7);
@@ -108,9 +108,8 @@ START_TEST(the_largest_users_come_first)
     ck_assert_str_eq(top(2), "eight=8 seven=7");
     ck_assert_str_eq(top(0), "");
 }
-END_TEST
 
-START_TEST(a_large_user_is_found_among_more_identities_than_the_query_examines)
+LQ_TEST(a_large_user_is_found_among_more_identities_than_the_query_examines)
 {
     char name[32];
     for (size_t i = 0; i < 3 * (size_t)LQ_RANKING_SCAN_MAX; i++) {
@@ -122,24 +121,4 @@ START_TEST(a_large_user_is_found_among_more_identities_than_the_query_examines)
     acquire_many("a", 1);
     ck_assert_str_eq(top(2), "large=2 host00000=1");
     ck_assert_uint_eq(lq_table_identity_count(rig.table), 3 * LQ_RANKING_SCAN_MAX + 2);
-}
-END_TEST
-
-static Suite *table_usage_suite(void)
-{
-    Suite *suite = suite_create("table_usage");
-    TCase *tcase = tcase_create("usage");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, holders_and_waiters_count_for_the_first_word_of_the_name);
-    tcase_add_test(tcase, every_way_of_leaving_lowers_the_usage);
-    tcase_add_test(tcase, the_largest_users_come_first);
-    tcase_add_test(tcase, a_large_user_is_found_among_more_identities_than_the_query_examines);
-    suite_add_tcase(suite, tcase);
-    return suite;
-}
-
-int main(void)
-{
-    return lq_test_run(table_usage_suite());
 }

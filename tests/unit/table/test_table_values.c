@@ -23,6 +23,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
+LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+
 static const char *run_with(const char *value, const char *script)
 {
     rig.value = (const uint8_t *)value;
@@ -47,7 +49,7 @@ static uint64_t state_bytes(void)
     return lq_table_counts(rig.table).state_bytes;
 }
 
-START_TEST(a_value_counts_once_for_a_holder_and_twice_for_a_waiter)
+LQ_TEST(a_value_counts_once_for_a_holder_and_twice_for_a_waiter)
 {
     const uint64_t lock = LQ_LOCK_BYTES + 1, pair = LQ_NAME_BYTES + 3;
     run_with("12345", "I web; A 1 0 5 1 a; A 1 0 5 2 b");
@@ -59,9 +61,8 @@ START_TEST(a_value_counts_once_for_a_holder_and_twice_for_a_waiter)
     lq_table_rig_do(&rig, "R 1 2 b; R 1 3 a");
     ck_assert_uint_eq(state_bytes(), 0);
 }
-END_TEST
 
-START_TEST(the_memory_limit_is_exact)
+LQ_TEST(the_memory_limit_is_exact)
 {
     run_with("1", "A 1 0 5 1 a");
     rig.stamp.limits.state_bytes = state_bytes() + lq_waiter_bytes(1) + LQ_NAME_BYTES + 7;
@@ -69,9 +70,8 @@ START_TEST(the_memory_limit_is_exact)
     ck_assert_uint_eq(rig.outcomes.items[0].cause, LQ_REASON_MAX_STATE_BYTES);
     ck_assert_str_eq(run_with("123", "A 1 9 5 3 a"), "1/3 queued");
 }
-END_TEST
 
-START_TEST(values_do_not_split_or_create_an_identity)
+LQ_TEST(values_do_not_split_or_create_an_identity)
 {
     rig.stamp.limits.lock_quota.limit = 2;
     ck_assert_str_eq(run_with("x", "A 1 0 5 1 a; A 1 0 5 2 b; A 1 0 5 3 c"),
@@ -82,9 +82,8 @@ START_TEST(values_do_not_split_or_create_an_identity)
     ck_assert_str_eq(run_with("z", "A 1 0 5 6 f"), "1/6 busy");
     ck_assert_uint_eq(lq_table_identity_count(rig.table), 1);
 }
-END_TEST
 
-START_TEST(the_boundary_between_name_and_value_matters)
+LQ_TEST(the_boundary_between_name_and_value_matters)
 {
     run_with("c", "I ab; A 1 0 5 1 a");
     run_with("bc", "I a; A 1 0 5 2 b");
@@ -95,10 +94,9 @@ START_TEST(the_boundary_between_name_and_value_matters)
     ck_assert_str_eq(holder_of(rig.table, 'c'), "abc=");
     ck_assert_str_eq(holder_of(rig.table, 'd'), "=abc");
 }
-END_TEST
 
 /* There are more values than the cache of names has slots, so the hash map must find them. */
-START_TEST(many_distinct_values_are_stored_once_and_freed)
+LQ_TEST(many_distinct_values_are_stored_once_and_freed)
 {
     enum { N_VALUES = 10000 };
     for (unsigned i = 0; i < 2 * N_VALUES; i++) {
@@ -121,10 +119,9 @@ START_TEST(many_distinct_values_are_stored_once_and_freed)
     lq_table_rig_do(&rig, "Q 2; R 1 1 a");
     ck_assert_uint_eq(state_bytes(), 0);
 }
-END_TEST
 
 /* A listing of the queues shows the table as it was when the listing began. */
-START_TEST(a_listing_keeps_a_value_that_the_table_has_freed)
+LQ_TEST(a_listing_keeps_a_value_that_the_table_has_freed)
 {
     struct lq_listing_query query = {.number = 1, .kind = LQ_LIST_WAITING, .limit = 5};
     const struct lq_listing *listing;
@@ -138,7 +135,6 @@ START_TEST(a_listing_keeps_a_value_that_the_table_has_freed)
     ck_assert_ptr_ne(listing->rows[0]->holder.value, holder.value);
     ck_assert_mem_eq(listing->rows[0]->holder.value, "first", 5);
 }
-END_TEST
 
 /* ---- Snapshots. */
 
@@ -159,7 +155,7 @@ static struct lq_table *restore(const struct lq_buffer *bytes)
 }
 
 /* The last record is that of an exclusive holder, a shared holder or a waiter. */
-START_TEST(a_snapshot_has_the_value_and_the_digest_covers_it)
+LQ_LOOP_TEST(a_snapshot_has_the_value_and_the_digest_covers_it, 0, 3)
 {
     static const char *const scripts[] = {"A 1 0 5 1 a", "S 1 0 5000 2 1 a",
                                           "A 1 0 5 1 a; A 1 9 5 2 a"};
@@ -180,10 +176,9 @@ START_TEST(a_snapshot_has_the_value_and_the_digest_covers_it)
     ck_assert_ptr_null(restore(&bytes));
     lq_buffer_done(&bytes);
 }
-END_TEST
 
 /* The digests of the next two snapshots are valid. */
-START_TEST(a_snapshot_with_an_empty_value_is_rejected)
+LQ_TEST(a_snapshot_with_an_empty_value_is_rejected)
 {
     struct lq_buffer bytes;
     uint8_t *name;
@@ -195,9 +190,8 @@ START_TEST(a_snapshot_with_an_empty_value_is_rejected)
     ck_assert_ptr_null(restore(&bytes));
     lq_buffer_done(&bytes);
 }
-END_TEST
 
-START_TEST(a_snapshot_of_level_2_with_a_value_is_rejected)
+LQ_TEST(a_snapshot_of_level_2_with_a_value_is_rejected)
 {
     struct lq_buffer bytes;
     teardown();
@@ -207,24 +201,4 @@ START_TEST(a_snapshot_of_level_2_with_a_value_is_rejected)
     bytes = take_snapshot();
     ck_assert_ptr_null(restore(&bytes));
     lq_buffer_done(&bytes);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("table values");
-    TCase *tcase = tcase_create("values");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_value_counts_once_for_a_holder_and_twice_for_a_waiter);
-    tcase_add_test(tcase, the_memory_limit_is_exact);
-    tcase_add_test(tcase, values_do_not_split_or_create_an_identity);
-    tcase_add_test(tcase, the_boundary_between_name_and_value_matters);
-    tcase_add_test(tcase, many_distinct_values_are_stored_once_and_freed);
-    tcase_add_test(tcase, a_listing_keeps_a_value_that_the_table_has_freed);
-    tcase_add_loop_test(tcase, a_snapshot_has_the_value_and_the_digest_covers_it, 0, 3);
-    tcase_add_test(tcase, a_snapshot_with_an_empty_value_is_rejected);
-    tcase_add_test(tcase, a_snapshot_of_level_2_with_a_value_is_rejected);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }

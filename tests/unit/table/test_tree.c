@@ -77,7 +77,9 @@ static void check_values(uint64_t value, size_t offset, size_t max)
     LQ_FAST_ASSERT(lq_tree_first_up_to(&tree, value) == first_up_to);
 }
 
-START_TEST(the_tree_matches_a_sorted_array)
+LQ_FIXTURE(.timeout_s = 120);
+
+LQ_TEST(the_tree_matches_a_sorted_array)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     for (int i = 0; i < 20000; i++) {
@@ -97,16 +99,4 @@ START_TEST(the_tree_matches_a_sorted_array)
         check_balance();
     }
     ck_assert_ptr_null(tree.root);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("tree");
-    TCase *tcase = tcase_create("tree");
-    (void)lq_test_seed();
-    tcase_set_timeout(tcase, 120);
-    tcase_add_test(tcase, the_tree_matches_a_sorted_array);
-    suite_add_tcase(suite, tcase);
-    return lq_test_run(suite);
 }
