@@ -1,6 +1,6 @@
 # Checks the golden vectors against protocol/ and against small independent encoders in Python.
 add_library(lq_golden STATIC golden_helpers.c)
-target_link_libraries(lq_golden PUBLIC lq_strict PkgConfig::JANSSON)
+target_link_libraries(lq_golden PUBLIC lq_test PkgConfig::JANSSON)
 add_executable(check_client_codec check_client_codec.c)
 target_link_libraries(check_client_codec PRIVATE lq_golden lq_props)
 add_executable(check_peer_codec check_peer_codec.c)

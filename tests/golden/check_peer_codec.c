@@ -388,8 +388,5 @@ static void run_file(const char *path)
 
 int main(int argc, char **argv)
 {
-    for (int i = 1; i < argc; i++) {
-        run_file(argv[i]);
-    }
-    return golden_close();
+    return golden_main(argc, argv, run_file);
 }

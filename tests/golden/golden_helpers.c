@@ -1,5 +1,7 @@
 #include "golden_helpers.h"
 
+#include "lq_junit.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,16 +43,25 @@ void golden_append_hex(struct golden_bytes *bytes, const char *name, const json_
 
 void golden_count(const char *kind, const char *name, const char *fault)
 {
+    char full_name[256];
+
+    (void)snprintf(full_name, sizeof full_name, "%s %s", kind, name);
+    lq_junit_add(full_name, fault);
     if (fault == NULL) {
         passed++;
         return;
     }
     failed++;
-    (void)printf("%s %s: %s\n", kind, name, fault);
+    (void)printf("%s: %s\n", full_name, fault);
 }
 
-int golden_close(void)
+int golden_main(int argc, char **argv, void (*run_file)(const char *path))
 {
+    lq_junit_start();
+    for (int i = 1; i < argc; i++) {
+        run_file(argv[i]);
+    }
+    lq_junit_finish();
     (void)printf("%d passed, %d failed\n", passed, failed);
     return passed > 0 && failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

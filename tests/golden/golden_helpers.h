@@ -27,7 +27,7 @@ void golden_append_hex(struct golden_bytes *bytes, const char *name, const json_
 /* Counts one vector's result. `fault` is NULL if the vector passed, and is printed otherwise. */
 void golden_count(const char *kind, const char *name, const char *fault);
 
-/* Prints "N passed, N failed" and returns the exit status of the program. */
-int golden_close(void);
+/* Runs each file on the command line, reports the results, and returns the exit status. */
+int golden_main(int argc, char **argv, void (*run_file)(const char *path));
 
 #endif

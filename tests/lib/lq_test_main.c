@@ -1,8 +1,9 @@
 /* The main() of every C test program. It turns the definitions of lq_test.h into a Check suite with
  * one test case per test and loop iteration, runs the suite, and reports the results. */
+#include "lq_junit.h"
 #include "lq_test.h"
 
-#include <limits.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -104,59 +105,24 @@ static TCase *new_case(const struct run *run)
     return tcase;
 }
 
-/* A message may quote arbitrary bytes, which XML does not allow. */
-static void write_escaped(FILE *file, const char *text)
-{
-    for (const char *c = text; c != NULL && *c != '\0'; c++) {
-        if (strchr("<>&\"\n", *c) != NULL) {
-            (void)fprintf(file, "&#%d;", *c);
-        } else {
-            (void)fputc(*c >= ' ' && *c <= '~' ? *c : '?', file);
-        }
-    }
-}
-
-static void write_result(FILE *file, const char *program, TestResult *result)
-{
-    (void)fprintf(file, "<testcase classname=\"%s\" name=\"%s\">", program, tr_tcname(result));
-    if (tr_rtype(result) != CK_PASS) {
-        (void)fprintf(file, "<%s message=\"", tr_rtype(result) == CK_FAILURE ? "failure" : "error");
-        write_escaped(file, tr_lfile(result));
-        (void)fprintf(file, ":%d: ", tr_lno(result));
-        write_escaped(file, tr_msg(result));
-        (void)fputs("\"/>", file);
-    }
-    (void)fputs("</testcase>\n", file);
-}
-
-/* The file name is unique, because one test run may start a program several times. */
-static void write_junit(SRunner *runner, const char *program, const char *directory)
+static void report(SRunner *runner)
 {
     TestResult **results = srunner_results(runner);
-    char path[PATH_MAX];
-    FILE *file;
+    char failure[4096];
 
-    (void)snprintf(path, sizeof path, "%s/%s.XXXXXX.xml", directory, program);
-    file = fdopen(mkstemps(path, sizeof ".xml" - 1), "w");
-    if (file == NULL) {
-        give_up("cannot create a file in LQ_REPORTS", directory);
-    }
-    (void)fprintf(file, "<testsuite name=\"%s\">\n", program);
     for (int i = 0; i < srunner_ntests_run(runner); i++) {
-        write_result(file, program, results[i]);
+        TestResult *result = results[i];
+        (void)snprintf(failure, sizeof failure, "%s:%d: %s", tr_lfile(result), tr_lno(result),
+                       tr_msg(result));
+        lq_junit_add(tr_tcname(result), tr_rtype(result) == CK_PASS ? NULL : failure);
     }
-    (void)fputs("</testsuite>\n", file);
+    lq_junit_finish();
     free(results);
-    if (fclose(file) != 0) {
-        give_up("cannot write the results", path);
-    }
 }
 
 int main(int argc, char **argv)
 {
-    const char *slash = strrchr(argv[0], '/'), *program = slash == NULL ? argv[0] : slash + 1;
-    const char *reports = getenv("LQ_REPORTS");
-    Suite *suite = suite_create(program);
+    Suite *suite = suite_create(program_invocation_short_name);
     SRunner *runner = srunner_create(suite);
     size_t n;
     struct run *runs = list_runs(&n);
@@ -171,10 +137,9 @@ int main(int argc, char **argv)
         }
     }
     (void)lq_test_seed(); /* before Check forks, so that all tests share the seed */
+    lq_junit_start();
     srunner_run_all(runner, CK_ENV);
-    if (reports != NULL && *reports != '\0') {
-        write_junit(runner, program, reports);
-    }
+    report(runner);
     has_passed = srunner_ntests_run(runner) > 0 && srunner_ntests_failed(runner) == 0;
     srunner_free(runner);
     free(runs);
