@@ -2,7 +2,7 @@
 monitoring, backups and each disaster recovery procedure."""
 
 import manual
-from clustercase import AS_REPORTS, ClusterCase
+from packageclustercase import AS_REPORTS, ClusterCase
 from machines import call, eventually
 from packagecase import follow
 

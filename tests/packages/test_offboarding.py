@@ -1,7 +1,7 @@
 """Onboards a team, and offboards it while a node is down."""
 
 import manual
-from clustercase import AS_REPORTS, ClusterCase
+from packageclustercase import AS_REPORTS, ClusterCase
 from packagecase import follow
 
 CURL = """curl -s -o /dev/null -w '%%{http_code}' --cacert team/ca.pem -H "Authorization: Bearer $(cat team/token)" \\

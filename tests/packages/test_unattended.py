@@ -6,7 +6,7 @@ import shlex
 import time
 
 import manual
-from clustercase import AS_REPORTS, ClusterCase
+from packageclustercase import AS_REPORTS, ClusterCase
 from machines import eventually
 from packagecase import at_once, follow
 

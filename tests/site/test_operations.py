@@ -6,7 +6,7 @@ import pathlib
 import doc_blocks
 from doc_blocks import covers
 from lqshell import Case, Shell, isolated, until
-from machines import PAGE, Machines, script
+from hosts import PAGE, Machines, script
 
 
 def step(beginning):

@@ -5,7 +5,7 @@ import re
 import doc_blocks
 from doc_blocks import covers
 from lqshell import Case, Shell, isolated
-from machines import Machines
+from hosts import Machines
 
 PAGE = "docs/disaster-recovery.md"
 ACQUIRE = "loquet acquire --endpoints 10.0.0.1 --lease 10m"

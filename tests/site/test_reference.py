@@ -7,7 +7,7 @@ import re
 import doc_blocks
 from doc_blocks import covers
 from lqshell import Case, Shell, isolated, typed
-from machines import Machines, script
+from hosts import Machines, script
 
 PAGE = "docs/command-line.md"
 ELECTIONS = "docs/elections.md"
