@@ -19,9 +19,10 @@ build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-de
 has_llhttp_package=yes
 ! grep -qsxE 'VERSION_CODENAME=(bookworm|noble)' /etc/os-release || has_llhttp_package=no
 [ "$has_llhttp_package" = no ] || build+=(libllhttp-dev)
+pytest=(python3-pytest python3-pytest-timeout python3-pytest-xdist)
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
-    strace socat curl xxd spin)
+    strace socat curl xxd spin "${pytest[@]}")
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # The library package contains the server too, and installs no service.
 zookeeper=(libzookeeper-java)
@@ -45,7 +46,7 @@ site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
 roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
 tarball=(patchelf)
 # The subset of "test" that the black-box tests of the admin port and TLS need.
-smoke=(python3-cryptography strace)
+smoke=(python3-cryptography strace "${pytest[@]}")
 # For building releases 0.1.0 to 0.3.0, which the upgrade tests, package tests and benchmarks run.
 past=(libmicrohttpd-dev)
 arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)

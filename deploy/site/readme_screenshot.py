@@ -13,10 +13,8 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.dont_write_bytecode = True
-sys.path += [str(ROOT / "tests" / folder) for folder in ("page", "cluster", "integration", "lib")]
-from pagecase import start_browser  # type: ignore[import]  # noqa: E402
+from pythonpath import ROOT
+from pagecase import start_browser  # type: ignore[import]
 
 LOQUET = os.environ.get("LOQUET") or f"{os.environ.get('LQ_BUILD') or ROOT / 'build'}/release/client/cli/loquet"
 SCREEN = {"width": 1280, "height": 558, "deviceScaleFactor": 1, "mobile": False}

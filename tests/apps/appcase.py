@@ -20,11 +20,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import lqcase
+import lqprograms
 import lqwire
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-INSTALLED = Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "apps"
+INSTALLED = lqprograms.BUILD / "apps"
 BIN, MODULES = INSTALLED / "python/bin", INSTALLED / "node/node_modules"
 PYTHON = BIN / "python"
 TIMEOUT = 45  # seconds to wait for any expected event
@@ -48,6 +49,7 @@ class AppCase(lqcase.LoquetCase):
     seconds = 200
 
     def setUp(self):
+        lqprograms.require(MODULES / "loquet", "tests/lib/parts.sh app_frameworks && tests/apps/install_clients.sh")
         super().setUp()
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="lqapps-")))
         shutil.copytree(HERE / "programs", self.folder, dirs_exist_ok=True)
@@ -62,7 +64,7 @@ class AppCase(lqcase.LoquetCase):
     # Processes
 
     def start(self, *words, pass_fds=(), **variables):
-        """Starts a process in the application's folder. run.py kills any descendants that outlive the test."""
+        """Starts a process in the application's folder. conftest.py kills any descendants that outlive the test."""
         process = subprocess.Popen([str(word) for word in words], cwd=self.folder, env={**self.environment, **variables}, text=True,
                                    stdin=subprocess.PIPE, stdout=self.log, stderr=self.log, pass_fds=pass_fds)
         self.enterContext(process)

@@ -9,15 +9,12 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
 import lqcase
 from appcase import INSTALLED, PYTHON, ROOT
-
-sys.path.append(str(ROOT / "tests/static"))
-import tree  # noqa: E402
+import tree
 
 REVISION = "tested"
 

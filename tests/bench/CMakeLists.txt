@@ -51,13 +51,9 @@ if(TARGET lq_strict)
     target_link_libraries(lq_bench PRIVATE lq_strict)
 endif()
 
-# Tests of lq_bench itself. The benchmarks (measure.sh and the other scripts) are run manually, because they take
-# minutes and need an idle machine.
+# `pytest tests/bench` tests lq_bench itself. The benchmarks (measure.sh and the other scripts) are run manually, because
+# they take minutes and need an idle machine.
 enable_testing()
-add_test(NAME bench_tool COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
-add_test(NAME bench_drivers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_drivers.py)
-add_test(NAME bench_reports COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_reports.py)
-set_tests_properties(bench_tool bench_drivers PROPERTIES ENVIRONMENT LQ_BENCH=$<TARGET_FILE:lq_bench> TIMEOUT 300)
 if(TARGET lq_test)
     add_executable(test_histogram histogram.c test_histogram.c)
     target_link_libraries(test_histogram PRIVATE lq_test m)

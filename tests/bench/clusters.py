@@ -15,6 +15,7 @@ import time
 import urllib.request
 
 import lqbench
+import lqprograms
 
 READY_SECONDS = 30
 STOP_SECONDS = 10
@@ -279,7 +280,7 @@ class Loquet(Cluster):
     def __init__(self, folder, *options, program=None):
         super().__init__(folder)
         self.options = options
-        self.program = program or find_loquetd()
+        self.program = program or lqprograms.find("LOQUETD")
 
     def start(self, folder):
         ports = free_ports(3 * NODES)
@@ -411,10 +412,3 @@ class Echo(Cluster):
         os.makedirs(folder)
         self.spawn(os.path.join(folder, "log"), [lqbench.find_bench(), "--echo-server"])
         self.addresses = [self.wait_for_line(r"msg=listening address=(\S+)\s").group(1)]
-
-
-def find_loquetd():
-    program = os.environ.get("LOQUETD", os.path.join(lqbench.ROOT, "build", "release", "server", "loquetd"))
-    if not os.access(program, os.X_OK) or os.path.isdir(program):
-        raise ClusterTrouble("no loquetd at %s: set LOQUETD to its path, or build the release preset" % program)
-    return os.path.abspath(program)

@@ -17,6 +17,7 @@ import shlex
 import statistics
 import sys
 
+import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals

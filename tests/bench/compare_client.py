@@ -9,16 +9,14 @@ LOQUETD and LQ_BENCH name the programs (bench_client is beside lq_bench); the de
 """
 
 import argparse
-import os
 import pathlib
 import statistics
 import subprocess
 import sys
 
+import pythonpath  # noqa: F401
 import lqbench
-
-sys.path.insert(0, os.path.join(os.path.dirname(lqbench.HERE), "integration"))
-import lqserver  # noqa: E402
+import lqserver
 
 GOAL = 0.8
 

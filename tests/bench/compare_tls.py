@@ -19,6 +19,7 @@ import tempfile
 import threading
 import time
 
+import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals

@@ -17,6 +17,7 @@ import statistics
 import sys
 import time
 
+import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals

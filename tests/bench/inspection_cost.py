@@ -14,6 +14,7 @@ import sys
 import time
 import urllib.request
 
+import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals

@@ -2,17 +2,13 @@
 
 import asyncio
 import json
-import os
 import pathlib
-import sys
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import lqbench
-
-sys.path.append(os.path.join(lqbench.ROOT, "tests", "conformance"))
-from driver_process import Client, Driver, Failure, Program, drivers  # noqa: E402
+from driver_process import Client, Driver, Failure, Program, drivers
 
 __all__ = ["FIVE", "NAMES", "Client", "Driver", "Program", "build", "build_etcd", "build_released", "run"]
 

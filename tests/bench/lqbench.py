@@ -6,6 +6,8 @@ import re
 import socket
 import subprocess
 
+import lqprograms
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 
@@ -15,14 +17,7 @@ class BenchTrouble(Exception):
 
 
 def find_bench():
-    """The program named by the environment variable LQ_BENCH, else the one of the release build."""
-    program = os.environ.get("LQ_BENCH", os.path.join(ROOT, "build", "release", "tests", "bench", "lq_bench"))
-    if not os.access(program, os.X_OK) or os.path.isdir(program):
-        raise BenchTrouble(
-            "no lq_bench at %s: set LQ_BENCH to its path, or build it with"
-            " cmake --preset release -DLOQUET_BENCH=ON && cmake --build --preset release" % program
-        )
-    return os.path.abspath(program)
+    return lqprograms.find("LQ_BENCH")
 
 
 def claim_options(address):

@@ -18,9 +18,10 @@ import signal
 import sys
 import time
 
-import clusters
+import pythonpath  # noqa: F401
 import docs_writer
 import lqbench
+import lqprograms
 from goals import Goals
 from harness import TROUBLE, Harness
 from reports import number, rate
@@ -141,8 +142,8 @@ def main() -> int:
     try:
         if not options.report:
             lqbench.find_bench()
-            clusters.find_loquetd()
-    except TROUBLE as trouble:
+            lqprograms.find("LOQUETD")
+    except lqprograms.NotBuilt as trouble:
         print("measure: %s" % trouble, file=sys.stderr)
         return 69
     try:

@@ -16,6 +16,7 @@ import struct
 import sys
 import time
 
+import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 import clusters
 import lqbench
+import lqprograms
 from goals import Goals
 from harness import Harness, memory_bytes
 from reports import cell, figure, latency_ms, median, number, runs_of, table
@@ -27,7 +28,7 @@ QUIET = {
 
 
 def find_cli() -> str:
-    return os.environ.get("LOQUET", os.path.join(os.path.dirname(clusters.find_loquetd()), "..", "client", "cli", "loquet"))
+    return lqprograms.find("LOQUET")
 
 
 @contextlib.contextmanager

@@ -4,6 +4,7 @@ import os
 import subprocess
 
 import clusters
+import lqprograms
 import stall_probe
 from harness import TROUBLE, Harness
 
@@ -18,7 +19,7 @@ def zookeeper_version() -> str:
 
 def loquet_version() -> str:
     """Prefers the commit of the binary's checkout, because the version number changes only with a release."""
-    program = clusters.find_loquetd()
+    program = lqprograms.find("LOQUETD")
     try:
         return "at commit " + output_of("git", "-C", os.path.dirname(program), "rev-parse", "--short=7", "HEAD")[0]
     except (*TROUBLE, IndexError):

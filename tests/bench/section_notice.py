@@ -9,7 +9,7 @@ import time
 
 import clusters
 import libraries
-import lqbench
+import lqprograms
 from goals import Goals
 from harness import Harness, settle
 from many_clients import TIMEOUT_S, need, split
@@ -37,7 +37,7 @@ def await_watches(cluster: clusters.Loquet, count: int) -> None:
 
 
 def stop_commands(cluster: clusters.Loquet, keys: list[str]) -> list[float]:
-    program = os.environ.get("LOQUET", os.path.join(lqbench.ROOT, "build", "release", "client", "cli", "loquet"))
+    program = lqprograms.find("LOQUET")
     environment = {"PATH": os.environ["PATH"], "LOQUET_ENDPOINTS": cluster.clients[cluster.entry]}
     with contextlib.ExitStack() as stack:
         runs, times = [], []

@@ -1,21 +1,18 @@
 """A single loquetd or a cluster of three, alike, for the scripts that measure both; and what their processes used."""
 
 import contextlib
-import os
 import signal
 import ssl
-import sys
 import time
 from typing import Iterator, Optional, Sequence
 
 import clusters
 import lqbench
-
-sys.path[:0] = [os.path.join(os.path.dirname(lqbench.HERE), name) for name in ("integration", "cluster")]
-import lqadmin  # noqa: E402
-import lqcluster  # noqa: E402
-import lqserver  # noqa: E402
-import lqwire  # noqa: E402
+import lqadmin
+import lqcluster
+import lqprograms
+import lqserver
+import lqwire
 
 MODES = ("single", "cluster")
 
@@ -31,7 +28,7 @@ def started(mode: str, options: Sequence[str] = (), program: Optional[str] = Non
     """Servers that are ready, the leader first. Without `program`: LOQUETD, else that of the release build."""
 
     def prepare(server: Server) -> None:
-        server.program = program or clusters.find_loquetd()
+        server.program = program or lqprograms.find("LOQUETD")
         server.tls = tls
         server.unknown_options = [lqcluster.NO_CREATE_DELAY] if program else []  # `program` may be an earlier release
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests of lq_bench itself, against scripted servers and its own echo server: does it notice every fault? LQ_BENCH
 names the program."""
 
@@ -7,7 +6,6 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -325,11 +323,3 @@ class Options(unittest.TestCase):
         for options in (["--target", address], ["--target", "nowhere"]):
             for protocol in ("loquet", "redis", "echo", "etcd", "floor", "zookeeper", "http", "etcd-http"):
                 self.assertEqual(bench("--protocol", protocol, *options).returncode, 69)
-
-
-if __name__ == "__main__":
-    try:
-        lqbench.find_bench()
-    except lqbench.BenchTrouble as trouble:
-        sys.exit("test_bench: %s" % trouble)
-    unittest.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests lq_bench's drivers against their servers, each started on free ports and in a temporary directory: the durable floor, and
 etcd and ZooKeeper if they are installed. LQ_BENCH names the program."""
 
@@ -10,7 +9,6 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
@@ -309,11 +307,3 @@ class NoEtcd(unittest.TestCase):
     def test_a_message_that_is_cut_off(self):
         answer = self.grpc(b"\x10\x05", b"0").replace(b"\0\0\0\0\x02\x10", b"\0\0\0\0\x09\x10")
         self.assertIn("ended with status 0", self.attempt(answer))
-
-
-if __name__ == "__main__":
-    try:
-        lqbench.find_bench()
-    except lqbench.BenchTrouble as trouble:
-        sys.exit("test_drivers: %s" % trouble)
-    unittest.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Runs measure.py on a tiny scale, with an etcd that cannot start. LOQUETD, LOQUET and LQ_BENCH name the programs."""
 
 import os
@@ -8,8 +7,8 @@ import sys
 import tempfile
 import unittest
 
-import clusters
 import lqbench
+import lqprograms
 import measure
 
 TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--without", "zookeeper", "--etcd", "false", "--client", "python")
@@ -21,6 +20,9 @@ def run(*options):
 
 
 class Measure(unittest.TestCase):
+    alone = True
+    seconds = 400
+
     def test_every_section_of_the_page(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for folder in ("docs", "data"):
@@ -28,8 +30,8 @@ class Measure(unittest.TestCase):
         page, readme, out = root / "docs/benchmarks.md", root / "README.md", root / "out"
         page.write_text("".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in measure.ON_THE_PAGE))
         readme.write_text("<!-- measured: summary -->\nold\n<!-- end -->\n")
-        options = (*TINY, "--baseline", clusters.find_loquetd(), "--baseline-source", lqbench.ROOT, "--out", out, "--dir", root / "data",
-                   "--write-docs", root)  # fmt: skip
+        options = (*TINY, "--baseline", lqprograms.find("LOQUETD"), "--baseline-source", lqbench.ROOT, "--out", out,
+                   "--dir", root / "data", "--write-docs", root)  # fmt: skip
 
         done = run(*options)
         self.assertIn(done.returncode, (0, 1), done.stdout + done.stderr)  # goals mean nothing on this scale
@@ -55,7 +57,3 @@ class Measure(unittest.TestCase):
     def test_bad_options(self):
         for options in (("--only", "nothing"), ("--rounds", 0), ("--time-factor", "x"), ("--without", "loquet"), ("--nonsense",)):
             self.assertEqual(run(*options).returncode, 64, options)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests the verdicts and output of measure.py on synthetic results."""
 
 import argparse
@@ -199,7 +198,3 @@ class Docs(unittest.TestCase):
         (picture,) = measure.SECTIONS["throughput"].pictures({s + "/64": series(run()) for s in ("loquet", "etcd", "zookeeper")}).values()
         lines = ElementTree.fromstring(picture).findall("{*}g/{*}path[@class='p95']")
         self.assertEqual([line.get("d").count("M") for line in lines], [2, 2, 2], "three lines with a gap each")
-
-
-if __name__ == "__main__":
-    unittest.main()

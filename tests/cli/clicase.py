@@ -1,7 +1,7 @@
 """The ground of the tests here: the program under test, a server, and what can be seen of processes from outside.
 
 Every test has a loquetd of its own, or none (`serverless = True`), and a scratch folder; whatever a test starts is
-ended with it. lqserver and lqwire, beside this folder in tests/integration, start servers and speak the protocol.
+ended with it.
 """
 
 import json
@@ -15,10 +15,9 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
-
-import lqserver  # noqa: E402
-import lqwire  # noqa: E402
+import lqprograms
+import lqserver
+import lqwire
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "holder.py")
 PATIENCE = 10.0  # seconds to wait for anything that must come; costs time only when a test fails
@@ -27,10 +26,7 @@ TERM, KILL = signal.SIGTERM, signal.SIGKILL
 
 
 def program():
-    path = os.environ.get("LOQUET")
-    if not path or not os.access(path, os.X_OK):
-        raise AssertionError("no program: set LOQUET to the path of loquet")
-    return os.path.abspath(path)
+    return lqprograms.find("LOQUET")
 
 
 def boottime():
@@ -105,7 +101,8 @@ class Run(subprocess.Popen):
 class CliCase(unittest.TestCase):
     serverless = False
     options = ()  # of the server
-    longMessage = True
+    spread = True
+    seconds = 90
 
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="loquet-cli-")

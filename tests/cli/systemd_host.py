@@ -8,14 +8,11 @@ import os
 import pathlib
 import shlex
 import shutil
-import sys
 import unittest
 
+import lqprograms
 from clicase import CliCase, program
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "packages"))
-
-from machines import Machine, Network  # noqa: E402
+from machines import Machine, Network
 
 SERVICE = pathlib.Path(__file__).resolve().with_name("service.py")
 
@@ -34,7 +31,7 @@ class Host(Machine):
         shutil.copy(SERVICE, self.root / "srv/app/service")
         (folder / "bin").mkdir()
         shutil.copy(program(), folder / "bin/loquet")
-        shutil.copy(os.environ["LOQUETD"], folder / "bin/loquetd")
+        shutil.copy(lqprograms.find("LOQUETD"), folder / "bin/loquetd")
         self.binds = ["--bind-ro=/usr", "--bind-ro=%s/bin:/usr/local/bin" % folder]
         super().__init__(network, 1)
 

@@ -1,19 +1,13 @@
 """Lost responses, failed nodes and stopped clients at feature level 4: none of them blocks a key or costs a waiter its place."""
 
-import os
 import pathlib
 import signal
-import sys
 import threading
 
 from clicase import PATIENCE, CliCase, state_of
 from fake import FakeServer, well_behaved
-
-for folder in ("client", "cluster"):
-    sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", folder))
-
-from lqcluster import Cluster  # noqa: E402
-from relay import Relay  # noqa: E402
+from lqcluster import Cluster
+from relay import Relay
 
 LEASE = "--lease=3m"  # a blocked key outlasts the test
 

@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 from clicase import TERM, CliCase, program, state_of
+from lqseed import SEED
 
 
 class Fence(CliCase):
@@ -101,9 +102,7 @@ class Fence(CliCase):
         self.assertEqual(self.attempt("--shared", "--wait", 0, 10), 75)
 
     def test_many_at_once_on_a_new_file(self):
-        seed = int(os.environ.get("LQ_SEED") or random.randrange(2**32))
-        print("LQ_SEED=%d" % seed)
-        tokens = random.Random(seed).sample(range(1, 13), 12)
+        tokens = random.Random(SEED).sample(range(1, 13), 12)
         runs = {token: self.begin(token, "sh", "-c", "echo $0 >>log; sleep 0.02; echo $0 >>log", token) for token in tokens}
         codes = {token: run.end(60)[0] for token, run in runs.items()}
         self.assertLessEqual(set(codes.values()), {0, 76})

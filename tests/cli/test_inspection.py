@@ -1,14 +1,9 @@
 """Tests inspecting and force-releasing locks against a real standalone server and a real cluster."""
 
-import os
 import subprocess
-import sys
 
 from clicase import CliCase, Single
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-
-import lqcluster  # noqa: E402
+import lqcluster
 
 
 class InspectionCase(CliCase):

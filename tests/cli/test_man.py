@@ -1,6 +1,5 @@
 """The man pages: that they are well-formed, and that nothing is missing from them."""
 
-import os
 import pathlib
 import re
 import shutil
@@ -8,6 +7,7 @@ import subprocess
 import sys
 import unittest
 
+import lqprograms
 from clicase import CliCase, program
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -26,7 +26,7 @@ class Man(CliCase):
 
     def setUp(self):
         super().setUp()
-        self.programs = [program(), os.environ["LOQUETD"]]
+        self.programs = [program(), lqprograms.find("LOQUETD")]
         subprocess.run([sys.executable, "-B", SCRIPT, self.folder, "1.2.3", *self.programs, *HEADERS], check=True)
         self.pages = {path.name: path.read_text(encoding="utf-8") for path in pathlib.Path(self.folder).glob("man*/*")}
 

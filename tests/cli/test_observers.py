@@ -8,6 +8,7 @@ import signal
 import subprocess
 import threading
 
+import lqprograms
 from clicase import PATIENCE, CliCase, Single
 from fake import FakeServer, well_behaved
 from test_shown_values import ESCAPED, HOSTILE
@@ -98,7 +99,7 @@ class Watch(CliCase):
         self.assertSays(self.loquet("leader", "k", "--verbose"), 0, "the leader of 'k' has no value", "--value")
         self.output("release", "k", token)
         value = "http://[::1]:80/?a=b c&é"
-        self.assertEqual(self.output("run", "k", "--value", value, "--", os.environ["LOQUET"], "leader", "k"), value + "\n")
+        self.assertEqual(self.output("run", "k", "--value", value, "--", lqprograms.find("LOQUET"), "leader", "k"), value + "\n")
 
     def test_hostile_values(self):
         self.hold(b"k", HOSTILE.encode())

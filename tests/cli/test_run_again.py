@@ -1,15 +1,10 @@
 """`loquet run` holds nothing while it waits: if a server ends without having answered, it asks anew, unless it has no wait."""
 
-import os
-import sys
 import time
 
 from clicase import SLACK, CliCase, lqwire
 from fake import FakeServer, well_behaved
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-
-from lqcluster import Cluster  # noqa: E402
+from lqcluster import Cluster
 
 
 def answers(*ops):

@@ -9,9 +9,9 @@ import subprocess
 import time
 import unittest
 
+import lqprograms
 from clicase import KILL, CliCase, Run, boottime, children, state_of
 from fake import FakeServer, well_behaved
-
 
 SENDTO = {"x86_64": 44, "aarch64": 206}.get(os.uname().machine)  # the number of the system call
 
@@ -95,7 +95,7 @@ class Away(CliCase):
     def test_children_that_loquet_had_before(self):
         """A script became loquet by exec: its earlier child processes do not belong to the command."""
         command = "sleep 60 >/dev/null 2>&1 & echo $!; exec $LOQUET run k -- sleep 60"
-        environment = {**self.environment, "LOQUET": os.environ["LOQUET"]}
+        environment = {**self.environment, "LOQUET": lqprograms.find("LOQUET")}
         run = Run(["sh", "-c", command], env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.addCleanup(self.clean_up, run)
         before = int(run.stdout.readline())

@@ -2,20 +2,22 @@
 names the library that stands in for such a clock (tests/faults/clock_slew_preload.c); it exaggerates, so that short leases show the
 fault."""
 
-import os
+import pathlib
 import time
 import unittest
 
+import lqprograms
 from clicase import CliCase, Single, boottime, lqserver, stat_of
 
-LIBRARY = os.environ.get("LQ_SLEW_LIB")
+SERVER = pathlib.Path(lqprograms.path_of("LOQUETD"))
+IS_SANITIZED = SERVER.exists() and b"__asan_init" in SERVER.read_bytes()
 
 
 def slewed(percent):
-    return {"LD_PRELOAD": LIBRARY, "LQ_SLEW_PERCENT": str(percent)}
+    return {"LD_PRELOAD": lqprograms.find("LQ_SLEW_LIB"), "LQ_SLEW_PERCENT": str(percent)}
 
 
-@unittest.skipIf(LIBRARY is None, "LQ_SLEW_LIB is not set: sanitizers want to be loaded first")
+@unittest.skipIf(IS_SANITIZED, "sanitizers want to be loaded first")
 class SlewedServer(CliCase):
     serverless = True
 
@@ -48,7 +50,7 @@ class SlewedServer(CliCase):
         self.until(told, "a warning")
 
 
-@unittest.skipIf(LIBRARY is None, "LQ_SLEW_LIB is not set: sanitizers want to be loaded first")
+@unittest.skipIf(IS_SANITIZED, "sanitizers want to be loaded first")
 class SlewedClient(CliCase):
     """Its clock is slow by half, so a lease of 2 s would seem to last for 4."""
 

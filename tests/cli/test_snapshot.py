@@ -5,15 +5,12 @@ import pathlib
 import re
 import resource
 import subprocess
-import sys
 import threading
 
 import admins
+import lqprograms
 from clicase import PATIENCE, TERM, CliCase, Single
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-
-import lqcluster  # noqa: E402
+import lqcluster
 
 BUSY = (503, {"error": "busy", "message": "not yet"})
 
@@ -109,7 +106,7 @@ class Snapshot(CliCase):
             self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
 
     def shell(self, line, **more):
-        environment = {**self.environment, "LOQUET": os.environ["LOQUET"], "LOQUETD": os.environ["LOQUETD"]}
+        environment = {**self.environment, "LOQUET": lqprograms.find("LOQUET"), "LOQUETD": lqprograms.find("LOQUETD")}
         more = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **more}
         return subprocess.run(["bash", "-o", "pipefail", "-c", line], cwd=self.folder, env=environment, stderr=subprocess.PIPE,
                               timeout=PATIENCE, check=False, **more)

@@ -6,16 +6,13 @@ import shutil
 import signal
 import socket
 import ssl
-import sys
 import threading
 
 import admins
+import lqprograms
 from clicase import CliCase, Single
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-
-import lqcluster  # noqa: E402
-import lqpki  # noqa: E402
+import lqcluster
+import lqpki
 
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 
@@ -80,7 +77,7 @@ class Commands(TlsCase):
             ("ping",), ("renew", "k", token), ("who", "k"), ("show", "k"), ("locks",), ("top", "--interval", 0.1), ("member", "list"),
             ("force-release", "-y", "k"), ("why", "k"), ("cluster", "raise"), ("bench", "--seconds", 1), ("snapshot", "save", "backup"),
             ("status", "--admin", "https://%s/" % self.server.admin_text().replace("127.0.0.1", "localhost")),
-            ("run", "outer", "--", os.environ["LOQUET"], "run", "inner", "true"),
+            ("run", "outer", "--", lqprograms.find("LOQUET"), "run", "inner", "true"),
         ):  # fmt: skip
             self.ask(*words, cwd=self.folder)
 

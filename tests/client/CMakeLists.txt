@@ -37,8 +37,8 @@ target_compile_definitions(test_client_tls PRIVATE IS_SANITIZED=${is_sanitized})
 # Only the library without sanitizers is shipped.
 if(NOT LOQUET_SANITIZE)
     add_test(NAME unit.client_package
-        COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_package.py ${CMAKE_BINARY_DIR})
-    set_tests_properties(unit.client_package PROPERTIES LABELS unit)
+        COMMAND ${PROJECT_SOURCE_DIR}/tests/lib/parts.sh run_pytest tests/client/test_package.py)
+    set_tests_properties(unit.client_package PROPERTIES LABELS unit ENVIRONMENT LOQUETD=${CMAKE_BINARY_DIR}/server/loquetd)
 endif()
 
 # The multithreaded workload for the fault injection in test_faults.py. It uses only the public headers.

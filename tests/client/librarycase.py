@@ -1,17 +1,9 @@
 """The ground of the tests of the library: lq_users, many threads with one blocking client, in front of a cluster."""
 
-import os
-import sys
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-for folder in ("cluster", "integration"):
-    sys.path.insert(0, os.path.join(os.path.dirname(HERE), folder))
-
-from clustercase import ClusterCase  # noqa: E402
-from load import Load  # noqa: E402
-from relay import Relay  # noqa: E402
-
-USERS = os.environ.get("LQ_USERS", "")
+import lqprograms
+from clustercase import ClusterCase
+from load import Load
+from relay import Relay
 
 
 class LibraryLoad(Load):
@@ -20,7 +12,8 @@ class LibraryLoad(Load):
 
     def command(self, nodes, mix, seed, name, options):
         endpoints = ",".join("%s:%d" % address for address in nodes)
-        return [USERS, "--endpoints", endpoints, "--out", self.out, "--threads", str(mix), "--seed", str(seed)]
+        users = lqprograms.find("LQ_USERS")
+        return [users, "--endpoints", endpoints, "--out", self.out, "--threads", str(mix), "--seed", str(seed)]
 
     def fault(self, what, *nodes):
         number = super().fault(what, *nodes)
@@ -33,7 +26,6 @@ class LibraryCase(ClusterCase):
 
     def setUp(self):
         super().setUp()
-        self.assertTrue(os.access(USERS, os.X_OK), "LQ_USERS names no program")
         self.relays = {}
         for number, node in self.cluster.nodes.items():
             self.relays[number] = Relay(node.client)

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The client library inside of other projects: they fetch this one from a git URL, or have its folder in theirs, and link
 loquet::loquet. All that a program needs is made, and nothing else: no server, no test, nothing installed.
 
@@ -8,16 +7,13 @@ usage: tests/client/test_embed.py
 import os
 import pathlib
 import shutil
-import sys
 import tempfile
 import unittest
 
 import test_package
+import tree
 
 ROOT = test_package.ROOT
-sys.path.insert(0, str(ROOT / "tests" / "static"))
-import tree  # noqa: E402
-
 FETCH = """
 include(FetchContent)
 FetchContent_Declare(loquet GIT_REPOSITORY file://%s GIT_TAG main)
@@ -47,6 +43,8 @@ endif()
 
 
 class Embedded(unittest.TestCase):
+    seconds = 600
+
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="loquet-embed-")
         self.addCleanup(folder.cleanup)
@@ -124,7 +122,3 @@ class Embedded(unittest.TestCase):
         installed = {path.name for path in (self.folder / "prefix").rglob("*") if path.is_file()}
         self.assertLessEqual({"loquet.h", "libloquet.a", "loquet.pc", "loquetConfig.cmake"}, installed)
         self.assertFalse({"loquet_uv.h", "loquet", "loquetd"} & installed)
-
-
-if __name__ == "__main__":
-    unittest.main()

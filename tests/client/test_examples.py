@@ -4,20 +4,17 @@ import os
 import re
 import select
 import subprocess
-import sys
 import tempfile
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "integration"))
-
-import lqcase  # noqa: E402
+import lqcase
+import lqprograms
 
 SECONDS = 30
 
 
 class ExamplesCase(lqcase.LoquetCase):
     def launch(self, name, *arguments):
-        path = os.path.join(os.environ.get("LQ_EXAMPLES", ""), name)
+        path = os.path.join(lqprograms.find("LQ_EXAMPLES"), name)
         command = [path, "%s:%d" % self.server.address, *map(str, arguments)]
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
         self.addCleanup(process.wait)

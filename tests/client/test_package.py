@@ -1,7 +1,5 @@
-#!/usr/bin/python3
 """What is installed: programs in C and C++ are built against it with pkg-config and with CMake, shared and static, and run.
 
-usage: test_package.py BUILD_FOLDER
 The libraries show the functions of their headers and nothing else, keep no state but what holds for a whole process, and
 print nothing.
 """
@@ -9,14 +7,16 @@ print nothing.
 import os
 import pathlib
 import re
+import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
+import lqprograms
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEADERS = ROOT / "client" / "c" / "include"
-build = pathlib.Path()
+build = pathlib.Path(lqprograms.path_of("LOQUETD")).parents[1]
 prefix = pathlib.Path()
 
 BLOCKING = """
@@ -187,6 +187,16 @@ def version():
     return re.search(r"project\(loquet VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8")).group(1)
 
 
+def setUpModule():
+    global prefix
+    prefix = pathlib.Path(tempfile.mkdtemp(prefix="loquet-prefix-"))
+    run("cmake", "--install", lqprograms.require(build / "client", lqprograms.RELEASE), "--prefix", prefix)
+
+
+def tearDownModule():
+    shutil.rmtree(prefix)
+
+
 class Libraries(unittest.TestCase):
     def lib(self, name):
         (path,) = prefix.rglob(name)
@@ -309,16 +319,3 @@ class Programs(unittest.TestCase):
                 for kind in ("", "_static"):
                     with self.subTest(language, name=name, kind=kind):
                         self.check(self.folder / "build" / ("%s_%s%s" % (name, language, kind)))
-
-
-def main():
-    global build, prefix
-    build = pathlib.Path(sys.argv.pop(1))
-    with tempfile.TemporaryDirectory(prefix="loquet-prefix-") as folder:
-        prefix = pathlib.Path(folder)
-        run("cmake", "--install", build / "client", "--prefix", prefix)
-        unittest.main()
-
-
-if __name__ == "__main__":
-    main()

@@ -9,7 +9,8 @@ import os
 import subprocess
 import time
 
-from librarycase import USERS, ClusterCase
+import lqprograms
+from librarycase import ClusterCase
 
 CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or 100)
 IN_A_PROCESS = min(250, 1 + CLIENTS // 8)
@@ -21,7 +22,7 @@ class Storm(ClusterCase):
     seconds = 240
 
     def gather(self, nodes, count):
-        command = [os.path.join(os.path.dirname(USERS), "lq_crowd"), ",".join("%s:%d" % node.client for node in nodes), str(count)]
+        command = [lqprograms.find("LQ_CROWD"), ",".join("%s:%d" % node.client for node in nodes), str(count)]
         crowd = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1))
         self.addCleanup(crowd.kill)
         return crowd

@@ -13,10 +13,9 @@ import subprocess
 import sys
 import tempfile
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
-import lqpki  # noqa: E402
-from cryptography.hazmat.primitives import serialization  # noqa: E402
+import pythonpath  # noqa: F401
+import lqpki
+from cryptography.hazmat.primitives import serialization
 
 
 def prepare(folder):

@@ -1,15 +1,8 @@
 """The ground of the tests here: a cluster per class, or per test, and the small steps that tests of clusters take."""
 
-import os
-import sys
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, HERE)
-
-from lqcluster import Cluster, wait_until  # noqa: E402  (also finds the two below)
-
-import lqcase  # noqa: E402
-import lqwire  # noqa: E402
+from lqcluster import Cluster, wait_until
+import lqcase
+import lqwire
 
 
 class ClusterCase(lqcase.LoquetCase):
@@ -30,10 +23,6 @@ class ClusterCase(lqcase.LoquetCase):
 
     def prepare(self, node):
         """May change a node before its first start."""
-
-    def note_logs(self):
-        for node in self.cluster.nodes.values() if hasattr(self, "cluster") else ():
-            lqcase.notes.append("after %s, node %d%s" % (self.id(), node.id, node.story(40)))
 
     def to(self, node, **kwargs):
         c = lqwire.Connection(node.client, **kwargs)

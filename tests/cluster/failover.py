@@ -22,6 +22,7 @@ import sys
 import tempfile
 import time
 
+import pythonpath  # noqa: F401
 from lqcluster import Cluster
 from load import NS, Load, previous_holds, second_opinion, verdict
 

@@ -1,15 +1,9 @@
 """Clusters whose nodes work on the fault layer (tests/faults): `node.layer` of each is a FaultLayer."""
 
 import os
-import sys
 
 import clustercase
-
-FAULTS = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "faults")
-if FAULTS not in sys.path:
-    sys.path.insert(0, FAULTS)
-
-import lqfaults  # noqa: E402
+import lqfaults
 
 
 def lay(node):

@@ -19,21 +19,16 @@ import subprocess
 import sys
 import time
 
+import case as judge_case
+import history
+import judge
+import porcupine
+import lqserver
+from lqcluster import wait_until
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TESTS = os.path.dirname(HERE)
 JUDGE = os.path.join(TESTS, "judge")
-for path in (JUDGE, HERE):
-    if path not in sys.path:
-        sys.path.insert(0, path)
-
-import case as judge_case  # noqa: E402
-import history  # noqa: E402
-import judge  # noqa: E402
-import porcupine  # noqa: E402
-
-import lqserver  # noqa: E402
-from lqcluster import wait_until  # noqa: E402
-
 FLOWING_BYTES = 1 << 16  # of history: some hundred events
 END_SECONDS = 30.0  # for what is open, at the end
 

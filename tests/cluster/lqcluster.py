@@ -12,17 +12,11 @@ import os
 import random
 import shutil
 import socket
-import sys
 import tempfile
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-INTEGRATION = os.path.join(os.path.dirname(HERE), "integration")
-if INTEGRATION not in sys.path:
-    sys.path.insert(0, INTEGRATION)
-
-import lqadmin  # noqa: E402
-import lqserver  # noqa: E402
+import lqadmin
+import lqserver
 
 READY_SECONDS = 20.0  # loose: a slow machine with sanitizers
 POLL_SECONDS = 0.005

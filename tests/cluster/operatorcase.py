@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 
+import lqprograms
 from clustercase import ClusterCase
 from lqcluster import wait_until
 
@@ -13,16 +14,12 @@ import lqwire
 F_QUARANTINE = 6
 
 
-def cli_program():
-    return os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
-
-
 class OperatorCase(ClusterCase):
     def loquet(self, nodes, *words, code=0):
         return self.run_cli("--admin", ",".join("%s:%d" % node.admin for node in nodes), *words, code=code)
 
     def run_cli(self, *words, code=0):
-        result = subprocess.run([cli_program(), "--json", "--config=/dev/null", *words], capture_output=True, timeout=120)
+        result = subprocess.run([lqprograms.find("LOQUET"), "--json", "--config=/dev/null", *words], capture_output=True, timeout=120)
         self.assertEqual(result.returncode, code, result)
         return json.loads(result.stdout)
 
@@ -40,7 +37,7 @@ class OperatorCase(ClusterCase):
 
     def run_offline(self, *words):
         result = subprocess.run(
-            [lqserver.find_program(), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60
+            [lqprograms.find("LOQUETD"), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60
         )
         return result.returncode, result.stdout + result.stderr
 

@@ -4,8 +4,9 @@ import shutil
 import subprocess
 import time
 
+import lqprograms
 from lqcluster import NO_CREATE_DELAY, Cluster, wait_until
-from operatorcase import OperatorCase, cli_program
+from operatorcase import OperatorCase
 
 import lqwire
 
@@ -46,7 +47,8 @@ class Case(OperatorCase):
 
     def start_cli(self, *words):
         endpoints = ",".join("%s:%d" % node.address for node in self.first)
-        process = subprocess.Popen([cli_program(), "--config=/dev/null", "--endpoints", endpoints, *words], stdout=subprocess.DEVNULL)
+        process = subprocess.Popen([lqprograms.find("LOQUET"), "--config=/dev/null", "--endpoints", endpoints,
+                                    *words], stdout=subprocess.DEVNULL)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import unittest
 
+import lqprograms
 from clustercase import ClusterCase
 from lqcluster import wait_until
 
@@ -108,7 +109,7 @@ class EveryLimit(ClusterCase):
 class Manifests(unittest.TestCase):
     def check(self, path, limit_pattern):
         text = (lqmemory.ROOT / path).read_text()
-        usage = subprocess.run([lqserver.find_program(), "--help"], capture_output=True, text=True, check=True).stdout
+        usage = subprocess.run([lqprograms.find("LOQUETD"), "--help"], capture_output=True, text=True, check=True).stdout
         options = {}
         for name in filter(None, lqmemory.formula()):
             given = re.search(rf"^[^#\n]*LOQUETD_{name.upper()}(?:=|: |, value: )\"?(\w+)", text, re.M)

@@ -4,13 +4,12 @@ import os
 import pathlib
 import subprocess
 
+import lqprograms
 from clustercase import ClusterCase
-
-import lqserver
 
 
 def other_libraft(mode):
-    folder = os.path.dirname(os.path.abspath(os.environ["LQ_FAULTS_LIB"]))
+    folder = os.path.dirname(os.path.abspath(lqprograms.find("LQ_FAULTS_LIB")))
     return {"LD_PRELOAD": os.path.join(folder, "liblqlibraft.so"), "LQ_LIBRAFT": mode}
 
 
@@ -57,7 +56,7 @@ class OtherLibraft(ClusterCase):
         for mode, reason in (("misplaces", "does not return the entries"), ("frees", "frees memory"), ("layout", "struct layout")):
             for extra in ([], ["--check-config"]):
                 done = subprocess.run(
-                    [lqserver.find_program(), *node.options, *extra],
+                    [lqprograms.find("LOQUETD"), *node.options, *extra],
                     env={**node.variables(), **other_libraft(mode)}, capture_output=True, text=True, timeout=20,
                 )  # fmt: skip
                 self.assertEqual(done.returncode, 1, done.stderr)

@@ -1,17 +1,15 @@
-"""Paths used by the suite. Importing this module also adds the helper directories of other test suites to sys.path."""
+"""Paths used by the suite. Importing this module also sets the import path."""
 
 import os
-import sys
 from pathlib import Path
 
-sys.dont_write_bytecode = True
+import pythonpath  # noqa: F401
+from lqprograms import BUILD
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-BUILD = Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve()
 C_BUILD = BUILD / os.environ.get("LQ_PRESET", "release")
 
-sys.path += [str(HERE.parent / folder) for folder in ("integration", "cluster", "judge")]
 os.environ.setdefault("LOQUETD", str(C_BUILD / "server" / "loquetd"))
 
 

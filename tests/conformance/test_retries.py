@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests that a stall of the machine earns a retry for an assertion about elapsed time, and for nothing else.
 
 Each case here misbehaves on its first attempt only, and the machine is always said to have stalled. The client is the planted one.
@@ -6,14 +5,12 @@ Each case here misbehaves on its first attempt only, and the machine is always s
 
 import asyncio
 import collections
-import contextlib
-import io
-import sys
 from types import SimpleNamespace
 
-import suite_paths  # noqa: F401
+import pytest
+
 import frames
-from driver_process import Call, Inconclusive, Late, Program, drivers, need, summary
+from driver_process import Call, Inconclusive, Late, Program, drivers, need
 from case_fixture import Case, Skipped, between, each_to_its_end, together, until
 from run import Run
 
@@ -178,17 +175,19 @@ async def verdict(program, play, stall):
     return ", ".join(counts)
 
 
-async def main():
-    trials = [(play, 10, expected) for play, expected in VERDICTS.items()]
-    trials += [(play, 0, "failed") for play in VERDICTS if play.__name__ == "slow_event"]
-    async with Program(drivers(["planted"])[0]) as program:
-        with contextlib.redirect_stdout(io.StringIO()):
-            verdicts = await together(verdict(program, play, stall) for play, stall, _ in trials)
-    wrong = [f"FAILED {play.__name__} with a stall of {stall} s: {actual}, not {expected}"
-             for (play, stall, expected), actual in zip(trials, verdicts) if actual != expected]
-    print(*wrong, summary(len(trials) - len(wrong), len(wrong)), sep="\n")
-    return bool(wrong)
+TRIALS = [(play, 10, expected) for play, expected in VERDICTS.items()]
+TRIALS += [(play, 0, "failed") for play in VERDICTS if play.__name__ == "slow_event"]
 
 
-if __name__ == "__main__":
-    sys.exit(asyncio.run(main()))
+@pytest.fixture(scope="module")
+def verdicts():
+    async def play_all():
+        async with Program(drivers(["planted"])[0]) as program:
+            return await together(verdict(program, play, stall) for play, stall, _ in TRIALS)
+
+    return dict(zip(TRIALS, asyncio.run(play_all())))
+
+
+@pytest.mark.parametrize("play, stall, expected", TRIALS)
+def test_verdict(verdicts, play, stall, expected):
+    assert verdicts[play, stall, expected] == expected, verdicts[play, stall, expected]

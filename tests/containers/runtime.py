@@ -9,11 +9,13 @@ import signal
 import subprocess
 import tempfile
 
+import lqprograms
 from doc_blocks import ROOT
 from lqshell import run
 from network import GATEWAY
 
-HAS_TOOLS = bool(os.environ.get("LQ_CONTAINER_TOOLS"))
+TOOLS = lqprograms.BUILD / "container-tools"  # see prepare.sh
+HAS_TOOLS = (TOOLS / "installed").exists()
 # Whether a container can run as a user other than the one who runs the tests. That requires root. Otherwise the
 # container's user is mapped to the user who runs the tests, and can access the same files.
 HAS_USERS = int(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) > 65535
@@ -46,7 +48,7 @@ class Image:
     def copy(self, build, words):
         user, group, source, target = re.fullmatch(r"--from=build (?:--chown=(\d+):(\d+) )?(\S+) /(\S*)", words).groups("0")
         if f"RUN deploy/container/rootfs.sh {source} " in build:
-            run("cp", "-aT", os.environ["LQ_IMAGE"], self.root / target)
+            run("cp", "-aT", lqprograms.find("LQ_IMAGE"), self.root / target)
         else:
             assert f"RUN mkdir {source}\n" in build, f"the first build stage does not create {source}"
             (self.root / target).mkdir()

@@ -5,6 +5,7 @@ import pathlib
 import re
 import unittest
 
+import lqprograms
 import recovery_drill
 import doc_blocks
 from fake_docker import Engine
@@ -36,7 +37,7 @@ class Image(Case):
         engine.type(stop)
 
     def test_content(self):
-        root = pathlib.Path(os.environ["LQ_IMAGE"])
+        root = pathlib.Path(lqprograms.find("LQ_IMAGE"))
         files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]
         self.assertLess(sum(path.stat().st_size for path in files), 30e6)
         self.assertEqual([path for path in files if path.stat().st_mode & 0o6026 != 0o4], [])

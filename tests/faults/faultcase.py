@@ -6,12 +6,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 import lqfaults
+from lqseed import SEED
 
-SEED = int(os.environ.get("LOQUET_TEST_SEED") or time.time_ns() % (1 << 32))
 SECONDS = 20
 
 

@@ -22,6 +22,7 @@ import os
 import shutil
 import struct
 
+import lqprograms
 import powerloss
 
 RULES = 16
@@ -69,7 +70,7 @@ class FaultLayer:
         self._rules = [Rule(self._page, number) for number in range(RULES)]
 
     def environment(self, base=None):
-        library = os.path.abspath(os.environ["LQ_FAULTS_LIB"])
+        library = os.path.abspath(lqprograms.find("LQ_FAULTS_LIB"))
         if not os.path.exists(library):
             raise FileNotFoundError(library)
         kept = dict(os.environ if base is None else base)

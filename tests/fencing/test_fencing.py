@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Runs the snippets from docs/fencing.md verbatim against loquetd, PostgreSQL and SQLite.
 
     tests/fencing/test_fencing.py [Class[.test]]
@@ -14,20 +13,12 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
-import unittest
+
+import clicase
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build")
-os.environ.setdefault("LOQUET", str(BUILD / "release/client/cli/loquet"))
-os.environ.setdefault("LOQUETD", str(BUILD / "release/server/loquetd"))
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests/cli"))
-
-import clicase  # noqa: E402
-
 PATIENCE = 60
 REPORT = "CREATE TABLE report (id int, runs int, fence bigint NOT NULL DEFAULT 0); INSERT INTO report VALUES (7, 0, 0);"
 
@@ -165,7 +156,3 @@ class Postgres(Database, Case):
         self.environment.update(PGHOST=self.data, PGPORT="5432", PGUSER="postgres")
         self.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public;")
         self.prepare()
-
-
-if __name__ == "__main__":
-    unittest.main()

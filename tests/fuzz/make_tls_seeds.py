@@ -13,8 +13,8 @@ import sys
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
-import lqpki  # noqa: E402
+import pythonpath  # noqa: F401
+import lqpki
 
 BMP_NAME = bytes.fromhex("3011 310f 300d 0603550403 1e06 00c4 0020 00df")  # a CN of the type BMPString
 

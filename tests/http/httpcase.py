@@ -2,25 +2,21 @@
 import hashlib
 import http.client
 import json
-import os
-import pathlib
 import socket
 import struct
-import sys
 import urllib.parse
 from typing import NamedTuple
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), name) for name in ("cluster", "security")]
-
-import lqadmin  # noqa: E402
-import lqcase  # noqa: E402
-import lqserver  # noqa: E402
-import lqwire  # noqa: E402
-from lqcluster import wait_until  # noqa: E402
-from securecase import ROOT, SecureCase  # noqa: E402, F401
+import lqadmin
+import lqcase
+import lqprograms
+import lqserver
+import lqwire
+from lqcluster import wait_until
+from securecase import ROOT, SecureCase  # noqa: F401
 
 HTTP = "--http=127.0.0.1:0"
-APPS = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "apps"
+APPS = lqprograms.BUILD / "apps"
 OPENAPI = json.loads((ROOT / "server/http/openapi.json").read_text())
 
 

@@ -6,6 +6,7 @@ import ssl
 import subprocess
 import textwrap
 
+import lqprograms
 from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line, wait_until
 
 import lqserver
@@ -186,7 +187,7 @@ class Access(Clients, SecureCase):
         self.write(**{"certificates/ca.pem": text_of(self.ca.path)}, conf=conf.replace("/etc/loquet/tls", str(self.folder)))
 
         def shell(script):
-            path = os.path.dirname(os.environ["LOQUET"]) + ":" + os.environ["PATH"]
+            path = os.path.dirname(lqprograms.find("LOQUET")) + ":" + os.environ["PATH"]
             return subprocess.check_output(["bash", "-ec", script], cwd=self.folder, env={"PATH": path}, text=True, timeout=60)
 
         shell(create)

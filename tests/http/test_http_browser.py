@@ -1,12 +1,8 @@
 """Chromium's EventSource follows a key through each proxy while nodes fail."""
-import sys
 
-from httpcase import ROOT, bearer, wait_until
+from httpcase import bearer, wait_until
 from proxycase import HaproxyCase, NginxCase, TraefikCase
-
-sys.path.append(str(ROOT / "tests/page"))
-
-from pagecase import start_browser  # noqa: E402
+from pagecase import start_browser
 
 WATCH = """
 window.states = [];

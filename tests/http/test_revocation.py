@@ -5,6 +5,7 @@ import ssl
 import subprocess
 
 from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
+import lqprograms
 from httpcase import HTTP, Clients, SecureCase, acquire, bearer, token_line, wait_until
 
 import lqpki
@@ -17,7 +18,7 @@ DENIED_EXIT, USAGE_EXIT = 79, 64
 
 
 def run_loquetd(*words):
-    return subprocess.run([lqserver.find_program(), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60)
+    return subprocess.run([lqprograms.find("LOQUETD"), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60)
 
 
 class RevocationCase(Clients, SecureCase):

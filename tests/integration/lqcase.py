@@ -4,8 +4,7 @@ A class has a server of its own, started with `options`, or, if it sets `any_nod
 LOQUET_ADDRESS=HOST:PORT[,HOST:PORT...], uses the servers that run there, its connections taking turns among them. What
 holds in simple mode alone is marked with @simple_mode_only and left out there, as is every class without `any_node`.
 
-Three more class attributes speak to run.py: `spread = True` (tests that mostly wait: each becomes a unit of its own,
-with a server of its own), `alone = True` (nothing else may run meanwhile) and `seconds` (how long it may take).
+See tests/conftest.py for the class attributes `spread`, `alone` and `seconds`.
 """
 
 import itertools
@@ -16,6 +15,7 @@ import time
 import unittest
 
 import lqwire
+from lqseed import SEED
 from lqserver import Server, parse_address
 
 EARLY = 0.001  # the server's clock counts milliseconds: what must not come early may come this much early
@@ -23,9 +23,8 @@ CLOCKS = 0.01  # cluster mode promises no lease below 0.99 of its length, as clo
 SLACK = 1.5  # loose upper bound of waits on a busy machine
 
 ADDRESSES = [parse_address(a) for a in os.environ.get("LOQUET_ADDRESS", "").split(",") if a]
-SEED = int(os.environ.get("LOQUET_TEST_SEED") or random.SystemRandom().randrange(1 << 32))
 
-notes = []  # lines that run.py shows even when all is well
+notes = []  # lines that pytest shows even when all is well
 _owners = itertools.count(random.SystemRandom().randrange(1 << 62))
 _keys = itertools.count()
 _run = os.urandom(6).hex()  # servers at LOQUET_ADDRESS may know the keys of an earlier run
@@ -34,6 +33,10 @@ _run = os.urandom(6).hex()  # servers at LOQUET_ADDRESS may know the keys of an 
 def simple_mode_only(test):
     test.simple_mode_only = True
     return test
+
+
+def needs_own_server(case, test):
+    return issubclass(case, LoquetCase) and (not case.any_node or hasattr(test, "simple_mode_only"))
 
 
 def sleep_until(moment):
@@ -65,14 +68,11 @@ class LoquetCase(unittest.TestCase):
     options = ()
     any_node = False
     starts_server = True  # False: every test starts servers as it needs them
-    spread = False
-    alone = False
-    seconds = 120
     server = None
-    longMessage = True
 
     @classmethod
     def setUpClass(cls):
+        cls.server = None  # not that of a base class that has run before
         if not cls.starts_server or (cls.any_node and ADDRESSES):
             return
         cls.server = Server(*cls.options)
@@ -87,17 +87,6 @@ class LoquetCase(unittest.TestCase):
     def setUp(self):
         self.random = random.Random("%d:%s" % (SEED, self.id()))
         self._turn = 0
-
-    def run(self, result=None):
-        before = len(result.failures) + len(result.errors) if result is not None else 0
-        super().run(result)
-        if result is not None and len(result.failures) + len(result.errors) > before:
-            self.note_logs()
-
-    def note_logs(self):
-        """Called after a test has failed."""
-        if self.server is not None:
-            notes.append("after %s, loquetd%s" % (self.id(), self.server.story(20)))
 
     # Connections
 

@@ -1,7 +1,6 @@
 """Starts, watches and ends a loquetd of our own.
 
-The program is the one named by the environment variable LOQUETD, else `loquetd` from PATH. A server listens on a free
-port of 127.0.0.1, which its log tells. All it writes to stderr is kept, line by line, by a thread.
+A server listens on a free port of 127.0.0.1, which its log tells. All it writes to stderr is kept, line by line, by a thread.
 """
 
 import glob
@@ -14,6 +13,7 @@ import tempfile
 import threading
 import time
 
+import lqprograms
 import lqtls
 
 START_SECONDS = 20.0
@@ -22,6 +22,8 @@ STOP_SECONDS = 10.0
 # Variables for the servers started from now on. Others of the kind LOQUETD_SWEEP_MS are options that a test does not
 # mean, so they are kept from them.
 extra_environment = {}
+
+started = []  # the servers whose logs the report of a failed test shows
 
 # What sanitizers and failed checks leave on stderr, whatever the exit status.
 ACCIDENT = re.compile(
@@ -36,17 +38,6 @@ class ServerTrouble(AssertionError):
 def environment():
     kept = {name: value for name, value in os.environ.items() if not name.startswith("LOQUETD_")}
     return {**kept, **lqtls.SERVER_VARIABLES, **extra_environment}
-
-
-def find_program():
-    program = os.environ.get("LOQUETD")
-    if program is None:
-        program = shutil.which("loquetd")
-        if program is None:
-            raise ServerTrouble("no server: set LOQUETD to the path of loquetd, or put loquetd into PATH")
-    if not os.access(program, os.X_OK) or os.path.isdir(program):
-        raise ServerTrouble("no server: LOQUETD=%s is not an executable file" % program)
-    return os.path.abspath(program)
 
 
 _LOGFMT = re.compile(r'(?P<key>[^\s="]+)=(?:"(?P<quoted>(?:[^"\\]|\\.)*)"|(?P<plain>[^\s"]*))(?:\s+|$)')
@@ -80,7 +71,7 @@ class Server:
     def __init__(self, *options, listen="127.0.0.1:0", prefix=()):
         """prefix: a command that executes the program in its own place, such as ("prlimit", "--nofile=256:4096")."""
         self.prefix = list(prefix)
-        self.program = None  # another one than find_program() finds
+        self.program = None  # another one than LOQUETD
         self.options = ["--listen", listen] + [str(o) for o in options]
         self.process = None
         self.address = None
@@ -105,7 +96,9 @@ class Server:
         return environment()
 
     def start(self):
-        program = self.program or find_program()
+        program = self.program or lqprograms.find("LOQUETD")
+        if self not in started:
+            started.append(self)
         self.spawned_at = time.monotonic()
         self.process = subprocess.Popen(
             self.prefix + [program] + self.options,
@@ -253,7 +246,7 @@ def run_to_exit(*options, timeout=START_SECONDS):
     """Runs the program until it exits by itself; (status, stdout, stderr). For options that end it."""
     with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as err:
         process = subprocess.Popen(
-            [find_program()] + [str(o) for o in options],
+            [lqprograms.find("LOQUETD")] + [str(o) for o in options],
             stdin=subprocess.DEVNULL,
             stdout=out,
             stderr=err,

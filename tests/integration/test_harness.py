@@ -98,11 +98,10 @@ class Log(unittest.TestCase):
 
 
 class Certificates(unittest.TestCase):
-    def test_none_remain_after_the_runner_executes_itself(self):
-        here = os.path.dirname(os.path.abspath(__file__))
+    def test_none_remain_after_a_run(self):
         with tempfile.TemporaryDirectory() as folder:
             environment = dict(os.environ, LQ_TLS="1", TMPDIR=folder)
             environment.pop("LQ_TLS_SERVER", None)
-            command = [sys.executable, "-B", os.path.join(here, "run.py"), "--in", here, "--help"]
+            command = [sys.executable, "-B", "-m", "pytest", "--collect-only", __file__]
             subprocess.run(command, env=environment, stdout=subprocess.DEVNULL, check=True, timeout=60)
             self.assertEqual(os.listdir(folder), [])

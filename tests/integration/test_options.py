@@ -8,10 +8,11 @@ import socket
 import subprocess
 import tempfile
 
+import lqprograms
 import lqserver
 import lqwire
 from lqcase import LoquetCase
-from lqserver import Server, environment, find_program, parse_address, parse_logfmt, run_to_exit
+from lqserver import Server, environment, parse_address, parse_logfmt, run_to_exit
 
 USAGE = 64
 ANY_PORT = ("--listen", "127.0.0.1:0")
@@ -359,7 +360,7 @@ class Log(OptionsCase):
         """A terminal whose output was stopped, say: the server goes on, and tells later how much was lost."""
         reader, writer = os.pipe()
         self.addCleanup(os.close, reader)
-        process = subprocess.Popen([find_program(), "--listen=127.0.0.1:0"], stderr=writer, env=environment())
+        process = subprocess.Popen([lqprograms.find("LOQUETD"), "--listen=127.0.0.1:0"], stderr=writer, env=environment())
         os.close(writer)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)

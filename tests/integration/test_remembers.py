@@ -136,7 +136,3 @@ class Directory(RemembersCase):
             self.token(server)
             server.stop()
         self.assertNotEqual(os.stat(os.path.join(self.data, "tokens")).st_uid, 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

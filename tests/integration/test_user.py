@@ -6,8 +6,8 @@ import shutil
 import socket
 import subprocess
 import tempfile
-import unittest
 
+import lqprograms
 import lqserver
 import lqwire
 from lqcase import LoquetCase
@@ -134,12 +134,8 @@ class UserTest(LoquetCase):
 
     def test_only_root_can(self):
         folder = self.folder()  # the program itself may be where only root can go
-        program = shutil.copy(lqserver.find_program(), folder)
+        program = shutil.copy(lqprograms.find("LOQUETD"), folder)
         command = ["setpriv", "--reuid=%d" % NOBODY.pw_uid, "--clear-groups", program, "--listen=127.0.0.1:0"]
         done = subprocess.run([*command, "--user=daemon"], capture_output=True, text=True, timeout=20, check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn("only root", done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -25,26 +25,24 @@ import threading
 import time
 import traceback
 
+import pythonpath  # noqa: F401
+import lqnamespaces
+from clients import Clients, Trouble
+from nemeses import NEMESES
+from schedule import Schedule, Strike
+from world import READY_S, World
+import all_workloads
+import case as judge_case
+import clocks
+import elections
+import history
+import judge
+import lqtls
+import net as network
+import porcupine
+import timeline
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-TESTS = os.path.dirname(HERE)
-sys.path[:0] = [HERE, os.path.join(TESTS, "judge")]
-
-from clients import Clients, Trouble  # noqa: E402
-from nemeses import NEMESES  # noqa: E402
-from schedule import Schedule, Strike  # noqa: E402
-from world import READY_S, World  # noqa: E402
-import all_workloads  # noqa: E402
-import case as judge_case  # noqa: E402
-import clocks  # noqa: E402
-import elections  # noqa: E402
-import history  # noqa: E402
-import inside  # noqa: E402
-import judge  # noqa: E402
-import lqtls  # noqa: E402
-import net as network  # noqa: E402
-import porcupine  # noqa: E402
-import timeline  # noqa: E402
-
 MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
        "candidate=6,incumbent=2,observer=3,resident=%(nodes)d,"
        "worker=6,sharedworker=3,fickle=4,hotclaimant=3,"
@@ -387,9 +385,9 @@ def main():
     if options.seed is None:
         options.seed = random.SystemRandom().randrange(1 << 32)
         words += ["--seed", str(options.seed)]
-    if not options.loopback and not inside.is_inside():
-        inside.enter(words, before_exec=lqtls.discard)
-    is_loopback = not inside.is_inside()
+    if not options.loopback and not lqnamespaces.is_inside():
+        lqnamespaces.enter(words, before_exec=lqtls.discard)
+    is_loopback = not lqnamespaces.is_inside()
     folder = options.build or os.path.join(BUILDS, options.preset)
     if options.list:
         list_nemeses(Build(folder) if os.path.exists(folder) else None, is_loopback)

@@ -1,4 +1,4 @@
-"""The network of a run, inside of namespaces of its own (inside.py): one for each node and one for the clients, joined by a
+"""The network of a run, inside of namespaces of its own (lqnamespaces.py): one for each node and one for the clients, joined by a
 bridge. What goes wrong on it is silent, as on a real one: packets are lost or late, and nobody is told.
 
     net = Net()

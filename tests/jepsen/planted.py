@@ -14,6 +14,8 @@ import subprocess
 import sys
 import time
 
+import pythonpath  # noqa: F401
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIMIT_S = 600
 RUN_S = 40

@@ -64,7 +64,3 @@ class RatesTest(unittest.TestCase):
         drawn = clocks.rates(random.Random(1), 5)
         self.assertEqual(len({rate["LQ_CLOCK_PPM"] for rate in drawn}), 5)
         self.assertTrue(all(abs(int(rate["LQ_CLOCK_PPM"])) <= clocks.RATE_PPM for rate in drawn))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,5 +1,4 @@
-"""The network of a run: each fault does what it says, silently, and leaves nothing behind. In namespaces of its own: run.py
-enters them."""
+"""The network of a run: each fault does what it says, silently, and leaves nothing behind."""
 
 import contextlib
 import os
@@ -9,7 +8,7 @@ import sys
 import time
 import unittest
 
-import inside
+import lqnamespaces
 import net as network
 
 ECHO = """
@@ -72,7 +71,7 @@ for line in sys.stdin:
 """
 
 
-@unittest.skipUnless(inside.is_inside(), "there are no namespaces to be had here")
+@lqnamespaces.inside
 class NetTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -198,7 +197,3 @@ class NetTest(unittest.TestCase):
     def test_it_refuses_a_network_that_is_not_its_own(self):
         with self.assertRaises(network.NetTrouble):
             network.Net()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,20 +4,16 @@ import json
 import os
 import random
 import shutil
-import sys
 import tempfile
 import time
 import unittest
 import xml.etree.ElementTree as ElementTree
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "judge")]
+import timeline
+from history import NS
+from lqseed import SEED
+from story import events_of
 
-import timeline  # noqa: E402
-from history import NS  # noqa: E402
-from story import events_of  # noqa: E402
-
-SEED = int(os.environ.get("LOQUET_TEST_SEED") or time.time_ns() % (1 << 32))
 SVG = "{http://www.w3.org/2000/svg}"
 STORY = """
     0   a opens 1
@@ -249,8 +245,3 @@ def random_run(rng, seconds, requests):
     roles = (*timeline.ROLES, "other")
     states = [{"t": rng.randrange(span), "node": n % 3, "role": rng.choice(roles), "term": n} for n in range(300)]
     return events, states, [(rng.randrange(span), "rule %d" % (n % 5), "untrue") for n in range(40)]
-
-
-if __name__ == "__main__":
-    print("LOQUET_TEST_SEED=%d" % SEED)
-    unittest.main()

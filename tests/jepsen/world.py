@@ -14,18 +14,13 @@ import os
 import re
 import shutil
 import signal
-import sys
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-for name in ("cluster", "faults", "integration"):
-    sys.path.insert(0, os.path.join(os.path.dirname(HERE), name))
-
-import lqcluster  # noqa: E402
-import lqfaults  # noqa: E402
-import lqserver  # noqa: E402
-import net as network  # noqa: E402
+import lqcluster
+import lqfaults
+import lqserver
+import net as network
 
 CLIENT_PORT, PEER_PORT, ADMIN_PORT, HTTP_PORT = 7311, 7312, 7313, 7314
 READY_S = 40.0

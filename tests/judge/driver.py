@@ -20,7 +20,7 @@ import struct
 import sys
 import time
 
-import paths  # noqa: F401
+import pythonpath  # noqa: F401
 import lqtls
 import lqwire
 from history import NS, ONCE, Recorder

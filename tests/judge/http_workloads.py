@@ -10,7 +10,6 @@ import socket
 import time
 from urllib.parse import quote
 
-import paths  # noqa: F401
 import lqwire
 from driver import PATIENCE_S, QUIET_S, Wire
 from election_workloads import Candidate, Observer, Resident

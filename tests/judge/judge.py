@@ -19,6 +19,7 @@ position. For watches: observed leader, first event, revisions, equal revisions,
 import argparse
 import sys
 
+import pythonpath  # noqa: F401
 import rules_claims
 import rules_disks
 import rules_holds

@@ -3,10 +3,10 @@
 import json
 import os
 import subprocess
-from pathlib import Path
 from typing import NamedTuple
 
-BUILD = Path(os.environ.get("LQ_BUILD") or Path(__file__).resolve().parents[2] / "build").absolute()
+from lqprograms import BUILD
+
 PROGRAM = BUILD / "porcupine/linearizability"
 LINEARIZABLE, VIOLATED, NO_VERDICT = 0, 1, 2
 TIMEOUT_S = 60

@@ -12,14 +12,13 @@ import tempfile
 import threading
 import unittest
 
-import paths
 import judge
 import lqserver
 from case import Limits
 from history import load
-from test_generated import SEED
+from lqseed import SEED
 
-HERE = os.path.dirname(os.path.abspath(paths.__file__))
+HERE = os.path.dirname(os.path.abspath(__file__))
 SECONDS = 3
 LIMITS = Limits(exact=False)  # one process: a release after the lease may get R
 
@@ -236,7 +235,3 @@ class Liar:
     def close(self):
         for sock in self._sockets:
             sock.close()
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,8 +10,8 @@ import judge
 import simclaims
 import simhistory
 from case import Limits
+from lqseed import SEED
 
-SEED = int(os.environ.get("LOQUET_TEST_SEED") or time.time_ns() % (1 << 32))
 SEEDS = int(os.environ.get("LQ_JUDGE_SEEDS") or 4)
 
 # (server bug, seed, {rule: the fewest violations it must report}). A seed determines the history, so a lower count means a weaker
@@ -140,7 +140,3 @@ def big_history(rng, operations):
         now += rng.randint(4001, 200_000)
     events.append({"t": now, "e": "end"})
     return events
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,8 +3,6 @@
 The server releases such a grant and then responds with a timeout (T). See story.py for the notation.
 """
 
-import unittest
-
 from story import StoryCase
 
 WAITING = """
@@ -54,7 +52,3 @@ class CrossedGrantTest(StoryCase):
         readers = WAITING.replace("A k 2 9 1", "S k 2 9 1 5") + "1.5 c > S k 3 9 9 5\n" + released(2.0) + "2.05 c < A k 3 7\n"
         self.good(readers + "2.1 b shut\n" + answered(2.2))
         self.bad("fifo", readers + "3.0 b shut\n" + answered(3.1))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -75,7 +75,3 @@ class HistoryTest(unittest.TestCase):
 
     def test_empty_files_are_histories(self):
         self.assertEqual(load([self.file("a", "")]), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,8 +2,6 @@
 each rule's plain cases; these are the ones in which a lie has a cover: others who wait, leases that were renewed or made
 shorter, answers that got lost, faults."""
 
-import unittest
-
 from story import StoryCase
 
 HELD = "0 a > A k 1 0 9\n .1 a < A k 1 5\n"  # until about 9
@@ -232,7 +230,3 @@ class ServiceTest(StoryCase):
         again = "\n4 b opens 1"  # the same client
         self.good(gone % "6" + again, of={"b": "a"})
         self.good("0 a opens 2\n 1 a closes own\n 3 - calm 2\n 9 - end")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,8 +1,6 @@
 """Histories that look wrong and are right: the judge must be quiet about them, or it could not be believed. Where it costs
 little, the nearest history that is wrong stands beside the right one."""
 
-import unittest
-
 from story import StoryCase
 
 HELD = "0 a > A k 1 0 9\n .1 a < A k 1 5\n"  # until about 9
@@ -97,7 +95,3 @@ class EndsTest(StoryCase):
         hangs = HELD + "1 b > A k 2 3 9\n 1.5 - fault 1 1,2,3\n 10 b closes eof\n %s - healed 1\n 12 - end"
         self.good(hangs % "10.5")
         self.bad("in time", hangs % "1.6")
-
-
-if __name__ == "__main__":
-    unittest.main()

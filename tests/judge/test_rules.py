@@ -2,7 +2,6 @@
 how they are written."""
 
 import io
-import unittest
 
 import judge
 from history import BadHistory
@@ -332,7 +331,3 @@ class SecondOpinionTest(StoryCase):
         waits += "2 a > R k 5\n 2.1 a < R k 5\n 2.2 b < A k 2 6\n 3 - end"
         self.bad("R and K", waits % ("1.2", "1.3"))
         self.good(waits % ("2.05", "2.1"))
-
-
-if __name__ == "__main__":
-    unittest.main()

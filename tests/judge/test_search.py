@@ -8,9 +8,10 @@ import unittest
 import judge
 from case import Limits
 from history import NS
+from lqseed import SEED
 from search import Bounds, Operation, Search
 from smallhistories import TICK, Service, change, events_of, makes_sense
-from test_generated import SEED, SEEDS
+from test_generated import SEEDS
 
 ROUNDS = 100 * SEEDS
 
@@ -141,7 +142,3 @@ class OpinionTest(unittest.TestCase):
         self.assertTrue(self.is_right(lost, held))
         self.assertFalse(self.is_right(held))
         self.assertFalse(self.is_right(lost, ("A", 1, 9, 9, "T", {"lease": 1})))
-
-
-if __name__ == "__main__":
-    unittest.main()

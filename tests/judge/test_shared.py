@@ -1,7 +1,5 @@
 """Histories by hand of locks with several holders, good and bad ones. The language is that of story.py."""
 
-import unittest
-
 from story import StoryCase
 
 
@@ -119,7 +117,3 @@ class LookTest(StoryCase):
         served = "1.0 a > S k 2 0 10 3\n1.1 a < A k 2 5\n"
         self.good(unknown + served + "5.0 - end", busy=False)
         self.bad("levels", served + "4.0 b > S k 3 0 10 3\n4.1 b < FS k 3 3\n5.0 - end", busy=False)
-
-
-if __name__ == "__main__":
-    unittest.main()

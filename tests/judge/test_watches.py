@@ -5,8 +5,9 @@ import unittest
 
 import judge
 import simwatch
+from lqseed import SEED
 from story import StoryCase
-from test_generated import SEED, SEEDS
+from test_generated import SEEDS
 
 # Ann leads from 1 s to 2 s, the key is free until Bob leads from 3 s to 8 s, and Cy's attempt in between times out.
 ELECTION = """

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 from driver import Driver
-from test_generated import SEED
+from lqseed import SEED
 from workloads import Brink
 
 

@@ -133,12 +133,11 @@ server_tsan() {
     local reports=$out/tsan/reports status=0
     environment
     rm -rf "$reports" && mkdir "$reports"
-    export TSAN_OPTIONS=log_path=$reports/loquetd LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-3}
-    export LOQUETD=$out/tsan/server/loquetd LOQUET=$out/release/client/cli/loquet
-    security tsan test_tls_reconfiguration test_certificates test_unauthenticated_floods.Resources \
-        test_option_reload.Options.test_new_security_options_apply \
-        test_automatic_reload.Files.test_acl_changes_and_lifted_revocations_need_a_reload || status=1
-    tests/integration/run.py --in tests/cluster test_life test_backup test_io_uring.WritePaths.test_batches test_btrfs || status=1
+    export TSAN_OPTIONS=log_path=$reports/loquetd LOQUETD=$out/tsan/server/loquetd
+    security tsan test_tls_reconfiguration test_certificates test_unauthenticated_floods::Resources \
+        test_option_reload::test_new_security_options_apply \
+        test_automatic_reload::test_acl_changes_and_lifted_revocations_need_a_reload || status=1
+    suite cluster 3 test_life test_backup test_io_uring::test_batches test_btrfs || status=1
     ! grep -rh '' "$reports" && return $status
 }
 
@@ -335,41 +334,44 @@ tidy() {
 
 # ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
 
-# Exports the seed and the sanitizer options for the test programs.
+# Exports the sanitizer options for the test programs.
 environment() {
-    [ -z "${LQ_SEED:-}" ] || export LOQUET_TEST_SEED="${LOQUET_TEST_SEED:-$LQ_SEED}"
     export ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:detect_stack_use_after_return=1
     export UBSAN_OPTIONS=print_stacktrace=1
 }
 
-cli() {
-    need tests/cli/run.py
+# suite FOLDER PROCESSES [NAME | --OPTION]...: runs pytest on tests/FOLDER, against the release build unless LOQUETD is
+# set. With names, it runs only the tests whose ID contains one of them. FILE::CLASS requires both words.
+suite() {
+    local word names='' options=(--quiet --numprocesses="${LOQUET_TEST_JOBS:-$2}")
+    for word in "${@:3}"; do
+        case $word in
+        -*) options+=("$word") ;;
+        *) names+="${names:+ or }(${word//::/ and })" ;;
+        esac
+    done
+    [ -z "$long" ] || options+=(--timeout=0)
     environment
-    # Use the clock-slewing library only in the release build, because it cannot be preloaded under sanitizers.
-    if [ "$1" = release ] && [ -e "$out/release/tests/faults/liblqslew.so" ]; then
-        export LQ_SLEW_LIB=$out/release/tests/faults/liblqslew.so
-    fi
-    LOQUETD=$out/$1/server/loquetd LOQUET=$out/$1/client/cli/loquet tests/cli/run.py "${@:2}"
+    LQ_BUILD=$out LOQUETD=${LOQUETD:-$out/release/server/loquetd} run_pytest "tests/$1" -k "$names" "${options[@]}"
+}
+
+cli() {
+    LOQUETD=$out/$1/server/loquetd suite cli 4 "${@:2}"
 }
 
 integration() {
-    need tests/integration/run.py
-    environment
-    LOQUETD=$out/$1/server/loquetd tests/integration/run.py "${@:2}"
+    LOQUETD=$out/$1/server/loquetd suite integration 6 "${@:2}"
 }
 
 # Self-tests of the fault injection library (faults) and the history checker (judge).
 faults() {
-    need "$out/release/tests/faults/liblqfaults.so"
-    environment
     default_to LQ_FAULTS_ROUNDS 30 1000
-    LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so tests/faults/run.py
+    suite faults 0
 }
 
 judge() {
-    environment
     default_to LQ_JUDGE_SEEDS 4 100
-    LOQUETD=$out/release/server/loquetd tests/judge/run.py
+    suite judge 0
 }
 
 # porcupine build | test: the linearizability checker that the failover suite and the Jepsen-style runs use.
@@ -386,19 +388,8 @@ without_porcupine() {
 
 # Runs the tests that start real clusters and inject faults into their nodes.
 cluster() {
-    need "$out/release/tests/faults/liblqfaults.so"
-    environment
     default_to LQ_POWER_ROUNDS 6 100
-    export LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-4}"
-    export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so LQ_PLANTED_LOQUETD=$out/planted/server/loquetd
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/cluster "$@"
-}
-
-# admin FOLDER [NAME]...: tests the admin port of real servers with a browser or Prometheus.
-admin() {
-    environment
-    export PYTHONPATH=$root/tests/cluster LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in "tests/$1" "${@:2}"
+    suite cluster 4 "$@"
 }
 
 # Builds the previous releases for the upgrade tests.
@@ -407,9 +398,7 @@ released() {
 }
 
 upgrade() {
-    environment
-    export LQ_RELEASED=$out/released LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/upgrade "$@"
+    suite upgrade 3 "$@"
 }
 
 # jepsen_run NAME ARGUMENT...: runs tests/jepsen once, and prints the end of the log if the run fails.
@@ -431,7 +420,7 @@ jepsen_run() {
 jepsen() {
     local seconds=${LQ_JEPSEN_SECONDS:-60} runs=${LQ_JEPSEN_RUNS:-60} preset
     environment
-    LOQUETD=$out/release/server/loquetd LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so tests/jepsen/run.py
+    suite jepsen 0 --ignore=tests/jepsen/disks
     if [ -n "$long" ]; then
         tests/jepsen/run.sh --runs "$runs" --time 90
         with_tls tests/jepsen/run.sh --runs $(((runs + 5) / 6)) --time 90
@@ -447,29 +436,18 @@ jepsen() {
 
 # Runs the scenarios with slow, hung, full and rolled-back disks. They mostly wait, so all run at once.
 jepsen_disks() {
-    need "$out/release/tests/faults/liblqfaults.so"
-    environment
-    export PYTHONPATH=$root/tests/cluster LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-10}"
-    export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so LOQUET=$out/release/client/cli/loquet
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/jepsen/disks
-}
-
-# library_tests NAME...: runs these tests of the C library against real clusters.
-library_tests() {
-    environment
-    export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/c/examples
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client "$@"
+    suite jepsen/disks 10
 }
 
 # Tests the C library against a cluster during faults and planned restarts, and runs the examples.
 library() {
     default_to LQ_LIBRARY_SECONDS 25 600
-    library_tests test_examples test_faults test_planned "$@"
+    suite client 6 test_examples test_faults test_planned "$@"
 }
 
 # Tests embedding the client library in other projects.
 embed() {
-    tests/client/test_embed.py
+    suite client/test_embed.py 0
 }
 
 cluster_matrix() {
@@ -480,23 +458,17 @@ cluster_matrix() {
 # ---- TLS.
 
 security() {
-    environment
-    export LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
-    LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/security "${@:2}"
+    LOQUET=$out/release/client/cli/loquet LOQUETD=$out/$1/server/loquetd suite security 3 "${@:2}"
 }
 
 http() {
-    environment
-    export LQ_BUILD=$out LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-4}"
-    LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/http "${@:2}"
+    LOQUET=$out/release/client/cli/loquet LOQUETD=$out/$1/server/loquetd suite http 4 --ignore=tests/http/generated "${@:2}"
 }
 
 # Generates clients from the OpenAPI description, and runs them.
 http_generated() {
-    environment
-    export LQ_BUILD=$out LOQUET=$out/release/client/cli/loquet PYTHONPATH=$root/tests/http
-    tests/apps/install_frameworks.sh generator
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/http/generated
+    LQ_BUILD=$out tests/apps/install_frameworks.sh generator
+    suite http/generated 2
 }
 
 # with_tls COMMAND...: runs the command with mTLS enabled for all servers and clients.
@@ -506,7 +478,7 @@ with_tls() {
 
 tls_matrix() {
     cluster_matrix
-    integration release test_undeliverable test_caps.MaxRequests test_hostile.NeverReads
+    integration release test_undeliverable test_caps::MaxRequests test_hostile::NeverReads
 }
 
 tls_library() {
@@ -518,7 +490,7 @@ tls_library() {
 
 # The handshakes of this many clients need both cores to finish within a lease, so this part must run alone.
 tls_storm() {
-    LQ_STORM_CLIENTS=${LQ_STORM_CLIENTS:-2000} library_tests test_reconnect_storm
+    LQ_STORM_CLIENTS=${LQ_STORM_CLIENTS:-2000} suite client 6 test_reconnect_storm
 }
 
 # ---- Clients in other languages, and release artifacts.
@@ -539,39 +511,28 @@ app_frameworks() {
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
 apps() {
-    export LQ_BUILD=$out LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-4}
-    tests/apps/install_clients.sh
-    admin apps "$@"
+    LQ_BUILD=$out tests/apps/install_clients.sh
+    suite apps 4 "$@"
 }
 
 spring_applications() {
     LQ_BUILD=$out tests/spring/build.sh
 }
 
-spring() {
-    export LQ_BUILD=$out
-    admin spring "$@"
+debian_packages() {
+    LQ_BUILD=$out tests/packages/prepare.py
 }
 
-fencing() {
-    LQ_BUILD=$out tests/fencing/test_fencing.py
-}
-
-debian() {
-    LQ_BUILD=$out tests/packages/run.py "$@"
-}
-
+# containers containers | helm [NAME]...
 containers() {
-    LQ_BUILD=$out tests/containers/run.sh "$@"
+    LQ_BUILD=$out tests/containers/prepare.sh
+    suite "$1" 3 "${@:2}"
 }
 
 bench() {
-    need "$out/release/tests/bench/lq_bench"
     ctest_limit=150
     run_ctest release -R ^bench
-    LOQUETD=$out/release/server/loquetd LQ_BENCH=$out/release/tests/bench/lq_bench tests/lib/bench_smoke.py
-    LOQUETD=$out/release/server/loquetd LOQUET=$out/release/client/cli/loquet LQ_BENCH=$out/release/tests/bench/lq_bench \
-        tests/bench/test_measure.py
+    suite bench 2
 }
 
 quickstart() {
@@ -587,18 +548,6 @@ runner() {
 
 platform() {
     LQ_BUILD=$out tests/platforms/run.sh "$@"
-}
-
-without_apt() {
-    tests/platforms/test_install_deps.py
-}
-
-portability() {
-    LQ_BUILD=$out tests/platforms/test_portability.py
-}
-
-tarball() {
-    LQ_BUILD=$out tests/platforms/test_tarball.py
 }
 
 "$@"

@@ -1,6 +1,6 @@
 """Test machines that run Debian with a real systemd on an isolated network.
 
-A machine's file system is an overlay. The lower layer is a clean Debian root (see run.py), and the upper layer is the
+A machine's file system is an overlay. The lower layer is a clean Debian root (see prepare.py), and the upper layer is the
 machine's own disk, an ext4 image file. Copying that file clones the machine.
 A copy of a running machine's disk contains exactly what would survive a power failure.
 """
@@ -16,9 +16,10 @@ import subprocess
 import tempfile
 import time
 
+from lqprograms import BUILD
+
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parent.parent
-BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or TOP / "build").resolve()
 RELEASE = os.environ.get("LQ_DEBIAN") or platform.freedesktop_os_release()["VERSION_CODENAME"]
 ROOT = BUILD / "roots" / (RELEASE + "-systemd")
 ARCHIVE = BUILD / ("archive-" + RELEASE)

@@ -1,5 +1,5 @@
 """Extracts the commands from docs/install.md, the monitoring guide and the Debian sections of
-docs/disaster-recovery.md. run.py checks that the tests have run all of them."""
+docs/disaster-recovery.md. test_manual.py checks that the tests have run all of them."""
 
 import re
 import textwrap

@@ -1,5 +1,6 @@
 """The base class and helpers for the package tests."""
 
+import atexit
 import concurrent.futures
 import functools
 import json
@@ -12,6 +13,7 @@ from machines import NEW, Machine, Network, call
 
 LONG = bool(os.environ.get("LQ_LONG"))
 disks = tempfile.TemporaryDirectory(prefix="lqdisks-")
+atexit.register(disks.cleanup)
 
 
 def field(package, name):
@@ -44,15 +46,15 @@ def disk_with_libraries():
 
 
 class PackageCase(unittest.TestCase):
+    seconds = 1800
+
     def setUp(self):
         self.network = self.enterContext(Network())
 
     def tearDown(self):
-        result = self._outcome.result
-        if any(test is self for test, _ in result.failures + result.errors):
-            for machine in self.network.machines:
-                if machine.init:
-                    print("---- %s\n%s" % (machine.host, machine.sh("journalctl -o cat -n 15 -u 'loquet*'", None)))
+        for machine in self.network.machines:
+            if machine.init:  # pytest shows this only if the test has failed
+                print("---- %s\n%s" % (machine.host, machine.sh("journalctl -o cat -n 15 -u 'loquet*'", None)))
 
     def installed(self, numbers, which="new"):
         disk = disk_with_libraries()

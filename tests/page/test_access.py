@@ -7,7 +7,7 @@ import urllib.error
 import urllib.request
 
 from pagecase import Keys, PageCase
-from proxy import Proxy
+from reverse_proxy import Proxy
 
 import lqpki
 import lqwire

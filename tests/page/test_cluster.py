@@ -4,7 +4,7 @@ import re
 
 from lqcluster import Cluster
 from pagecase import PageCase
-from proxy import Proxy
+from reverse_proxy import Proxy
 
 
 class NewCluster(PageCase):

@@ -4,7 +4,7 @@ import struct
 import time
 
 from pagecase import LONG_MS, Keys, PageCase
-from proxy import PATH, Proxy
+from reverse_proxy import PATH, Proxy
 
 import lqwire
 

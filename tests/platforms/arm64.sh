@@ -21,7 +21,7 @@ fi
 status=0
 tests/lib/parts.sh golden || status=1
 tests/lib/parts.sh unit release emulated || status=1
-LOQUETD=$native/server/loquetd LOQUETD_ARM64=$LQ_BUILD/release/server/loquetd PYTHONPATH=$PWD/tests/cluster \
-    tests/integration/run.py --in tests/platforms test_architectures || status=1
+LOQUETD=$native/server/loquetd LOQUETD_ARM64=$LQ_BUILD/release/server/loquetd \
+    tests/lib/parts.sh suite platforms/test_architectures.py 0 || status=1
 tests/lib/parts.sh quickstart || status=1
 exit $status

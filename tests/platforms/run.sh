@@ -59,7 +59,9 @@ smoke() {
 packages() {
     inside deploy/install-deps.sh packages
     inside deploy/packages.sh
-    LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release tests/packages/run.py test_single_machine test_cluster
+    export LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release
+    tests/packages/prepare.py
+    tests/lib/parts.sh suite packages 0 test_single_machine test_cluster
 }
 
 arm64() {

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import unittest
 
 from clustercase import ClusterCase
 from ledger import Ledger
@@ -10,6 +11,7 @@ from lqcluster import wait_until
 X86_64, ARM64 = os.environ.get("LOQUETD"), os.environ.get("LOQUETD_ARM64")
 
 
+@unittest.skipUnless(ARM64, "tests/platforms/arm64.sh runs this")
 class Mixed(ClusterCase):
     options = ("--segment-bytes=256K", "--snapshot-entries=100", "--trailing-entries=100")
     seconds = 300

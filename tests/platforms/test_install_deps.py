@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests deploy/install-deps.sh on a system without apt."""
 
 import pathlib
@@ -36,7 +35,3 @@ class WithoutApt(unittest.TestCase):
         status, report = self.install("build", "tarball")
         self.assertEqual(status, 1)
         self.assertIn("only on Debian", report)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Checks what the tarball and the image need from the sources and the release build in order to work outside Debian."""
 
 import os
@@ -8,8 +7,10 @@ import subprocess
 import tempfile
 import unittest
 
+import lqprograms
+
 TOP = pathlib.Path(__file__).resolve().parents[2]
-RELEASE = TOP / os.environ.get("LQ_BUILD", "build") / "release"
+RELEASE = lqprograms.BUILD / "release"
 LOQUETD, LOQUET = RELEASE / "server/loquetd", RELEASE / "client/cli/loquet"
 BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem")
 # Prints the exit status of a command that uses the lock protocol, and of one that uses libcurl.
@@ -58,7 +59,3 @@ class Portability(unittest.TestCase):
             output("git", "-C", TOP, "-c", f"core.autocrlf={is_windows}", "checkout-index", "--all", f"--prefix={self.folder}/{system}/")
         differences = subprocess.run(["diff", "-rq", "unix", "windows"], cwd=self.folder, capture_output=True, text=True)
         self.assertEqual(differences.returncode, 0, differences.stdout[:500])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests the tarball in minimal Debian root file systems, which `run.sh bootstrap` creates, and on the glibc of Enterprise
 Linux 9, which comes from conda-forge."""
 
@@ -10,8 +9,10 @@ import subprocess
 import tempfile
 import unittest
 
+import lqprograms
+
 TOP = pathlib.Path(__file__).resolve().parents[2]
-ROOTS = TOP / os.environ.get("LQ_BUILD", "build") / "roots"
+ROOTS = lqprograms.BUILD / "roots"
 CLUSTER = """
 tar -xf loquet-*.tar.gz && mv loquet-*/ 'a folder' && ln -s "$PWD/a folder"/bin/* .
 for n in 1 2 3; do
@@ -42,6 +43,8 @@ IS_DEBIAN_12 = os.confstr("CS_GNU_LIBC_VERSION") == "glibc 2.36"
 
 
 class Tarball(unittest.TestCase):
+    seconds = 300
+
     @classmethod
     def setUpClass(cls):
         cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
@@ -93,7 +96,3 @@ class Tarball(unittest.TestCase):
         self.check_in("/", f"""tar -xf loquet-*.tar.gz
             {root} /opt/bin/loquetd &
             {root} /opt/bin/loquet run --wait 30 key -- /lib64/libc.so.6""", "version 2.34")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,21 +2,16 @@
 
 import itertools
 import os
-import sys
-import time
 import unittest
-from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "judge"))
+import porcupine
+import simclaims
+import simhistory
+from lqseed import SEED
+from porcupine import LINEARIZABLE, NO_VERDICT, VIOLATED
+from story import events_of
 
-import porcupine  # noqa: E402
-import simclaims  # noqa: E402
-import simhistory  # noqa: E402
-from porcupine import LINEARIZABLE, NO_VERDICT, VIOLATED  # noqa: E402
-from story import events_of  # noqa: E402
-
-SEED = int(os.environ.get("LOQUET_TEST_SEED") or time.time_ns() % (1 << 32))
 SEEDS = int(os.environ.get("LQ_JUDGE_SEEDS") or 4)
 HELD = "0.0 a > A k 1 0 10\n0.1 a < A k 1 5\n"
 # The server bugs of simhistory.py that break linearizability, each with a seed that shows it.

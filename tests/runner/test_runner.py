@@ -4,8 +4,6 @@ import contextlib
 import io
 import os
 import pathlib
-import subprocess
-import sys
 import tempfile
 import unittest
 
@@ -50,18 +48,6 @@ class Plan(unittest.TestCase):
 class Counting(unittest.TestCase):
     def test_check_under_ctest(self):
         self.assertEqual(counts("12: 70%: Checks: 10, Failures: 2, Errors: 1\n| 70%: Checks: 10, Failures: 2, Errors: 1"), (7, 3, 0, 0))
-
-    def test_no_python_runner_counts_a_skip_as_a_pass(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / "test_sample.py").write_text(
-            "import unittest\nclass Sample(unittest.TestCase):\n"
-            " def test_a(self): pass\n def test_b(self): self.fail()\n def test_c(self): self.skipTest('why')\n")
-        tests = main.ROOT / "tests"
-        environment = {**os.environ, "LOQUETD": "/bin/true", "LOQUET": "/bin/true", "PYTHONPATH": f"{tests}/lib:{tests}/cli"}
-        for command in (["-m", "unittest"], ["-c", "import quiet; quiet.run('.', [])"], [tests / "integration/run.py", "--in", folder],
-                        ["-c", "import run; run.HERE = '.'; run.main()"]):
-            done = subprocess.run([sys.executable, "-B", *command], cwd=folder, env=environment, capture_output=True, text=True)
-            self.assertEqual(counts(done.stdout + done.stderr), (1, 1, 1, 0), done)
 
     def test_a_required_part_may_not_be_skipped(self):
         for log, status in (("needs root\n", 77), ("skipped a: b\n0 passed, 0 failed\n", 0)):

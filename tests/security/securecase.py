@@ -1,20 +1,17 @@
 """The base class for the security tests. It provides a CA, and servers whose TLS and ACL files a test can change."""
-import os
 import pathlib
 import signal
 import ssl
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
-
-import lqadmin  # noqa: E402
-import lqcase  # noqa: E402
-import lqpki  # noqa: E402
-import lqserver  # noqa: E402
-import lqwire  # noqa: E402
-from lqcluster import Cluster, wait_until  # noqa: E402
+import lqadmin
+import lqcase
+import lqpki
+import lqprograms
+import lqserver
+import lqwire
+from lqcluster import Cluster, wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FILES = ("cert", "key", "ca", "rights", "revoked")
@@ -77,7 +74,7 @@ class SecureCase(lqcase.LoquetCase):
         """Runs the CLI with the certificate in `files`, or without TLS if that is None."""
         if files:
             variables.update(LOQUET_TLS_CA=str(self.ca.path), LOQUET_TLS_CERT=str(files.cert), LOQUET_TLS_KEY=str(files.key))
-        return subprocess.run([os.environ["LOQUET"], *map(str, words)], env={**lqserver.environment(), **variables},
+        return subprocess.run([lqprograms.find("LOQUET"), *map(str, words)], env={**lqserver.environment(), **variables},
                               capture_output=True, text=True, timeout=timeout, check=False)
 
     def reload(self, *servers, number=signal.SIGHUP):

@@ -3,16 +3,13 @@ import json
 import os
 import re
 import subprocess
-import sys
 import textwrap
 
+import lqprograms
 from securecase import ROOT, SecureCase, wait_until
-
 import lqcluster
 import lqpki
-
-sys.path.append(str(ROOT / "tests/page"))
-import pagecase  # noqa: E402
+import pagecase
 
 PAGE = (ROOT / "docs/security.md").read_text()
 MAKE, CONF, USE, RIGHTS, RENEW, NEW_CA, REVOKE, CURL, IMPORT, PROXY = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", PAGE))
@@ -25,7 +22,7 @@ class ManualCase(SecureCase):
         super().setUp()
         (self.folder / "deploy").symlink_to(ROOT / "deploy")
         self.made = self.folder / "certificates"
-        self.variables = {"HOME": str(self.folder), "PATH": os.path.dirname(os.environ["LOQUET"]) + ":/usr/bin:/usr/sbin"}
+        self.variables = {"HOME": str(self.folder), "PATH": os.path.dirname(lqprograms.find("LOQUET")) + ":/usr/bin:/usr/sbin"}
         self.printed = self.shell(MAKE)
         self.ops = self.files("ops")
 

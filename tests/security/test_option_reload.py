@@ -1,8 +1,8 @@
 """Tests that a reload applies or reports every changed option, and that a restart lifts no revocation by mistake."""
 import json
-import os
 import subprocess
 
+import lqprograms
 from securecase import SecureCase, text_of
 
 import lqadmin
@@ -27,7 +27,7 @@ class Options(SecureCase):
         self.assertIn(text, result[1] + result[2])
 
     def status_command(self, server):
-        command = [os.environ["LOQUET"], "status", "--admin", "%s:%d" % server.admin, *(self.ops.flags() if server.tls else ())]
+        command = [lqprograms.find("LOQUET"), "status", "--admin", "%s:%d" % server.admin, *(self.ops.flags() if server.tls else ())]
         return subprocess.run(command, capture_output=True, text=True, timeout=lqadmin.PATIENCE, env=lqserver.environment())
 
     def test_new_security_options_apply(self):

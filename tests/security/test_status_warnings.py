@@ -1,8 +1,8 @@
 """Tests the warnings of the status, on every node and in `loquet status`. None of them changes the exit status."""
 import hashlib
-import os
 import subprocess
 
+import lqprograms
 from securecase import SecureCase, lqpki, text_of, wait_until
 
 
@@ -89,8 +89,8 @@ class Warnings(SecureCase):
         tls = {"LOQUET_TLS_CA": str(self.ca.path), "LOQUET_TLS_CERT": str(self.ops.cert), "LOQUET_TLS_KEY": str(self.ops.key)}
         for words in (["-"], ["--keep=1", "/dev/null/backups"]):  # after the download, and before it
             with open("/dev/full", "wb") as full:
-                done = subprocess.run([os.environ["LOQUET"], "snapshot", "save", "--config=/dev/null", "--admin", admin, *words], env=tls,
-                                      stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
+                done = subprocess.run([lqprograms.find("LOQUET"), "snapshot", "save", "--config=/dev/null", "--admin", admin, *words],
+                                      env=tls, stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
             self.assertEqual(done.returncode, 73, done)
         self.wait_for(cluster.running(), "backup_failed")
         self.assertEqual([node.status()["backup_ago_ms"] for node in cluster.running()], [None] * 3)

@@ -4,22 +4,21 @@ import collections
 import contextlib
 import functools
 import os
-import pathlib
 import select
 import shlex
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
 import doc_blocks
+import lqnamespaces
+from lqprograms import path_of
 
 PATIENCE_S = 120
 INSIDE = "LQ_ISOLATED_FOLDER"
-BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or doc_blocks.ROOT / "build").resolve()
-LOQUETD = os.path.abspath(os.environ.get("LOQUETD") or BUILD / "release/server/loquetd")
-LOQUET = os.path.abspath(os.environ.get("LOQUET") or BUILD / "release/client/cli/loquet")
+LOQUETD = path_of("LOQUETD")
+LOQUET = path_of("LOQUET")
 
 typed = collections.Counter()
 
@@ -44,18 +43,13 @@ class Case(unittest.TestCase):
 
 
 def run_inside(case):
-    user = [] if os.geteuid() == 0 else ["--map-root-user"]
     with tempfile.TemporaryDirectory() as folder:
         environment = {name: value for name, value in os.environ.items() if name.startswith(("LQ_", "CCACHE_"))}
         environment |= {INSIDE: folder, "HOME": folder, "LANG": "C.UTF-8", "LOQUETD": LOQUETD, "LOQUET": LOQUET}
-        environment |= {"PATH": f"{folder}/bin:{os.environ['PATH']}:/usr/sbin:/sbin", "PYTHONPATH": ":".join(sys.path)}
-        # PID 1 is a shell, so that orphans are reaped.
-        run("unshare", *user, "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", '"$@"; exit', "-",
-            sys.executable, "-B", "-W", "ignore::ResourceWarning", "-m", "unittest", case.id(), env=environment)  # fmt: skip
+        lqnamespaces.rerun(case, {**environment, "PATH": f"{folder}/bin:{os.environ['PATH']}"})
 
 
 def prepare_sandbox(folder):
-    run("ip", "link", "set", "lo", "up")
     run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", folder)
     os.chdir(folder)
     os.mkdir("bin")

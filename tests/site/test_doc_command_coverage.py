@@ -5,7 +5,6 @@ import functools
 import importlib
 import inspect
 import re
-import sys
 import unittest
 
 import doc_blocks
@@ -36,7 +35,6 @@ OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 
 def covered():
-    sys.path.extend(str(ROOT / "tests" / folder) for folder in ("containers", "helm"))
     places = set(INSTALL_SECTIONS)
     for path in (path for folder in ("site", "containers", "helm") for path in ROOT.glob(f"tests/{folder}/test_*.py")):
         for _, case in inspect.getmembers(importlib.import_module(path.stem), inspect.isclass):

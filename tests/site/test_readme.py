@@ -7,7 +7,8 @@ import sys
 
 import doc_blocks
 from doc_blocks import ROOT, covers
-from lqshell import BUILD, Case, Shell, isolated, run
+from lqprograms import BUILD
+from lqshell import Case, Shell, isolated, run
 
 PAGE = "README.md"
 LIBRARY = "docs/client-library.md"

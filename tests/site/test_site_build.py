@@ -4,14 +4,11 @@ import html.parser
 import os
 import pathlib
 import re
-import sys
 import urllib.parse
 
 from doc_blocks import ROOT, covers
 from lqshell import LOQUETD, Case, Shell, isolated, run, until
-
-sys.path += [str(ROOT / "tests/page"), str(ROOT / "tests/cluster")]
-from pagecase import start_browser  # noqa: E402
+from pagecase import start_browser
 
 PAGE = "deploy/site/README.md"
 URL = "http://127.0.0.1:8000/"

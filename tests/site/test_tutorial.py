@@ -4,7 +4,8 @@ import pathlib
 
 import doc_blocks
 from doc_blocks import covers
-from lqshell import BUILD, Case, isolated, until
+from lqprograms import BUILD
+from lqshell import Case, isolated, until
 from test_readme import at_the_top_of_the_source
 
 PAGE = "docs/tutorial.md"

@@ -8,20 +8,17 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
+import lqprograms
 import lqwire
 from lqcluster import Cluster, free_port, wait_until
+from relay import Relay
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests/client"))
-
-from relay import Relay  # noqa: E402
-
-JARS = Path(os.environ.get("LQ_BUILD") or ROOT / "build").resolve() / "spring"
+JARS = lqprograms.BUILD / "spring"
 TIMEOUT = 120  # seconds to wait for any expected event
 SCHEMA = """CREATE TABLE shedlock (name text PRIMARY KEY, lock_until timestamp, locked_at timestamp, locked_by text);
 CREATE TABLE int_lock (lock_key char(36), region text, client_id char(36), created_date timestamp, expired_after timestamp,
@@ -33,7 +30,7 @@ class Instance:
         self.log = Path(backend.enter_context(tempfile.TemporaryDirectory(prefix="lqspring-"))) / "log"
         self.tags = itertools.count()
         command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-Djava.io.tmpdir={self.log.parent}",
-                   "-jar", JARS / f"boot{backend.boot}.jar", *options]
+                   "-jar", lqprograms.require(JARS / f"boot{backend.boot}.jar", "tests/spring/build.sh"), *options]
         with self.log.open("w") as log:
             self.process = backend.enter_context(subprocess.Popen(command, env={"PATH": os.environ["PATH"]}, text=True,
                                                                   stdin=subprocess.PIPE, stdout=log, stderr=log))

@@ -12,11 +12,10 @@ import random
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
-
-from driver_process import Client, Driver, Program, need  # noqa: E402
-from case_fixture import together  # noqa: E402
-from simulated_users import ANSWERS, LEASE, User, nanoseconds  # noqa: E402
+import pythonpath  # noqa: F401
+from driver_process import Client, Driver, Program, need
+from case_fixture import together
+from simulated_users import ANSWERS, LEASE, User, nanoseconds
 
 HOUR = 3600
 

@@ -12,17 +12,14 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+import lqprograms
+from clustercase import ClusterCase
+from load import Load, verdict
+from lqcluster import NO_CREATE_DELAY, wait_until  # noqa: F401  (for the tests)
+import lqserver
+import lqwire
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-for folder in ("cluster", "integration"):
-    sys.path.insert(0, os.path.join(os.path.dirname(HERE), folder))
-
-from clustercase import ClusterCase  # noqa: E402
-from load import Load, verdict  # noqa: E402
-from lqcluster import NO_CREATE_DELAY, wait_until  # noqa: E402, F401  (for the tests)
-
-import lqserver  # noqa: E402
-import lqwire  # noqa: E402
-
 LATE_MS = 5000  # none of this is about slow disks
 LEASE_S = 255
 RATE = 1000  # requests per second of a load
@@ -49,14 +46,14 @@ class Version(NamedTuple):
 
 
 def _released(name, level):
-    prefix = Path(os.environ.get("LQ_RELEASED", ""), name).absolute()
+    prefix = Path(lqprograms.path_of("LQ_RELEASED"), name)
     return Version(name, level, str(prefix / "bin/loquetd"), str(prefix / "bin/loquet"), prefix / "lib", prefix / "source")
 
 
 def _today():
     level = int(re.search(r"#define LQ_LEVEL_MAX +(\d+)", (ROOT / "protocol/lq_feature_level.h").read_text())[1])
-    loquet = os.environ.get("LOQUET", "")
-    return Version("today", level, os.environ.get("LOQUETD", ""), loquet, Path(loquet).absolute().parent.parent, ROOT)
+    loquet = lqprograms.path_of("LOQUET")
+    return Version("today", level, lqprograms.path_of("LOQUETD"), loquet, Path(loquet).absolute().parent.parent, ROOT)
 
 
 V0_1_0 = _released("0.1.0", 1)
@@ -116,9 +113,8 @@ class UpgradeCase(ClusterCase):
     seconds = 240
 
     def setUp(self):
-        for version in (self.release, TODAY):
-            for program in (version.loquetd, version.loquet):
-                self.assertTrue(os.access(program, os.X_OK), "no program %r: see the head of upgradecase.py" % program)
+        lqprograms.require(self.release.loquetd, "tests/lib/parts.sh released")
+        lqprograms.find("LOQUETD")
         self._names = itertools.count()
         super().setUp()
 

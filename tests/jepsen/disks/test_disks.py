@@ -1,6 +1,6 @@
 """Slow, hung, full and rolled-back disks under load. The "disk progress" rule (tests/judge/rules_disks.py) excuses none of them.
 
-    PYTHONPATH=tests/cluster tests/integration/run.py --in tests/jepsen/disks
+    pytest -n 10 tests/jepsen/disks
 
 LOQUETD, LOQUET and LQ_FAULTS_LIB name the programs. LQ_LONG adds sync times and rounds.
 """
@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import time
 
+import lqprograms
 from clustercase import ClusterCase
 from layers import LayeredCase
 from load import Load, second_opinion, verdict
@@ -78,7 +79,8 @@ class Slow(Layered):
     def start_job(self):
         """Returns a `loquet run` that has its lock, and that exits if it loses it."""
         endpoints = ",".join("%s:%d" % node.client for node in self.cluster.nodes.values())
-        command = [os.environ["LOQUET"], "--config=/dev/null", "--endpoints", endpoints, "run", "--wait", "10", "--lease", str(JOB_LEASE_S),
+        command = [lqprograms.find("LOQUET"), "--config=/dev/null", "--endpoints", endpoints, "run",
+                   "--wait", "10", "--lease", str(JOB_LEASE_S),
                    self.key(), "--", "sh", "-c", "echo started; exec cat"]  # fmt: skip
         job = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=lqserver.environment()))
         self.addCleanup(job.kill)

@@ -1,18 +1,15 @@
-#!/usr/bin/python3
 """A second of load on a fresh loquetd in a few shapes: does every request get a right answer, does the server end well?
 Then bench_replica, which is beside lq_bench, in a few shapes: it checks its answers and compares the three replicas.
-Not a measurement. LOQUETD and LQ_BENCH name the programs. Prints "N passed, N failed"."""
+Not a measurement."""
 
 import json
 import pathlib
 import subprocess
-import sys
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "bench"), str(TESTS / "integration")]
+import pytest
 
-import lqbench  # noqa: E402
-import lqserver  # noqa: E402
+import lqbench
+import lqserver
 
 SHAPES = {
     "own keys, depth 1": ("--connections", 8, "--depth", 1),
@@ -32,53 +29,21 @@ HEART_SHAPES = {
 }
 
 
-def load(shape):
-    """What is wrong with one run; None if nothing."""
+@pytest.mark.parametrize("shape", SHAPES.values(), ids=SHAPES)
+def test_load(shape):
     with lqserver.Server() as server:
         report = lqbench.run(
             "--target", "%s:%d" % server.address, "--server-pid", server.pid, "--warmup", 0.1, "--duration", 0.5, *shape
         )
         server.stop()
-    if report["pairs"] < 10:
-        return "only %d pairs" % report["pairs"]
-    return None
+    assert report["pairs"] >= 10, report
 
 
-def beat(shape):
-    """What is wrong with one run of bench_replica; None if nothing."""
+@pytest.mark.parametrize("shape", HEART_SHAPES.values(), ids=HEART_SHAPES)
+def test_replica(shape):
     program = pathlib.Path(lqbench.find_bench()).with_name("bench_replica")
     command = [program, "--json", "--repeat", "1", "--pairs", "10000", *shape]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
-    if done.returncode != 0:
-        return "exit status %d: %s" % (done.returncode, done.stderr)
+    assert done.returncode == 0, done.stderr
     report = json.loads(done.stdout)
-    if report["pairs_per_s"] < 10 or ("--snapshot-entries" in shape) != (report["snapshots"] > 0):
-        return "an odd report: %s" % done.stdout
-    return None
-
-
-def main():
-    failed = 0
-    runs = [(load, name, shape) for name, shape in SHAPES.items()]
-    runs += [(beat, name, shape) for name, shape in HEART_SHAPES.items()]
-    for run, name, shape in runs:
-        try:
-            fault = run(shape)
-        except (
-            lqbench.BenchTrouble,
-            lqserver.ServerTrouble,
-            OSError,
-            KeyError,
-            ValueError,
-            subprocess.TimeoutExpired,
-        ) as trouble:
-            fault = "%s: %s" % (type(trouble).__name__, trouble)
-        failed += fault is not None
-        if fault is not None:
-            print("%s: %s" % (name, fault))
-    print("%d passed, %d failed" % (len(runs) - failed, failed))
-    return 1 if failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    assert report["pairs_per_s"] >= 10 and ("--snapshot-entries" in shape) == (report["snapshots"] > 0), report
