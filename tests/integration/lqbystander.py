@@ -15,6 +15,7 @@ import subprocess
 import sys
 import time
 
+import pythonpath  # noqa: F401
 import lqwire
 
 PAUSE = 0.002

@@ -35,7 +35,7 @@ def uncovered(begin, end, intervals):
 class Schedule:
     """Divides `seconds` plus one grace period into rounds, each a burst of faults followed by a quiet period.
 
-    `monitor` is a StallMonitor (tests/cluster/stall_monitor.py).
+    `monitor` is a StallMonitor (tests/harness/stall_monitor.py).
     """
 
     def __init__(self, seconds, grace_ms, monitor):

@@ -5,7 +5,7 @@
         leader.kill()
         cluster.wait_for_leader(other_than=leader)
 
-A Node is a Server (tests/integration/lqserver.py) with fixed addresses and a data directory that outlives its process.
+A Node is a Server (tests/harness/lqserver.py) with fixed addresses and a data directory that outlives its process.
 """
 
 import os
