@@ -33,7 +33,7 @@ admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus pr
 # For testing the Python, Node.js, Go and Java clients. Go's race detector needs gcc. golang-src is listed explicitly
 # because apt does not take dependencies from backports by itself.
 clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
-    python3-setuptools python3-wheel python3-venv python3-pip postgresql sqlite3 default-jdk-headless maven)
+    python3-setuptools python3-wheel python3-venv python3-pip postgresql sqlite3 default-jdk-headless maven gotestsum)
 # A Node.js installed from another source includes npm and conflicts with Debian's packages.
 command -v node >/dev/null || clients+=(nodejs)
 command -v npm >/dev/null || clients+=(npm)

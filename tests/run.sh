@@ -2,14 +2,16 @@
 # Builds Loquet and runs its tests. Prints one line per part (a build step or test suite) and ends with "N passed, N
 # failed". See docs/testing.md.
 #
-# usage: tests/run.sh [--all | --long] [--only NAME]... [--serial] [--strict] [--list]
-#   (no option)   the quick run: a sample of every kind of test
-#   --all         everything that CI runs
-#   --long        every part, with more seeds and longer fault injection; runs overnight
-#   --only NAME   only this part and its dependencies; NAME may be a pattern such as 'static-*'
-#   --serial      run one part at a time
-#   --strict      fail if a part cannot run on this machine; implied for a part that --only names exactly
-#   --list        print the table of parts
+# usage: tests/run.sh [--all | --release | --soak MINUTES] [--only NAME]... [--serial] [--strict] [--list]
+#   (no option)     the quick run: a sample of every kind of test
+#   --all           everything that CI runs
+#   --release       every part once, including the slow ones; --long is another name for it
+#   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long
+#   --only NAME     only this part or group, and its dependencies; NAME may be a pattern such as 'static-*'
+#   --serial        run one part at a time
+#   --strict        fail on any skip that tests/runner/skips.txt does not list; a part that --only names exactly
+#                   always fails if it is skipped as a whole
+#   --list          print the table of parts and groups
 # LQ_BUILD sets the directory for builds and logs (default: build/).
 set -euo pipefail
 

@@ -16,7 +16,9 @@ tools=$(realpath -m "${LQ_BUILD:-$root/build}/go-tools")
 proxy=${GOPROXY:-}
 # Every step uses -race, so that the standard library is compiled only once.
 export LOQUETD GOFLAGS='-race -buildvcs=false' GOPROXY=off GOTOOLCHAIN=local GOWORK=off GORACE=atexit_sleep_ms=0
-passed=0 failed=0
+failed=0
+# shellcheck source=../../tests/lib/reports.sh
+. "$root/tests/lib/reports.sh"
 
 give_up() {
     echo "check: $*" >&2
@@ -56,15 +58,6 @@ lint() {
         (cd "$driver" && STATICCHECK_CACHE=$tools/cache "$directory/staticcheck" .)
 }
 
-# Runs the tests. Counts the tests that pass, and prints the output of only those that do not.
-run_tests() {
-    local log status=0
-    log=$(go test -v -count=1 -vet=off -parallel 16 -p 1 -timeout 5m ./... 2>&1) || status=$?
-    passed=$((passed + $(grep -c '^--- PASS' <<<"$log")))
-    sed -E '/^ *(=== |--- PASS|PASS$|\? )/d; s/^ *--- SKIP: (\S+).*/skipped \1: see the log/' <<<"$log"
-    return "$status"
-}
-
 fuzz() {
     local copy status=0
     # Fuzz a copy, because findings are written to the source directory.
@@ -74,20 +67,21 @@ fuzz() {
     return "$status"
 }
 
-command -v go >/dev/null || give_up "go is not in PATH: run deploy/install-deps.sh clients"
+for program in go gotestsum; do
+    command -v $program >/dev/null || give_up "$program is not in PATH: run deploy/install-deps.sh clients"
+done
 [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
 cd "$root/client/go" || exit 1
 
-check is_formatted . "$driver" "$root/tests/bench/etcd_driver"
+check is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/http/generated"
 check go vet ./...
 check go -C "$driver" vet .
 check lint
-check run_tests
+check gotestsum --junitfile "$(new_report go)" -- -count=1 -vet=off -parallel 16 -p 1 -timeout 5m ./...
 if [ "${LQ_LONG:-}" = 1 ]; then
     check fuzz
     for target in darwin/arm64 windows/amd64 linux/386; do
         check env GOFLAGS= GOOS="${target%/*}" GOARCH="${target#*/}" go vet ./...
     done
 fi
-echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

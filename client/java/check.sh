@@ -16,6 +16,8 @@ out=$(realpath -m "${LQ_BUILD:-$root/build}")
 LOQUETD=$(realpath -m "${LOQUETD:-$out/release/server/loquetd}")
 export LOQUETD
 options=(--batch-mode --quiet -Plint "-Dmaven.repo.local=$out/maven")
+# shellcheck source=../../tests/lib/reports.sh
+. "$root/tests/lib/reports.sh"
 
 give_up() {
     echo "check: $*" >&2
@@ -34,16 +36,22 @@ step_build() {
 }
 
 step_lint() {
-    maven checkstyle:check spotbugs:check || return
-    echo "$(find client/java -name '*.java' -not -path '*/target/*' | wc -l) passed, 0 failed"
+    test_case --count "$(find client/java tests -name '*.java' -not -path '*/target/*' | wc -l)" "Checkstyle and SpotBugs" \
+        maven checkstyle:check spotbugs:check
 }
 
 step_test() {
-    local status=0
+    local report status=0
     [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
+    # The tests of virtual threads use this JDK, and report a skip without it.
+    LQ_JDK_21=$(LQ_BUILD=$out tests/lib/conda_tool.sh jdk-21) || [ $? -eq 77 ] || return
+    export LQ_JDK_21
     rm -rf client/java/*/target/surefire-reports
     maven "$@" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?
-    client/java/count_tests.py client/java/*/target/surefire-reports/TEST-*.xml && return "$status"
+    for report in client/java/*/target/surefire-reports/TEST-*.xml; do
+        cat "$report" >"$(new_report surefire)" || status=1
+    done
+    return "$status"
 }
 
 command -v mvn >/dev/null || give_up "mvn is not in PATH: run deploy/install-deps.sh clients"

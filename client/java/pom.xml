@@ -202,6 +202,12 @@
             <configuration>
               <configLocation>${maven.multiModuleProjectDirectory}/checkstyle.xml</configLocation>
               <includeTestSourceDirectory>true</includeTestSourceDirectory>
+              <testSourceDirectories>
+                <directory>${project.build.testSourceDirectory}</directory>
+                <!-- These belong to no module. The paths exist only for this parent, so they are checked once. -->
+                <directory>${project.basedir}/../../tests/conformance/drivers/java</directory>
+                <directory>${project.basedir}/../../tests/spring/application/src</directory>
+              </testSourceDirectories>
               <excludes>**/module-info.java</excludes>
             </configuration>
           </plugin>

@@ -12,6 +12,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 build=$(realpath -m "${LQ_BUILD:-$root/build}")
 tools=$build/node
+# shellcheck source=../../tests/lib/reports.sh
+. "$root/tests/lib/reports.sh"
 LOQUETD=${LOQUETD:-$build/release/server/loquetd}
 for program in node npm openssl "$LOQUETD"; do
     if ! command -v "$program" >/dev/null; then
@@ -30,23 +32,17 @@ if ! cmp -s "$here/package-lock.json" "$tools/installed.json"; then
     cp "$here/package-lock.json" "$tools/installed.json"
 fi
 
-passed=0 failed=0
+failed=0
 step() {
     "$@" || failed=$((failed + 1))
 }
 
 cd "$root"
 NODE_PATH=$LQ_NODE_TOOLS step "$LQ_NODE_TOOLS/.bin/eslint" --config "$here/eslint.config.js" client/node \
-    tests/conformance/drivers/node
+    tests/conformance/drivers/node tests/apps/programs
 step "$LQ_NODE_TOOLS/.bin/tsc" --project "$here" --typeRoots "$LQ_NODE_TOOLS/@types"
 for file in "$here"/test/*.test.js; do
-    if ! report=$(timeout 300 node --test-reporter=tap "$file" 2>&1); then
-        echo "$file: $report"
-        count=$(grep -c '^not ok' <<<"$report") || count=1
-        failed=$((failed + count))
-    fi
-    sed -nE 's/^ *ok [0-9]+ - (.*) # (SKIP|TODO) ?/skipped \1: /p' <<<"$report"
-    passed=$((passed + $(grep '^ok' <<<"$report" | grep -cvE ' # (SKIP|TODO)' || true)))
+    step timeout 300 node --test-reporter=spec --test-reporter-destination=stdout \
+        --test-reporter=junit --test-reporter-destination="$(new_report node)" "$file"
 done
-echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

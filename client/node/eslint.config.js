@@ -7,11 +7,17 @@ const globals = [
   'performance', 'process', 'setImmediate', 'setTimeout',
 ];
 
+const readonly = (names) => Object.fromEntries(names.map((name) => [name, 'readonly']));
+
 module.exports = [
   js.configs.recommended,
   { files: ['**/*.js'], languageOptions: { sourceType: 'commonjs' } },
   {
-    languageOptions: { ecmaVersion: 2022, globals: Object.fromEntries(globals.map((name) => [name, 'readonly'])) },
+    files: ['tests/apps/programs/*.test.js'],
+    languageOptions: { globals: readonly(['afterAll', 'afterEach', 'beforeEach', 'expect', 'jest', 'test']) },
+  },
+  {
+    languageOptions: { ecmaVersion: 2022, globals: readonly(globals) },
     rules: {
       'consistent-return': 'error',
       curly: ['error', 'multi-line'],
@@ -24,4 +30,5 @@ module.exports = [
       strict: 'error',
     },
   },
+  { files: ['tests/apps/programs/*.mjs'], languageOptions: { ecmaVersion: 'latest' } }, // for `await using`
 ];

@@ -1,8 +1,8 @@
 #!/bin/bash
 # Lints, builds and installs the Python client, then tests the installed package against a real server.
-# usage: check.sh [ARGUMENTS OF unittest, such as -k fork]
+# usage: check.sh [test] [ARGUMENTS OF pytest, such as -k fork]     ("test" omits the linters)
 # LOQUETD is the server binary (default: the release build in LQ_BUILD, or in build/).
-# LQ_PYTHON is the interpreter to test with.
+# LQ_PYTHON is the interpreter to test with. It must have pytest.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,21 +13,29 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export LOQUETD PYTHONDONTWRITEBYTECODE=1
 unset PYTHONPATH
+# shellcheck source=../../tests/lib/reports.sh
+. "$root/tests/lib/reports.sh"
 
 quietly() {
     "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; return 1; }
 }
 
 cd "$root"
-mkdir "$work/examples"
-"$tools" "$here/tests/doc_examples.py" "$work/examples"
-"$tools" -m flake8 "$here/src" "$here/tests" tests/conformance/drivers/python "$work/examples"
-"$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$work/examples"
+if [ "${1:-}" = test ]; then
+    shift
+else
+    mkdir "$work/examples"
+    "$tools" "$here/tests/doc_examples.py" "$work/examples"
+    "$tools" -m flake8 "$here/src" "$here/tests" tests/conformance/drivers/python "$work/examples"
+    "$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$work/examples"
+fi
 
 cd "$work"
 cp -r "$here" source # Build from a copy, because setuptools writes into the source directory.
 quietly "$tools" -m build --no-isolation --outdir dist source # builds the sdist, then the wheel from it
-"${LQ_PYTHON:-$tools}" -m venv --without-pip venv
+"${LQ_PYTHON:-$tools}" -m venv --without-pip --system-site-packages venv
 packages=$(venv/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
 quietly "$tools" -m pip install --no-index --no-cache-dir --target "$packages" dist/loquet-*.whl
-venv/bin/python -m unittest discover --start-directory "$here/tests" "$@"
+# Some tests check what the library logs or prints by default, so pytest must capture neither.
+PYTEST_PYTHON=venv/bin/python PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 run_pytest -c "$here/pyproject.toml" -p no:cacheprovider \
+    -p no:logging --capture=no --quiet "$here/tests" "$@"

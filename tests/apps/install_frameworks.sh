@@ -2,18 +2,16 @@
 # Installs the pinned frameworks of the application tests, and the tools of tests/http, under LQ_BUILD/apps (default:
 # build/apps). Does nothing, and needs no network, if they are up to date.
 #
-# usage: tests/apps/install_frameworks.sh [python|node|schemathesis|generator|traefik]...   default: all
+# usage: tests/apps/install_frameworks.sh [python|node|schemathesis|generator]...   default: all
 #
-# Requires the packages from `deploy/install-deps.sh apps`. LQ_PYTHON is the interpreter to test with. Debian has no
-# Traefik, so it comes from conda-forge, and only if micromamba is in PATH.
+# Requires the packages from `deploy/install-deps.sh apps`. LQ_PYTHON is the interpreter to test with.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 out=$(realpath -m "${LQ_BUILD:-$here/../../build}")/apps
 python=${LQ_PYTHON:-/usr/bin/python3}
-wanted=${*:-python node schemathesis generator traefik}
+wanted=${*:-python node schemathesis generator}
 generator=org.openapitools:openapi-generator-cli:7.27.0
-traefik=traefik=3.7.1
 mkdir -p "$out"
 
 # update NAME STAMP: runs install_NAME in a new directory, unless that directory was installed with the same STAMP.
@@ -60,15 +58,8 @@ install_generator() {
     "${pip[@]}" check
 }
 
-install_traefik() {
-    micromamba create --quiet --yes --prefix "$PWD/env" --override-channels --channel conda-forge "$traefik"
-}
-
 # A virtual environment cannot be moved, so its path is part of the stamp.
 update python "$out $("$python" -VV) $(cat "$here/requirements.txt" "$here/install_frameworks.sh" | sha256sum)"
 update node "$(sha256sum <"$here/package-lock.json")"
 update schemathesis "$out $("$python" -VV) $(sha256sum <"$here/../http/requirements.txt")"
 update generator "$out $("$python" -VV) $generator $(sha256sum <"$here/../http/generated/requirements.txt")"
-if command -v micromamba >/dev/null; then
-    update traefik "$traefik"
-fi

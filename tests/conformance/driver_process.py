@@ -40,11 +40,6 @@ def need(holds, problem, kind=Failure):
         raise kind(problem)
 
 
-def summary(passed=0, failed=0, skipped=0, retried=0):
-    """Returns the final summary line of a script. Each case is counted exactly once."""
-    return f"{passed} passed, {failed} failed, {skipped} skipped, {retried} retried"
-
-
 def encode(name, value):
     """Returns a field's value as it appears in a command."""
     if name in TIMES:

@@ -8,7 +8,6 @@ The default is all drivers, including the mutant, "planted". See docs/writing-a-
 
 import argparse
 import asyncio
-import collections
 import itertools
 import os
 import resource
@@ -18,8 +17,9 @@ from time import monotonic as now
 
 import suite_paths  # noqa: F401
 import cases  # noqa: F401
+import junit
 from mutants import MISTAKES
-from driver_process import Inconclusive, Program, Failure, drivers, summary
+from driver_process import Inconclusive, Program, Failure, drivers
 from case_fixture import CASES, Scene, is_final, together, until
 from stall_monitor import StallMonitor, cpu_wait
 
@@ -32,8 +32,8 @@ TRACE_LINES = 40
 class Run:
     """Runs cases concurrently in one driver process."""
 
-    def __init__(self, program, monitor, counts):
-        self.program, self.monitor, self.counts = program, monitor, counts
+    def __init__(self, program, monitor, report):
+        self.program, self.monitor, self.report = program, monitor, report
         self.throttled_until = 0
         self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
 
@@ -72,15 +72,10 @@ class Run:
         for tries_left in reversed(range(TRIES)):
             scene = await self.play(case, {"mistake": mistake.name} if mistake else {})
             if scene.skipped and not scene.problems:
-                self.counts["skipped"] += 1
-                print(f"skipped {title}: {scene.skipped}", flush=True)
-                return
+                return self.report.skip(title, scene.skipped)
             problem = "; ".join(map(str, scene.problems[:3]))
             if (mistake.problem in problem) if mistake else not problem:
-                self.counts["retried" if retries else "passed"] += 1
-                if retries:
-                    print(f"retried {title}: {'; '.join(retries)}", flush=True)
-                return
+                return self.report.retry(title, "; ".join(retries)) if retries else self.report.add(title)
             problem = problem or "the mutant was not caught"
             if not tries_left or any(map(is_final, scene.problems)):
                 break
@@ -91,8 +86,7 @@ class Run:
             if stall < STALL:
                 break
             retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({problem.splitlines()[-1]})")
-        self.counts["failed"] += 1
-        print(f"FAILED {title}: {problem}", case.rule, *retries, *scene.trace[-TRACE_LINES:], sep="\n    ", flush=True)
+        self.report.add(title, [problem, case.rule, *retries, *scene.trace[-TRACE_LINES:]])
 
 
 def checks(driver, chosen):
@@ -106,22 +100,19 @@ def checks(driver, chosen):
     return [(CASES[each.case], each) for each in mistakes] + [(CASES[name], None) for name in dict.fromkeys(each.case for each in mistakes)]
 
 
-async def run_driver(driver, chosen, monitor, all_begun):
-    counts, began = collections.Counter(), now()
+async def run_driver(driver, chosen, monitor, report, all_begun):
+    began = now()
     try:
         async with Program(driver) as program:
-            run = Run(program, monitor, counts)
+            run = Run(program, monitor, report)
             await together([*(run.check(*check) for check in checks(driver, chosen)), run.last(all_begun.set)])
     except Failure as failure:
         all_begun.set()
-        counts["failed"] += 1
-        print(f"FAILED {driver.name}: {failure}")
-    print(f"{driver.name}: {counts['passed']} right, {counts['failed']} wrong, {counts['skipped']} skipped, "
-          f"{counts['retried']} retried in {now() - began:.0f} s", flush=True)
-    return counts
+        report.add(driver.name, [str(failure)])
+    print(f"{driver.name}: finished in {now() - began:.0f} s", flush=True)
 
 
-async def run_drivers(chosen_drivers, chosen, monitor):
+async def run_drivers(chosen_drivers, chosen, monitor, report):
     """Runs all drivers. Each driver starts as soon as the previous driver has started its last case. The heavy cases run
     afterward, one at a time.
     """
@@ -129,13 +120,12 @@ async def run_drivers(chosen_drivers, chosen, monitor):
     tasks, light = [], [case for case in chosen if not case.is_heavy]
     for driver in chosen_drivers if light else []:
         all_begun = asyncio.Event()
-        tasks.append(asyncio.create_task(run_driver(driver, light, monitor, all_begun)))
+        tasks.append(asyncio.create_task(run_driver(driver, light, monitor, report, all_begun)))
         await all_begun.wait()
-    counts = sum(await together(tasks), collections.Counter())
+    await together(tasks)
     for driver, case in itertools.product(chosen_drivers, chosen):
         if case.is_heavy and checks(driver, [case]):
-            counts += await run_driver(driver, [case], monitor, asyncio.Event())
-    return counts
+            await run_driver(driver, [case], monitor, report, asyncio.Event())
 
 
 def main():
@@ -158,10 +148,10 @@ def main():
     # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
     chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
     chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))
+    report = junit.Report("conformance")
     with StallMonitor(STALL) as monitor:
-        counts = asyncio.run(run_drivers(chosen_drivers, chosen, monitor))
-    print(summary(**counts))
-    return 1 if counts["failed"] or not counts["passed"] else 0
+        asyncio.run(run_drivers(chosen_drivers, chosen, monitor, report))
+    return report.close()
 
 
 if __name__ == "__main__":

@@ -24,7 +24,8 @@ from case import Limits
 from history import ANY_NODE
 from judge import judge, tell
 from lqcluster import Cluster
-from driver_process import Client, Program, Failure, drivers, summary
+import junit
+from driver_process import Client, Program, Failure, drivers
 from proxy import Proxy
 from case_fixture import together, until
 from stall_monitor import StallMonitor
@@ -177,25 +178,23 @@ def would_be_caught(events, name):
                for each in judge(forged, LIMITS).violations)
 
 
-def count_failures(events, schedule, done):
+def check_history(events, schedule, done, report):
     case = judge(events, LIMITS)
     tell(case)
     faults = collections.Counter(event["what"] for event in events if event["e"] == "fault")
     print("faults: " + ", ".join(f"{count} {what}" for what, count in sorted(faults.items())))
     unexcused = Unexcused(case, lambda user: user.partition("/")[0])
     problems = unexcused.problems(schedule.min_unexcused_s)
-    print(unexcused, *(f"FAILED: {problem}" for problem in problems), sep="\n")
+    print(unexcused)
     if case.violations or problems:
         with tempfile.NamedTemporaryFile("w", prefix="lq-clients-history-", delete=False) as file:
             file.writelines(json.dumps(event) + "\n" for event in events)
-        print(f"FAILED: the history is in {file.name}")
-    failed = int(bool(case.violations or problems))
+        problems = [f"{len(case.violations)} violations; the history is in {file.name}", *problems]
+    report.add("the history", problems)
     for name, counts in done.items():
         print(f"{name}: " + ", ".join(f"{count} {what}" for what, count in sorted(counts.items())))
-        if counts["acquired"] < SECONDS / 2 or counts["observed"] < MIN_OBSERVED or not would_be_caught(events, name):
-            print(f"FAILED: {name} did too little work to expose a violation")
-            failed += 1
-    return failed
+        is_idle = counts["acquired"] < SECONDS / 2 or counts["observed"] < MIN_OBSERVED or not would_be_caught(events, name)
+        report.add(name, ["it did too little work to expose a violation"] if is_idle else [])
 
 
 def main():
@@ -205,16 +204,16 @@ def main():
     options = parser.parse_args()
     chosen = drivers(options.names)
     print(f"seed {options.seed}", flush=True)
+    report = junit.Report("faults")
     try:
         with Cluster() as cluster, StallMonitor(STALL_S, disk=cluster.folder) as monitor:
             schedule = Schedule(SECONDS, LIMITS.grace_ms, monitor)
             events, done = asyncio.run(record(cluster, chosen, schedule, options.seed))
     except Failure as failure:
-        print(f"FAILED: {failure}\n{summary(failed=1)}")
-        return 1
-    failed = count_failures(events, schedule, done)
-    print(summary(1 + len(done) - failed, failed))
-    return 1 if failed else 0
+        report.add("the run", [str(failure)])
+    else:
+        check_history(events, schedule, done, report)
+    return report.close()
 
 
 if __name__ == "__main__":

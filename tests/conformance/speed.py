@@ -17,7 +17,8 @@ import sys
 
 import suite_paths
 from lqcluster import Cluster
-from driver_process import Client, Program, Failure, drivers, need, summary
+import junit
+from driver_process import Client, Program, Failure, drivers, need
 
 
 async def rate(client, options):
@@ -50,22 +51,23 @@ def main():
     if min(options.callers, options.seconds, options.rounds) <= 0:
         parser.error("callers, seconds and rounds must be positive")
     chosen = drivers(options.names and sorted({"c", *options.names}))
+    report = junit.Report("speed")
     try:
         with Cluster() as cluster:
             rates = asyncio.run(measure(cluster.wait_for_leader().client, chosen, options))
     except Failure as failure:
-        print(f"FAILED: {failure}\n{summary(failed=1)}")
-        return 1
-    failed = 0
+        report.add("the measurement", [str(failure)])
+        return report.close()
+    report.add("the measurement")
     print("| client | pairs per second | share of C | range over the rounds | goal |\n| --- | --- | --- | --- | --- |")
     for driver in chosen:
         shares = [its / of_c for its, of_c in zip(rates[driver.name], rates["c"])]
         share, goal = statistics.median(shares), driver.entry.get("speed", 0)
-        failed += share < goal and not options.no_goals
         print(f"| {driver.name} | {statistics.median(rates[driver.name]):,.0f} | {share:.2f} | {min(shares):.2f} to {max(shares):.2f} "
               f"| {goal or ''}{', missed' if share < goal else ''} |")
-    print(summary(1 if options.no_goals else len(chosen) - failed, failed))
-    return 1 if failed else 0
+        if not options.no_goals:
+            report.add(driver.name, ["it missed its goal"] if share < goal else [])
+    return report.close()
 
 
 if __name__ == "__main__":

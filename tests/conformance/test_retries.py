@@ -4,12 +4,12 @@ Each case here misbehaves on its first attempt only, and the machine is always s
 """
 
 import asyncio
-import collections
 from types import SimpleNamespace
 
 import pytest
 
 import frames
+import junit
 from driver_process import Call, Inconclusive, Late, Program, drivers, need
 from case_fixture import Case, Skipped, between, each_to_its_end, together, until
 from run import Run
@@ -168,11 +168,11 @@ async def verdict(program, play, stall):
     async def stall_since(moment):
         return stall
 
-    attempts, counts = [play], collections.Counter()
-    run = Run(program, SimpleNamespace(longest_since=lambda moment: 0), counts)
+    attempts, report = [play], junit.Report("verdict")
+    run = Run(program, SimpleNamespace(longest_since=lambda moment: 0), report)
     run.stall_since = stall_since
     await run.check(Case(play.__name__, "", first_attempt_only, {}, False, {}))
-    return ", ".join(counts)
+    return ", ".join(report.counts)
 
 
 TRIALS = [(play, 10, expected) for play, expected in VERDICTS.items()]

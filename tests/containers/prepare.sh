@@ -5,14 +5,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 out=$(realpath -m "${LQ_BUILD:-$root/build}")
-tools=$out/container-tools
-packages=(docker-compose kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-helm=4.2)
-
-if command -v micromamba >/dev/null && ! grep -qsxF "${packages[*]}" "$tools/installed"; then
-    rm -rf "$tools"
-    micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "${packages[@]}"
-    echo "${packages[*]}" >"$tools/installed"
-fi
+LQ_BUILD=$out "$root/tests/lib/conda_tool.sh" containers || [ $? -eq 77 ]
 
 image=${LQ_IMAGE:-$out/image}
 rm -rf "$image"

@@ -14,8 +14,8 @@ from doc_blocks import ROOT
 from lqshell import run
 from network import GATEWAY
 
-TOOLS = lqprograms.BUILD / "container-tools"  # see prepare.sh
-HAS_TOOLS = (TOOLS / "installed").exists()
+TOOLS = lqprograms.BUILD / "tools/containers"  # see prepare.sh
+HAS_TOOLS = (TOOLS / "stamp").exists()
 # Whether a container can run as a user other than the one who runs the tests. That requires root. Otherwise the
 # container's user is mapped to the user who runs the tests, and can access the same files.
 HAS_USERS = int(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) > 65535

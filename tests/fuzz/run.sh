@@ -11,6 +11,8 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 build=$(cd "$1" && pwd)
 shift
+# shellcheck source=../lib/reports.sh
+. "$here/../lib/reports.sh"
 
 run_one() {
     local name=$1
@@ -23,9 +25,9 @@ run_one() {
         return 1
     fi
     if [ "$name" = frame ]; then
-        "$here/make_seeds.py" "$seeds" "$here"/../golden/{requests,answers}*.json
+        "$here/make_seeds.py" "$seeds" "$here"/../golden/{requests,answers}*.json || return
     elif [ "$name" = tls ]; then
-        "$here/make_tls_seeds.py" "$seeds" "$build/tls-files"
+        "$here/make_tls_seeds.py" "$seeds" "$build/tls-files" || return
     fi
     read -r -a options <"$program.options" || true
     options+=("-artifact_prefix=$found/" -timeout=20 -rss_limit_mb=2048 -print_final_stats=1 "-seed=$seed")
@@ -33,8 +35,8 @@ run_one() {
         "$program" "${options[@]}" "-max_total_time=${FUZZ_SECONDS:-5}" "$grown" "$kept" "$seeds" >"$log" 2>&1; then
         echo "fuzz_$name: $(sed -n 's/^stat::number_of_executed_units: *//p' "$log") inputs, seed $seed"
     else
-        echo "fuzz_$name: failed with seed $seed; the input is in $found/; $log ends with:"
         tail -40 "$log"
+        echo "fuzz_$name: failed with seed $seed; the input is in $found/ and the log is $log"
         return 1
     fi
 }
@@ -47,22 +49,16 @@ if [ ${#names[@]} -eq 0 ]; then
     done
 fi
 
-passed=0
-failed=0
+status=0
 jobs=${LQ_JOBS:-2}
 for ((i = 0; i < ${#names[@]}; i += jobs)); do
     pids=()
     for name in "${names[@]:i:jobs}"; do
-        run_one "$name" &
+        test_case "fuzz_$name" run_one "$name" &
         pids+=($!)
     done
     for pid in "${pids[@]}"; do
-        if wait "$pid"; then
-            passed=$((passed + 1))
-        else
-            failed=$((failed + 1))
-        fi
+        wait "$pid" || status=1
     done
 done
-echo "$passed passed, $failed failed"
-[ "$passed" -gt 0 ] && [ "$failed" -eq 0 ]
+[ $status -eq 0 ]

@@ -9,6 +9,9 @@ import json
 import struct
 import sys
 
+import pythonpath  # noqa: F401
+import junit
+
 # The tables of the protocol page: fields before the key, then what stands before the line feed.
 REQUESTS = {
     "A": (">cBBQ", ("wait", "lease", "owner"), "key"),
@@ -141,19 +144,15 @@ def check_file(path):
 
 def run(check_file):
     """Checks the files of the command line and prints what came of it. Returns the exit status."""
-    passed = failed = 0
+    report = junit.Report("golden")
     for path in sys.argv[1:]:
         try:
             results = list(check_file(path))
         except (Wrong, KeyError, ValueError) as problem:
             results = [("the file", problem)]
         for name, problem in results:
-            passed += problem is None
-            failed += problem is not None
-            if problem is not None:
-                print(f"{path}: {name}: {problem}")
-    print(f"{passed} passed, {failed} failed")
-    return 0 if passed and not failed else 1
+            report.add(f"{path}: {name}", [] if problem is None else [str(problem)])
+    return report.close()
 
 
 if __name__ == "__main__":

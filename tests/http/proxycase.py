@@ -12,7 +12,7 @@ from httpcase import APPS, ROOT, Client, Clients, SecureCase, bearer, request, t
 
 from lqcluster import Cluster, free_port
 
-TRAEFIK = APPS / "traefik/env/bin/traefik"
+TRAEFIK = APPS.parent / "tools/traefik/bin/traefik"
 NGINX_DEFAULTS = """
 upstream loquet { server 10.0.0.1:7314; server 10.0.0.2:7314; server 10.0.0.3:7314; }
 server { listen 443; location / { proxy_pass http://loquet; } }
@@ -123,7 +123,7 @@ class TraefikCase(ProxyCase):
         self.await_all_nodes()
 
     def configure(self, site):
-        self.assertTrue(TRAEFIK.exists(), "run tests/apps/install_frameworks.sh traefik")
+        self.assertTrue(TRAEFIK.exists(), "run tests/lib/conda_tool.sh traefik")
         self.write(**{"site.yml": site})
         return [TRAEFIK, "--global.checknewversion=false", "--global.sendanonymoususage=false", "--log.filepath=log",
                 "--entrypoints.websecure.address=%s:%d" % self.address, "--providers.file.filename=site.yml"]

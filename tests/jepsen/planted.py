@@ -15,6 +15,7 @@ import sys
 import time
 
 import pythonpath  # noqa: F401
+import junit
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIMIT_S = 600
@@ -77,18 +78,14 @@ def main():
     parser.add_argument("--out")
     parser.add_argument("--limit", type=float, default=LIMIT_S)
     options = parser.parse_args()
-    passed = failed = 0
+    report = junit.Report("planted")
     for number in options.number or FAULTS:
         name, nemeses = FAULTS[number]
         found = hunt(number, nemeses, options)
         if found:
-            passed += 1
             print("planted %2d, %s: found after %.0f s by %s" % (number, name, *found), flush=True)
-        else:
-            failed += 1
-            print("FAILED planted %2d, %s: not found within %.0f s" % (number, name, options.limit), flush=True)
-    print("%d passed, %d failed" % (passed, failed))
-    return 1 if failed else 0
+        report.add("planted %d, %s" % (number, name), [] if found else ["not found within %.0f s" % options.limit])
+    return report.close()
 
 
 if __name__ == "__main__":

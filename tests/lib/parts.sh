@@ -9,17 +9,12 @@ cd "$root"
 . tests/lib/reports.sh
 out=${LQ_BUILD:-$root/build}
 jobs=${LQ_JOBS:-2}
-long=${LQ_LONG:-}
 export GOCACHE=${GOCACHE:-$out/go-cache}
 valgrind='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite --num-callers=25'
 
-# default_to NAME NORMAL LONG: exports NAME unless it is already set. The value is LONG under --long, otherwise NORMAL.
+# default_to NAME VALUE: exports NAME unless it is already set.
 default_to() {
-    local value=$2
-    [ -z "$long" ] || value=$3
-    if [ -z "${!1:-}" ]; then
-        export "$1=$value"
-    fi
+    export "$1=${!1:-$2}"
 }
 
 need() {
@@ -27,6 +22,34 @@ need() {
         echo "$1 does not exist"
         exit 1
     fi
+}
+
+# each COMMAND...: runs every command, each a string of words, and fails if any does.
+each() {
+    local command status=0
+    for command; do
+        # shellcheck disable=SC2086 # split into words
+        "$root/tests/lib/parts.sh" $command || status=1
+    done
+    return $status
+}
+
+# at_once COMMAND...: like `each`, but in parallel.
+at_once() {
+    local command pid pids=() status=0
+    for command; do
+        each "$command" &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do
+        wait "$pid" || status=1
+    done
+    return $status
+}
+
+# with_long COMMAND...: runs the exhaustive variants of the command's tests.
+with_long() {
+    LQ_LONG=1 "$@"
 }
 
 # The unit tests that the quick run executes under sanitizers: those that parse untrusted input or generate random
@@ -37,6 +60,17 @@ quick_units=(admin_hostile client_random config datadir entry frame_stream propo
 # packages GROUP...: installs these dependency groups with deploy/install-deps.sh.
 packages() {
     deploy/install-deps.sh "$@"
+}
+
+# Installs the tools from conda-forge ahead of the tests that use them. Without micromamba, those tests report a skip.
+conda_tools() {
+    tests/lib/conda_tool.sh "$@" || [ $? -eq 77 ]
+}
+
+# with_tool NAME COMMAND...: runs the command with $tool set to that tool's directory, or skips the part.
+with_tool() {
+    tool=$(tests/lib/conda_tool.sh "$1") || { [ $? -eq 77 ] || exit 1; skip_part "needs micromamba in PATH"; }
+    "${@:2}"
 }
 
 # build PRESET [quick | bench]: builds the targets that the preset's tests need. "quick" builds only what the quick run
@@ -72,10 +106,10 @@ build() {
 
 # ---- Tests in C, run by ctest.
 
-# run_ctest PRESET SELECTION: runs ctest verbosely so that the runner can read the test counts and the failures.
+# run_ctest PRESET SELECTION: ctest reports on the programs, and each program on its tests.
 run_ctest() {
-    ctest --test-dir "$out/$1" "${@:2}" --verbose --no-tests=error --parallel "$jobs" \
-        --timeout "$ctest_limit" || return 1
+    ctest --test-dir "$out/$1" "${@:2}" --output-on-failure --no-tests=error --parallel "$jobs" \
+        --output-junit "$(new_report ctest)" --test-output-truncation head --timeout "$ctest_limit" || return 1
 }
 
 # unit PRESET [valgrind | emulated | engine]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use
@@ -89,38 +123,31 @@ unit() {
         # Skip client_package, which compiles programs, and client_tls, whose handshakes are too slow under valgrind.
         leave_out=(-E 'client_package|client_tls')
         export CK_TIMEOUT_MULTIPLIER=20
-        default_to LQ_SEEDS 1 20
-        default_to LQ_OPS 1500 500000
-        default_to LQ_THREADS 100 1000
+        default_to LQ_SEEDS 1
+        default_to LQ_OPS 1500
+        default_to LQ_THREADS 100
         export LQ_LAUNCHER="$valgrind --max-threads=$((LQ_THREADS + 500))" # the default limit is 500
         ;;
     *emulated)
         ctest_limit=580
         leave_out=(-E client_package) # this test compiles programs with the host's compiler
         export CK_TIMEOUT_MULTIPLIER=20
-        default_to LQ_SEEDS 2 20
-        default_to LQ_OPS 20000 500000
-        default_to LQ_THREADS 100 1000
+        default_to LQ_SEEDS 2
+        default_to LQ_OPS 20000
+        default_to LQ_THREADS 100
         ;;
     dev)
         export CK_TIMEOUT_MULTIPLIER=5
-        [ -z "$long" ] || ctest_limit=400 # with sanitizers, the 20 million batches of journal_crash take an hour
         ;;
     *engine) selection='^unit\.engine' ;; # the tests of the code that calls libraft
     esac
-    if [ -n "$long" ]; then
-        ctest_limit=$((ctest_limit * 20))
-        export CK_TIMEOUT_MULTIPLIER=100
-        default_to LQ_SEEDS 200 200
-        default_to LQ_OPS 20000000 20000000
-    fi
     run_ctest "$1" -R "$selection" "${leave_out[@]}"
 }
 
 # Runs the multithreaded client tests under ThreadSanitizer, against the release server.
 client_tsan() {
     local name status=0
-    default_to LQ_THREADS 200 1000
+    default_to LQ_THREADS 200
     for name in blocking elections fork dns threads uv; do
         LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/client/test_client_$name" || status=1
     done
@@ -148,32 +175,21 @@ model() {
 
 # ---- The simulator.
 
-# Passes loquet_sim's output through, then repeats the failures and prints the final count in the runner's format.
-count_seeds() {
-    awk '
-        { print }
-        /^FAILED: / || /^replay: / { failures[n++] = $0 }
-        /^[0-9]+ seeds passed, [0-9]+ failed$/ { count = $1 " passed, " $4 " failed" }
-        END {
-            if (n) { print "\nWhat failed:" }
-            for (i = 0; i < n && i < 20; i++) { print failures[i] }
-            print count
-        }'
-}
-
 # simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED if it is set and at a random seed otherwise.
 simulate() {
     environment
     "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" ${LQ_SEED:+--first "$LQ_SEED"} --jobs "$jobs" "${@:2}" 2>&1
 }
 
-# sim PRESET: runs the simulator from that build.
+# Like `simulate`, but ends with the first failed check and the command that replays it, which the timelines would bury.
+simulate_and_explain() {
+    simulate "$@" | awk '{ print } /^FAILED: |^replay: / && n++ < 2 { first = first " " $0 } END { if (n) print substr(first, 2) }'
+}
+
+# sim PRESET SEEDS [OPTION]...: runs the simulator from that build. SIM_SEEDS overrides the number of seeds.
 sim() {
-    case $1 in
-    release) default_to SIM_SEEDS 2000 100000 ;;
-    dev) default_to SIM_SEEDS 100 5000 ;;
-    esac
-    simulate "$1" | count_seeds
+    local SIM_SEEDS=${SIM_SEEDS:-$2}
+    test_case --count "$SIM_SEEDS" "loquet_sim $1${3:+ ${*:3}}" simulate_and_explain "$1" "${@:3}"
 }
 
 build_assertions() {
@@ -189,112 +205,92 @@ with_assertions() {
         echo "loquet_sim does not load $out/raft/libraft.so.0"
         exit 1
     fi
-    default_to SIM_SEEDS 150 10000
     "$@"
 }
 
 quick_sim() {
-    local status=0
-    SIM_SEEDS=${SIM_SEEDS:-500} simulate release | count_seeds || status=1
-    SIM_SEEDS=${SIM_SEEDS:-50} simulate dev | count_seeds || status=1
-    return $status
+    each "sim release 500" "sim dev 50"
 }
 
-sim_repeat() {
-    default_to SIM_SEEDS 100 2000
-    simulate release --repeat-check | count_seeds
+same_timeline() {
+    cmp <("$out/release/tests/sim/loquet_sim" --seed "$1" --verbose) <("$out/dev/tests/sim/loquet_sim" --seed "$1" --verbose) && return
+    echo "diff the output of both builds for --seed $1 --verbose, and look for an expression that draws two random numbers"
+    return 1
 }
 
 # Checks that gcc's and clang's builds play a seed identically, so that any failure can be replayed under the sanitizers.
 sim_compilers() {
-    local first=${LQ_SEED:-$((RANDOM << 30 | RANDOM << 15 | RANDOM))} seed failed=0
+    local first=${LQ_SEED:-$((RANDOM << 30 | RANDOM << 15 | RANDOM))} seed status=0
     environment
-    default_to SIM_SEEDS 10 300
+    default_to SIM_SEEDS 10
     echo "first seed: $first"
     for ((seed = first; seed < first + SIM_SEEDS; seed++)); do
-        if ! cmp <("$out/release/tests/sim/loquet_sim" --seed $seed --verbose) \
-            <("$out/dev/tests/sim/loquet_sim" --seed $seed --verbose); then
-            echo "FAILED: the release and dev builds print different timelines for seed $seed"
-            echo "Diff their output for --seed $seed --verbose, and look for an expression that draws two random numbers."
-            failed=$((failed + 1))
-        fi
+        test_case "seed $seed" same_timeline $seed || status=1
     done
-    echo "$((SIM_SEEDS - failed)) passed, $failed failed"
-    [ $failed -eq 0 ]
-}
-
-sim_failover() {
-    local status=0
-    default_to SIM_SEEDS 200 1000
-    simulate release --failover closed | count_seeds || status=1
-    simulate release --failover silent | count_seeds || status=1
     return $status
 }
 
-# find_planted NUMBER NAME: succeeds if the simulator detects that mutant (a deliberately injected bug) with some seed.
+sim_failover() {
+    each "sim release 200 --failover closed" "sim release 200 --failover silent"
+}
+
+# each_mutant HEADER PREFIX CHECK: runs CHECK NUMBER as one test for each mutant that the header defines.
+each_mutant() {
+    local number name status=0
+    while read -r number name; do
+        echo -n "$name ($number): "
+        test_case "$name ($number)" "$3" "$number" || status=1
+    done < <(sed -n "s/^ *$2\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p" "$1")
+    return $status
+}
+
+# sim_detects NUMBER: succeeds if the simulator detects that mutant (a deliberately injected bug) with some seed.
 # A detection counts only if a simulator check or a product assertion fails, and the same seed passes without the
 # mutant.
-find_planted() {
+sim_detects() {
     local found seed why
     if found=$(simulate planted --plant "$1" --until-fail --quick); then
-        echo "FAILED $2 ($1): not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
+        echo "not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
         return 1
     fi
     seed=$(sed -n 's/^replay: .*--seed \([0-9]*\).*/\1/p' <<<"$found" | head -n 1)
     why=$(grep -m 1 -E '^FAILED: at |: check failed: ' <<<"$found") || why=
     if [ -z "$seed" ] || [ -z "$why" ]; then
-        printf 'FAILED %s (%s): seed %s failed, but not in a check:\n%s\n' "$2" "$1" "$seed" "$(tail -n 20 <<<"$found")"
+        printf '%s\nseed %s failed, but not in a check\n' "$(tail -n 20 <<<"$found")" "$seed"
         return 1
     fi
     if ! "$out/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
-        echo "FAILED $2 ($1): seed $seed also fails without the mutant"
+        echo "seed $seed also fails without the mutant"
         return 1
     fi
-    echo "$2 ($1): seed $seed: $why"
+    echo "seed $seed: $why"
 }
 
-# Mutation testing with the simulator. Each mutant in protocol/base/lq_planted_faults.h counts as one test.
 sim_planted() {
-    local fault name good=0 bad=0
-    default_to SIM_SEEDS 5000 5000
-    while read -r fault name; do
-        if find_planted "$fault" "$name"; then
-            good=$((good + 1))
-        else
-            bad=$((bad + 1))
-        fi
-    done < <(sed -n 's/^ *LQ_PLANT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' protocol/base/lq_planted_faults.h)
-    echo "$good passed, $bad failed"
-    [ $bad -eq 0 ]
+    default_to SIM_SEEDS 5000
+    each_mutant protocol/base/lq_planted_faults.h LQ_PLANT_ sim_detects
 }
 
-# last_check_message OUTPUT: prints the last line of a unit test's output, in a form that the runner does not count as a
-# failed test.
-last_check_message() {
-    sed -nE '$ { s/^.*\/([^/:]+:[0-9]+):[FE]:[^:]*:[^:]*:[0-9]+:/\1:/; p }' <<<"$1"
+# client_detects NUMBER: with that mutant of the client core, the randomized test must fail a check or an assertion.
+# Without it, the same seed must pass. These runs write no reports, since they are meant to fail.
+client_detects() {
+    local found plain seed test=(env -u LQ_REPORTS "$out/planted/tests/unit/test_client_random")
+    found=$(LQ_PLANT=$1 "${test[@]}" 2>&1) && found="passed: $found"
+    seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
+    if ! grep -qE ':F:client random:|check failed: ' <<<"$found"; then
+        printf '%s\nnot detected\n' "$found"
+        return 1
+    fi
+    if ! plain=$(LQ_SEED=$seed "${test[@]}" 2>&1); then
+        echo "seed $seed also fails without the mutant: $(tail -n 1 <<<"$plain")"
+        return 1
+    fi
+    echo "seed $seed: $(tail -n 1 <<<"$found")"
 }
 
-# Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted_faults.h counts as one test. With
-# the mutant, the randomized test must fail a check or an assertion. Without it, the same seed must pass.
 client_planted() {
-    local fault name found plain seed good=0 bad=0 test=$out/planted/tests/unit/test_client_random
-    default_to LQ_SEEDS 20 200
-    while read -r fault name; do
-        found=$(LQ_PLANT=$fault "$test" 2>&1) && found="passed: $found"
-        seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
-        if ! grep -qE ':F:client random:|check failed: ' <<<"$found"; then
-            printf 'FAILED %s (%s): not detected:\n%s\n' "$name" "$fault" "$found"
-            bad=$((bad + 1))
-        elif ! plain=$(LQ_SEED=$seed "$test" 2>&1); then
-            echo "FAILED $name ($fault): seed $seed also fails without the mutant: $(last_check_message "$plain")"
-            bad=$((bad + 1))
-        else
-            echo "$name ($fault): seed $seed: $(last_check_message "$found")"
-            good=$((good + 1))
-        fi
-    done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted_faults.h)
-    echo "$good passed, $bad failed"
-    [ $bad -eq 0 ]
+    default_to LQ_SEEDS 20
+    each_mutant client/c/core/lq_client_planted_faults.h LQ_PLANT_CLIENT_ client_detects
 }
 
 quick_unit() {
@@ -310,7 +306,7 @@ golden() {
 }
 
 fuzz() {
-    default_to FUZZ_SECONDS 5 600
+    default_to FUZZ_SECONDS 5
     tests/fuzz/run.sh "$out/fuzz"
 }
 
@@ -326,6 +322,10 @@ layers() {
 
 lint() {
     tests/static/check_lint.py "$out/mypy"
+}
+
+workflows() {
+    test_case actionlint "$tool/bin/actionlint" .github/workflows/*.yml
 }
 
 tidy() {
@@ -350,7 +350,7 @@ suite() {
         *) names+="${names:+ or }(${word//::/ and })" ;;
         esac
     done
-    [ -z "$long" ] || options+=(--timeout=0)
+    [ -z "${LQ_LONG:-}" ] || options+=(--timeout=0)
     environment
     LQ_BUILD=$out LOQUETD=${LOQUETD:-$out/release/server/loquetd} run_pytest "tests/$1" -k "$names" "${options[@]}"
 }
@@ -365,19 +365,19 @@ integration() {
 
 # Self-tests of the fault injection library (faults) and the history checker (judge).
 faults() {
-    default_to LQ_FAULTS_ROUNDS 30 1000
+    default_to LQ_FAULTS_ROUNDS 30
     suite faults 0
 }
 
 judge() {
-    default_to LQ_JUDGE_SEEDS 4 100
+    default_to LQ_JUDGE_SEEDS 4
     suite judge 0
 }
 
 # porcupine build | test: the linearizability checker that the failover suite and the Jepsen-style runs use.
 porcupine() {
     environment
-    default_to LQ_JUDGE_SEEDS 2 100
+    default_to LQ_JUDGE_SEEDS 2
     LQ_BUILD=$out tests/porcupine/check.sh "$@"
 }
 
@@ -388,7 +388,7 @@ without_porcupine() {
 
 # Runs the tests that start real clusters and inject faults into their nodes.
 cluster() {
-    default_to LQ_POWER_ROUNDS 6 100
+    default_to LQ_POWER_ROUNDS 6
     suite cluster 4 "$@"
 }
 
@@ -401,37 +401,38 @@ upgrade() {
     suite upgrade 3 "$@"
 }
 
-# jepsen_run NAME ARGUMENT...: runs tests/jepsen once, and prints the end of the log if the run fails.
+# jepsen_run PRESET SECONDS: runs tests/jepsen once, and prints the end of the log if the run fails.
 jepsen_run() {
-    local log=$out/jepsen-$1.log
-    if tests/jepsen/jepsen.py --out "$out/jepsen" "${@:2}" >"$log" 2>&1; then
-        sed -n "s/^skipped /&$1 build, /p" "$log"
-        echo "1 passed, 0 failed"
-        rm -rf "$(tail -1 "$log")"
-    else
-        head -1 "$log"
+    local log=$out/jepsen-$1.log kind why
+    if ! tests/jepsen/jepsen.py --out "$out/jepsen" --with "$1" --time "$2" --rate 300 ${LQ_SEED:+--seed "$LQ_SEED"} >"$log" 2>&1; then
         tail -50 "$log"
-        echo "0 passed, 1 failed"
+        head -1 "$log"
+        return 1
     fi
+    head -1 "$log"
+    while IFS=: read -r kind why; do
+        skip_case "$1 build, $kind" "${why# }"
+    done < <(sed -n 's/^skipped //p' "$log")
+    rm -rf "$(tail -1 "$log")"
 }
 
-# Tests the fault injection harness itself, then runs three mixed-fault tests: the release build, sanitizers with TLS,
-# and clock drift. They run in parallel because each has its own namespaces.
-jepsen() {
-    local seconds=${LQ_JEPSEN_SECONDS:-60} runs=${LQ_JEPSEN_RUNS:-60} preset
+# jepsen_runs SECONDS: runs three mixed-fault tests: the release build, clock drift, and sanitizers with TLS. They run in
+# parallel because each has its own namespaces.
+jepsen_runs() {
     environment
+    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1" \
+        "with_tls test_case dev jepsen_run dev $1"
+}
+
+# Runs the mutants that real clusters can expose.
+jepsen_planted() {
+    tests/jepsen/planted.py --out "$out/jepsen"
+}
+
+# Tests the fault injection harness itself, then uses it.
+jepsen() {
     suite jepsen 0 --ignore=tests/jepsen/disks
-    if [ -n "$long" ]; then
-        tests/jepsen/run.sh --runs "$runs" --time 90
-        with_tls tests/jepsen/run.sh --runs $(((runs + 5) / 6)) --time 90
-        tests/jepsen/planted.py
-        return
-    fi
-    for preset in release planted; do
-        jepsen_run "$preset" --with "$preset" --time "$seconds" --rate 300 &
-    done
-    with_tls jepsen_run dev --with dev --time "$seconds" --rate 300 &
-    wait
+    jepsen_runs "${LQ_JEPSEN_SECONDS:-60}"
 }
 
 # Runs the scenarios with slow, hung, full and rolled-back disks. They mostly wait, so all run at once.
@@ -441,7 +442,7 @@ jepsen_disks() {
 
 # Tests the C library against a cluster during faults and planned restarts, and runs the examples.
 library() {
-    default_to LQ_LIBRARY_SECONDS 25 600
+    default_to LQ_LIBRARY_SECONDS 25
     suite client 6 test_examples test_faults test_planned "$@"
 }
 
@@ -483,7 +484,7 @@ tls_matrix() {
 
 tls_library() {
     ctest_limit=170
-    default_to LQ_LIBRARY_SECONDS 12 600
+    default_to LQ_LIBRARY_SECONDS 12
     run_ctest release -R '^unit\.client_(blocking|fork|shared_locks_api|dns|threads|uv|uv_fork|uv_holders)$'
     library test_reconnect_storm
 }
@@ -500,13 +501,17 @@ client_check() {
     LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "client/$1/check.sh" "${@:2}"
 }
 
+oldest_python() {
+    LQ_PYTHON=$tool/bin/python client_check python test
+}
+
 conformance() {
     environment
     LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "tests/conformance/$1" "${@:2}"
 }
 
 app_frameworks() {
-    LQ_BUILD=$out tests/apps/install_frameworks.sh python node schemathesis traefik
+    LQ_BUILD=$out tests/apps/install_frameworks.sh python node schemathesis
 }
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
@@ -523,6 +528,16 @@ debian_packages() {
     LQ_BUILD=$out tests/packages/prepare.py
 }
 
+# Like debian_packages, but in a fraction of the time: without optimization, and without the packages of earlier releases.
+quick_debian_packages() {
+    DEB_CFLAGS_APPEND=-g0 DEB_BUILD_OPTIONS="noopt nostrip parallel=$jobs" deploy/packages.sh "$out/packages-quick"
+    LQ_PACKAGES=$out/packages-quick debian_packages
+}
+
+five_commands() {
+    LQ_PACKAGES=$out/packages-quick suite packages 0 test_the_five_commands
+}
+
 # containers containers | helm [NAME]...
 containers() {
     LQ_BUILD=$out tests/containers/prepare.sh
@@ -536,18 +551,53 @@ bench() {
 }
 
 quickstart() {
-    deploy/quickstart.sh
-    echo "1 passed, 0 failed"
+    test_case quickstart deploy/quickstart.sh
 }
 
 runner() {
-    /usr/bin/python3 -m unittest discover --start-directory tests/runner
+    run_pytest tests/runner
 }
 
 # ---- Other distributions and architectures.
 
 platform() {
     LQ_BUILD=$out tests/platforms/run.sh "$@"
+}
+
+# ---- Soak tests. The runner sets LQ_SOAK_SECONDS and LQ_SEED.
+
+# soak COMMAND...: runs the commands in turn, each time with new seeds, until one fails or time is up. A round that is
+# as long as the longest so far must still fit.
+soak() {
+    local commands=("$@") round began longest=0
+    for ((round = 0; round == 0 || SECONDS + longest < LQ_SOAK_SECONDS; round++)); do
+        began=$SECONDS
+        echo "round $round: LQ_SEED=$LQ_SEED tests/lib/parts.sh ${commands[round % $#]}"
+        each "${commands[round % $#]}"
+        longest=$((SECONDS - began > longest ? SECONDS - began : longest))
+        LQ_SEED=$((LQ_SEED + ${SIM_SEEDS:-1000})) # past the seeds that a round of the simulator has played
+    done
+}
+
+soak_sim() {
+    soak "sim release 200" "sim dev 20" "with_assertions sim release 100" "sim release 50 --repeat-check"
+}
+
+# Repeats the unit tests that parse untrusted input or generate random histories.
+soak_units() {
+    soak quick_unit
+}
+
+# Each target needs about a second besides its fuzzing time. A time of 0 would mean no limit.
+soak_fuzz() {
+    local targets=("$out"/fuzz/tests/fuzz/fuzz_*.options) seconds
+    seconds=$((LQ_SOAK_SECONDS / ((${#targets[@]} + jobs - 1) / jobs) - 1))
+    FUZZ_SECONDS=$((seconds > 1 ? seconds : 1)) fuzz
+}
+
+# The shortest round comes first, because the first always runs.
+soak_failover() {
+    soak library "jepsen_runs 60" "cluster test_failover test_power" "jepsen_runs 90" "conformance run_under_faults.py"
 }
 
 "$@"

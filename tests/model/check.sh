@@ -5,22 +5,33 @@ set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 work=${1:-$here/../../build/model}
-good=0 bad=0
+# shellcheck source=../lib/reports.sh
+. "$here/../lib/reports.sh"
 
 # verify NUMBER: searches all states without that rule, or with every rule if NUMBER is 0.
 verify() {
     WITHOUT=$1 ./pan -m100000 -w22 -n -t"trail$1" 2>&1 || true
 }
 
-# report NAME OUTPUT STATUS DETAIL
-report() {
-    if [ "$3" -eq 0 ]; then
-        echo "$1: $4"
-        good=$((good + 1))
-    else
-        printf 'FAILED %s: expected %s\n%s\n' "$1" "$4" "$2"
-        bad=$((bad + 1))
+all_rules_hold() {
+    local output
+    output=$(verify 0)
+    if ! grep -q 'errors: 0$' <<<"$output" || grep -qE 'not completed|too small' <<<"$output"; then
+        printf '%s\nexpected a complete search without a violation\n' "$output"
+        return 1
     fi
+    echo "all rules: no violation in $(awk '/states, stored/ { print $1 }' <<<"$output") states"
+}
+
+# is_needed RULE NUMBER PROPERTY
+is_needed() {
+    local output
+    output=$(verify "$2")
+    if ! grep -q "assertion violated ($3" <<<"$output"; then
+        printf '%s\nwithout %s (%s): expected a counterexample to %s\n' "$output" "$@"
+        return 1
+    fi
+    echo "without $1 ($2): a counterexample to $3"
 }
 
 mkdir -p "$work"
@@ -29,15 +40,9 @@ cd "$work"
 spin -a claims.pml
 cc -O1 -w -DSAFETY -DNOREDUCE -DNOFAIR -o pan pan.c
 
-output=$(verify 0) status=0
-grep -q 'errors: 0$' <<<"$output" && ! grep -qE 'not completed|too small' <<<"$output" || status=1
-report "all rules" "$output" $status "no violation in $(awk '/states, stored/ { print $1 }' <<<"$output") states"
-
+status=0
+test_case "all rules" all_rules_hold || status=1
 while read -r rule number property; do
-    output=$(verify "$number") status=0
-    grep -q "assertion violated ($property" <<<"$output" || status=1
-    report "without $rule ($number)" "$output" $status "a counterexample to $property"
+    test_case "without $rule" is_needed "$rule" "$number" "$property" || status=1
 done < <(sed -nE 's|^#define ([A-Z_]+) +([0-9]+) +/\* ([a-z_]+) \*/$|\1 \2 \3|p' claims.pml)
-
-echo "$good passed, $bad failed"
-[ $bad -eq 0 ]
+[ $status -eq 0 ]

@@ -16,6 +16,11 @@ SERIAL = ("cd loquet-cluster/certificates/operator && openssl s_client -connect 
 
 
 class Unattended(ClusterCase):
+    def test_the_five_commands(self):
+        """The start of the next test, which is short enough for CI."""
+        self.create()
+        self.assertPortsWereProtected()
+
     def test_a_job_keeps_its_lock(self):
         self.create()
         self.start_job()

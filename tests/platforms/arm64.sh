@@ -3,18 +3,20 @@
 # Runs inside a Debian 13 root (run.sh arm64 trixie), because it installs arm64 libraries.
 set -euo pipefail
 
+# shellcheck source=tests/lib/reports.sh
+. tests/lib/reports.sh
 native=$PWD/build/release
 export LQ_BUILD=$PWD/build/arm64
 
 if [ "${1:-}" != --emulated ]; then
-    [ "$(uname -m)" = x86_64 ] || { echo "needs an x86-64 host" && exit 77; }
+    [ "$(uname -m)" = x86_64 ] || skip_part "needs an x86-64 host"
     deploy/install-deps.sh arm64
     cmake --preset release -B "$LQ_BUILD/release" --toolchain "$PWD/deploy/arm64.cmake"
     cmake --build "$LQ_BUILD/release" -j "$(nproc)"
     # The tests execute arm64 binaries directly. A private binfmt_misc mount allows that without changing the host's.
     emulate=(unshare --map-users=all --map-groups=all --fork --mount-binfmt=/proc/sys/fs/binfmt_misc
         "--load-interp=$(cat /usr/share/qemu/binfmt.d/qemu-aarch64.conf)")
-    "${emulate[@]}" true || { echo "needs Linux 6.7 or later, for binfmt_misc in a user namespace" && exit 77; }
+    "${emulate[@]}" true || skip_part "needs Linux 6.7 or later, for binfmt_misc in a user namespace"
     exec "${emulate[@]}" "$0" --emulated
 fi
 

@@ -13,6 +13,8 @@ set -euo pipefail
 
 [ $# -eq 2 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/lib/reports.sh
+. tests/lib/reports.sh
 release=$2
 bare=$(realpath -m "${LQ_BUILD:-build}/roots/$release")
 root=$bare-work
@@ -38,8 +40,8 @@ readme() {
     root=$bare-readme settings=()
     rm -rf --one-file-system "$root"
     copy_source
-    inside ./deploy/quickstart.sh
-    inside ./tests/run.sh
+    test_case quickstart inside ./deploy/quickstart.sh
+    test_case "the quick run" inside ./tests/run.sh
     rm -rf --one-file-system "$root"
 }
 
@@ -72,5 +74,5 @@ case $1 in
 bootstrap | readme | build | smoke | packages | arm64) ;;
 *) echo "unknown step '$1'" >&2 && exit 2 ;;
 esac
-unshare --mount true 2>/dev/null || { echo "needs root and mount namespaces" && exit 77; }
+unshare --mount true 2>/dev/null || skip_part "needs root and mount namespaces"
 "$1"

@@ -17,6 +17,9 @@ mount --bind -o ro /etc/resolv.conf etc/resolv.conf
 mount -t proc proc proc
 mount --rbind /dev dev
 mount --rbind /sys sys
+if [ -n "${LQ_REPORTS:-}" ]; then
+    mount --mkdir --bind "$LQ_REPORTS" reports
+fi
 # Use pivot_root, because the kernel refuses to create user namespaces inside a chroot.
 pivot_root . mnt
 hash -r
@@ -24,4 +27,4 @@ umount --lazy /mnt
 cd /src
 # Do not exec: this shell remains PID 1 and reaps orphans.
 env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root DPKG_FORCE=security-mac,downgrade,unsafe-io \
-    ${http_proxy:+"http_proxy=$http_proxy"} "${@:2}"
+    ${http_proxy:+"http_proxy=$http_proxy"} ${LQ_REPORTS:+LQ_REPORTS=/reports} "${@:2}"

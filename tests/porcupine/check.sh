@@ -5,12 +5,14 @@
 #   build   builds $LQ_BUILD/porcupine/linearizability; the first run fetches Porcupine through the Go module proxy
 #   test    runs gofmt and go vet, and tests that program on scripted and generated histories
 #
-# Requires the packages from `deploy/install-deps.sh clients`.
+# Requires the packages from `deploy/install-deps.sh test clients`.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 LQ_BUILD=$(realpath -m "${LQ_BUILD:-$here/../../build}")
 export LQ_BUILD GOFLAGS=-buildvcs=false GOTOOLCHAIN=local GOWORK=off PYTHONDONTWRITEBYTECODE=1
+# shellcheck source=../lib/reports.sh
+. "$here/../lib/reports.sh"
 
 give_up() {
     echo "check: $*" >&2
@@ -26,7 +28,7 @@ step_test() {
     changes=$(gofmt -s -d .) || true # go vet reports syntax errors.
     [ -z "$changes" ] || give_up "run gofmt -s -w:"$'\n'"$changes"
     go vet .
-    /usr/bin/python3 -m unittest test_model
+    run_pytest --timeout=0 test_model.py
 }
 
 command -v go >/dev/null || give_up "go is not in PATH: run deploy/install-deps.sh clients"

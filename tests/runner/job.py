@@ -1,12 +1,14 @@
-"""A running test part: its process, time limit, log and cleanup."""
+"""A running test part: its process, time limit, log, reports and cleanup."""
 
 import contextlib
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import time
 
+import junit_reader
 import results
 from plan import Part
 
@@ -19,17 +21,21 @@ def lower_priority() -> None:
 
 
 class Job:
-    def __init__(self, part: Part, program: pathlib.Path, logs: pathlib.Path, limit_s: float) -> None:
+    def __init__(self, part: Part, program: pathlib.Path, logs: pathlib.Path, limit_s: float, settings: dict[str, str]) -> None:
         self.part = part
         self.log = logs / f"{part.name}.log"
+        self.reports = logs / part.name
+        shutil.rmtree(self.reports, ignore_errors=True)
+        self.reports.mkdir()
         self.limit_s = limit_s
         self.charged_s = 0.0  # time counted toward the time limit, `limit_s`
         self.cpu_s = 0.0
         self.started = time.monotonic()
         self.mark = f"{os.getpid()}-{part.name}"
+        environment = {**os.environ, **settings, "LQ_TEST_RUN": self.mark, "LQ_REPORTS": str(self.reports)}
         with self.log.open("w") as log:
             self.process = subprocess.Popen(
-                [program, *part.command], env={**os.environ, "LQ_TEST_RUN": self.mark}, stdin=subprocess.DEVNULL,
+                [program, *part.command], env=environment, stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, preexec_fn=self.prepare_child)
 
     def prepare_child(self) -> None:
@@ -81,4 +87,5 @@ class Job:
             return None
         if problem:
             self.kill()
-        return results.evaluate(self.part, self.log.read_text(errors="replace"), self.process.returncode, problem)
+        cases = [case for path in sorted(self.reports.glob("*.xml")) for case in junit_reader.read(path.name, path.read_bytes())]
+        return results.evaluate(self.part, cases, self.process.returncode, problem)

@@ -2,14 +2,17 @@
 Started by tests/run.sh, which documents the options."""
 
 import argparse
+import dataclasses
+import math
 import os
 import pathlib
+import random
 import signal
 import sys
 import time
+from collections.abc import Container
 from typing import NoReturn
 
-import failures
 import plan
 import results
 from job import Job
@@ -17,18 +20,30 @@ from plan import Part
 from results import Result
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-LONG_FACTOR = 20  # multiplies the time limits under --long
+LONG_FACTOR = 20  # multiplies the time limits under LQ_LONG
+SOAK_GRACE_S = 600  # A soak part ends by itself. It is killed only if its last round hangs.
+
+
+@dataclasses.dataclass
+class Settings:
+    program: pathlib.Path  # runs the command of a part
+    logs: pathlib.Path
+    is_serial: bool = False
+    limit_factor: float = 1
+    required: Container[str] = ()  # the parts that may not be skipped as a whole
+    allowed_skips: str | None = None  # the text of skips.txt, or None to allow every skip
+    soak_until: float = 0  # in time.monotonic()
 
 
 def report(job: Job, result: Result) -> None:
     part = job.part
     word = "FAILED" if result.problem else "ok" if result.did_run else "skip"
     count = "" if part.counts == "-" else f"{result.passed:6} {part.counts}"
-    others = {"failed": result.failed, "skipped": len(result.skipped), "retried": len(result.retried)}
+    others = {"failed": result.failed, "skipped": len(result.having("skipped")), "retried": len(result.having("retried"))}
     lines = [f"{word:6} {part.name:18} {count:13} {time.monotonic() - job.started:5.0f} s {job.cpu_s:5.0f} s CPU"
              + "".join(f", {number} {name}" for name, number in others.items() if number)]
     if result.problem:
-        lines += [*failures.excerpt(job.log.read_text(errors="replace")), f"{result.problem}; the whole log is {job.log}"]
+        lines += [*results.excerpt(result, job.log.read_text(errors="replace")), f"{result.problem}; the whole log is {job.log}"]
     print("\n    | ".join(lines), flush=True)
 
 
@@ -36,24 +51,42 @@ def blocked(part: Part, done: dict[Part, Result]) -> Result | None:
     """Returns the result for a part whose dependency failed or was skipped, or None if the part can run."""
     needed = {other.name: result for other, result in done.items() if other.name in part.needs}
     if failed := [name for name, result in needed.items() if result.problem]:
-        return Result(failed=1, problem=f"not run: it needs {failed[0]}", did_run=False)
+        return Result(problem=f"not run: it needs {failed[0]}", did_run=False)
     if skipped := [name for name, result in needed.items() if not result.did_run]:
         return results.skipped_part(f"it needs {skipped[0]}")
     return None
 
 
-def run(parts: list[Part], program: pathlib.Path, logs: pathlib.Path, factor: float = 1, at_once: int = 2) -> dict[Part, Result]:
+def start(part: Part, waiting: list[Part], settings: Settings) -> Job:
+    if part.run != "soak":
+        return Job(part, settings.program, settings.logs, part.limit_s * settings.limit_factor, {})
+    seconds = plan.soak_share(part, waiting, settings.soak_until - time.monotonic())
+    seed = random.randrange(1, 1 << 30)
+    print(f"{part.name} runs for {seconds} s from seed {seed}", flush=True)
+    variables = {"LQ_SOAK_SECONDS": str(seconds), "LQ_SEED": str(seed)}
+    return Job(part, settings.program, settings.logs, seconds + SOAK_GRACE_S, variables)
+
+
+def check_skips(part: Part, result: Result, settings: Settings) -> Result:
+    if part.name in settings.required:
+        results.require(result)
+    if settings.allowed_skips is not None:
+        results.forbid_skips(part, result, settings.allowed_skips)
+    return result
+
+
+def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
     waiting = list(parts)
     jobs: list[Job] = []
     done: dict[Part, Result] = {}
     try:
         while waiting or jobs:
-            while len(jobs) < at_once and (part := plan.next_part(waiting, [job.part for job in jobs])):
+            while not (jobs and settings.is_serial) and (part := plan.next_part(waiting, [job.part for job in jobs])):
                 waiting.remove(part)
                 if result := blocked(part, done):
-                    done[part] = result
+                    done[part] = check_skips(part, result, settings)
                 else:
-                    jobs.append(Job(part, program, logs, part.limit_s * factor))
+                    jobs.append(start(part, waiting, settings))
             before = time.monotonic()
             time.sleep(0.1)
             for job in list(jobs):
@@ -61,7 +94,7 @@ def run(parts: list[Part], program: pathlib.Path, logs: pathlib.Path, factor: fl
                     job.charged_s += time.monotonic() - before
                 if result := job.poll():
                     jobs.remove(job)
-                    done[job.part] = result
+                    done[job.part] = check_skips(job.part, result, settings)
                     report(job, result)
     finally:
         for job in jobs:
@@ -74,17 +107,27 @@ class Parser(argparse.ArgumentParser):
         self.exit(os.EX_USAGE, f"tests/run.sh: {message}\n")
 
 
+def minutes(text: str) -> float:
+    if not 0 < float(text) < math.inf:
+        raise ValueError
+    return float(text)
+
+
 def main() -> int:
     parser = Parser()
-    for flag in ("--all", "--long", "--serial", "--strict", "--list"):
+    for flag in ("--all", "--serial", "--strict", "--list"):
         parser.add_argument(flag, action="store_true")
+    parser.add_argument("--release", "--long", action="store_true")
+    parser.add_argument("--soak", type=minutes)
     parser.add_argument("--only", action="append", default=[])
     options = parser.parse_args()
     table = (ROOT / "tests/runner/parts.txt").read_text()
     if options.list:
         print(table, end="")
         return 0
-    which = "long" if options.long else "all" if options.all else "quick"
+    if options.soak and (options.all or options.release):
+        parser.error("--soak is a run of its own: omit --all and --release")
+    which = "soak" if options.soak else "release" if options.release else "all" if options.all else "quick"
     is_quick = which == "quick" and not options.only
     try:
         parts = plan.select(plan.parse(table), which, options.only)
@@ -93,13 +136,15 @@ def main() -> int:
     build = ROOT / (os.environ.get("LQ_BUILD") or "build")
     os.environ.update(LQ_BUILD=str(build), PYTHONDONTWRITEBYTECODE="1")
     os.environ.setdefault("LQ_WERROR", "OFF" if is_quick else "ON")
-    if options.long:
-        os.environ["LQ_LONG"] = "1"
-    logs = build / "test-logs"
-    logs.mkdir(parents=True, exist_ok=True)
     started = time.monotonic()
-    done = run(parts, ROOT / "tests/lib/parts.sh", logs, LONG_FACTOR if options.long else 1, 1 if options.serial else 2)
-    results.require(done, {part.name for part in parts} if options.strict else set(options.only))
+    settings = Settings(
+        ROOT / "tests/lib/parts.sh", build / "test-logs", is_serial=options.serial,
+        limit_factor=LONG_FACTOR if os.environ.get("LQ_LONG") else 1,
+        required={part.name for part in parts} if options.strict else options.only,
+        allowed_skips=(ROOT / "tests/runner/skips.txt").read_text() if options.strict else None,
+        soak_until=started + 60 * (options.soak or 0))
+    settings.logs.mkdir(parents=True, exist_ok=True)
+    done = run(parts, settings)
     print(f"Finished in {time.monotonic() - started:.0f} s." + (" This was the quick run; CI runs --all." if is_quick else ""))
     print("\n".join(results.summary(done)))
     return 1 if any(result.failed for result in done.values()) else 0

@@ -3,8 +3,16 @@
 import dataclasses
 import fnmatch
 
-RUNS = {"quick": {"quick", "both"}, "all": {"all", "both"}, "long": {"all", "both", "long"}}
-KINDS = ("timed", "batch", "alone")
+RUNS = {"quick": {"quick", "both"}, "all": {"all", "both"}, "release": {"all", "both", "release"}, "soak": {"soak"}}
+# For each kind of part, the kinds that may run beside it.
+BESIDE: dict[str, set[str]] = {
+    "light": {"light", "timed", "batch"},
+    "timed": {"light", "batch"},
+    "heavy": {"batch"},
+    "batch": {"light", "timed", "heavy"},
+    "alone": set(),
+}
+MAX_FOREGROUND = 2  # parts other than batch parts: one for each core
 UNITS = ("tests", "reruns", "seeds", "files", "-")
 
 
@@ -21,45 +29,69 @@ class Part:
     command: tuple[str, ...]
 
 
-def parse(table: str) -> list[Part]:
-    parts: dict[str, Part] = {}
-    for line in table.splitlines():
-        if not line.strip() or line.startswith("#"):
+@dataclasses.dataclass
+class Table:
+    parts: dict[str, Part] = dataclasses.field(default_factory=dict)
+    groups: dict[str, list[str]] = dataclasses.field(default_factory=dict)  # the names of each group's parts
+
+    def matching(self, pattern: str) -> list[str]:
+        if matches := fnmatch.filter(self.parts, pattern):
+            return matches
+        raise ValueError(f"no part or group matches '{pattern}': see --list")
+
+
+def rows(text: str) -> list[str]:
+    return [line for line in text.splitlines() if line.strip() and not line.startswith("#")]
+
+
+def parse(text: str) -> Table:
+    table = Table()
+    for line in rows(text):
+        name, *fields = line.split()
+        if name.removesuffix(":") in (*table.parts, *table.groups):
+            raise ValueError(f"{name} is listed twice")
+        if name.endswith(":"):
+            table.groups[name[:-1]] = [match for pattern in fields for match in table.matching(pattern)]
             continue
-        name, run, kind, limit, counts, needs, *command = line.split()
+        run, kind, limit, counts, needs, *command = fields
         part = Part(name, run, kind, int(limit), counts, () if needs == "-" else tuple(needs.split(",")), tuple(command))
-        if name in parts or run not in (*RUNS, "both") or kind not in KINDS or counts not in UNITS or not command:
+        if run not in (*RUNS, "both") or kind not in BESIDE or counts not in UNITS or not command:
             raise ValueError(f"invalid row: {line}")
-        if unknown := set(part.needs) - set(parts):
+        if unknown := set(part.needs) - set(table.parts):
             raise ValueError(f"{name} needs {min(unknown)}, which is not listed before it")
-        parts[name] = part
-    return list(parts.values())
+        table.parts[name] = part
+    return table
 
 
-def select(parts: list[Part], run: str, patterns: list[str]) -> list[Part]:
-    """Returns the selected parts and their dependencies. `patterns` selects parts by name. If it is empty, `run`
-    ("quick", "all" or "long") selects them."""
-    names = set() if patterns else {part.name for part in parts if part.run in RUNS[run]}
-    for pattern in patterns:
-        matches = fnmatch.filter([part.name for part in parts], pattern)
+def select(table: Table, run: str, only: list[str]) -> list[Part]:
+    """Returns the parts of `run`, a key of RUNS, or else those that `only` names, and their dependencies. A group stands
+    for its parts in that run, and for those in "all" if the run is the quick one."""
+    names = set() if only else {name for name, part in table.parts.items() if part.run in RUNS[run]}
+    for word in only:
+        if word in table.groups:
+            matches = [name for name in table.groups[word] if table.parts[name].run in RUNS["all" if run == "quick" else run]]
+        else:
+            matches = [name for name in table.matching(word) if (table.parts[name].run == "soak") == (run == "soak")]
         if not matches:
-            raise ValueError(f"no part matches '{pattern}': see --list")
+            raise ValueError(f"'{word}' has no part in this run: see --list")
         names.update(matches)
-    for part in reversed(parts):
+    for part in reversed(table.parts.values()):
         if part.name in names:
             names.update(part.needs)
-    return [part for part in parts if part.name in names]
+    return [part for part in table.parts.values() if part.name in names]
 
 
 def next_part(waiting: list[Part], running: list[Part]) -> Part | None:
-    """Returns the part to start now, or None. One timing-sensitive ("timed") part and one "batch" part may run
-    together.
-    """
+    """Returns the part to start now, or None."""
     unfinished = {part.name for part in waiting + running}
-    busy = {part.kind for part in running}
-    if "alone" in busy:
-        return None
+    is_full = sum(part.kind != "batch" for part in running) >= MAX_FOREGROUND
     for part in waiting:
-        if unfinished.isdisjoint(part.needs) and part.kind not in busy and not (part.kind == "alone" and running):
-            return part
+        if unfinished.isdisjoint(part.needs) and all(other.kind in BESIDE[part.kind] for other in running):
+            if part.kind == "batch" or not is_full:
+                return part
     return None
+
+
+def soak_share(part: Part, waiting: list[Part], remaining_s: float) -> int:
+    """Returns the seconds for a soak part: its share of the time that is left for it and the waiting soak parts."""
+    return max(0, int(remaining_s * part.limit_s / sum(other.limit_s for other in (part, *waiting) if other.run == "soak")))

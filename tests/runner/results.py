@@ -1,92 +1,93 @@
-"""Derives the result of each part (a build step or test suite) from its log and exit status, and totals the results.
+"""Derives the result of each part (a build step or test suite) from its reports and exit status, and totals the results.
 Does no I/O."""
 
 import collections
 import dataclasses
-import re
+import fnmatch
 
-import failures
-from plan import Part
+from junit_reader import Case
+from plan import Part, rows
 
-# A part that cannot run on this machine prints a "needs ..." line and exits with 77. The status alone is ambiguous,
-# because `loquet status` also exits with 77 for a degraded cluster.
+# A part that cannot run on this machine reports a skip and exits with 77. The status alone is ambiguous, because
+# `loquet status` also exits with 77 for a degraded cluster.
 SKIP_STATUS = 77
-SKIP_LINE = re.compile(r"^(?:[\w-]+: )?(needs .*)\n*\Z", re.M)
 
-# Only the end of a CI log may be kept, so the summary of each failed part must stay short.
+# Only the end of a CI log may be kept, so what is printed for each failed part must stay short.
 MAX_NAMES = 5
 MAX_NAME_LENGTH = 300
-
-CTEST_PREFIX = re.compile(r"^\d+: ", re.M)
-PLAIN = re.compile(r"^(\d+) passed, (\d+) failed", re.M)
-CHECK = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)", re.M)
-UNITTEST = re.compile(r"^Ran (\d+) tests? in .*\n\n(?:OK|FAILED)(.*)", re.M)
+EXCERPT_LINES = 60
 
 
 @dataclasses.dataclass
 class Result:
-    passed: int = 0
-    failed: int = 0
-    skipped: list[str] = dataclasses.field(default_factory=list)  # "test: reason"
-    retried: list[str] = dataclasses.field(default_factory=list)
+    cases: list[Case] = dataclasses.field(default_factory=list)
     problem: str = ""  # why the part failed
     did_run: bool = True
-    failed_tests: list[str] = dataclasses.field(default_factory=list)  # as far as the log names them
 
+    def having(self, outcome: str) -> list[Case]:
+        return [case for case in self.cases if case.outcome == outcome]
 
-def read_log(log: str) -> Result:
-    log = CTEST_PREFIX.sub("", log)
-    result = Result(skipped=re.findall(r"^skipped (.+: .*)", log, re.M), retried=re.findall(r"^retried (.+: .*)", log, re.M))
-    for passed, failed in PLAIN.findall(log):
-        result.passed += int(passed)
-        result.failed += int(failed)
-    for total, failed, errors in CHECK.findall(log):
-        result.passed += int(total) - int(failed) - int(errors)
-        result.failed += int(failed) + int(errors)
-    for total, details in UNITTEST.findall(log):
-        others = {name: int(number) for name, number in re.findall(r"(\w[\w ]*)=(\d+)", details)}
-        result.passed += max(0, int(total) - sum(others.values()))
-        result.skipped += ["a unittest case: see the log"] * (others.pop("skipped", 0) + others.pop("expected failures", 0))
-        result.failed += sum(others.values())
-    return result
+    @property
+    def passed(self) -> int:
+        return sum(case.count for case in self.having("passed"))
+
+    @property
+    def failed(self) -> int:
+        return max(len(self.having("failed")), bool(self.problem))
 
 
 def skipped_part(reason: str) -> Result:
-    return Result(skipped=[f"the whole part: {reason}"], did_run=False)
+    return Result([Case("the whole part", "skipped", reason)], did_run=False)
 
 
-def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
+def evaluate(part: Part, cases: list[Case], status: int, problem: str = "") -> Result:
     """Returns the part's result. `problem` is a failure that the runner detected itself, such as a timeout."""
-    if status == SKIP_STATUS and not problem and not read_log(log).failed and (line := SKIP_LINE.search(log)):
-        return skipped_part(line[1])
-    result = Result() if part.counts == "-" else read_log(log)
+    result = Result(cases)
     if problem:
         result.problem = problem
+    elif status in (0, SKIP_STATUS) and result.having("skipped") and not result.passed and not result.failed:
+        result.did_run = False
     elif status != 0:
         result.problem = f"exit status {status}"
     elif result.failed:
         result.problem = "some of its tests failed"
     elif part.counts != "-" and not result.passed:
-        result.did_run = False
-        result.problem = "" if result.skipped else "ran no test"
-    if result.problem:
-        result.failed = max(result.failed, 1)
-        result.failed_tests = failures.failed_tests(log)
+        result.problem = "ran no test" if cases else "wrote no report"
     return result
 
 
-def require(results: dict[Part, Result], names: set[str]) -> None:
-    """Marks each part in `names` as failed if it was skipped."""
-    for part, result in results.items():
-        if part.name in names and not result.did_run and not result.problem:
-            result.failed, result.problem = 1, "it was skipped, but this run requires it"
+def require(result: Result) -> None:
+    """Fails a part that was skipped as a whole."""
+    if not result.did_run and not result.problem:
+        result.problem = "it was skipped, but this run requires it"
+
+
+def forbid_skips(part: Part, result: Result, allowed: str) -> None:
+    """Turns each skip into a failure unless it matches a row of `allowed`, the text of skips.txt."""
+    patterns = [row.split(maxsplit=2) for row in rows(allowed)]
+    for i, case in enumerate(result.cases):
+        fields = (part.name, case.name, case.message)
+        if case.outcome == "skipped" and not any(all(map(fnmatch.fnmatchcase, fields, row)) for row in patterns):
+            result.cases[i] = dataclasses.replace(case, outcome="failed")
+            result.problem = result.problem or "a skip is not in tests/runner/skips.txt"
+
+
+def excerpt(result: Result, log: str) -> list[str]:
+    """Returns the last lines of output of the first few failed tests, or the end of the log if they have none."""
+    cases = [case for case in result.having("failed") if case.output.strip()][:MAX_NAMES]
+    lines = [line for case in cases for line in (f"{case.name}:", *case.output.splitlines()[-(EXCERPT_LINES // len(cases)):])]
+    return lines or log.splitlines()[-EXCERPT_LINES:]
+
+
+def describe(case: Case) -> str:
+    return f"{case.name}: {case.message}".removesuffix(": ")[:MAX_NAME_LENGTH]
 
 
 def failure_lines(part: Part, result: Result) -> list[str]:
-    """Returns the summary lines of a failed part. Each line names one failed test, if the log names any."""
-    names = [name[:MAX_NAME_LENGTH] for name in result.failed_tests[:MAX_NAMES]]
-    if len(result.failed_tests) > MAX_NAMES:
-        names.append(f"and {len(result.failed_tests) - MAX_NAMES} more")
+    """Returns the summary lines of a failed part. Each line names one failed test, if the reports name any."""
+    names = [describe(case) for case in result.having("failed")]
+    if len(names) > MAX_NAMES:
+        names[MAX_NAMES:] = [f"and {len(names) - MAX_NAMES} more"]
     heading = f"FAILED {part.name}: {result.problem}"
     return [f"{heading}: {name}" for name in names] or [heading]
 
@@ -96,8 +97,8 @@ def summary(results: dict[Part, Result]) -> list[str]:
     passed: collections.Counter[str] = collections.Counter()
     for part, result in results.items():
         passed[part.counts] += result.passed
-    skipped = [f"skipped {part.name}: {text}" for part, result in results.items() for text in result.skipped]
-    retried = [f"retried {part.name}: {text}" for part, result in results.items() for text in result.retried]
+    skipped, retried = ([f"{outcome} {part.name}: {describe(case)}" for part, result in results.items() for case in result.having(outcome)]
+                        for outcome in ("skipped", "retried"))
     return [
         *skipped,
         *retried,

@@ -1,144 +1,170 @@
 """Tests that the runner reports every failure and counts only the test cases that passed."""
 
-import contextlib
-import io
+import dataclasses
 import os
 import pathlib
-import tempfile
-import unittest
+import re
+import sys
+import time
 
-import failures
+import pytest
+
+import junit_reader
 import main
 import plan
 import results
+from junit_reader import Case
 
-ONE = "1 passed, 0 failed"
-CHECK_ERROR = "/src/test_a.c:54:E:client tls:forks:0: (after this point) Test timeout expired"
-CHECK_NAME = "forks[0] at test_a.c:54: (after this point) Test timeout expired"
+ONE = "test_case one true"
+ALLOWED = "# why\np  slow.*  no GPU*\n"
 
 
 def part(name, script="", kind="timed", counts="tests", needs=(), limit_s=60):
-    return plan.Part(name, "all", kind, limit_s, counts, needs, ("-c", script))
+    return plan.Part(name, "all", kind, limit_s, counts, needs, ("-c", f". {main.ROOT}/tests/lib/reports.sh; {script}"))
 
 
-def counts(log):
-    result = results.read_log(log)
-    return result.passed, result.failed, len(result.skipped), len(result.retried)
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    """Runs parts whose commands are shell scripts, and returns their results."""
+    monkeypatch.chdir(tmp_path)
 
-
-class Plan(unittest.TestCase):
-    def test_selection_includes_indirect_needs(self):
-        parts = plan.parse("a long batch 1 - - x\nb long batch 1 - a x\nc all timed 1 tests b x\nd long timed 1 tests - x")
-        for run, patterns, names in (("all", [], "abc"), ("long", [], "abcd"), ("quick", ["[bd]"], "abd")):
-            self.assertEqual("".join(each.name for each in plan.select(parts, run, patterns)), names)
-        self.assertRaisesRegex(ValueError, "no part", plan.select, parts, "all", ["a", "e"])
-
-    def test_a_mistyped_row_is_refused(self):
-        for row in ("a al batch 1 - - x", "a all bach 1 - - x", "a all batch 1 test - x", "a all batch 1 - a x", "a all batch 1 - -"):
-            self.assertRaises(ValueError, plan.parse, row)
-
-    def test_only_a_timed_and_a_batch_part_overlap(self):
-        pairs = {(a, b) for a in plan.KINDS for b in plan.KINDS if plan.next_part([part("a", kind=a)], [part("b", kind=b)])}
-        self.assertEqual(pairs, {("timed", "batch"), ("batch", "timed")})
-
-    def test_a_part_waits_for_its_needs(self):
-        self.assertEqual(plan.next_part([part("a", needs=("b",)), part("c")], [part("b", kind="batch")]).name, "c")
-
-
-class Counting(unittest.TestCase):
-    def test_check_under_ctest(self):
-        self.assertEqual(counts("12: 70%: Checks: 10, Failures: 2, Errors: 1\n| 70%: Checks: 10, Failures: 2, Errors: 1"), (7, 3, 0, 0))
-
-    def test_a_required_part_may_not_be_skipped(self):
-        for log, status in (("needs root\n", 77), ("skipped a: b\n0 passed, 0 failed\n", 0)):
-            done = {part(name): results.evaluate(part(name), log, status) for name in "ab"}
-            results.require(done, {"a"})
-            self.assertEqual([result.failed for result in done.values()], [1, 0])
-
-    def test_only_tests_count_as_passed(self):
-        parts = {part(unit, counts=unit): f"{10 ** i} passed, 0 failed" for i, unit in enumerate(plan.UNITS)}
-        parts[part("flaky")] = "skipped a: b\nretried c: d\n1 passed, 0 failed, 1 skipped, 1 retried"
-        self.assertEqual(results.summary({each: results.evaluate(each, log, 0) for each, log in parts.items()}), [
-            "skipped flaky: a: b", "retried flaky: c: d",
-            "Not counted as passed: 1 skipped, 1 retried, 10 reruns in other configurations, 100 simulator seeds, 1000 static file checks",
-            "2 passed, 0 failed"])
-
-
-class Failures(unittest.TestCase):
-    def summary(self, log, status=1, problem=""):
-        return results.summary({part("p"): results.evaluate(part("p"), log, status, problem)})[:-2]
-
-    def test_ctest_failures_are_named_and_shown(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / "report").write_text(f"{CHECK_ERROR}\n")
-        scripts = {"hangs": "echo waiting; exec sleep 60", "crashes": "seq 100; echo last words; kill -KILL $$",
-                   "check": "cat report; exit 1", **{f"good{i}": "echo fine" for i in range(70)}}
-        (folder / "CTestTestfile.cmake").write_text(
-            "".join(f'add_test(unit.{name} /bin/sh -c "{script}")\n' for name, script in scripts.items())
-            + "set_tests_properties(unit.hangs PROPERTIES TIMEOUT 2)\n")
-        with contextlib.redirect_stdout(io.StringIO()) as output:
-            done = main.run([part("p", f"ctest --test-dir {folder} --verbose --parallel 2")], pathlib.Path("/bin/sh"), folder)
-        check, crashes, hangs = sorted(results.summary(done)[:-2])
-        self.assertEqual(check, f"FAILED p: exit status 8: unit.check: {CHECK_NAME}")
-        self.assertRegex(crashes, r"^FAILED p: exit status 8: unit.crashes: \w")
-        self.assertEqual(hangs, "FAILED p: exit status 8: unit.hangs: Timeout")
-        for text in ("| waiting", "| last words", f"| {CHECK_ERROR}"):
-            self.assertIn(text, output.getvalue())
-        self.assertNotRegex(output.getvalue(), "good|fine")
-
-    def test_a_ctest_run_that_was_killed_names_the_unfinished_tests(self):
-        log = "    Start 1: unit.a\n    Start 2: unit.b\n1/3 Test #1: unit.a ....   Passed    0.01 sec\n"
-        self.assertEqual(self.summary(log, -15, "ran longer"), ["FAILED p: ran longer: unit.b: did not finish"])
-
-    def test_the_list_of_passed_tests_is_never_shown(self):
-        self.assertEqual(failures.excerpt("a\nThe following tests passed:\n\tunit.a\n\tunit.b\nb\n"), ["a", "b"])
-
-    def test_other_test_programs(self):
-        for log, name in ((CHECK_ERROR, CHECK_NAME), ("FAILED test_a (m.C.test_a)\nTraceback", "test_a (m.C.test_a)"),
-                          ("FAILED: two holders\n\nWhat failed:\nFAILED: two holders", "two holders"),
-                          ("=" * 70 + "\nERROR: test_a (m.C.test_a)\n\nFAILED (errors=1)", "test_a (m.C.test_a)"),
-                          ("--- FAIL: TestA (0.01s)", "TestA (0.01s)"), ("ok 1 - a\nnot ok 2 - b", "b")):
-            self.assertEqual(self.summary(log), [f"FAILED p: exit status 1: {name}"])
-        self.assertEqual(self.summary("no name"), ["FAILED p: exit status 1"])
-        self.assertEqual(self.summary(f"{CHECK_ERROR}\n{ONE}", 0), [])
-
-    def test_the_last_exception_of_a_test_is_named(self):
-        log = "FAILED a\n    AssertionError: outer\n    a log line\n    AssertionError: inner\n    \n\nFAILED b\n\n    OSError: unrelated"
-        self.assertEqual(self.summary(log), ["FAILED p: exit status 1: a: AssertionError: inner", "FAILED p: exit status 1: b"])
-
-    def test_the_summary_stays_short(self):
-        lines = self.summary("".join(f"FAILED {i}{'x' * 1000}\n" for i in range(100)))
-        self.assertEqual(lines[5:], ["FAILED p: exit status 1: and 95 more"])
-        self.assertLess(max(map(len, lines)), 400)
-
-
-class Running(unittest.TestCase):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def run_parts(self, *parts):
-        with contextlib.redirect_stdout(io.StringIO()):
-            done = main.run(list(parts), pathlib.Path("/bin/sh"), self.folder)
+    def run_parts(*parts, **settings):
+        done = main.run(list(parts), main.Settings(pathlib.Path("/bin/bash"), tmp_path, **settings))
         return [done[each] for each in parts]
+    return run_parts
 
-    def test_each_way_to_fail(self):
-        for script, problem in ((f"echo {ONE}; exit 3", "status 3"), ("echo 1 passed, 1 failed", "tests failed"), ("true", "no test"),
-                                ("echo 0 passed, 1 failed; echo needs x; exit 77", "status 77"), ("echo degraded; exit 77", "status 77"),
-                                (f"echo {ONE}; setsid -f sleep 60", "sleep 60")):
-            first, second = self.run_parts(part("a", script), part("b", f"echo {ONE}", needs=("a",)))
-            self.assertIn(problem, first.problem)
-            self.assertEqual((first.failed, second.failed, second.passed), (1, 1, 0))
 
-    def test_the_time_limit(self):
-        for result in self.run_parts(*(part(kind, "sleep 60", kind, limit_s=0.2) for kind in plan.KINDS)):
-            self.assertIn("ran longer", result.problem)
+def outcomes(result):
+    return sorted((case.name, case.outcome) for case in result.cases)
 
-    def test_a_skipped_part_skips_its_dependents(self):
-        self.assertEqual(self.run_parts(part("a", "echo needs root; exit 77"), part("b", f"echo {ONE}", needs=("a",))),
-                         [results.skipped_part("needs root"), results.skipped_part("it needs a")])
 
-    def test_parts_really_overlap(self):
-        pipe = self.folder / "pipe"
-        os.mkfifo(pipe)
-        reader, _ = self.run_parts(part("a", f"cat {pipe}"), part("b", f"echo {ONE} >{pipe}", "batch", "-"))
-        self.assertEqual(reader, results.Result(passed=1))
+def failure_lines(result):
+    return results.summary({part("p"): result})[:-2]
+
+
+def test_the_report_of_pytest(run):
+    pathlib.Path("test_x.py").write_text(
+        "import unittest\nclass X(unittest.TestCase):\n def test_a(self): pass\n def test_b(self): self.fail('wrong')\n"
+        " def test_c(self): self.skipTest('why')\n @unittest.expectedFailure\n def test_d(self): self.fail()\n")
+    (result,) = run(part("p", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 run_pytest test_x.py"))
+    assert [case.outcome for case in result.cases] == ["passed", "failed", "skipped", "skipped"]
+    assert failure_lines(result)[::2] == ["skipped p: test_x.X.test_c: why",
+                                          "FAILED p: exit status 1: test_x.X.test_b: AssertionError: wrong"]
+
+
+def test_ctest_failures_are_named_and_shown(run, capsys):
+    scripts = {"hangs": "echo waiting; exec sleep 60", "crashes": "seq 1000; echo last words; kill -KILL $$", "good": "echo fine"}
+    pathlib.Path("CTestTestfile.cmake").write_text(
+        "".join(f'add_test({name} /bin/sh -c "{script}")\n' for name, script in scripts.items())
+        + "add_test(missing /missing)\nset_tests_properties(hangs PROPERTIES TIMEOUT 1)\n")
+    (result,) = run(part("p", 'ctest --parallel 2 --test-output-truncation head --output-junit "$(new_report ctest)"'))
+    assert outcomes(result) == [("crashes", "failed"), ("good", "passed"), ("hangs", "failed"), ("missing", "failed")]
+    assert result.passed == 0
+    output = capsys.readouterr().out
+    assert "| waiting" in output and "| last words" in output and "fine" not in output
+
+
+def test_the_report_of_a_python_program(run):
+    pathlib.Path("program.py").write_text(
+        "import junit\nreport = junit.Report('x')\nreport.add('a')\nreport.add('b', ['<bad> \\0', 'more'])\n"
+        "report.skip('c', 'why')\nreport.retry('d', 'a stall')\nexit(report.close())\n")
+    (result,) = run(part("p", f"PYTHONPATH={main.ROOT}/tests/lib {sys.executable} program.py"))
+    assert result.passed == 1
+    assert failure_lines(result) == ["skipped p: c: why", "retried p: d: a stall", "FAILED p: exit status 1: b: <bad> ?"]
+
+
+def test_the_reports_of_a_shell_script(run):
+    (result,) = run(part("p", r"""test_case --count 7 a true; test_case '"b"' sh -c 'echo first; printf "<&\033>\n"; exit 1'; true"""))
+    assert result.passed == 7
+    assert failure_lines(result) == ['FAILED p: some of its tests failed: "b": <&>']
+    assert results.excerpt(result, "the log") == ['"b":', "first", "<&>"]
+
+
+@pytest.mark.parametrize("element, case", [
+    ('<testcase classname="A" name="a"><error type="E">E: why\n at A</error></testcase>', Case("A.a", "failed", "E: why", "E: why\n at A")),
+    ('<testcase name="a"><skipped message="x"/><failure message="y"/></testcase>', Case("a", "failed", "y")),
+    ('<testsuite><testcase name="a"><skipped type="todo" message="x"/></testcase></testsuite>', Case("a", "skipped", "x")),
+    ('<testcase name="a" status="disabled"/>', Case("a", "skipped", "disabled"))])
+def test_other_dialects(element, case):
+    assert junit_reader.read("r", f"<testsuites>{element}</testsuites>".encode()) == [case]
+
+
+@pytest.mark.parametrize("script, problem", [
+    (f"{ONE}; exit 3", "status 3"), ("test_case a false; true", "tests failed: a"), ("echo 1 passed, 0 failed", "wrote no report"),
+    (f"{ONE}; new_report a", "the report is empty"), (f"{ONE}; echo '<a><testcase/>' >$(new_report a)", "the report is damaged"),
+    (f"{ONE}; echo '<testsuite/>' >$(new_report a)", "lists no test"), ("test_case --count 0 a true", "ran no test"),
+    ("test_case a false; skip_part x", "status 77"), ("echo degraded; exit 77", "status 77"), (f"{ONE}; setsid -f sleep 60", "sleep 60")])
+def test_each_way_to_fail(run, script, problem):
+    first, second = run(part("a", script), part("b", ONE, needs=("a",)))
+    assert problem in "\n".join(failure_lines(first))
+    assert (first.failed, second.failed, second.passed) == (1, 1, 0)
+
+
+def test_the_reports_of_an_earlier_run_do_not_count(run):
+    assert [run(part("a", script))[0].problem for script in (ONE, "true")] == ["", "wrote no report"]
+
+
+def test_the_time_limit(run):
+    for result in run(*(part(kind, "sleep 60", kind, limit_s=0.2) for kind in plan.BESIDE)):
+        assert "ran longer" in result.problem
+
+
+def test_a_skipped_part_skips_its_dependents(run):
+    assert run(part("a", "skip_part 'needs root'", counts="-"), part("b", ONE, needs=("a",))) == [
+        results.skipped_part("needs root"), results.skipped_part("it needs a")]
+
+
+@pytest.mark.parametrize("script", ["skip_part 'needs root'", "skip_case a b"])
+def test_a_required_part_may_not_be_skipped(run, script):
+    assert [result.failed for result in run(part("a", script), part("b", script), required={"a"})] == [1, 0]
+
+
+@pytest.mark.parametrize("name, skip, failed", [
+    ("p", "slow.a 'no GPU here'", 0), ("q", "slow.a 'no GPU'", 1), ("p", "fast.a 'no GPU'", 1), ("p", "slow.a 'no root'", 1)])
+def test_strict_accepts_only_listed_skips(run, name, skip, failed):
+    (result,) = run(part(name, f"{ONE}; skip_case {skip}"), allowed_skips=ALLOWED)
+    assert (result.passed, result.failed, bool(result.problem)) == (1, failed, bool(failed))
+
+
+def test_every_listed_skip_names_a_part_a_test_and_a_reason():
+    table = plan.parse((main.ROOT / "tests/runner/parts.txt").read_text())
+    for row in plan.rows((main.ROOT / "tests/runner/skips.txt").read_text()):
+        name, _, reason = row.split(maxsplit=2)
+        assert table.matching(name) and reason.strip("*"), row
+
+
+def test_only_tests_count_as_passed():
+    parts = {part(unit, counts=unit): [Case("a", "passed", count=10 ** i)] for i, unit in enumerate(plan.UNITS)}
+    parts[part("flaky")] = [Case("a", "skipped", "b"), Case("c", "retried", "d"), Case("e", "passed")]
+    assert results.summary({each: results.evaluate(each, cases, 0) for each, cases in parts.items()}) == [
+        "skipped flaky: a: b", "retried flaky: c: d",
+        "Not counted as passed: 1 skipped, 1 retried, 10 reruns in other configurations, 100 simulator seeds, 1000 static file checks",
+        "2 passed, 0 failed"]
+
+
+def test_the_summary_stays_short():
+    result = results.evaluate(part("p"), [Case(str(i), "failed", "x" * 1000, "line\n" * 1000) for i in range(100)], 1)
+    assert failure_lines(result)[5:] == ["FAILED p: exit status 1: and 95 more"]
+    assert max(map(len, failure_lines(result))) < 400
+    assert len(results.excerpt(result, "")) < 70
+
+
+def test_parts_really_overlap(run):
+    os.mkfifo("pipe")
+    assert [result.problem for result in run(part("a", "test_case a cat pipe"), part("b", "echo >pipe", "batch", "-"))] == ["", ""]
+
+
+def soak_part(command):
+    return dataclasses.replace(part("soak", f"{main.ROOT}/tests/lib/parts.sh soak {command}"), run="soak")
+
+
+def test_a_soak_part_uses_new_seeds_until_time_is_up(run, capsys):
+    (result,) = run(soak_part("'test_case a sleep 0.3' 'test_case b sleep 0.3'"), soak_until=time.monotonic() + 3.9)
+    seeds = re.findall(r"LQ_SEED=(\d+)", pathlib.Path("soak.log").read_text())
+    assert not result.problem and 1 <= result.passed == len(set(seeds)) <= 11
+    assert f" s from seed {seeds[0]}" in capsys.readouterr().out
+
+
+def test_a_soak_part_stops_at_the_first_failure(run):
+    (result,) = run(soak_part("'test_case a true' 'test_case b false'"), soak_until=time.monotonic() + 60)
+    assert outcomes(result) == [("a", "passed"), ("b", "failed")]

@@ -6,6 +6,7 @@ import re
 import sys
 
 import tree
+import junit
 
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 TOP = "|".join((*tree.FOLDERS, "deploy", "docs"))
@@ -66,7 +67,7 @@ def faults(page):
 
 
 def main():
-    tally = tree.Tally()
+    tally = junit.Report("docs")
     for page in tree.with_suffix(".md"):
         tally.add(page, list(faults(page)))
     return tally.close()

@@ -5,11 +5,12 @@ import subprocess
 import sys
 
 import tree
+import junit
 
 
 def main():
     tree.require_llvm_14("clang-format")
-    tally = tree.Tally()
+    tally = junit.Report("format")
     paths = tree.with_suffix(".c", ".h")
     result = subprocess.run(
         ["clang-format", "--dry-run", "-Werror", *map(str, paths)], cwd=tree.ROOT, capture_output=True, text=True
@@ -17,7 +18,7 @@ def main():
     lines = result.stderr.splitlines()
     for path in paths:
         tally.add(path, [line for line in lines if line.startswith(f"{path}:")][:3])
-    if result.returncode and not tally.failed:
+    if result.returncode and not tally.counts["failed"]:
         tally.add("clang-format", lines or ["failed without a word"])
     return tally.close()
 

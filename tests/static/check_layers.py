@@ -22,6 +22,7 @@ import subprocess
 import sys
 
 import tree
+import junit
 
 PROTOCOL = ("protocol", "base")
 REPLICA = ("replica", "session", "table", "journal", *PROTOCOL)
@@ -221,7 +222,7 @@ def check_build(tally, build, headers):
 
 def main():
     build = pathlib.Path(sys.argv[1])
-    tally = tree.Tally()
+    tally = junit.Report("layers")
     headers = headers_by_layer()
     check_includes(tally, headers)
     check_libraft_fields(tally)

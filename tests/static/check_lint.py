@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 import tree
+import junit
 
 PAGE = "server/admin/page"
 # Debian installs eslint's modules here. A Node.js from another source does not search these paths by default.
@@ -31,11 +32,12 @@ def main(cache):
         "mypy": ["/usr/bin/mypy", "--cache-dir", cache, *(path for path in python if path.parts[0] not in ("tests", "client"))],
         "mypy (runner)": ["/usr/bin/mypy", "--cache-dir", cache, "tests/runner/main.py"],
     }
-    tally = tree.Tally()
+    tally = junit.Report("lint")
     for name, command in commands.items():
         tally.add(name, faults(command))
-    if not tally.failed:  # Report one passed test per checked file, instead of one per linter.
-        tally.passed = len(python) + sum(path.is_relative_to(PAGE) for path in tree.with_suffix(".js"))
+    if not tally.counts["failed"]:
+        for path in (*python, *(path for path in tree.with_suffix(".js") if path.is_relative_to(PAGE))):
+            tally.add(path)
     return tally.close()
 
 

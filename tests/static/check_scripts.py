@@ -8,6 +8,7 @@ import sys
 import tempfile
 
 import tree
+import junit
 
 
 def first_line(path):
@@ -32,7 +33,7 @@ def python_faults(path, folder):
 
 
 def main():
-    tally = tree.Tally()
+    tally = junit.Report("scripts")
     with tempfile.TemporaryDirectory() as folder:
         for path in tree.files():
             first = first_line(path)

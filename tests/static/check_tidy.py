@@ -18,6 +18,7 @@ import subprocess
 import sys
 
 import tree
+import junit
 
 # Most of the time goes into the few functions that use up the static analyser's budget of states. 225,000 is its default.
 MAX_NODES = 225_000 if os.environ.get("LQ_LONG") else 20_000
@@ -69,7 +70,7 @@ def main():
     stamps.mkdir(parents=True, exist_ok=True)
     known = commands(sys.argv[2:])
     paths = [str(path) for path in tree.with_suffix(".c")]
-    tally = tree.Tally()
+    tally = junit.Report("tidy")
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("LQ_JOBS", "2"))) as pool:
         for path, faults in zip(paths, pool.map(lambda path: check(path, known, stamps), paths)):
             tally.add(path, faults)

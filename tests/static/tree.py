@@ -5,6 +5,9 @@ import pathlib
 import subprocess
 import sys
 
+import pythonpath  # noqa: F401
+import junit
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("protocol", "common", "consensus", "server", "client", "tests")
 NESTED = {"protocol/base": "base", "client/cli": "cli"}
@@ -42,24 +45,7 @@ def read(path):
 def require_llvm_14(tool):
     """Exits with the status of a skipped part unless the tool has the version that the source is kept clean for."""
     if "version 14." not in subprocess.run([tool, "--version"], check=True, capture_output=True, text=True).stdout:
-        print(f"needs {tool} 14, as in Debian 12: other versions apply different rules")
+        report = junit.Report(tool)
+        report.skip("the whole part", f"needs {tool} 14, as in Debian 12: other versions apply different rules")
+        report.close()
         sys.exit(77)
-
-
-class Tally:
-    """Counts what was looked at; prints faults at once and the closing line at the end."""
-
-    def __init__(self):
-        self.passed = self.failed = 0
-
-    def add(self, name, faults):
-        """One thing that was looked at, and what is wrong with it (a list of texts)."""
-        self.passed += not faults
-        self.failed += bool(faults)
-        for fault in faults:
-            print(f"{name}: {fault}")
-
-    def close(self):
-        """Prints "N passed, N failed" and returns the exit status."""
-        print(f"{self.passed} passed, {self.failed} failed")
-        return 0 if self.passed and not self.failed else 1

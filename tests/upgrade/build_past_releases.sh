@@ -9,6 +9,8 @@
 #   --optimised    build for benchmarks: with the release's own compiler flags and without test programs
 # Exits with 77 if the releases cannot run on this system.
 set -euo pipefail
+# shellcheck source=../lib/reports.sh
+. "$(dirname "$0")/../lib/reports.sh"
 
 releases=(
     0.1.0=ed3e6715a283d3447eb0d3a2815a5a5249e87a3c
@@ -73,9 +75,7 @@ if ! pkg-config --exists libmicrohttpd; then
     exit 1
 fi
 if pkg-config --atleast-version=1.0 libmicrohttpd; then
-    echo "released: needs Debian 12: 0.1.0 and 0.2.0 abort on the first admin request with libmicrohttpd 1.0 or later," \
-        "and this system has $(pkg-config --modversion libmicrohttpd)" >&2
-    exit 77
+    skip_part "needs Debian 12: 0.1.0 and 0.2.0 abort on the first admin request with libmicrohttpd 1.0 or later"
 fi
 
 folder=$(realpath -m "$1")

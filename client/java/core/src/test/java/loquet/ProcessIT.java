@@ -184,14 +184,14 @@ class ProcessIT {
     @Test
     void aStarvedVirtualThreadDoesNotBlockPlatformThreads() throws Exception {
         Optional<String> java = Support.javaWithVirtualThreads();
-        assumeTrue(java.isPresent(), "needs a JDK 21 or later in /usr/lib/jvm");
+        assumeTrue(java.isPresent(), "needs a JDK 21 or later, or micromamba in PATH");
         assertEquals("ran", run(java.get(), Starved.class));
     }
 
     @Test
     void virtualThreadsAreNotPinned() throws Exception {
         Optional<String> java = Support.javaWithVirtualThreads();
-        assumeTrue(java.isPresent(), "needs a JDK 21 or later in /usr/lib/jvm");
+        assumeTrue(java.isPresent(), "needs a JDK 21 or later, or micromamba in PATH");
         assertEquals("300", run(java.get(), Virtual.class));
     }
 }

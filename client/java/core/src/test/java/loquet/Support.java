@@ -14,7 +14,6 @@ import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 
 /** Helpers that all tests share. */
 public final class Support {
@@ -74,16 +73,10 @@ public final class Support {
         });
     }
 
-    /** Returns the launcher of the oldest JDK with virtual threads, since monitors pin them only before version 24. */
-    public static Optional<String> javaWithVirtualThreads() throws IOException {
-        Path jdks = Path.of("/usr/lib/jvm");
-        if (Runtime.version().feature() >= 21 || !Files.isDirectory(jdks)) {
-            return Optional.of(JAVA).filter(unused -> Runtime.version().feature() >= 21);
-        }
-        try (Stream<Path> homes = Files.list(jdks)) {
-            return homes.filter(home -> home.getFileName().toString().matches("[a-z]+-(2[1-9]|[3-9]\\d)\\b.*"))
-                    .map(home -> home.resolve("bin/java")).filter(Files::isExecutable).map(Path::toString).sorted().findFirst();
-        }
+    /** Returns the launcher of a JDK with virtual threads. It prefers version 21, since monitors pin them only before 24. */
+    public static Optional<String> javaWithVirtualThreads() {
+        String home = System.getenv().getOrDefault("LQ_JDK_21", "");
+        return home.isEmpty() ? Optional.of(JAVA).filter(unused -> Runtime.version().feature() >= 21) : Optional.of(home + "/bin/java");
     }
 
     /** Returns a process without Loquet's variables, whose output goes to a file. */
