@@ -410,8 +410,9 @@ bool lq_channel_has_output(const struct lq_channel *channel)
 
 /* ---- Input. */
 
-uint8_t *lq_channel_input_buffer(struct lq_channel *channel, size_t *ret_cap)
+uint8_t *lq_core_input_buffer(struct lq_core *core, struct lq_channel *channel, size_t *ret_cap)
 {
+    (void)core;
     memmove(channel->in, channel->in + channel->in_used, channel->in_len - channel->in_used);
     channel->in_len -= channel->in_used;
     channel->in_used = 0;

@@ -246,11 +246,7 @@ bool lq_channel_has_output(const struct lq_channel *channel);
 
 /* ---- Input. */
 
-/* Returns the buffer for received bytes, and its size in `ret_cap`. The size is at least 1,
- * provided that all complete frames were consumed with lq_channel_next. */
-uint8_t *lq_channel_input_buffer(struct lq_channel *channel, size_t *ret_cap);
-
-/* Records that `len` bytes were received into the buffer from lq_channel_input_buffer. */
+/* Records that `len` bytes were received into the buffer from lq_core_input_buffer. */
 void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms);
 
 /* Decodes the next response. The frame's key points into the channel's buffer until the

@@ -326,7 +326,7 @@ void lq_channel_pool_withdraw(struct lq_core *core, struct lq_operation *request
 
 /* ---- Changes in a channel's state that move requests. */
 
-void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel)
+void lq_core_full(struct lq_core *core, struct lq_channel *channel)
 {
     channel->is_full = true;
     if (channel->kind == LQ_CHANNEL_WAITING) {
@@ -336,7 +336,7 @@ void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel)
     lq_channel_pool_assign(core);
 }
 
-void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
+void lq_core_writable(struct lq_core *core, struct lq_channel *channel)
 {
     if (channel->phase != LQ_CHANNEL_CLOSED && channel->is_full) {
         channel->is_full = false;

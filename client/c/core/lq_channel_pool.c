@@ -9,19 +9,6 @@
 
 /* ---- Lists and timers. */
 
-static void set_timer(struct lq_core *core, struct lq_channel *channel, uint64_t at_ms)
-{
-    bool is_set = lq_heap_is_linked(&channel->timer);
-
-    if (at_ms == LQ_NEVER && is_set) {
-        lq_heap_remove(&core->channels, &channel->timer);
-    } else if (at_ms != LQ_NEVER && is_set) {
-        lq_heap_move(&core->channels, &channel->timer, at_ms);
-    } else if (at_ms != LQ_NEVER) {
-        lq_heap_insert(&core->channels, &channel->timer, at_ms);
-    }
-}
-
 static uint64_t open_due_ms(const struct lq_channel *channel)
 {
     uint64_t at_ms = channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel);
@@ -70,7 +57,7 @@ void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel)
      * channels stay unused until they time out. */
     list_if(channel->is_idle ? &core->with_room : core->with_room.next, &channel->with_room,
             with_room);
-    set_timer(core, channel, due_ms(channel));
+    lq_core_set_timer(&core->channels, &channel->timer, due_ms(channel));
 }
 
 void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, bool idle)
@@ -142,7 +129,7 @@ void lq_channel_pool_close_unused(struct lq_core *core, struct lq_channel *chann
     }
 }
 
-void lq_channel_pool_promote(struct lq_core *core, struct lq_channel *channel)
+static void promote(struct lq_core *core, struct lq_channel *channel)
 {
     if (core->common == NULL && channel->is_idle && lq_channel_is_usable(channel) &&
         channel->liveness != LQ_LIVENESS_QUIET && channel->address == core->dial.at) {
@@ -157,7 +144,7 @@ void lq_channel_pool_promote_any(struct lq_core *core)
 {
     for (struct lq_list *at = core->open.next; at != &core->open && core->common == NULL;
          at = at->next) {
-        lq_channel_pool_promote(core, LQ_CONTAINER(at, struct lq_channel, link));
+        promote(core, LQ_CONTAINER(at, struct lq_channel, link));
     }
 }
 
@@ -176,7 +163,7 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     }
     update_idleness(core, channel, now_ms);
     if (core->leases.count > 0) {
-        lq_channel_pool_promote(core, channel);
+        promote(core, channel);
     }
     if ((channel->is_draining && !lq_channel_is_busy(channel)) ||
         (channel->is_idle && !lq_channel_is_suspended(channel) &&
@@ -306,6 +293,6 @@ struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
     lq_list_append(&core->open, &channel->link);
     channel->dialed_ms = now_ms;
     lq_stagger_start(core, channel, now_ms);
-    set_timer(core, channel, due_ms(channel));
+    lq_core_set_timer(&core->channels, &channel->timer, due_ms(channel));
     return channel;
 }

@@ -29,9 +29,7 @@ void lq_channel_pool_assign(struct lq_core *core);
  * need not wait for a new connection. */
 void lq_channel_pool_borrow(struct lq_core *core, struct lq_operation *request);
 
-/* If there is no common channel, turns an idle channel for waiting acquires into one. The first
- * function considers only `channel`. */
-void lq_channel_pool_promote(struct lq_core *core, struct lq_channel *channel);
+/* If there is no common channel, turns an idle channel for waiting acquires into one. */
 void lq_channel_pool_promote_any(struct lq_core *core);
 
 /* Returns whether the client has as many channels for waiting acquires as it may open. */
@@ -51,13 +49,6 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
 
 /* Moves a channel's unsent requests back to the core's queue. */
 void lq_channel_pool_requeue_unsent(struct lq_core *core, struct lq_channel *channel);
-
-/* Marks the socket's send buffer as full. While it is full, waiting acquires that are still unsent
- * may move to another channel. */
-void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel);
-
-/* Marks the socket as writable again. */
-void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel);
 
 /* Returns the first queued request that names a lock key, or NULL. */
 const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core);

@@ -120,9 +120,7 @@ static void stop(struct lq_core *core, struct lq_client_watch *watch)
     core->hint_slots.n_holders -=
         !lq_list_is_empty(&watch->slot) && watch->phase != LQ_CLIENT_WATCH_WAITING;
     lq_list_remove(&watch->slot);
-    if (lq_heap_is_linked(&watch->timer)) {
-        lq_heap_remove(&core->paused_watches, &watch->timer);
-    }
+    lq_core_set_timer(&core->paused_watches, &watch->timer, LQ_NEVER);
     if (watch->request != NULL) {
         withdraw_request(core, watch->request);
         watch->request = NULL;

@@ -403,7 +403,7 @@ const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, 
 void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len);
 
 /* Reports that the socket's send buffer is full. lq_core_next_output skips the channel until the
- * driver calls lq_core_writable. */
+ * driver calls lq_core_writable. Its unsent waiting acquires may move to another channel. */
 void lq_core_full(struct lq_core *core, struct lq_channel *channel);
 void lq_core_writable(struct lq_core *core, struct lq_channel *channel);
 
@@ -479,7 +479,7 @@ void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lo
 /* Makes an auto-renewed lock count as lost at `until_ms`, which is its maximum hold time. */
 void lq_core_limit_hold(struct lq_core *core, struct lq_lease *lease, uint64_t until_ms);
 
-/* Stops automatic renewal. Does nothing if the lock is not being renewed. */
+/* Stops automatic renewal, if any, and discards a loss that has not been reported yet. */
 void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease);
 
 /* Like lq_core_stop_auto_renewal, but keeps the lock's watch. Follow it at once with

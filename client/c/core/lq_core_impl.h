@@ -1,11 +1,14 @@
 /* The state shared by the files of the client core. Only the core and its tests include this.
  *
- * The files form layers, listed here from the top down. A file calls only files listed below it.
+ * The files form layers, listed here from the top down. A file calls only files listed below it,
+ * which tests/static/check_layers.py enforces from this list.
  *
  *   Entry points
- *     lq_core.c                the driver's calls, timers and output
- *     lq_channel_receive.c     the protocol handshake, and dispatch of received frames
  *     lq_stall.c               allowance for time in which the client was not running
+ *     lq_core_timers.c         the timers of all other files
+ *     lq_core.c                the life cycle of the core, requests and outcomes
+ *     lq_core_io.c             addresses, and what to dial, write and close
+ *     lq_channel_receive.c     the protocol handshake, and dispatch of received frames
  *     lq_split_brain_guard.c   detection of connections to different cluster instances
  *   Policy
  *     lq_campaign.c            acquires that are repeated until they succeed
@@ -120,6 +123,21 @@ struct lq_core {
     bool wants_instance_check; /* news were withheld since the connections were last pinged */
     bool is_shut;
 };
+
+/* Sets, moves or (for LQ_NEVER) clears a timer in one of the core's heaps. */
+static inline void lq_core_set_timer(struct lq_heap *heap, struct lq_heap_node *timer,
+                                     uint64_t at_ms)
+{
+    bool is_set = lq_heap_is_linked(timer);
+
+    if (at_ms == LQ_NEVER && is_set) {
+        lq_heap_remove(heap, timer);
+    } else if (at_ms != LQ_NEVER && is_set) {
+        lq_heap_move(heap, timer, at_ms);
+    } else if (at_ms != LQ_NEVER) {
+        lq_heap_insert(heap, timer, at_ms);
+    }
+}
 
 /* Reports an event to the driver, if it has asked for events. */
 static inline void lq_core_notify(const struct lq_core *core, const struct lq_notice *notice)

@@ -116,8 +116,8 @@ void lq_key_set_check_losses(struct lq_core *core, uint64_t now_ms)
         record_loss(set,
                     (size_t)(LQ_CONTAINER(lease, struct lq_key_set_member, lease) - set->members),
                     lease->loss);
-        lq_lease_end(core, lease);
-        lq_operation_cancel(core, set->request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
+        lq_core_stop_auto_renewal(core, lease);
+        lq_core_cancel(core, set->request, now_ms);
     }
 }
 
@@ -135,7 +135,7 @@ static void stop_renewing(struct lq_core *core, struct lq_operation *request, ui
         if (now_ms >= lease->plan.lease_kill_ms) { /* lq_core_tick has not run yet */
             record_loss(set, i, LOQUET_LOSS_POSSIBLE);
         }
-        lq_lease_end(core, lease);
+        lq_core_stop_auto_renewal(core, lease);
         member->grant.sent_ms = lease->confirmed_ms;
         member->grant.ends_ms = lease->plan.ends_ms;
         member->grant.n_stray += lease->left_stray;

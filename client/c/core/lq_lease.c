@@ -31,13 +31,6 @@ static uint64_t due_ms(const struct lq_lease *lease)
     return lq_earlier(lq_earlier(renew_ms(lease), kill_ms(lease)), lease->hold_until_ms);
 }
 
-static void leave_due_leases(struct lq_core *core, struct lq_lease *lease)
-{
-    if (lq_heap_is_linked(&lease->turn)) {
-        lq_heap_remove(&core->due_leases, &lease->turn);
-    }
-}
-
 /* Records any automatic renewal that was sent but not answered. */
 static void record_stray(struct lq_lease *lease, const struct lq_operation_outcome *outcome)
 {
@@ -59,7 +52,7 @@ static void stop(struct lq_core *core, struct lq_lease *lease)
 {
     LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
     lq_heap_remove(&core->leases, &lease->timer);
-    leave_due_leases(core, lease);
+    lq_core_set_timer(&core->due_leases, &lease->turn, LQ_NEVER);
     if (lease->renewal != NULL) {
         core->n_renewals--;
         record_stray(lease, &lease->renewal->outcome);
@@ -125,7 +118,7 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
 {
     if (lease->state == LQ_LEASE_AUTO_RENEWED) {
-        leave_due_leases(core, lease);
+        lq_core_set_timer(&core->due_leases, &lease->turn, LQ_NEVER);
         lease->lost_ms = lost_ms;
         lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
     }
@@ -161,15 +154,10 @@ void lq_core_interrupt_auto_renewal(struct lq_core *core, struct lq_lease *lease
     }
 }
 
-void lq_lease_end(struct lq_core *core, struct lq_lease *lease)
+void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease)
 {
     lq_core_interrupt_auto_renewal(core, lease);
     end_hint(core, lease);
-}
-
-void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease)
-{
-    lq_lease_end(core, lease);
 }
 
 static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
@@ -184,7 +172,7 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                                        .deadline_ms = until_ms,
                                        .redial_until_ms = until_ms};
 
-    leave_due_leases(core, lease);
+    lq_core_set_timer(&core->due_leases, &lease->turn, LQ_NEVER);
     core->n_renewals++;
     lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;

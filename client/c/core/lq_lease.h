@@ -71,7 +71,4 @@ void lq_lease_hint(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms
 void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
                            const struct lq_operation_outcome *outcome, uint64_t now_ms);
 
-/* Stops automatic renewal, and discards any loss that has not been reported yet. */
-void lq_lease_end(struct lq_core *core, struct lq_lease *lease);
-
 #endif

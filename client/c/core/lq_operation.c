@@ -33,19 +33,16 @@ static uint64_t due_ms(const struct lq_operation *request)
 
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
 {
-    uint64_t at_ms = due_ms(request);
-    bool is_set = lq_heap_is_linked(&request->timer);
-
-    if (at_ms == LQ_NEVER && is_set) {
-        lq_heap_remove(&core->operations, &request->timer);
-    } else if (at_ms != LQ_NEVER && is_set) {
-        lq_heap_move(&core->operations, &request->timer, at_ms);
-    } else if (at_ms != LQ_NEVER) {
-        lq_heap_insert(&core->operations, &request->timer, at_ms);
-    }
+    lq_core_set_timer(&core->operations, &request->timer, due_ms(request));
 }
 
 /* ---- Completing requests. */
+
+bool lq_why_is_refusal(enum lq_why why)
+{
+    return why == LQ_WHY_RANGE || why == LQ_WHY_FEATURE_LEVEL || why == LQ_WHY_SERVER_TOO_OLD ||
+           why == LQ_WHY_NO_PERMISSION || why == LQ_WHY_MAX_WATCHES;
+}
 
 static void append_done(struct lq_core *core, struct lq_operation *request, enum lq_phase phase)
 {
@@ -99,9 +96,7 @@ void lq_operation_resume(struct lq_core *core, struct lq_operation *request)
 void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 {
     LQ_CHECK(request->channel == NULL);
-    if (lq_heap_is_linked(&request->timer)) {
-        lq_heap_remove(&core->operations, &request->timer);
-    }
+    lq_core_set_timer(&core->operations, &request->timer, LQ_NEVER);
     if (request->role != LQ_OPERATION_PLACEHOLDER) {
         lq_list_remove(&request->all);
         core->n_requests--;

@@ -147,6 +147,9 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
 /* Returns when an unanswered release, renewal or ping should move to another channel. */
 uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
 
+/* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
+bool lq_why_is_refusal(enum lq_why why);
+
 /* Queues a grant for delivery to the caller. */
 void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 
@@ -257,9 +260,6 @@ void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *re
 
 /* ---- Retries (lq_retry.c). */
 
-/* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
-bool lq_why_is_refusal(enum lq_why why);
-
 /* Describes the denial of the lock permission on a key. */
 struct lq_denied lq_denied_of(const uint8_t *key, uint16_t key_len);
 
@@ -303,10 +303,6 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
 void lq_operation_note_silence(struct lq_core *core, size_t address);
 
 /* ---- Deadlines and cancellation (lq_operation_deadline.c). */
-
-/* Cancels an acquire. See lq_core_cancel_by. */
-void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                         uint64_t until_ms);
 
 /* Shortens the request's current deadline to `by_ms`, because the client is closing. Must not be
  * called for acquires. */

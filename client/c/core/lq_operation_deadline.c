@@ -53,8 +53,8 @@ static void give_up_queued(struct lq_core *core, struct lq_operation *request, u
     end_given_up(core, request, now_ms);
 }
 
-void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                         uint64_t until_ms)
+void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                       uint64_t until_ms)
 {
     if (request->goal != LQ_GOAL_ACQUIRE || request->is_given_up) {
         return;
@@ -89,6 +89,11 @@ void lq_operation_cancel(struct lq_core *core, struct lq_operation *request, uin
     case LQ_PHASE_DONE:
         break;
     }
+}
+
+void lq_core_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    lq_core_cancel_by(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
 }
 
 void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *request, uint64_t by_ms)

@@ -8,12 +8,6 @@
 
 #include <string.h>
 
-bool lq_why_is_refusal(enum lq_why why)
-{
-    return why == LQ_WHY_RANGE || why == LQ_WHY_FEATURE_LEVEL || why == LQ_WHY_SERVER_TOO_OLD ||
-           why == LQ_WHY_NO_PERMISSION || why == LQ_WHY_MAX_WATCHES;
-}
-
 struct lq_denied lq_denied_of(const uint8_t *key, uint16_t key_len)
 {
     struct lq_denied denied = {.key_len = key_len};
