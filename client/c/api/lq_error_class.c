@@ -1,6 +1,5 @@
 #include "lq_error_class.h"
 
-#include "lq_endpoints.h"
 #include "lq_error_text.h"
 
 #include <stdio.h>

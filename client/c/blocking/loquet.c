@@ -65,25 +65,19 @@ enum loquet_error loquet_why_error(const struct loquet_why *why)
 
 /* ---- Opening. */
 
-static struct loquet_client *make(void)
+static struct loquet_client *make(struct lq_client_tls *tls)
 {
     struct loquet_client *client = lq_calloc(1, sizeof *client);
 
-    client->process = lq_fork_generation();
+    lq_client_base_init(&client->base, tls);
     client->n_references = 1;
     LQ_CHECK(pthread_mutex_init(&client->mutex, NULL) == 0);
     LQ_CHECK(pthread_cond_init(&client->changed, NULL) == 0);
-    lq_driver_init(&client->driver);
-    lq_events_init(&client->events, &client->driver.cluster);
-    lq_held_keys_init(&client->held);
     lq_list_init(&client->callers);
     lq_heap_init(&client->sleepers);
-    lq_list_init(&client->tickets);
     lq_list_init(&client->observers);
     lq_list_init(&client->followers);
     lq_list_init(&client->lost);
-    client->close_by_ms = client->alarm_ms = LQ_NEVER;
-    client->alarm_fd = lq_alarm_open();
     client->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     client->worker_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     return client;
@@ -96,15 +90,14 @@ static void close_fd(int fd)
     }
 }
 
+/* Frees the client, except what its observers still need. The mutex must be held. */
 static void free_client(struct loquet_client *client)
 {
-    close_fd(client->alarm_fd);
+    lq_client_base_done(&client->base);
     close_fd(client->wake_fd);
     close_fd(client->worker_fd);
-    lq_events_done(&client->events);
     lq_heap_done(&client->sleepers);
     (void)pthread_cond_destroy(&client->changed);
-    lq_client_lock(client);
     lq_client_unref(client);
 }
 
@@ -114,17 +107,17 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
 {
     int code;
 
-    if (client->alarm_fd < 0 || client->wake_fd < 0 || client->worker_fd < 0) {
+    if (client->base.alarm_fd < 0 || client->wake_fd < 0 || client->worker_fd < 0) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
         return false;
     }
-    if (client->driver.transport != NULL) {
+    if (client->base.driver.transport != NULL) {
         lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
-    } else if (lq_driver_set_endpoints(&client->driver, options->endpoints, ret_why) !=
+    } else if (lq_driver_set_endpoints(&client->base.driver, options->endpoints, ret_why) !=
                LOQUET_ALIVE) {
         return false;
     }
-    lq_server_set_use_name(&client->driver.cluster, options->name);
+    lq_server_set_use_name(&client->base.driver.cluster, options->name);
     code = lq_client_thread_start(&client->worker, lq_worker_main, client);
     if (code != 0) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "cannot create a thread");
@@ -140,7 +133,7 @@ static struct loquet_client *finish_opening(struct loquet_client *client,
     struct loquet_why unused;
 
     if (!set_up(client, options, ret_why == NULL ? &unused : ret_why)) {
-        lq_driver_done(&client->driver);
+        lq_client_lock(client);
         free_client(client);
         return NULL;
     }
@@ -150,18 +143,15 @@ static struct loquet_client *finish_opening(struct loquet_client *client,
 struct loquet_client *lq_client_open(const struct loquet_options *options,
                                      struct lq_client_tls *tls, struct loquet_why *ret_why)
 {
-    struct loquet_client *client = make();
-
-    lq_server_set_use_tls(&client->driver.cluster, tls);
-    return finish_opening(client, options, ret_why);
+    return finish_opening(make(tls), options, ret_why);
 }
 
 struct loquet_client *loquet_open_transport(struct loquet_transport *transport, const char *name,
                                             struct loquet_why *ret_why)
 {
-    struct loquet_client *client = make();
+    struct loquet_client *client = make(NULL);
 
-    lq_driver_set_transport(&client->driver, transport);
+    lq_driver_set_transport(&client->base.driver, transport);
     client = finish_opening(client, &(struct loquet_options){.name = name}, ret_why);
     if (client != NULL) {
         transport->attach(transport, client, lq_ticket_revoke);
@@ -180,7 +170,7 @@ void loquet_on_event(struct loquet_client *client, loquet_event_fn *on_event, vo
 {
     if (!lq_client_is_inherited(client)) {
         lq_client_lock(client);
-        lq_events_subscribe(&client->events, on_event, context);
+        lq_events_subscribe(&client->base.events, on_event, context);
         lq_client_unlock(client);
     }
 }
@@ -196,14 +186,13 @@ static void wait_for_callers(struct loquet_client *client)
 }
 
 /* Waits for calls in progress, then waits until the grants that no caller received have been
- * released or abandoned. The second wait ends at `client->close_by_ms` at the latest. */
+ * released or abandoned. The second wait ends at `client->base.close_by_ms` at the latest. */
 static void finish(struct loquet_client *client)
 {
     wait_for_callers(client);
-    /* A leader resigns only when its callback has returned, which may have taken long. */
-    client->close_by_ms = lq_later(client->close_by_ms, lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS);
-    while (!lq_core_is_idle(client->driver.cluster.core) &&
-           lq_time_now_ms() < client->close_by_ms) {
+    lq_client_base_allow_release(&client->base); /* a term's callback may have taken long */
+    while (!lq_core_is_idle(lq_client_base_core(&client->base)) &&
+           lq_time_now_ms() < client->base.close_by_ms) {
         if (client->polling) {
             /* The background thread is still polling, but is about to exit. */
             (void)pthread_cond_wait(&client->changed, &client->mutex);
@@ -218,20 +207,18 @@ static void detach_handles(struct loquet_client *client)
     while (!lq_list_is_empty(&client->observers)) {
         lq_observer_detach(LQ_CONTAINER(client->observers.next, struct loquet_observer, in_client));
     }
-    while (!lq_list_is_empty(&client->tickets)) {
-        lq_ticket_detach(LQ_CONTAINER(client->tickets.next, struct loquet_ticket, in_client));
+    while (!lq_list_is_empty(&client->base.locks)) {
+        lq_ticket_detach(
+            LQ_CONTAINER(client->base.locks.next, struct loquet_ticket, lock_state.in_client));
     }
 }
 
 /* Rejects new requests, cancels those in progress, and tells the background thread to exit. */
 static void shut(struct loquet_client *client)
 {
-    uint64_t now_ms = lq_time_now_ms();
-
-    client->closing = true;
-    client->close_by_ms = now_ms + LQ_CLOSE_MS;
-    lq_ticket_stop_all_renewals(client);
-    lq_core_shutdown(client->driver.cluster.core, now_ms);
+    lq_client_base_shut(&client->base);
+    while (lq_list_take(&client->lost) != NULL) { /* no further loss is reported */
+    }
     lq_client_iterate(client);
     lq_client_wake_worker(client);
 }
@@ -243,7 +230,7 @@ static void abandon(struct loquet_client *client)
 {
     static _Atomic(struct loquet_client *) last;
 
-    close_fd(client->alarm_fd);
+    close_fd(client->base.alarm_fd);
     close_fd(client->wake_fd);
     close_fd(client->worker_fd);
     client->abandoned = atomic_exchange(&last, client);
@@ -258,8 +245,8 @@ void loquet_close(struct loquet_client *client)
         abandon(client);
         return;
     }
-    if (client->driver.transport != NULL) {
-        client->driver.transport->detach(client->driver.transport, client);
+    if (client->base.driver.transport != NULL) {
+        client->base.driver.transport->detach(client->base.driver.transport, client);
     }
     lq_client_lock(client);
     shut(client);
@@ -271,8 +258,6 @@ void loquet_close(struct loquet_client *client)
      * thread return before freeing the client. */
     wait_for_callers(client);
     detach_handles(client);
-    lq_driver_done(&client->driver);
-    LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
     free_client(client);
 }
 
@@ -285,16 +270,11 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
     struct lq_request_params params;
     const char *problem = lq_api_args_read_request(request, lq_time_now_ms(), &params);
     const struct lq_call_context call = {.cancel = request->cancel, .is_legacy = true};
-    struct loquet_why unused;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
-    }
-    return lq_client_acquire(client, &params, &call, ret_ticket,
-                             ret_why == NULL ? &unused : ret_why);
+    return lq_client_acquire(client, params, &call, ret_ticket, ret_why);
 }
 
 enum loquet_result loquet_lock(struct loquet_client *client,
@@ -304,20 +284,14 @@ enum loquet_result loquet_lock(struct loquet_client *client,
     struct loquet_lock_request known;
     struct lq_request_params params;
     const char *problem = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &params);
-    struct lq_holder holder = {.is_known = false};
-    struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
-    }
-    params.holder = known.holder == NULL ? NULL : &holder;
     return lq_client_acquire(
-        client, &params,
+        client, params,
         &(struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder}, ret_ticket,
-        why);
+        ret_why);
 }
 
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,
@@ -327,19 +301,8 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
     struct lq_holder holder;
     struct lq_request_params params =
         lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
-    const char *problem = lq_api_args_check_size(ret_holder->size);
-    struct lq_operation_outcome outcome;
-    enum loquet_result result;
+    enum loquet_result result = lq_client_query(client, &params, ret_holder->size, ret_why);
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
-    }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
-    }
-    lq_client_lock(client);
-    result = lq_client_run(client, &params, NULL, &outcome, ret_why);
-    lq_client_unlock(client);
     if (result == LOQUET_ALIVE) {
         lq_holder_export(&holder, ret_holder);
     }
@@ -351,18 +314,17 @@ enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round
 {
     struct lq_request_params params = {.goal = LQ_GOAL_PING,
                                        .deadline_ms = lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS};
-    struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE};
     uint64_t began_us = 0;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
+    if (lq_client_base_refuses(&client->base, NULL, ret_why)) {
+        return LOQUET_INVALID;
     }
     lq_client_lock(client);
     /* The first ping establishes the connection, and the second is timed. */
     for (int i = 0; i < 2 && outcome.result == LOQUET_ALIVE; i++) {
         began_us = lq_time_now_us();
-        (void)lq_client_run(client, &params, NULL, &outcome, why);
+        (void)lq_client_run(client, &params, NULL, &outcome, ret_why);
     }
     if (outcome.result == LOQUET_ALIVE) {
         *ret_round_trip_us = lq_time_now_us() - began_us;

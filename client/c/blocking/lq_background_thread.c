@@ -44,7 +44,7 @@ static void run_loss_callback(struct loquet_client *client)
 
 static void deliver_event(struct loquet_client *client)
 {
-    struct lq_event *event = lq_events_take(&client->events);
+    struct lq_event *event = lq_events_take(&client->base.events);
 
     begin_work(client);
     lq_event_deliver(event);
@@ -55,7 +55,7 @@ static void deliver_event(struct loquet_client *client)
 static void wait_idle(struct loquet_client *client)
 {
     struct pollfd pollfds[2] = {{.fd = client->worker_fd, .events = POLLIN},
-                                {.fd = client->alarm_fd, .events = POLLIN}};
+                                {.fd = client->base.alarm_fd, .events = POLLIN}};
     eventfd_t unused;
 
     client->worker_idle = true;
@@ -64,8 +64,8 @@ static void wait_idle(struct loquet_client *client)
     lq_client_lock(client);
     client->worker_idle = false;
     (void)eventfd_read(client->worker_fd, &unused);
-    if (pollfds[1].revents != 0 && !client->closing) {
-        client->alarm_ms = 0; /* the alarm has fired, so lq_client_iterate must rearm it */
+    if (pollfds[1].revents != 0 && !client->base.closing) {
+        client->base.alarm_ms = 0; /* the alarm has fired, so lq_client_iterate must rearm it */
         lq_client_iterate(client);
     }
 }
@@ -76,10 +76,10 @@ void *lq_worker_main(void *argument)
 
     (void)prctl(PR_SET_NAME, "loquet");
     lq_client_lock(client);
-    while (!client->closing || client->events.n_queued > 0) {
+    while (!client->base.closing || client->base.events.n_queued > 0) {
         if (!lq_list_is_empty(&client->lost)) {
             run_loss_callback(client);
-        } else if (client->events.n_queued > 0) {
+        } else if (client->base.events.n_queued > 0) {
             deliver_event(client);
         } else if (!client->polling && lq_client_has_to_poll(client)) {
             lq_client_poll(client);

@@ -9,7 +9,8 @@
  * thread may have been woken late since then, or the client may have started to close. */
 static bool is_late(const struct loquet_client *client, const struct lq_operation_outcome *grant)
 {
-    return lq_time_now_ms() >= lq_earlier(grant->deadline_ms, grant->ends_ms) || client->closing;
+    return lq_time_now_ms() >= lq_earlier(grant->deadline_ms, grant->ends_ms) ||
+           client->base.closing;
 }
 
 static void release_in_background(struct loquet_client *client,
@@ -17,7 +18,7 @@ static void release_in_background(struct loquet_client *client,
 {
     for (size_t i = 0; i < lq_held_acquire_count(acquire); i++) {
         const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
-        (void)lq_core_release_grant(client->driver.cluster.core, &lock, lq_time_now_ms());
+        (void)lq_core_release_grant(lq_client_base_core(&client->base), &lock, lq_time_now_ms());
     }
     lq_client_iterate(client);
 }
@@ -35,27 +36,32 @@ static void make_tickets(struct loquet_client *client, const struct lq_held_acqu
     }
 }
 
-enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_request_params *params,
+enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_request_params params,
                                      const struct lq_call_context *call,
                                      struct loquet_ticket **ret_tickets, struct loquet_why *ret_why)
 {
+    struct lq_holder holder = {.is_known = false};
+    struct loquet_why unused;
     struct lq_operation_outcome outcome = {.result = LOQUET_TIMEOUT};
-    const struct lq_held_acquire acquire = {params, &outcome, &client->held, call->ret_holder};
+    const struct lq_held_acquire acquire = {&params, &outcome, &client->base.held,
+                                            call->ret_holder};
     uint64_t began_ms = lq_time_now_ms();
     enum loquet_result result = LOQUET_TIMEOUT;
     struct lq_request_params failed;
 
+    ret_why = ret_why == NULL ? &unused : ret_why;
+    params.holder = call->ret_holder == NULL ? NULL : &holder;
     lq_client_lock(client);
     if (call->cancel != NULL && call->cancel->fired) {
         lq_error_class_report(ret_why, LOQUET_ERROR_CANCELED, "the request was canceled");
     } else {
-        result = lq_client_run(client, params, call, &outcome, ret_why);
+        result = lq_client_run(client, &params, call, &outcome, ret_why);
     }
     if (result == LOQUET_ACQUIRED && is_late(client, &outcome)) {
         release_in_background(client, &acquire);
         result = outcome.result = LOQUET_INDETERMINATE;
         outcome.why = LQ_WHY_LATE_GRANT;
-        lq_server_set_explain(&client->driver.cluster, &outcome, ret_why);
+        lq_server_set_explain(&client->base.driver.cluster, &outcome, ret_why);
     }
     failed = lq_held_acquire_explain(&acquire, lq_time_now_ms(), ret_why);
     if (result == LOQUET_ACQUIRED) {
@@ -64,8 +70,8 @@ enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_req
         lq_client_report(client, &failed, began_ms, ret_why);
     }
     lq_client_unlock(client);
-    if (params->key_set != NULL && result != LOQUET_ACQUIRED) {
-        lq_held_set_name_failed(params->key_set, ret_why, call->ret_failed);
+    if (params.key_set != NULL && result != LOQUET_ACQUIRED) {
+        lq_held_set_name_failed(params.key_set, ret_why, call->ret_failed);
     }
     return result;
 }

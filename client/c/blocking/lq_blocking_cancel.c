@@ -35,7 +35,7 @@ static void fire(struct loquet_cancel *cancel)
         struct lq_caller *caller = LQ_CONTAINER(at, struct lq_caller, in_cancel);
         at = at->next;
         if (caller->request != NULL) {
-            lq_core_cancel(client->driver.cluster.core, caller->request, lq_time_now_ms());
+            lq_core_cancel(lq_client_base_core(&client->base), caller->request, lq_time_now_ms());
         } else {
             lq_client_wake_caller(client, caller);
         }
@@ -87,10 +87,10 @@ bool loquet_cancel_wait(struct loquet_cancel *cancel, uint64_t timeout_ms)
         return true;
     }
     lq_client_lock(client);
-    if (!cancel->fired && !client->closing && timeout_ms > 0) {
+    if (!cancel->fired && !client->base.closing && timeout_ms > 0) {
         lq_client_sleep(client, cancel, until_ms, &unused);
     }
-    is_over = cancel->fired || client->closing;
+    is_over = cancel->fired || client->base.closing;
     lq_client_unlock(client);
     return is_over;
 }

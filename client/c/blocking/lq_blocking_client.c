@@ -54,7 +54,7 @@ void lq_client_wake_worker(struct loquet_client *client)
 
 bool lq_client_has_to_poll(const struct loquet_client *client)
 {
-    const struct lq_core *core = client->driver.cluster.core;
+    const struct lq_core *core = lq_client_base_core(&client->base);
 
     return !lq_list_is_empty(&client->callers) || lq_core_is_waiting(core) ||
            (lq_core_is_watching(core) && client->watch_from_ms == 0);
@@ -112,8 +112,8 @@ void lq_client_unref(struct loquet_client *client)
 static void linger(struct loquet_client *client, uint64_t now_ms)
 {
     if (client->watch_from_ms <= now_ms + LQ_WATCH_LINGER_MS / 2) {
-        if (client->alarm_ms == client->watch_from_ms) {
-            client->alarm_ms = LQ_NEVER;
+        if (client->base.alarm_ms == client->watch_from_ms) {
+            client->base.alarm_ms = LQ_NEVER;
         }
         client->watch_from_ms = now_ms + LQ_WATCH_LINGER_MS;
     }
@@ -121,22 +121,19 @@ static void linger(struct loquet_client *client, uint64_t now_ms)
 
 static void set_alarm(struct loquet_client *client, uint64_t now_ms)
 {
-    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver), client->close_by_ms);
+    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->base.driver), client->base.close_by_ms);
 
     due_ms = lq_earlier(due_ms, lq_heap_first_ms(&client->sleepers));
     if (client->watch_from_ms != 0) {
         due_ms = lq_earlier(due_ms, client->watch_from_ms);
     }
-    if (due_ms < client->alarm_ms || client->alarm_ms <= now_ms) {
-        client->alarm_ms = due_ms;
-        lq_alarm_set(client->alarm_fd, due_ms);
-    }
+    lq_client_base_set_alarm(&client->base, due_ms, now_ms);
 }
 
 /* Records in the lock's state that a release or renewal is starting. */
 static void begin_lock_update(struct loquet_client *client, const struct lq_caller *caller)
 {
-    struct lq_core *core = client->driver.cluster.core;
+    struct lq_core *core = lq_client_base_core(&client->base);
 
     if (caller->goal == LQ_GOAL_RELEASE) {
         lq_lock_state_begin_release(caller->lock_state, core);
@@ -147,7 +144,7 @@ static void begin_lock_update(struct loquet_client *client, const struct lq_call
 
 static void end_lock_update(struct loquet_client *client, struct lq_caller *caller)
 {
-    struct lq_core *core = client->driver.cluster.core;
+    struct lq_core *core = lq_client_base_core(&client->base);
 
     if (caller->goal == LQ_GOAL_RELEASE) {
         lq_lock_state_end_release(caller->lock_state, &caller->outcome);
@@ -193,21 +190,21 @@ static void wake_sleepers(struct loquet_client *client)
 {
     struct lq_client_watch *watch;
 
-    while ((watch = lq_core_take_news(client->driver.cluster.core)) != NULL) {
+    while ((watch = lq_core_take_news(lq_client_base_core(&client->base))) != NULL) {
         const struct loquet_observer *observer = watch->user;
         if (observer->sleeper != NULL) {
             lq_client_wake_caller(client, observer->sleeper);
         }
     }
     while (client->sleepers.count > 0 &&
-           (client->closing || lq_heap_first_ms(&client->sleepers) <= lq_time_now_ms())) {
+           (client->base.closing || lq_heap_first_ms(&client->sleepers) <= lq_time_now_ms())) {
         lq_client_wake_caller(client, first_sleeper(client));
     }
 }
 
 void lq_client_iterate(struct loquet_client *client)
 {
-    struct lq_driver *driver = &client->driver;
+    struct lq_driver *driver = &client->base.driver;
     struct lq_core *core = driver->cluster.core;
     struct lq_operation_outcome outcome;
     struct lq_lease *lease;
@@ -227,7 +224,7 @@ void lq_client_iterate(struct loquet_client *client)
         }
         wake_sleepers(client);
     } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_ITERATION);
-    if (!lq_list_is_empty(&client->lost) || client->events.n_queued > 0) {
+    if (!lq_list_is_empty(&client->lost) || client->base.events.n_queued > 0) {
         lq_client_wake_worker(client);
     }
     if (driver->changes != client->polled_changes) {
@@ -245,12 +242,12 @@ void lq_client_iterate(struct loquet_client *client)
 void lq_client_poll(struct loquet_client *client)
 {
     struct pollfd own[2] = {{.fd = client->wake_fd, .events = POLLIN},
-                            {.fd = client->alarm_fd, .events = POLLIN}};
+                            {.fd = client->base.alarm_fd, .events = POLLIN}};
     nfds_t n;
-    struct pollfd *pollfds = lq_driver_pollfds(&client->driver, own, 2, &n);
+    struct pollfd *pollfds = lq_driver_pollfds(&client->base.driver, own, 2, &n);
 
     client->polling = true;
-    client->polled_changes = client->driver.changes;
+    client->polled_changes = client->base.driver.changes;
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
     (void)poll(pollfds, n, -1); /* errors are harmless: lq_client_iterate checks the state again */
     lq_client_lock(client);
@@ -260,9 +257,9 @@ void lq_client_poll(struct loquet_client *client)
         clear_event(client->wake_fd);
     }
     if (pollfds[1].revents != 0) {
-        client->alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
+        client->base.alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
     }
-    lq_driver_polled(&client->driver, 2, n);
+    lq_driver_polled(&client->base.driver, 2, n);
     lq_client_iterate(client);
 }
 
@@ -295,7 +292,7 @@ void lq_client_enter(struct loquet_client *client)
 
 void lq_client_leave(struct loquet_client *client)
 {
-    if (--client->n_inside == 0 && client->closing) {
+    if (--client->n_inside == 0 && client->base.closing) {
         (void)pthread_cond_broadcast(&client->changed);
     }
 }
@@ -328,7 +325,7 @@ bool lq_client_submit(struct loquet_client *client, struct lq_caller *caller,
                                  .lease_ms = params->lease_ms,
                                  .began_ms = lq_time_now_ms()};
     params->user = caller;
-    caller->request = lq_driver_submit(&client->driver, params, ret_why);
+    caller->request = lq_driver_submit(&client->base.driver, params, ret_why);
     if (caller->request != NULL) {
         attach_caller(client, caller, call);
     }
@@ -339,7 +336,7 @@ void lq_client_await(struct loquet_client *client, struct lq_caller *caller,
                      struct loquet_why *ret_why)
 {
     wait_for(client, caller);
-    lq_server_set_explain(&client->driver.cluster, &caller->outcome, ret_why);
+    lq_server_set_explain(&client->base.driver.cluster, &caller->outcome, ret_why);
 }
 
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request_params *params,
@@ -357,6 +354,21 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_request
     lq_client_await(client, &caller, ret_why);
     *ret_outcome = caller.outcome;
     return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
+}
+
+enum loquet_result lq_client_query(struct loquet_client *client, struct lq_request_params *params,
+                                   size_t size, struct loquet_why *ret_why)
+{
+    struct lq_operation_outcome outcome;
+    enum loquet_result result;
+
+    if (lq_client_base_refuses(&client->base, lq_api_args_check_size(size), ret_why)) {
+        return LOQUET_INVALID;
+    }
+    lq_client_lock(client);
+    result = lq_client_run(client, params, NULL, &outcome, ret_why);
+    lq_client_unlock(client);
+    return result;
 }
 
 uint64_t lq_client_deadline_ms(uint64_t timeout_ms)
@@ -380,7 +392,7 @@ void lq_client_sleep(struct loquet_client *client, struct loquet_cancel *cancel,
 void lq_client_report(struct loquet_client *client, const struct lq_request_params *request,
                       uint64_t began_ms, const struct loquet_why *why)
 {
-    struct lq_event *event = lq_events_of_call(&client->events, request, began_ms, why);
+    struct lq_event *event = lq_events_of_call(&client->base.events, request, began_ms, why);
 
     if (event != NULL) {
         lq_client_enter(client);

@@ -20,32 +20,20 @@
  * that may take a long time.
  *
  * A thread without a request (lq_client_sleep) polls only while the worker is busy. It may wait for
- * hours, and as the poller would cost every call of the other threads two context switches.
- *
- * All threads share one alarm timer. It is set to the earliest deadline and a request never
- * postpones it, so requests that are answered in time cost no system call for the timer. */
+ * hours, and as the poller would cost every call of the other threads two context switches. */
 #ifndef LQ_BLOCKING_CLIENT_H
 #define LQ_BLOCKING_CLIENT_H
 
-#include "lq_events.h"
-#include "lq_fork.h"
-#include "lq_heap.h"
-#include "lq_held_keys.h"
-#include "lq_list.h"
-#include "lq_poll_driver.h"
+#include "lq_client_base.h"
 
 #include <pthread.h>
 
 struct loquet_client {
-    unsigned process;      /* lq_fork_generation() of the opening process; constant */
+    struct lq_client_base base;
     pthread_mutex_t mutex; /* guards this struct, and the client's tickets and cancel handles */
     /* One for the application until loquet_close, and one per observer. See lq_client_unref. */
     size_t n_references;
-    struct lq_driver driver;
-    /* `alarm_fd` is a timerfd. `wake_fd` and `worker_fd` are eventfds that wake the polling thread
-     * and the background thread. */
-    int alarm_fd, wake_fd, worker_fd;
-    uint64_t alarm_ms; /* when the timerfd `alarm_fd` is due */
+    int wake_fd, worker_fd; /* eventfds that wake the polling thread and the background thread */
 
     uint64_t watch_from_ms; /* unless 0: until then, watches alone are no reason to poll */
 
@@ -57,7 +45,7 @@ struct loquet_client {
     struct lq_list callers;  /* threads that are waiting for their outcome */
     size_t n_inside;         /* number of threads inside an API call */
     struct lq_heap sleepers; /* the callers without a request, ordered by their timeouts */
-    struct lq_list tickets, observers;
+    struct lq_list observers;
     struct lq_list followers; /* cancellation handles that follow another */
 
     pthread_t worker;
@@ -66,11 +54,6 @@ struct loquet_client {
     struct lq_list lost; /* tickets of lost locks whose callback has yet to run */
     struct loquet_ticket *in_callback; /* the ticket whose callback is running, or NULL */
 
-    struct lq_events events;
-    struct lq_held_keys held;
-
-    bool closing;
-    uint64_t close_by_ms;   /* deadline for closing; LQ_NEVER unless the client is closing */
     pthread_cond_t changed; /* signaled when a call or callback returns, or the worker exits */
 
     /* A forked child keeps a list of the inherited clients that it has closed. This points to the
@@ -120,7 +103,7 @@ struct loquet_client *lq_client_open(const struct loquet_options *options,
  * without touching the client, not even its mutex. */
 static inline bool lq_client_is_inherited(const struct loquet_client *client)
 {
-    return !lq_fork_is_current(client->process);
+    return lq_client_base_is_inherited(&client->base);
 }
 
 /* Lock and unlock the client's mutex. lq_client_unlock also ensures that some thread polls if any
@@ -159,9 +142,14 @@ bool lq_client_submit(struct loquet_client *client, struct lq_caller *caller,
 void lq_client_await(struct loquet_client *client, struct lq_caller *caller,
                      struct loquet_why *ret_why);
 
+/* Runs a query of a key's holder or state, whose output struct has the size `size`. It takes the
+ * mutex itself. */
+enum loquet_result lq_client_query(struct loquet_client *client, struct lq_request_params *params,
+                                   size_t size, struct loquet_why *ret_why);
+
 /* Runs an acquire, and creates a ticket for its lock or for each member of its key set. It takes the
- * mutex itself (lq_blocking_acquire.c). */
-enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_request_params *params,
+ * mutex itself (lq_blocking_acquire.c). `ret_why` may be NULL. */
+enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_request_params params,
                                      const struct lq_call_context *call,
                                      struct loquet_ticket **ret_tickets,
                                      struct loquet_why *ret_why);

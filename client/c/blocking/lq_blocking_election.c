@@ -3,22 +3,17 @@
 
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
-#include "lq_error_class.h"
 #include "lq_time.h"
 
-/* Mark a call that takes the mutex several times, so that loquet_close waits for all of it. */
-static void enter(struct loquet_client *client)
+/* Runs lq_client_enter or lq_client_leave. They mark a call that takes the mutex several times, so
+ * that loquet_close waits for all of it. A callback may fork in between. */
+static void mark(struct loquet_client *client, void (*enter_or_leave)(struct loquet_client *))
 {
-    lq_client_lock(client);
-    lq_client_enter(client);
-    lq_client_unlock(client);
-}
-
-static void leave(struct loquet_client *client)
-{
-    lq_client_lock(client);
-    lq_client_leave(client);
-    lq_client_unlock(client);
+    if (!lq_client_is_inherited(client)) {
+        lq_client_lock(client);
+        enter_or_leave(client);
+        lq_client_unlock(client);
+    }
 }
 
 /* Frees a ticket, and releases its lock in the background. That also works while closing. */
@@ -27,7 +22,8 @@ static void discard(struct loquet_ticket *ticket)
     struct loquet_client *client = ticket->client;
 
     lq_client_lock(client);
-    lq_lock_state_discard(&ticket->lock_state, client->driver.cluster.core, lq_time_now_ms());
+    lq_lock_state_discard(&ticket->lock_state, lq_client_base_core(&client->base),
+                          lq_time_now_ms());
     lq_client_iterate(client);
     lq_client_unlock(client);
     loquet_ticket_free(ticket);
@@ -44,7 +40,7 @@ static enum loquet_result campaign(struct loquet_client *client,
     for (;;) { /* the core retries, except if this thread sees the grant too late */
         struct lq_request_params params = lq_api_args_campaign(election, lq_time_now_ms());
         struct loquet_ticket *ticket;
-        enum loquet_result result = lq_client_acquire(client, &params, &call, &ticket, ret_why);
+        enum loquet_result result = lq_client_acquire(client, params, &call, &ticket, ret_why);
 
         if (result == LOQUET_ACQUIRED &&
             loquet_keep(ticket, election->on_lost, election->context)) {
@@ -65,35 +61,26 @@ enum loquet_result loquet_campaign(struct loquet_client *client,
 {
     struct loquet_election known;
     const char *problem = lq_api_args_read_election(election, &known);
-    struct loquet_why unused;
     enum loquet_result result;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
-    }
-    enter(client);
-    result = campaign(client, &known, ret_ticket, ret_why == NULL ? &unused : ret_why);
-    leave(client);
+    mark(client, lq_client_enter);
+    result = campaign(client, &known, ret_ticket, ret_why);
+    mark(client, lq_client_leave);
     return result;
 }
 
 enum loquet_result loquet_resign(struct loquet_ticket *ticket, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
-    bool is_inherited = lq_client_is_inherited(client);
     enum loquet_result result;
 
-    if (!is_inherited) {
-        enter(client);
-    }
+    mark(client, lq_client_enter);
     result = loquet_release(ticket, ret_why);
     loquet_ticket_free(ticket);
-    if (!is_inherited) {
-        leave(client);
-    }
+    mark(client, lq_client_leave);
     return result;
 }
 
@@ -132,7 +119,7 @@ static enum loquet_error serve(struct term *term, struct loquet_ticket *ticket,
     }
     lq_client_lock(client);
     lq_list_remove(&term->stop.in_followers);
-    if (client->closing) {
+    if (client->base.closing) {
         end = LOQUET_ERROR_CLOSED;
     } else if (cancel != NULL && cancel->fired) {
         end = LOQUET_ERROR_CANCELED;
@@ -180,19 +167,13 @@ enum loquet_result loquet_lead(struct loquet_client *client, const struct loquet
 {
     struct loquet_election known;
     const char *problem = lq_api_args_read_election(election, &known);
-    struct loquet_why unused;
     enum loquet_result result;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
-    }
-    enter(client);
-    result = lead(client, &known, on_term, ret_why == NULL ? &unused : ret_why);
-    if (!lq_client_is_inherited(client)) {
-        leave(client);
-    }
+    mark(client, lq_client_enter);
+    result = lead(client, &known, on_term, ret_why);
+    mark(client, lq_client_leave);
     return result;
 }

@@ -4,14 +4,8 @@
 #include "lq_blocking_lock_handle.h"
 
 #include "lq_api_args.h"
-#include "lq_held_set.h"
 #include "lq_mem.h"
 #include "lq_time.h"
-
-static struct lq_core *core_of(const struct loquet_ticket *ticket)
-{
-    return ticket->client->driver.cluster.core;
-}
 
 static struct loquet_ticket *make(struct loquet_client *client, const char *key, size_t key_len,
                                   uint64_t token)
@@ -20,7 +14,6 @@ static struct loquet_ticket *make(struct loquet_client *client, const char *key,
 
     ticket->client = client;
     lq_lock_state_init(&ticket->lock_state, key, key_len, token);
-    lq_list_init(&ticket->in_client);
     lq_list_init(&ticket->in_lost);
     return ticket;
 }
@@ -30,7 +23,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 {
     struct loquet_ticket *ticket = make(client, key, key_len, token);
 
-    lq_list_append(&client->tickets, &ticket->in_client);
+    lq_list_append(&client->base.locks, &ticket->lock_state.in_client);
     return ticket;
 }
 
@@ -38,7 +31,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
-    lq_held_set_lose(&ticket->lock_state, &ticket->client->events, loss);
+    lq_held_set_lose(&ticket->client->base, &ticket->lock_state, loss);
     ticket->loss = loss;
     lq_list_remove(&ticket->in_lost); /* the callback for an earlier loss may still be queued */
     if (ticket->on_lost != NULL) {
@@ -46,22 +39,9 @@ void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
     }
 }
 
-void lq_ticket_stop_all_renewals(struct loquet_client *client)
-{
-    struct lq_list *tickets = &client->tickets;
-
-    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
-        struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
-        lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
-        lq_list_remove(&ticket->in_lost);
-    }
-}
-
 void lq_ticket_detach(struct loquet_ticket *ticket)
 {
-    lq_lock_state_stop_auto_renew(&ticket->lock_state, core_of(ticket));
-    lq_list_remove(&ticket->in_client);
-    lq_list_remove(&ticket->lock_state.by_key);
+    lq_lock_state_detach(&ticket->lock_state, lq_client_base_core(&ticket->client->base));
     lq_list_remove(&ticket->in_lost);
     ticket->client = NULL;
 }
@@ -69,17 +49,11 @@ void lq_ticket_detach(struct loquet_ticket *ticket)
 void lq_ticket_revoke(void *context, uint64_t token)
 {
     struct loquet_client *client = context;
-    struct lq_list *tickets = &client->tickets;
 
     lq_client_lock(client);
-    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
-        struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
-        if (ticket->lock_state.token == token) {
-            lq_lock_state_revoke(&ticket->lock_state, core_of(ticket));
-        }
-    }
+    lq_client_base_revoke(&client->base, token);
     lq_client_iterate(client);
-    while (!lq_list_is_empty(&client->lost) || client->events.n_queued > 0 || client->busy) {
+    while (!lq_list_is_empty(&client->lost) || client->base.events.n_queued > 0 || client->busy) {
         (void)pthread_cond_wait(&client->changed, &client->mutex);
     }
     lq_client_unlock(client);
@@ -95,8 +69,7 @@ bool lq_ticket_keep_all(struct loquet_ticket **tickets, size_t n, loquet_lost_fn
         return false;
     }
     lq_client_lock(client);
-    kept = !client->closing && lq_held_set_start_auto_renew(&tickets[0]->lock_state,
-                                                            core_of(tickets[0]), lq_time_now_ms());
+    kept = lq_held_set_start_auto_renew(&client->base, &tickets[0]->lock_state);
     for (size_t i = 0; kept && i < n; i++) {
         lq_list_remove(&tickets[i]->in_lost);
         tickets[i]->on_lost = on_lost;
@@ -116,56 +89,39 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 
 /* ---- Releasing and renewing a lock. */
 
-/* Runs a release or renewal, and reports its event. */
-static enum loquet_result run(struct loquet_client *client, struct lq_request_params *params,
-                              const struct lq_call_context *call, struct loquet_why *ret_why)
+/* Runs a release or renewal, and reports its event. A `lease_ms` of 0 keeps the lease's length. */
+static enum loquet_result update(struct loquet_ticket *ticket, enum lq_goal goal, uint32_t lease_ms,
+                                 const struct lq_call_context *call, struct loquet_why *ret_why)
 {
+    struct loquet_client *client = ticket->client;
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct lq_operation_outcome outcome;
-    enum loquet_result result = lq_client_run(client, params, call, &outcome, why);
+    struct lq_request_params params;
+    enum loquet_result result;
+    uint64_t now_ms;
 
-    lq_client_report(client, params, params->deadline_ms - LQ_REQUEST_TIMEOUT_MS, why);
+    if (lq_client_base_refuses(&client->base, NULL, why)) {
+        return LOQUET_INVALID;
+    }
+    lq_client_lock(client);
+    now_ms = lq_time_now_ms();
+    params = lq_lock_state_params(&ticket->lock_state, goal, now_ms + LQ_REQUEST_TIMEOUT_MS);
+    if (goal == LQ_GOAL_RELEASE) {
+        lq_list_remove(&ticket->in_lost);
+    } else if (lease_ms > 0) {
+        params.lease_ms = lease_ms;
+    }
+    result = lq_client_run(client, &params, call, &outcome, why);
+    lq_client_report(client, &params, now_ms, why);
+    lq_client_unlock(client);
     return result;
 }
 
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why)
 {
-    struct loquet_client *client = ticket->client;
     const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
-    struct lq_request_params params;
-    enum loquet_result result;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
-    }
-    lq_client_lock(client);
-    lq_list_remove(&ticket->in_lost);
-    params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
-                                  lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
-    result = run(client, &params, &call, ret_why);
-    lq_client_unlock(client);
-    return result;
-}
-
-static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
-                                const struct lq_call_context *call, struct loquet_why *ret_why)
-{
-    struct loquet_client *client = ticket->client;
-    struct lq_request_params params;
-    enum loquet_result result;
-
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
-    }
-    lq_client_lock(client);
-    params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW,
-                                  lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
-    if (lease_ms > 0) {
-        params.lease_ms = lease_ms;
-    }
-    result = run(client, &params, call, ret_why);
-    lq_client_unlock(client);
-    return result;
+    return update(ticket, LQ_GOAL_RELEASE, 0, &call, ret_why);
 }
 
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
@@ -173,20 +129,20 @@ enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_
 {
     const struct lq_call_context call = {.lock_state = &ticket->lock_state};
 
-    return renew(ticket, lease_ms, &call, ret_why);
+    return update(ticket, LQ_GOAL_RENEW, lease_ms, &call, ret_why);
 }
 
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why)
 {
     const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
-    uint32_t lease_ms;
+    uint32_t lease_ms = 0;
     const char *problem = lq_api_args_read_lease(lease_s, &lease_ms);
 
-    if (problem != NULL && !lq_client_is_inherited(ticket->client)) {
-        return lq_api_args_refuse(problem, ret_why);
+    if (lq_client_base_refuses(&ticket->client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
-    return renew(ticket, problem == NULL ? lease_ms : 0, &call, ret_why);
+    return update(ticket, LQ_GOAL_RENEW, lease_ms, &call, ret_why);
 }
 
 /* ---- Creation, destruction and accessors. */
@@ -214,7 +170,7 @@ static void detach_all(struct loquet_client *client, struct loquet_ticket **tick
 {
     bool was_kept = tickets[0]->lock_state.kept;
 
-    lq_held_set_stop_auto_renew(&tickets[0]->lock_state, core_of(tickets[0]));
+    lq_held_set_stop_auto_renew(&client->base, &tickets[0]->lock_state);
     for (size_t i = 0; i < n; i++) {
         lq_list_remove(&tickets[i]->in_lost);
     }
@@ -273,19 +229,24 @@ const char *loquet_ticket_key(const struct loquet_ticket *ticket, size_t *ret_le
     return ticket->lock_state.key;
 }
 
-uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
+struct lq_held_status lq_ticket_status(const struct loquet_ticket *ticket, enum lq_held_scope scope)
 {
     struct loquet_client *client = ticket->client;
-    uint32_t lease_ms;
+    struct lq_held_status status;
 
     if (lq_client_is_inherited(client)) {
         /* No mutex is needed, because nothing changes a ticket that was inherited through fork. */
-        return ticket->lock_state.lease_ms;
+        return lq_held_set_status(&client->base, &ticket->lock_state, scope);
     }
     lq_client_lock(client);
-    lease_ms = ticket->lock_state.lease_ms;
+    status = lq_held_set_status(&client->base, &ticket->lock_state, scope);
     lq_client_unlock(client);
-    return lease_ms;
+    return status;
+}
+
+uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
+{
+    return lq_ticket_status(ticket, LQ_HELD_LOCK).lease_ms;
 }
 
 uint32_t loquet_ticket_lease_s(const struct loquet_ticket *ticket)
@@ -295,28 +256,10 @@ uint32_t loquet_ticket_lease_s(const struct loquet_ticket *ticket)
 
 uint64_t loquet_ticket_ends_ms(const struct loquet_ticket *ticket)
 {
-    struct loquet_client *client = ticket->client;
-    uint64_t ends_ms;
-
-    if (lq_client_is_inherited(client)) {
-        return 0;
-    }
-    lq_client_lock(client);
-    ends_ms = lq_lock_state_ends_ms(&ticket->lock_state);
-    lq_client_unlock(client);
-    return lq_time_as_boottime(ends_ms);
+    return lq_time_as_boottime(lq_ticket_status(ticket, LQ_HELD_LOCK).ends_ms);
 }
 
 bool loquet_ticket_is_held(const struct loquet_ticket *ticket)
 {
-    struct loquet_client *client = ticket->client;
-    bool held;
-
-    if (lq_client_is_inherited(client)) {
-        return false;
-    }
-    lq_client_lock(client);
-    held = lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
-    lq_client_unlock(client);
-    return held;
+    return lq_ticket_status(ticket, LQ_HELD_LOCK).is_held;
 }

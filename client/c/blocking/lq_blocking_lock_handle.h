@@ -4,11 +4,10 @@
 #define LQ_BLOCKING_LOCK_HANDLE_H
 
 #include "lq_blocking_client.h"
-#include "lq_lock_state.h"
+#include "lq_held_set.h"
 
 struct loquet_ticket {
     struct loquet_client *client; /* NULL once the client is closed */
-    struct lq_list in_client;
     struct lq_lock_state lock_state;
     /* links the ticket into `client->lost` while its `on_lost` callback is queued */
     struct lq_list in_lost;
@@ -26,9 +25,6 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 /* Marks an auto-renewed ticket as lost, stops renewing the rest of its set, and queues its callback. */
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss);
 
-/* Stops automatic renewal for all of the client's tickets, without running any callback. */
-void lq_ticket_stop_all_renewals(struct loquet_client *client);
-
 /* Detaches a ticket from its client. Afterwards the ticket can only be freed. */
 void lq_ticket_detach(struct loquet_ticket *ticket);
 
@@ -39,6 +35,10 @@ void lq_ticket_revoke(void *context, uint64_t token);
 /* Starts to renew one ticket, or all tickets of a set. See loquet_keep. */
 bool lq_ticket_keep_all(struct loquet_ticket **tickets, size_t n, loquet_lost_fn *on_lost,
                         void *context);
+
+/* Returns the status of a ticket, or of its set. */
+struct lq_held_status lq_ticket_status(const struct loquet_ticket *ticket,
+                                       enum lq_held_scope scope);
 
 /* Frees one ticket, or all tickets of a set. See loquet_ticket_free. */
 void lq_ticket_free_all(struct loquet_ticket **tickets, size_t n);

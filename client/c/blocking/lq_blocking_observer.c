@@ -13,19 +13,8 @@ enum loquet_result loquet_leader(struct loquet_client *client, const char *key, 
 {
     struct lq_key_state state;
     struct lq_request_params params = lq_api_args_watch(key, key_len, &state, lq_time_now_ms());
-    const char *problem = lq_api_args_check_size(ret_state->size);
-    struct lq_operation_outcome outcome;
-    enum loquet_result result;
+    enum loquet_result result = lq_client_query(client, &params, ret_state->size, ret_why);
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
-    }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
-    }
-    lq_client_lock(client);
-    result = lq_client_run(client, &params, NULL, &outcome, ret_why);
-    lq_client_unlock(client);
     if (result == LOQUET_ALIVE) {
         lq_holder_export_state(&state, ret_state);
     }
@@ -42,12 +31,7 @@ struct loquet_observer *loquet_observe(struct loquet_client *client, const char 
     const char *problem = lq_api_args_validate(&params);
     struct loquet_observer *observer;
 
-    if (lq_client_is_inherited(client)) {
-        (void)lq_fork_refuse(ret_why);
-        return NULL;
-    }
-    if (problem != NULL) {
-        (void)lq_api_args_refuse(problem, ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
         return NULL;
     }
     params.user = observer = lq_calloc(1, sizeof *observer);
@@ -57,7 +41,7 @@ struct loquet_observer *loquet_observe(struct loquet_client *client, const char 
     client->n_references++;
     lq_list_append(&client->observers, &observer->in_client);
     observer->watch =
-        lq_client_watch_observe(client->driver.cluster.core, &params, lq_time_now_ms());
+        lq_client_watch_observe(lq_client_base_core(&client->base), &params, lq_time_now_ms());
     lq_client_iterate(client);
     lq_client_unlock(client);
     if (ret_why != NULL) {
@@ -68,7 +52,7 @@ struct loquet_observer *loquet_observe(struct loquet_client *client, const char 
 
 void lq_observer_detach(struct loquet_observer *observer)
 {
-    const struct lq_server_set *cluster = &observer->client->driver.cluster;
+    const struct lq_server_set *cluster = &observer->client->base.driver.cluster;
 
     if (observer->watch->phase == LQ_CLIENT_WATCH_ENDED) {
         observer->result = lq_api_args_result(&observer->watch->outcome);
@@ -106,7 +90,7 @@ static void explain_timeout(const struct loquet_observer *observer, struct loque
         lq_core_last_error(watch->request, &outcome);
     }
     if (outcome.why != LQ_WHY_NOTHING) {
-        lq_server_set_explain(&observer->client->driver.cluster, &outcome, ret_why);
+        lq_server_set_explain(&observer->client->base.driver.cluster, &outcome, ret_why);
         lq_error_class_set(ret_why, LOQUET_ERROR_UNAVAILABLE);
     } else if (watch->phase != LQ_CLIENT_WATCH_LIVE) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "no server has responded yet");
@@ -124,7 +108,8 @@ static enum loquet_result await_state(struct loquet_observer *observer, uint64_t
     struct loquet_client *client = observer->client;
 
     while (observer->cancel == NULL || !observer->cancel->fired) {
-        switch (lq_client_watch_read(client->driver.cluster.core, observer->watch, ret_state)) {
+        switch (
+            lq_client_watch_read(lq_client_base_core(&client->base), observer->watch, ret_state)) {
         case LQ_NEWS_EVENT:
             lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
             return LOQUET_ALIVE;
@@ -154,11 +139,8 @@ enum loquet_result loquet_observer_next(struct loquet_observer *observer, uint64
     struct lq_key_state state;
     enum loquet_result result;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
-    }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
     lq_client_lock(client);
     if (observer->watch == NULL) {

@@ -4,7 +4,6 @@
 #include "lq_api_args.h"
 #include "lq_blocking_lock_handle.h"
 #include "lq_check.h"
-#include "lq_held_set.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 
@@ -12,11 +11,6 @@ struct loquet_set {
     struct lq_key_set *keys;
     struct loquet_ticket *tickets[LOQUET_KEYS_MAX]; /* in the order of `keys->members` */
 };
-
-static struct loquet_client *client_of(const struct loquet_set *set)
-{
-    return set->tickets[0]->client;
-}
 
 enum loquet_result loquet_lock_all(struct loquet_client *client,
                                    const struct loquet_lock_request *request,
@@ -26,27 +20,21 @@ enum loquet_result loquet_lock_all(struct loquet_client *client,
     struct loquet_lock_request known;
     struct lq_request_params params;
     struct lq_call_context call;
-    struct lq_holder holder = {.is_known = false};
-    struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     const char *problem = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &params);
     struct loquet_set *set;
     enum loquet_result result;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
-    }
-    if (problem != NULL) {
-        return lq_api_args_refuse(problem, ret_why);
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
     }
     call = (struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder};
     problem = lq_api_args_read_keys(keys, &params, &call.ret_failed);
     if (problem != NULL) {
         return lq_api_args_refuse(problem, ret_why);
     }
-    params.holder = known.holder == NULL ? NULL : &holder;
     set = lq_calloc(1, sizeof *set);
     set->keys = params.key_set;
-    result = lq_client_acquire(client, &params, &call, set->tickets, why);
+    result = lq_client_acquire(client, params, &call, set->tickets, ret_why);
     if (result == LOQUET_ACQUIRED) {
         *ret_set = set;
     } else {
@@ -69,15 +57,15 @@ struct release {
 
 enum loquet_result loquet_set_release(struct loquet_set *set, struct loquet_why *ret_why)
 {
-    struct loquet_client *client = client_of(set);
+    struct loquet_client *client = set->tickets[0]->client;
     struct lq_set_release all = {.result = LOQUET_RELEASED};
     uint64_t now_ms = lq_time_now_ms();
     size_t n = set->keys->n_members;
     struct release *releases;
     struct loquet_why why;
 
-    if (lq_client_is_inherited(client)) {
-        return lq_fork_refuse(ret_why);
+    if (lq_client_base_refuses(&client->base, NULL, ret_why)) {
+        return LOQUET_INVALID;
     }
     releases = lq_calloc(n, sizeof *releases);
     lq_client_lock(client);
@@ -112,30 +100,12 @@ uint64_t loquet_set_token(const struct loquet_set *set, size_t index)
 
 uint64_t loquet_set_ends_ms(const struct loquet_set *set)
 {
-    struct loquet_client *client = client_of(set);
-    uint64_t ends_ms;
-
-    if (lq_client_is_inherited(client)) {
-        return 0;
-    }
-    lq_client_lock(client);
-    ends_ms = lq_held_set_ends_ms(&set->tickets[0]->lock_state);
-    lq_client_unlock(client);
-    return lq_time_as_boottime(ends_ms);
+    return lq_time_as_boottime(lq_ticket_status(set->tickets[0], LQ_HELD_SET).ends_ms);
 }
 
 bool loquet_set_is_held(const struct loquet_set *set)
 {
-    struct loquet_client *client = client_of(set);
-    bool held;
-
-    if (lq_client_is_inherited(client)) {
-        return false;
-    }
-    lq_client_lock(client);
-    held = lq_held_set_is_certain(&set->tickets[0]->lock_state, lq_time_now_ms());
-    lq_client_unlock(client);
-    return held;
+    return lq_ticket_status(set->tickets[0], LQ_HELD_SET).is_held;
 }
 
 void loquet_set_free(struct loquet_set *set)

@@ -144,6 +144,9 @@
 /* The maximum length of a host name. RFC 1035 allows 253 bytes. */
 #define LQ_HOST_MAX 255
 
+/* Room for "[HOST]:PORT" and the terminating NUL. */
+#define LQ_ENDPOINT_TEXT_MAX (LQ_HOST_MAX + 10)
+
 /* The client shortens leases by this percentage, assuming that each clock drifts by at most 1%. */
 #define LQ_LEASE_MARGIN_PERCENT 2
 

@@ -1,6 +1,7 @@
 #include "lq_held_set.h"
 
 #include "lq_printable.h"
+#include "lq_time.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,50 +15,50 @@ static struct lq_lock_state *after(const struct lq_lock_state *state,
     return next == first ? NULL : next;
 }
 
-bool lq_held_set_start_auto_renew(struct lq_lock_state *any, struct lq_core *core, uint64_t now_ms)
+struct lq_held_status lq_held_set_status(const struct lq_client_base *base,
+                                         const struct lq_lock_state *lock, enum lq_held_scope scope)
 {
-    bool is_started = lq_held_set_is_certain(any, now_ms);
+    struct lq_held_status status = {
+        .lease_ms = lock->lease_ms, .ends_ms = LQ_NEVER, .is_held = true};
+    uint64_t now_ms = lq_time_now_ms();
+
+    if (base != NULL && lq_client_base_is_inherited(base)) {
+        return (struct lq_held_status){.lease_ms = lock->lease_ms};
+    }
+    for (const struct lq_lock_state *state = lock; state != NULL;
+         state = scope == LQ_HELD_SET ? after(state, lock) : NULL) {
+        status.ends_ms = lq_earlier(status.ends_ms, lq_lock_state_ends_ms(state));
+        status.is_held &= lq_lock_state_is_certain(state, now_ms);
+    }
+    return status;
+}
+
+bool lq_held_set_start_auto_renew(struct lq_client_base *base, struct lq_lock_state *any)
+{
+    uint64_t now_ms = lq_time_now_ms(); /* read first, so that the locks are certain at this time */
+    bool is_started = !base->closing && lq_held_set_status(base, any, LQ_HELD_SET).is_held;
 
     /* The locks are renewed either all or not at all, so only the first can fail. */
     for (struct lq_lock_state *state = any; is_started && state != NULL;
          state = after(state, any)) {
-        is_started = lq_lock_state_start_auto_renew(state, core, now_ms);
+        is_started = lq_lock_state_start_auto_renew(state, lq_client_base_core(base), now_ms);
     }
     return is_started;
 }
 
-void lq_held_set_stop_auto_renew(struct lq_lock_state *any, struct lq_core *core)
+void lq_held_set_stop_auto_renew(struct lq_client_base *base, struct lq_lock_state *any)
 {
     for (struct lq_lock_state *state = any; state != NULL; state = after(state, any)) {
-        lq_lock_state_stop_auto_renew(state, core);
+        lq_lock_state_stop_auto_renew(state, lq_client_base_core(base));
     }
 }
 
-void lq_held_set_lose(struct lq_lock_state *lost, struct lq_events *events, enum loquet_loss loss)
+void lq_held_set_lose(struct lq_client_base *base, struct lq_lock_state *lost,
+                      enum loquet_loss loss)
 {
     lq_lock_state_lose(lost, loss);
-    lq_events_add_loss(events, lost, loss);
-    lq_held_set_stop_auto_renew(lost, events->cluster->core);
-}
-
-uint64_t lq_held_set_ends_ms(const struct lq_lock_state *any)
-{
-    uint64_t ends_ms = LQ_NEVER;
-
-    for (const struct lq_lock_state *state = any; state != NULL; state = after(state, any)) {
-        ends_ms = lq_earlier(ends_ms, lq_lock_state_ends_ms(state));
-    }
-    return ends_ms;
-}
-
-bool lq_held_set_is_certain(const struct lq_lock_state *any, uint64_t now_ms)
-{
-    for (const struct lq_lock_state *state = any; state != NULL; state = after(state, any)) {
-        if (!lq_lock_state_is_certain(state, now_ms)) {
-            return false;
-        }
-    }
-    return true;
+    lq_events_add_loss(&base->events, lost, loss);
+    lq_held_set_stop_auto_renew(base, lost);
 }
 
 uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index)

@@ -1,21 +1,35 @@
 /* The locks of a key set after they were acquired (lq_key_set.h), for both the blocking and the libuv
  * client. Their states form a ring through `in_set`, and the functions take any one of them. A single
- * lock is a set of one. This module does no I/O. */
+ * lock is a set of one. */
 #ifndef LQ_HELD_SET_H
 #define LQ_HELD_SET_H
 
-#include "lq_events.h"
+#include "lq_client_base.h"
 #include "lq_key_set.h"
-#include "lq_lock_state.h"
 
-/* Like the functions of lq_lock_state.h, for all locks of the set. */
-bool lq_held_set_start_auto_renew(struct lq_lock_state *any, struct lq_core *core, uint64_t now_ms);
-void lq_held_set_stop_auto_renew(struct lq_lock_state *any, struct lq_core *core);
-uint64_t lq_held_set_ends_ms(const struct lq_lock_state *any);
-bool lq_held_set_is_certain(const struct lq_lock_state *any, uint64_t now_ms);
+enum lq_held_scope { LQ_HELD_LOCK, LQ_HELD_SET };
+
+/* What the accessors of a ticket or a set report. */
+struct lq_held_status {
+    uint32_t lease_ms;
+    uint64_t ends_ms; /* see lq_lock_state_ends_ms; for a set, the earliest */
+    bool is_held;     /* certainly; for a set, all of its locks */
+};
+
+/* Returns the status of a lock, or of its set. A lock that a forked child has inherited is not held.
+ * `base` is the lock's client, or NULL if that is closed. */
+struct lq_held_status lq_held_set_status(const struct lq_client_base *base,
+                                         const struct lq_lock_state *lock,
+                                         enum lq_held_scope scope);
+
+/* Like the functions of lq_lock_state.h, for all locks of the set. The first also returns false if
+ * the client is closing or inherited. */
+bool lq_held_set_start_auto_renew(struct lq_client_base *base, struct lq_lock_state *any);
+void lq_held_set_stop_auto_renew(struct lq_client_base *base, struct lq_lock_state *any);
 
 /* Marks an auto-renewed lock as lost, queues its event, and stops renewing the rest of its set. */
-void lq_held_set_lose(struct lq_lock_state *lost, struct lq_events *events, enum loquet_loss loss);
+void lq_held_set_lose(struct lq_client_base *base, struct lq_lock_state *lost,
+                      enum loquet_loss loss);
 
 /* Returns the token of the caller's key at `index`, or 0 if there is no such key. */
 uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index);

@@ -20,6 +20,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     state->known.stray_ms = state->unanswered_ms = UINT32_MAX;
     state->cap_ms = state->hold_until_ms = LQ_NEVER;
     state->limit = LOQUET_READER;
+    lq_list_init(&state->in_client);
     lq_list_init(&state->by_key);
     lq_list_init(&state->in_set);
     state->key_len = key_len;
@@ -122,6 +123,13 @@ void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *
 {
     interrupt(state, core);
     lq_core_stop_auto_renewal(core, &state->lease);
+}
+
+void lq_lock_state_detach(struct lq_lock_state *state, struct lq_core *core)
+{
+    lq_lock_state_stop_auto_renew(state, core);
+    lq_list_remove(&state->in_client);
+    lq_list_remove(&state->by_key);
 }
 
 void lq_lock_state_discard(struct lq_lock_state *state, struct lq_core *core, uint64_t now_ms)

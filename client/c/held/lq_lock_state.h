@@ -37,8 +37,9 @@ struct lq_lock_state {
      * that such a renewal could cause, or LQ_NEVER. */
     uint64_t cap_ms;
     struct lq_lease lease;
-    struct lq_list by_key; /* link in the client's struct lq_held_keys */
-    struct lq_list in_set; /* ring of the locks of one set (lq_held_set.h) */
+    struct lq_list in_client; /* link in the client's list of all locks */
+    struct lq_list by_key;    /* link in the client's struct lq_held_keys */
+    struct lq_list in_set;    /* ring of the locks of one set (lq_held_set.h) */
     size_t key_len;
     char *key; /* NUL-terminated */
 };
@@ -69,6 +70,9 @@ bool lq_lock_state_start_auto_renew(struct lq_lock_state *state, struct lq_core 
 
 /* Stops automatic renewal. Does nothing if it is not running. */
 void lq_lock_state_stop_auto_renew(struct lq_lock_state *state, struct lq_core *core);
+
+/* Stops automatic renewal, and takes the lock off its client's lists. */
+void lq_lock_state_detach(struct lq_lock_state *state, struct lq_core *core);
 
 /* Stops automatic renewal, and releases the lock in the background unless it is certainly lost. */
 void lq_lock_state_discard(struct lq_lock_state *state, struct lq_core *core, uint64_t now_ms);

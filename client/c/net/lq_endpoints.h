@@ -9,9 +9,6 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-/* Room for "[HOST]:PORT" and the terminating NUL. */
-#define LQ_ENDPOINT_TEXT_MAX (LQ_HOST_MAX + 10)
-
 struct lq_endpoint {
     char host[LQ_HOST_MAX + 1];
     char port[6];

@@ -1,7 +1,6 @@
 /* Detects that a client is being used in a forked child of the process that opened it. */
 #include "lq_fork.h"
 
-#include "lq_api_args.h"
 #include "lq_check.h"
 
 #include <pthread.h>
@@ -31,9 +30,4 @@ unsigned lq_fork_generation(void)
 bool lq_fork_is_current(unsigned number)
 {
     return number == generation;
-}
-
-enum loquet_result lq_fork_refuse(struct loquet_why *ret_why)
-{
-    return lq_api_args_refuse("this client was opened before fork: open one in the child", ret_why);
 }

@@ -4,8 +4,6 @@
 #ifndef LQ_FORK_H
 #define LQ_FORK_H
 
-#include "loquet.h"
-
 #include <stdbool.h>
 
 /* Returns this process's fork generation: a nonzero number that changes in the child at every fork.
@@ -15,9 +13,5 @@ unsigned lq_fork_generation(void);
 /* Returns whether `number` is what lq_fork_generation returns in this process. It is not if
  * `number` was inherited from a parent process. */
 bool lq_fork_is_current(unsigned number);
-
-/* Stores the error for using an inherited client in `ret_why`, which may be NULL. Returns
- * LOQUET_INVALID. */
-enum loquet_result lq_fork_refuse(struct loquet_why *ret_why);
 
 #endif

@@ -114,7 +114,7 @@ static void on_alarm(uv_poll_t *poll, int status, int events)
 
     (void)status;
     (void)events;
-    client->alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
+    client->base.alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
     lq_uv_wake(client);
 }
 
@@ -126,17 +126,14 @@ static bool has_terms(const struct loquet_uv *client)
 static void set_alarm(struct loquet_uv *client)
 {
     /* A term may outlast the closing deadline. */
-    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->driver),
-                                 has_terms(client) ? LQ_NEVER : client->close_by_ms);
-    uint64_t linger_ms = lq_core_linger_ms(client->driver.cluster.core);
+    uint64_t due_ms = lq_earlier(lq_driver_due_ms(&client->base.driver),
+                                 has_terms(client) ? LQ_NEVER : client->base.close_by_ms);
+    uint64_t linger_ms = lq_core_linger_ms(lq_client_base_core(&client->base));
 
     if (linger_ms > lq_time_now_ms()) {
         due_ms = lq_earlier(due_ms, linger_ms); /* then the client stops keeping the loop alive */
     }
-    if (due_ms < client->alarm_ms || client->alarm_ms <= lq_time_now_ms()) {
-        client->alarm_ms = due_ms;
-        lq_alarm_set(client->alarm_fd, due_ms);
-    }
+    lq_client_base_set_alarm(&client->base, due_ms, lq_time_now_ms());
 }
 
 static void deliver_refused(struct loquet_uv *client)
@@ -155,8 +152,8 @@ static void deliver_refused(struct loquet_uv *client)
 
 static void deliver_events(struct loquet_uv *client)
 {
-    while (client->events.n_queued > 0) {
-        lq_event_deliver(lq_events_take(&client->events));
+    while (client->base.events.n_queued > 0) {
+        lq_event_deliver(lq_events_take(&client->base.events));
     }
 }
 
@@ -164,11 +161,11 @@ static void deliver_events(struct loquet_uv *client)
  * they are read again before an overdue lease is judged. */
 static struct lq_lease *take_lost(struct loquet_uv *client, enum loquet_loss *ret_loss)
 {
-    struct lq_core *core = client->driver.cluster.core;
+    struct lq_core *core = lq_client_base_core(&client->base);
     uint64_t now_ms = lq_time_now_ms();
 
-    if (lq_core_timer_ms(core) <= now_ms && !client->closing && !lq_uv_is_inherited(client)) {
-        lq_driver_iterate(&client->driver);
+    if (lq_core_timer_ms(core) <= now_ms && !client->base.closing && !lq_uv_is_inherited(client)) {
+        lq_driver_iterate(&client->base.driver);
     }
     return lq_core_take_lost(core, now_ms, ret_loss);
 }
@@ -186,7 +183,8 @@ static void deliver(struct loquet_uv *client)
 
     deliver_events(client);
     deliver_refused(client);
-    for (unsigned n = client->n_waits; n > 0 && lq_driver_take(&client->driver, &outcome); n--) {
+    for (unsigned n = client->n_waits; n > 0 && lq_driver_take(&client->base.driver, &outcome);
+         n--) {
         if (outcome.user != NULL) {
             lq_uv_wait_end(outcome.user, &outcome);
         }
@@ -214,21 +212,10 @@ static void close_handles(struct loquet_uv *client)
 {
     client->handles_closing = true;
     lq_uv_lookup_forget(client);
-    lq_driver_drop(&client->driver);
+    lq_driver_drop(&client->base.driver);
     close_handle(client, (uv_handle_t *)&client->alarm);
     close_handle(client, (uv_handle_t *)&client->idle);
     close_handle(client, (uv_handle_t *)&client->check);
-}
-
-static void detach_tickets(struct loquet_uv *client)
-{
-    struct lq_list *member;
-
-    while ((member = lq_list_take(&client->tickets)) != NULL) {
-        struct loquet_uv_ticket *ticket = LQ_CONTAINER(member, struct loquet_uv_ticket, in_client);
-        lq_list_remove(&ticket->lock_state.by_key);
-        ticket->client = NULL;
-    }
 }
 
 /* Frees the client after its last handle has closed. Other callbacks on the loop may have submitted
@@ -240,15 +227,16 @@ static void end(struct loquet_uv *client)
 
     /* In a forked child no response will arrive, so expire all requests. */
     if (lq_uv_is_inherited(client)) {
-        lq_core_tick(client->driver.cluster.core, client->close_by_ms);
+        lq_core_tick(lq_client_base_core(&client->base), client->base.close_by_ms);
     }
     do {
         deliver(client);
     } while (client->n_waits > 0);
-    detach_tickets(client);
-    lq_events_done(&client->events);
-    lq_driver_done(&client->driver);
-    (void)close(client->alarm_fd);
+    while (!lq_list_is_empty(&client->base.locks)) {
+        lq_uv_ticket_detach(
+            LQ_CONTAINER(client->base.locks.next, struct loquet_uv_ticket, lock_state.in_client));
+    }
+    lq_client_base_done(&client->base);
     lq_free(client);
     if (on_closed != NULL) {
         on_closed(context);
@@ -258,9 +246,9 @@ static void end(struct loquet_uv *client)
 static void keep_loop_alive(struct loquet_uv *client)
 {
     bool idle = client->n_waits == 0 && !has_terms(client) &&
-                lq_core_linger_ms(client->driver.cluster.core) <= lq_time_now_ms();
+                lq_core_linger_ms(lq_client_base_core(&client->base)) <= lq_time_now_ms();
 
-    if (idle && !client->closing) {
+    if (idle && !client->base.closing) {
         uv_unref((uv_handle_t *)&client->alarm);
     } else {
         uv_ref((uv_handle_t *)&client->alarm);
@@ -271,9 +259,9 @@ static void keep_loop_alive(struct loquet_uv *client)
  * child closes its descriptors without sending anything, and rejects all requests. */
 static void iterate_in_child(struct loquet_uv *client)
 {
-    lq_driver_drop(&client->driver);
+    lq_driver_drop(&client->base.driver);
     lq_uv_lead_deliver_stops(client);
-    if (client->closing && !has_terms(client)) {
+    if (client->base.closing && !has_terms(client)) {
         close_handles(client);
         return;
     }
@@ -285,7 +273,7 @@ static void iterate_in_child(struct loquet_uv *client)
 static void on_check(uv_check_t *check)
 {
     struct loquet_uv *client = LQ_CONTAINER(check, struct loquet_uv, check);
-    struct lq_core *core = client->driver.cluster.core;
+    struct lq_core *core = lq_client_base_core(&client->base);
 
     (void)uv_idle_stop(&client->idle);
     (void)uv_check_stop(&client->check);
@@ -293,19 +281,19 @@ static void on_check(uv_check_t *check)
         iterate_in_child(client);
         return;
     }
-    lq_driver_iterate(&client->driver);
+    lq_driver_iterate(&client->base.driver);
     deliver(client);
     if (lq_core_next_output(core) != NULL && !lq_uv_is_inherited(client)) {
         /* Write what the callbacks have submitted now, because the loop's next iteration may be a
          * long time away. */
-        lq_driver_iterate(&client->driver);
+        lq_driver_iterate(&client->base.driver);
     }
     deliver_events(client);
     if (lq_core_wants_lookup(core)) {
         lq_uv_lookup_start(client);
     }
-    if (client->closing && client->n_waits == 0 && !has_terms(client) &&
-        (lq_core_is_idle(core) || lq_time_now_ms() >= client->close_by_ms)) {
+    if (client->base.closing && client->n_waits == 0 && !has_terms(client) &&
+        (lq_core_is_idle(core) || lq_time_now_ms() >= client->base.close_by_ms)) {
         close_handles(client);
         return;
     }
@@ -315,19 +303,14 @@ static void on_check(uv_check_t *check)
 
 /* ---- Opening and closing. */
 
-static bool open_alarm(struct loquet_uv *client)
+static void open_handles(struct loquet_uv *client)
 {
-    client->alarm_fd = lq_alarm_open();
-    if (client->alarm_fd < 0) {
-        return false;
-    }
-    LQ_CHECK(uv_poll_init(client->loop, &client->alarm, client->alarm_fd) == 0);
+    LQ_CHECK(uv_poll_init(client->loop, &client->alarm, client->base.alarm_fd) == 0);
     LQ_CHECK(uv_poll_start(&client->alarm, UV_READABLE, on_alarm) == 0);
     LQ_CHECK(uv_idle_init(client->loop, &client->idle) == 0);
     LQ_CHECK(uv_check_init(client->loop, &client->check) == 0);
     uv_unref((uv_handle_t *)&client->alarm);
     client->n_handles = 3;
-    return true;
 }
 
 /* Takes ownership of `tls`, even on failure. */
@@ -337,25 +320,20 @@ static struct loquet_uv *make(uv_loop_t *loop, struct lq_client_tls *tls,
     struct loquet_uv *client = lq_calloc(1, sizeof *client);
 
     client->loop = loop;
-    client->process = lq_fork_generation();
-    client->alarm_ms = client->close_by_ms = LQ_NEVER;
+    lq_client_base_init(&client->base, tls);
     client->watch = (struct lq_loop_hooks){
         .context = client, .begin = begin_watch, .want = want_events, .end = end_watch};
     lq_list_init(&client->refused);
-    lq_list_init(&client->tickets);
     lq_list_init(&client->terms);
     lq_list_init(&client->stopping_terms);
-    lq_driver_init(&client->driver);
-    lq_events_init(&client->events, &client->driver.cluster);
-    lq_held_keys_init(&client->held);
-    client->driver.watch = &client->watch;
-    lq_server_set_use_tls(&client->driver.cluster, tls);
-    if (!open_alarm(client)) {
+    client->base.driver.watch = &client->watch;
+    if (client->base.alarm_fd < 0) {
         lq_error_class_report(ret_why, LOQUET_ERROR_UNAVAILABLE, "out of file descriptors");
-        lq_driver_done(&client->driver);
+        lq_client_base_done(&client->base);
         lq_free(client);
         return NULL;
     }
+    open_handles(client);
     lq_error_class_report(ret_why, LOQUET_ERROR_NONE, "");
     return client;
 }
@@ -376,8 +354,8 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     client = make(loop, tls, why);
     if (client != NULL) {
         (void)lq_endpoints_resolve_numeric(&parsed);
-        lq_driver_resolved(&client->driver, &parsed);
-        lq_server_set_use_name(&client->driver.cluster, options->name);
+        lq_driver_resolved(&client->base.driver, &parsed);
+        lq_server_set_use_name(&client->base.driver.cluster, options->name);
         lq_uv_lookup_start(client);
     }
     return client;
@@ -390,8 +368,8 @@ struct loquet_uv *loquet_uv_open_transport(uv_loop_t *loop, struct loquet_transp
     struct loquet_uv *client = make(loop, NULL, ret_why == NULL ? &unused : ret_why);
 
     if (client != NULL) {
-        lq_driver_set_transport(&client->driver, transport);
-        lq_server_set_use_name(&client->driver.cluster, name);
+        lq_driver_set_transport(&client->base.driver, transport);
+        lq_server_set_use_name(&client->base.driver.cluster, name);
         transport->attach(transport, client, lq_uv_ticket_revoke);
     }
     return client;
@@ -406,26 +384,18 @@ struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints, struct 
 
 void loquet_uv_on_event(struct loquet_uv *client, loquet_event_fn *on_event, void *context)
 {
-    lq_events_subscribe(&client->events, on_event, context);
+    lq_events_subscribe(&client->base.events, on_event, context);
 }
 
 void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, void *context)
 {
-    struct lq_list *tickets = &client->tickets;
-
-    LQ_CHECK(!client->closing);
-    if (client->driver.transport != NULL && !lq_uv_is_inherited(client)) {
-        client->driver.transport->detach(client->driver.transport, client);
+    LQ_CHECK(!client->base.closing);
+    if (client->base.driver.transport != NULL && !lq_uv_is_inherited(client)) {
+        client->base.driver.transport->detach(client->base.driver.transport, client);
     }
-    client->closing = true;
     client->on_closed = on_closed;
     client->context = context;
-    client->close_by_ms = lq_time_now_ms() + LQ_CLOSE_MS;
-    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
-        struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
-        lq_lock_state_stop_auto_renew(&ticket->lock_state, client->driver.cluster.core);
-    }
+    lq_client_base_shut(&client->base);
     lq_uv_lead_stop_all(client);
-    lq_core_shutdown(client->driver.cluster.core, lq_time_now_ms());
     lq_uv_wake(client);
 }

@@ -15,46 +15,34 @@
 
 #include "loquet_uv.h"
 
-#include "lq_events.h"
-#include "lq_fork.h"
 #include "lq_held_acquire.h"
-#include "lq_list.h"
-#include "lq_lock_state.h"
-#include "lq_poll_driver.h"
+#include "lq_held_set.h"
 
 struct lq_uv_lookup; /* a DNS lookup in progress */
 
 struct loquet_uv {
     uv_loop_t *loop;
-    unsigned process; /* fork generation of the process that opened the client (lq_fork.h) */
-    struct lq_driver driver;
+    struct lq_client_base base;
     struct lq_loop_hooks watch;
     struct lq_uv_lookup *lookups[LQ_ENDPOINTS_MAX]; /* by endpoint; NULL if none is in progress */
     size_t n_lookups;
-    struct lq_events events;
-    struct lq_held_keys held;
-    struct lq_list refused; /* rejected requests whose callbacks have yet to run */
-    struct lq_list tickets;
+    struct lq_list refused;                 /* rejected requests whose callbacks have yet to run */
     struct lq_list terms;                   /* candidates whose term has not ended (lq_uv_lead.c) */
     struct lq_list stopping_terms;          /* like `terms`, but they must be told to stop */
     struct loquet_uv_observer *in_callback; /* the observer being served, until it is freed */
     uv_poll_t alarm;
     uv_idle_t idle; /* keeps the loop from blocking while work is scheduled */
     uv_check_t check;
-    int alarm_fd;
-    uint64_t alarm_ms;  /* when the timer `alarm_fd` is set to fire */
     unsigned n_handles; /* number of handles that are not closed yet */
     unsigned n_waits;   /* number of requests whose callback has not run */
-    bool closing, handles_closing, turning;
-    uint64_t close_by_ms;
+    bool handles_closing;
     loquet_uv_closed_fn *on_closed;
     void *context;
 };
 
 struct loquet_uv_ticket {
     struct loquet_uv *client; /* NULL once the client is closed */
-    struct lq_list in_client;
-    struct lq_list waits; /* requests in progress for this ticket */
+    struct lq_list waits;     /* requests in progress for this ticket */
     struct lq_lock_state lock_state;
     loquet_uv_lost_fn *on_lost;
     void *context;
@@ -106,7 +94,7 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
  * requests and closes the descriptors that it shares with the parent. */
 static inline bool lq_uv_is_inherited(const struct loquet_uv *client)
 {
-    return !lq_fork_is_current(client->process);
+    return lq_client_base_is_inherited(&client->base);
 }
 
 /* Schedules the client's work for the loop's next check phase. */
@@ -117,6 +105,9 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
 
 /* Marks an auto-renewed ticket as lost, stops renewing the rest of its set, and runs its callback. */
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss);
+
+/* Detaches a ticket from its client. */
+void lq_uv_ticket_detach(struct loquet_uv_ticket *ticket);
 
 /* Starts to renew one ticket, or all tickets of a set. See loquet_uv_keep. */
 bool lq_uv_ticket_keep_all(struct loquet_uv_ticket **tickets, size_t n, loquet_uv_lost_fn *on_lost,
@@ -129,11 +120,9 @@ void lq_uv_ticket_revoke(void *context, uint64_t token);
 struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *key, size_t key_len,
                                           uint64_t token);
 
-/* Returns whether the ticket is a forked child's copy of its parent's ticket. */
-static inline bool lq_uv_ticket_is_inherited(const struct loquet_uv_ticket *ticket)
-{
-    return ticket->client != NULL && lq_uv_is_inherited(ticket->client);
-}
+/* Returns the status of a ticket, or of its set. */
+struct lq_held_status lq_uv_ticket_status(const struct loquet_uv_ticket *ticket,
+                                          enum lq_held_scope scope);
 
 /* Creates the handle for a key set that was acquired, and takes ownership of the set. */
 struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client,

@@ -88,7 +88,7 @@ static void on_elected(void *context, enum loquet_result result, struct loquet_u
     candidate->phase = LEADING;
     candidate->ticket = ticket;
     lq_list_append(&client->terms, &candidate->link);
-    if (candidate->is_canceled || client->closing) { /* by the event callback */
+    if (candidate->is_canceled || client->base.closing) { /* by the event callback */
         loquet_uv_end_term(candidate);
     } else {
         candidate->on_term(candidate->context, candidate, ticket);
@@ -124,14 +124,13 @@ void loquet_uv_end_term(struct loquet_uv_candidate *candidate)
     LQ_CHECK(candidate->phase == LEADING || candidate->phase == STOPPING);
     lq_list_remove(&candidate->link);
     candidate->ticket = NULL;
-    /* If the client is closing, leave time for the release. */
-    client->close_by_ms = lq_later(client->close_by_ms, lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS);
-    if (!client->closing && loquet_uv_ticket_is_held(ticket)) {
+    lq_client_base_allow_release(&client->base);
+    if (!client->base.closing && loquet_uv_ticket_is_held(ticket)) {
         candidate->phase = RESIGNING;
         loquet_uv_release(ticket, on_resigned, candidate);
     } else {
         if (!lq_uv_is_inherited(client)) { /* a possibly lost lock would block the next campaign */
-            lq_lock_state_discard(&ticket->lock_state, client->driver.cluster.core,
+            lq_lock_state_discard(&ticket->lock_state, lq_client_base_core(&client->base),
                                   lq_time_now_ms());
         }
         campaign(candidate, &candidate->election);

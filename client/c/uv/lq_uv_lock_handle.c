@@ -1,5 +1,4 @@
 /* The functions of loquet_uv.h that operate on a ticket, the handle to an acquired lock. */
-#include "lq_held_set.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 #include "lq_uv.h"
@@ -14,7 +13,7 @@ struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *
     ticket->client = client;
     lq_lock_state_init(&ticket->lock_state, key, key_len, token);
     lq_list_init(&ticket->waits);
-    lq_list_append(&client->tickets, &ticket->in_client);
+    lq_list_append(&client->base.locks, &ticket->lock_state.in_client);
     return ticket;
 }
 
@@ -23,9 +22,7 @@ bool lq_uv_ticket_keep_all(struct loquet_uv_ticket **tickets, size_t n, loquet_u
 {
     struct loquet_uv *client = tickets[0]->client;
 
-    if (client->closing || lq_uv_is_inherited(client) ||
-        !lq_held_set_start_auto_renew(&tickets[0]->lock_state, client->driver.cluster.core,
-                                      lq_time_now_ms())) {
+    if (!lq_held_set_start_auto_renew(&client->base, &tickets[0]->lock_state)) {
         return false;
     }
     for (size_t i = 0; i < n; i++) {
@@ -43,7 +40,7 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
 
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 {
-    lq_held_set_lose(&ticket->lock_state, &ticket->client->events, loss);
+    lq_held_set_lose(&ticket->client->base, &ticket->lock_state, loss);
     if (ticket->on_lost != NULL) {
         ticket->on_lost(ticket, loss, ticket->context);
     }
@@ -52,14 +49,8 @@ void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 void lq_uv_ticket_revoke(void *context, uint64_t token)
 {
     struct loquet_uv *client = context;
-    struct lq_list *tickets = &client->tickets;
 
-    for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
-        struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
-        if (ticket->lock_state.token == token) {
-            lq_lock_state_revoke(&ticket->lock_state, client->driver.cluster.core);
-        }
-    }
+    lq_client_base_revoke(&client->base, token);
     lq_uv_wake(client);
 }
 
@@ -76,6 +67,12 @@ struct loquet_uv_ticket *loquet_uv_ticket_make(struct loquet_uv *client, const c
     return lq_uv_ticket_new(client, key, len, token);
 }
 
+void lq_uv_ticket_detach(struct loquet_uv_ticket *ticket)
+{
+    lq_lock_state_detach(&ticket->lock_state, lq_client_base_core(&ticket->client->base));
+    ticket->client = NULL;
+}
+
 void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
 {
     struct lq_list *member;
@@ -87,9 +84,7 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
         lq_uv_wake(ticket->client); /* end the watch */
     }
     if (ticket->client != NULL) {
-        lq_lock_state_stop_auto_renew(&ticket->lock_state, ticket->client->driver.cluster.core);
-        lq_list_remove(&ticket->in_client);
-        lq_list_remove(&ticket->lock_state.by_key);
+        lq_uv_ticket_detach(ticket);
     }
     while ((member = lq_list_take(&ticket->waits)) != NULL) {
         struct loquet_uv_wait *wait = LQ_CONTAINER(member, struct loquet_uv_wait, in_ticket);
@@ -130,15 +125,19 @@ uint32_t loquet_uv_ticket_lease_s(const struct loquet_uv_ticket *ticket)
     return ticket->lock_state.lease_ms / 1000;
 }
 
+struct lq_held_status lq_uv_ticket_status(const struct loquet_uv_ticket *ticket,
+                                          enum lq_held_scope scope)
+{
+    return lq_held_set_status(ticket->client == NULL ? NULL : &ticket->client->base,
+                              &ticket->lock_state, scope);
+}
+
 uint64_t loquet_uv_ticket_ends_ms(const struct loquet_uv_ticket *ticket)
 {
-    return lq_uv_ticket_is_inherited(ticket)
-               ? 0
-               : lq_time_as_boottime(lq_lock_state_ends_ms(&ticket->lock_state));
+    return lq_time_as_boottime(lq_uv_ticket_status(ticket, LQ_HELD_LOCK).ends_ms);
 }
 
 bool loquet_uv_ticket_is_held(const struct loquet_uv_ticket *ticket)
 {
-    return !lq_uv_ticket_is_inherited(ticket) &&
-           lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
+    return lq_uv_ticket_status(ticket, LQ_HELD_LOCK).is_held;
 }

@@ -14,13 +14,13 @@ struct lq_uv_lookup {
 
 static void apply(struct loquet_uv *client, size_t endpoint, const struct addrinfo *found)
 {
-    struct lq_endpoints endpoints = client->driver.cluster.endpoints;
+    struct lq_endpoints endpoints = client->base.driver.cluster.endpoints;
 
     client->lookups[endpoint] = NULL;
     lq_endpoints_update(&endpoints, endpoint, found);
-    lq_driver_resolved(&client->driver, &endpoints);
+    lq_driver_resolved(&client->base.driver, &endpoints);
     if (--client->n_lookups == 0) {
-        lq_core_resolved(client->driver.cluster.core, lq_time_now_ms());
+        lq_core_resolved(lq_client_base_core(&client->base), lq_time_now_ms());
     }
     lq_uv_wake(client);
 }
@@ -39,7 +39,7 @@ static void on_found(uv_getaddrinfo_t *request, int status, struct addrinfo *fou
 static void start(struct loquet_uv *client, size_t i)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    const struct lq_endpoint *endpoint = &client->driver.cluster.endpoints.items[i];
+    const struct lq_endpoint *endpoint = &client->base.driver.cluster.endpoints.items[i];
     struct lq_uv_lookup *lookup = lq_malloc(sizeof *lookup);
     int status;
 
@@ -55,9 +55,9 @@ static void start(struct loquet_uv *client, size_t i)
 
 void lq_uv_lookup_start(struct loquet_uv *client)
 {
-    const struct lq_endpoints *endpoints = &client->driver.cluster.endpoints;
+    const struct lq_endpoints *endpoints = &client->base.driver.cluster.endpoints;
 
-    for (size_t i = 0; i < endpoints->n && !client->closing; i++) {
+    for (size_t i = 0; i < endpoints->n && !client->base.closing; i++) {
         if (endpoints->items[i].is_name && client->lookups[i] == NULL) {
             start(client, i);
         }

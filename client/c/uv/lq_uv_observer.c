@@ -21,13 +21,15 @@ struct loquet_uv_observer *loquet_uv_observe(struct loquet_uv *client, const cha
     struct lq_request_params params = lq_api_args_watch(key, key_len, NULL, 0);
     struct loquet_uv_observer *observer;
 
-    if (client->closing || lq_uv_is_inherited(client) || lq_api_args_validate(&params) != NULL) {
+    if (client->base.closing || lq_uv_is_inherited(client) ||
+        lq_api_args_validate(&params) != NULL) {
         return NULL;
     }
     params.user = observer = lq_malloc(sizeof *observer);
     *observer = (struct loquet_uv_observer){
         .client = client,
-        .watch = lq_client_watch_observe(client->driver.cluster.core, &params, lq_time_now_ms()),
+        .watch =
+            lq_client_watch_observe(lq_client_base_core(&client->base), &params, lq_time_now_ms()),
         .on_state = on_state,
         .context = context};
     lq_uv_wake(client);
@@ -41,7 +43,7 @@ static void detach(struct loquet_uv_observer *observer)
     if (client->in_callback == observer) {
         client->in_callback = NULL;
     }
-    lq_client_watch_free(client->driver.cluster.core, observer->watch);
+    lq_client_watch_free(lq_client_base_core(&client->base), observer->watch);
     observer->client = NULL;
     lq_uv_wake(client);
 }
@@ -62,7 +64,7 @@ static bool deliver(struct loquet_uv *client, struct loquet_uv_observer *observe
     struct loquet_why why;
     enum loquet_result result = LOQUET_ALIVE;
 
-    switch (lq_client_watch_read(client->driver.cluster.core, observer->watch, &state)) {
+    switch (lq_client_watch_read(lq_client_base_core(&client->base), observer->watch, &state)) {
     case LQ_NEWS_NONE:
         return false;
     case LQ_NEWS_EVENT:
@@ -71,7 +73,7 @@ static bool deliver(struct loquet_uv *client, struct loquet_uv_observer *observe
         break;
     case LQ_NEWS_END:
         result = lq_api_args_result(&observer->watch->outcome);
-        lq_server_set_explain(&client->driver.cluster, &observer->watch->outcome, &why);
+        lq_server_set_explain(&client->base.driver.cluster, &observer->watch->outcome, &why);
         detach(observer);
         break;
     }
@@ -83,7 +85,7 @@ void lq_uv_observer_deliver_all(struct loquet_uv *client)
 {
     struct lq_client_watch *watch;
 
-    while ((watch = lq_core_take_news(client->driver.cluster.core)) != NULL) {
+    while ((watch = lq_core_take_news(lq_client_base_core(&client->base))) != NULL) {
         client->in_callback = watch->user;
         while (client->in_callback != NULL && deliver(client, client->in_callback)) {
         }

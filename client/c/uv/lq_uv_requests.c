@@ -2,7 +2,6 @@
 #include "lq_api_args.h"
 #include "lq_check.h"
 #include "lq_error_class.h"
-#include "lq_held_set.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
 #include "lq_time.h"
@@ -34,12 +33,8 @@ static void submit(struct loquet_uv_wait *wait, struct lq_request_params *params
 
     params->user = wait;
     wait->lease_ms = params->lease_ms;
-    if (lq_uv_is_inherited(client)) {
-        (void)lq_fork_refuse(&wait->why);
-    } else if (problem != NULL) {
-        (void)lq_api_args_refuse(problem, &wait->why);
-    } else {
-        wait->request = lq_driver_submit(&client->driver, params, &wait->why);
+    if (!lq_client_base_refuses(&client->base, problem, &wait->why)) {
+        wait->request = lq_driver_submit(&client->base.driver, params, &wait->why);
     }
     if (wait->request == NULL) {
         lq_list_append(&client->refused, &wait->in_refused);
@@ -138,7 +133,7 @@ void loquet_uv_give_up(struct loquet_uv_wait *wait)
     struct loquet_uv *client = wait->client;
 
     if (wait->request != NULL) {
-        lq_core_cancel(client->driver.cluster.core, wait->request, lq_time_now_ms());
+        lq_core_cancel(lq_client_base_core(&client->base), wait->request, lq_time_now_ms());
         lq_uv_wake(client);
     }
 }
@@ -160,7 +155,7 @@ void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_do
 
     wait->on_done = on_done;
     wait->is_legacy = true;
-    lq_lock_state_begin_release(&ticket->lock_state, ticket->client->driver.cluster.core);
+    lq_lock_state_begin_release(&ticket->lock_state, lq_client_base_core(&ticket->client->base));
     submit_for_ticket(ticket, wait, &params, NULL);
 }
 
@@ -177,7 +172,7 @@ static struct loquet_uv_wait *renew(struct loquet_uv_ticket *ticket, uint32_t le
     }
     submit_for_ticket(ticket, wait, &params, problem);
     if (wait->request != NULL) {
-        lq_lock_state_begin_renewal(&ticket->lock_state, ticket->client->driver.cluster.core,
+        lq_lock_state_begin_renewal(&ticket->lock_state, lq_client_base_core(&ticket->client->base),
                                     params.lease_ms, wait->began_ms);
     }
     return wait;
@@ -263,6 +258,13 @@ static void end_leader(const struct loquet_uv_wait *wait, enum loquet_result res
     wait->on_state(wait->context, result, &state, &wait->why);
 }
 
+static void deliver_event(const struct loquet_uv_wait *wait,
+                          const struct lq_request_params *request)
+{
+    lq_event_deliver(
+        lq_events_of_call(&wait->client->base.events, request, wait->began_ms, &wait->why));
+}
+
 /* Delivers the event for a release or renewal. */
 static void report(const struct loquet_uv_wait *wait)
 {
@@ -272,8 +274,7 @@ static void report(const struct loquet_uv_wait *wait)
     if (wait->ticket != NULL) {
         request = lq_lock_state_params(&wait->ticket->lock_state, wait->goal, 0);
     }
-    lq_event_deliver(
-        lq_events_of_call(&wait->client->events, &request, wait->began_ms, &wait->why));
+    deliver_event(wait, &request);
 }
 
 /* Starts renewing the lock of an elected candidate. If its lease has just expired, the loss is
@@ -285,18 +286,8 @@ static void keep_elected(const struct loquet_uv_wait *wait)
     wait->ticket->on_lost = wait->on_lost;
     wait->ticket->context = wait->context;
     LQ_CHECK(lq_lock_state_start_auto_renew(&wait->ticket->lock_state,
-                                            wait->client->driver.cluster.core,
+                                            lq_client_base_core(&wait->client->base),
                                             lq_earlier(lq_time_now_ms(), ends_ms - 1)));
-}
-
-/* Delivers one event for each lock of an acquire that was granted. */
-static void report_grants(const struct loquet_uv_wait *wait, const struct lq_held_acquire *acquire)
-{
-    for (size_t i = 0; i < lq_held_acquire_count(acquire); i++) {
-        const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
-        lq_event_deliver(
-            lq_events_of_call(&wait->client->events, &lock, wait->began_ms, &wait->why));
-    }
 }
 
 static void end_granted(struct loquet_uv_wait *wait, const struct lq_held_acquire *acquire)
@@ -311,7 +302,10 @@ static void end_granted(struct loquet_uv_wait *wait, const struct lq_held_acquir
     if (wait->is_campaign) {
         keep_elected(wait);
     }
-    report_grants(wait, acquire);
+    for (size_t i = 0; i < lq_held_acquire_count(acquire); i++) {
+        const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
+        deliver_event(wait, &lock);
+    }
     if (wait->on_set != NULL) {
         wait->on_set(wait->context, LOQUET_ACQUIRED, set, &wait->why);
     } else {
@@ -323,8 +317,7 @@ static void end_not_granted(struct loquet_uv_wait *wait, const struct lq_request
                             enum loquet_result result)
 {
     if (wait->on_set == NULL || wait->key_set != NULL) { /* an invalid set has no event */
-        lq_event_deliver(
-            lq_events_of_call(&wait->client->events, failed, wait->began_ms, &wait->why));
+        deliver_event(wait, failed);
     }
     if (wait->key_set != NULL) {
         lq_held_set_name_failed(wait->key_set, &wait->why, wait->ret_failed);
@@ -342,7 +335,7 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
 {
     struct lq_request_params failed,
         params = {.lease_ms = wait->lease_ms, .key_set = wait->key_set, .holder = wait->holder};
-    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->held,
+    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base.held,
                                             wait->ret_holder};
 
     if (wait->ticket != NULL) {
@@ -361,10 +354,11 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
 static void end_renewal(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome)
 {
     if (wait->ticket != NULL && wait->request != NULL) {
-        lq_lock_state_end_renewal(&wait->ticket->lock_state, wait->client->driver.cluster.core,
-                                  wait->lease_ms, wait->began_ms, outcome);
+        lq_lock_state_end_renewal(&wait->ticket->lock_state,
+                                  lq_client_base_core(&wait->client->base), wait->lease_ms,
+                                  wait->began_ms, outcome);
         if (outcome->why == LQ_WHY_STRAY_RENEWAL) {
-            lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
+            lq_server_set_explain(&wait->client->base.driver.cluster, outcome, &wait->why);
         }
         lq_uv_wake(wait->client);
     }
@@ -390,13 +384,12 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     }
     lq_list_remove(&wait->in_ticket);
     wait->client->n_waits--;
-    if (wait->request != NULL && lq_uv_is_inherited(wait->client)) {
-        (void)lq_fork_refuse(&wait->why);
+    if (wait->request != NULL && lq_client_base_refuses(&wait->client->base, NULL, &wait->why)) {
         /* in a forked child, the response goes only to the parent process */
         outcome->result = LOQUET_INDETERMINATE;
         lq_error_class_set(&wait->why, LOQUET_ERROR_UNKNOWN);
     } else if (wait->request != NULL) {
-        lq_server_set_explain(&wait->client->driver.cluster, outcome, &wait->why);
+        lq_server_set_explain(&wait->client->base.driver.cluster, outcome, &wait->why);
     }
     switch (wait->goal) {
     case LQ_GOAL_ACQUIRE:

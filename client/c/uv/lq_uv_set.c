@@ -1,5 +1,4 @@
 /* Locks on several keys in the libuv client. A set has one ticket for each distinct key. */
-#include "lq_held_set.h"
 #include "lq_mem.h"
 #include "lq_time.h"
 #include "lq_uv.h"
@@ -109,17 +108,10 @@ uint64_t loquet_uv_set_token(const struct loquet_uv_set *set, size_t index)
 
 uint64_t loquet_uv_set_ends_ms(const struct loquet_uv_set *set)
 {
-    const struct loquet_uv_ticket *first = set->tickets[0];
-
-    return lq_uv_ticket_is_inherited(first)
-               ? 0
-               : lq_time_as_boottime(lq_held_set_ends_ms(&first->lock_state));
+    return lq_time_as_boottime(lq_uv_ticket_status(set->tickets[0], LQ_HELD_SET).ends_ms);
 }
 
 bool loquet_uv_set_is_held(const struct loquet_uv_set *set)
 {
-    const struct loquet_uv_ticket *first = set->tickets[0];
-
-    return !lq_uv_ticket_is_inherited(first) &&
-           lq_held_set_is_certain(&first->lock_state, lq_time_now_ms());
+    return lq_uv_ticket_status(set->tickets[0], LQ_HELD_SET).is_held;
 }
