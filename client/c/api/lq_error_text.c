@@ -10,6 +10,73 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A message is `before`, up to `where_max` bytes of the server's name, `after`, and then the details
+ * that add_details writes. The name is cut so that it leaves room for the rest. */
+static const struct wording {
+    enum { DECISION, OUTAGE } cause; /* see lq_error_text_is_outage */
+    int where_max;
+    const char *before, *after;
+} wordings[] = {
+    [LQ_WHY_NOTHING] = {DECISION, 0, "", ""},
+    [LQ_WHY_DIAL] = {OUTAGE, 200, "could not connect to ", ": "},
+    [LQ_WHY_EOF] = {OUTAGE, 200, "", " closed the connection"},
+    [LQ_WHY_BROKEN] = {OUTAGE, 200, "lost the connection to ", ": "},
+    [LQ_WHY_GARBAGE] = {OUTAGE, 200, "", " does not speak the protocol (is it a Loquet server?)"},
+    [LQ_WHY_UNSOLICITED] = {OUTAGE, 200, "",
+                            " does not speak the protocol (is it a Loquet server?)"},
+    [LQ_WHY_ERROR_FRAME] = {OUTAGE, 80, "", " responded with error "},
+    [LQ_WHY_PING_TIMEOUT] = {OUTAGE, 200, "no answer from ", ""},
+    [LQ_WHY_RESPONSE_TIMEOUT] = {OUTAGE, 200, "no answer from ", ""},
+    [LQ_WHY_LATE_GRANT] = {DECISION, 0, "the grant came too late and was released", ""},
+    [LQ_WHY_LEASE_OVER] = {DECISION, 0, "the lease expired before the grant could be confirmed",
+                           ""},
+    [LQ_WHY_NOT_SENT] = {OUTAGE, 200, "timed out connecting to ", ""},
+    [LQ_WHY_CANCELED] = {DECISION, 0, "the request was canceled", ""},
+    [LQ_WHY_CLIENT_CLOSING] = {DECISION, 0, "the client is being closed", ""},
+    [LQ_WHY_HELD] = {DECISION, 0, "the lock is held by another client", ""},
+    [LQ_WHY_FULL] = {DECISION, 100, "", " is at a limit"},
+    [LQ_WHY_NOT_HELD] = {DECISION, 0, "this token does not hold the lock", ""},
+    [LQ_WHY_NO_LEADER] = {OUTAGE, 200, "", " has no leader"},
+    [LQ_WHY_STOPPING] = {OUTAGE, 200, "", " is shutting down"},
+    [LQ_WHY_REFUSED] = {OUTAGE, 100, "", " rejected the request with unknown reason "},
+    [LQ_WHY_RANGE] = {DECISION, 0, "the requested lease exceeds the servers' max_lease setting",
+                      ""},
+    [LQ_WHY_FEATURE_LEVEL] = {DECISION, 0,
+                              "the request needs a higher feature level: upgrade all servers, then "
+                              "run 'loquet cluster raise'",
+                              ""},
+    [LQ_WHY_SERVER_TOO_OLD] = {DECISION, 100, "",
+                               " is too old for this request: upgrade the server"},
+    [LQ_WHY_NO_PERMISSION] = {DECISION, 0, "", ""},
+    [LQ_WHY_UNTRUSTED] = {OUTAGE, 100, "",
+                          " and this client do not accept each other's certificates"},
+    [LQ_WHY_TLS_ALERT] = {OUTAGE, 100, "",
+                          " and this client do not accept each other's certificates"},
+    [LQ_WHY_NO_TLS] = {OUTAGE, 100, "",
+                       " does not speak TLS: configure a certificate on the server, or unset ca "
+                       "and cert on the client"},
+    [LQ_WHY_NEEDS_TLS] = {OUTAGE, 100, "", " speaks only TLS: set ca, cert and key on the client"},
+    [LQ_WHY_CERT_WITHDRAWN] = {OUTAGE, 100, "", " no longer accepts this client's certificate"},
+    [LQ_WHY_QUARANTINE] =
+        {OUTAGE, 100, "the cluster at ",
+         " is in quarantine: locks granted before its restore or restart may still be held"},
+    [LQ_WHY_TWO_INSTANCES] = {OUTAGE, 0, "", ""},
+    [LQ_WHY_STRAY_RENEWAL] = {DECISION, 0,
+                              "an unanswered renewal may still arrive and shorten the lease", ""},
+    [LQ_WHY_MAX_WATCHES] =
+        {DECISION, 0, "the server has reached its limit on watches, in total or for this client",
+         ""},
+    [LQ_WHY_UNCONFIRMED] = {DECISION, 0, "no renewal was confirmed in time", ""},
+    [LQ_WHY_CONNECTION_QUOTA] = {OUTAGE, 100, "",
+                                 " closed the connection: this client's identity has reached its "
+                                 "connection quota (connection_quota)"},
+    [LQ_WHY_SUPERSEDED] = {OUTAGE, 100, "",
+                           " reports that the request was duplicated or superseded"},
+    [LQ_WHY_SILENT] = {OUTAGE, 100, "",
+                       " removed this client from the queue because it was silent"},
+};
+_Static_assert(sizeof wordings / sizeof *wordings == LQ_WHY_COUNT, "an error has no message");
+
 /* Returns the description of a socket errno. 0 stands for a timeout. */
 static const char *error_text(int code)
 {
@@ -39,21 +106,6 @@ void lq_error_text_conflict(const struct lq_conflict *conflict, const char *firs
                    first, conflict->instances[0], second, conflict->instances[1]);
 }
 
-/* Returns the message for a TLS error (see lq_error_text_is_tls). The caller puts the server's name
- * in front of it. */
-static const char *tls_text(enum lq_why why)
-{
-    if (why == LQ_WHY_NO_TLS) {
-        return "does not speak TLS: configure a certificate on the server, or unset ca and cert on "
-               "the client";
-    }
-    if (why == LQ_WHY_NEEDS_TLS) {
-        return "speaks only TLS: set ca, cert and key on the client";
-    }
-    return why == LQ_WHY_CERT_WITHDRAWN ? "no longer accepts this client's certificate"
-                                        : "and this client do not accept each other's certificates";
-}
-
 const char *lq_error_text_limit(const struct lq_operation_outcome *outcome)
 {
     switch (outcome->why == LQ_WHY_FULL ? outcome->code : LQ_REASON_NONE) {
@@ -74,195 +126,55 @@ const char *lq_error_text_limit(const struct lq_operation_outcome *outcome)
     }
 }
 
-/* Returns the message for an error that needs no formatting, or NULL for any other error. The
- * switch lists every error, so that the compiler reports a new one that has no message yet. */
-static const char *fixed_text(const struct lq_operation_outcome *outcome)
-{
-    switch (outcome->why) {
-    case LQ_WHY_LATE_GRANT:
-        return "the grant came too late and was released";
-    case LQ_WHY_LEASE_OVER:
-        return "the lease expired before the grant could be confirmed";
-    case LQ_WHY_CANCELED:
-        return "the request was canceled";
-    case LQ_WHY_CLIENT_CLOSING:
-        return "the client is being closed";
-    case LQ_WHY_HELD:
-        if (outcome->result == LOQUET_INDETERMINATE) {
-            return "the next attempt timed out"; /* an earlier attempt may be the holder */
-        }
-        return outcome->may_lack_leader
-                   ? "the lock is held by another client, or the cluster has no leader"
-                   : "the lock is held by another client";
-    case LQ_WHY_NOT_HELD:
-        return outcome->repeated
-                   ? "this token does not hold the lock any more: either its lease expired, or the "
-                     "first request released it and the response was lost"
-                   : "this token does not hold the lock: it was released, or its lease expired";
-    case LQ_WHY_UNCONFIRMED:
-        return "no renewal was confirmed in time";
-    case LQ_WHY_MAX_WATCHES:
-        return "the server has reached its limit on watches, in total or for this client";
-    case LQ_WHY_STRAY_RENEWAL:
-        return "an unanswered renewal may still arrive and shorten the lease";
-    case LQ_WHY_RANGE:
-        return "the requested lease exceeds the servers' max_lease setting";
-    case LQ_WHY_FEATURE_LEVEL:
-        return "the request needs a higher feature level: upgrade all servers, then run 'loquet "
-               "cluster raise'";
-    case LQ_WHY_NOTHING:
-    case LQ_WHY_DIAL:
-    case LQ_WHY_EOF:
-    case LQ_WHY_BROKEN:
-    case LQ_WHY_GARBAGE:
-    case LQ_WHY_UNSOLICITED:
-    case LQ_WHY_ERROR_FRAME:
-    case LQ_WHY_PING_TIMEOUT:
-    case LQ_WHY_RESPONSE_TIMEOUT:
-    case LQ_WHY_NOT_SENT:
-    case LQ_WHY_FULL:
-    case LQ_WHY_NO_LEADER:
-    case LQ_WHY_STOPPING:
-    case LQ_WHY_REFUSED:
-    case LQ_WHY_SERVER_TOO_OLD:
-    case LQ_WHY_NO_PERMISSION:
-    case LQ_WHY_UNTRUSTED:
-    case LQ_WHY_TLS_ALERT:
-    case LQ_WHY_NO_TLS:
-    case LQ_WHY_NEEDS_TLS:
-    case LQ_WHY_CERT_WITHDRAWN:
-    case LQ_WHY_QUARANTINE:
-    case LQ_WHY_TWO_INSTANCES:
-    case LQ_WHY_CONNECTION_QUOTA:
-    case LQ_WHY_SUPERSEDED:
-    case LQ_WHY_SILENT:
-        break;
-    }
-    return NULL;
-}
-
-/* Writes the message for a connection that failed. Returns false for any other error. */
-static bool describe_connection(const struct lq_operation_outcome *outcome, const char *where,
-                                char *ret_text, size_t cap)
-{
-    const char *error = error_text(outcome->code);
-
-    switch ((int)outcome->why) {
-    case LQ_WHY_DIAL:
-        (void)snprintf(ret_text, cap, "could not connect to %.200s: %s", where, error);
-        return true;
-    case LQ_WHY_EOF:
-        (void)snprintf(ret_text, cap, "%.200s closed the connection", where);
-        return true;
-    case LQ_WHY_BROKEN:
-        (void)snprintf(ret_text, cap, "lost the connection to %.200s: %s", where, error);
-        return true;
-    case LQ_WHY_GARBAGE:
-    case LQ_WHY_UNSOLICITED:
-        (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a Loquet server?)",
-                       where);
-        return true;
-    case LQ_WHY_PING_TIMEOUT:
-    case LQ_WHY_RESPONSE_TIMEOUT:
-        (void)snprintf(ret_text, cap, "no answer from %.200s", where);
-        return true;
-    case LQ_WHY_CONNECTION_QUOTA:
-        (void)snprintf(ret_text, cap,
-                       "%.100s closed the connection: this client's identity has reached its "
-                       "connection quota (connection_quota)",
-                       where);
-        return true;
-    case LQ_WHY_NOT_SENT:
-        (void)snprintf(ret_text, cap, "timed out connecting to %.200s", where);
-        return true;
-    default:
-        return false;
-    }
-}
-
-static void describe_busy(const struct lq_operation_outcome *outcome, const char *where,
-                          char *ret_text, size_t cap)
+/* Writes the part of a message that depends on more than `outcome->why`. */
+static void add_details(const struct lq_operation_outcome *outcome, const char *where,
+                        char *ret_text, size_t cap)
 {
     const char *limit = lq_error_text_limit(outcome);
+    const char *or_no_leader = outcome->may_lack_leader ? ", or the cluster has no leader" : "";
 
-    if (limit != NULL) {
-        (void)snprintf(ret_text, cap, "%.100s is at a limit: %s", where, limit);
-    } else {
-        (void)snprintf(ret_text, cap, "%.100s is at a limit on keys, waiters or memory%s", where,
-                       outcome->may_lack_leader ? ", or the cluster has no leader" : "");
-    }
-}
-
-/* Writes the message for an error that stems from a server's response or state, such as having no
- * leader. Does nothing for other errors. */
-static void describe_server(const struct lq_operation_outcome *outcome, const char *where,
-                            char *ret_text, size_t cap)
-{
-    switch ((int)outcome->why) {
-    case LQ_WHY_ERROR_FRAME:
-        (void)snprintf(ret_text, cap, "%.80s responded with error %d: %s", where,
-                       outcome->error_code, lq_wire_error_text(outcome->error_code));
-        break;
-    case LQ_WHY_FULL:
-        describe_busy(outcome, where, ret_text, cap);
-        break;
-    case LQ_WHY_NO_LEADER:
-        (void)snprintf(ret_text, cap, "%.200s has no leader", where);
-        break;
-    case LQ_WHY_STOPPING:
-        (void)snprintf(ret_text, cap, "%.200s is shutting down", where);
-        break;
-    case LQ_WHY_QUARANTINE:
-        (void)snprintf(ret_text, cap,
-                       "the cluster at %.100s is in quarantine: locks granted before its restore "
-                       "or restart may still be held",
-                       where);
-        break;
-    case LQ_WHY_SUPERSEDED:
-        (void)snprintf(ret_text, cap,
-                       "%.100s reports that the request was duplicated or superseded", where);
-        break;
-    case LQ_WHY_SILENT:
-        (void)snprintf(ret_text, cap,
-                       "%.100s removed this client from the queue because it was silent", where);
-        break;
-    case LQ_WHY_TWO_INSTANCES:
-        lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
-        break;
-    case LQ_WHY_REFUSED:
-        (void)snprintf(ret_text, cap,
-                       "%.100s rejected the request with unknown reason %d (the server is newer "
-                       "than this client)",
-                       where, outcome->code);
-        break;
-    case LQ_WHY_SERVER_TOO_OLD:
-        (void)snprintf(ret_text, cap, "%.100s is too old for this request: upgrade the server",
-                       where);
-        break;
-    case LQ_WHY_NO_PERMISSION:
+    if (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_BROKEN) {
+        (void)snprintf(ret_text, cap, "%s", error_text(outcome->code));
+    } else if (outcome->why == LQ_WHY_ERROR_FRAME) {
+        (void)snprintf(ret_text, cap, "%d: %s", outcome->error_code,
+                       lq_wire_error_text(outcome->error_code));
+    } else if (outcome->why == LQ_WHY_HELD) {
+        (void)snprintf(ret_text, cap, "%s", or_no_leader);
+    } else if (limit != NULL) {
+        (void)snprintf(ret_text, cap, ": %s", limit);
+    } else if (outcome->why == LQ_WHY_FULL) {
+        (void)snprintf(ret_text, cap, " on keys, waiters or memory%s", or_no_leader);
+    } else if (outcome->why == LQ_WHY_NOT_HELD) {
+        (void)snprintf(ret_text, cap, "%s",
+                       outcome->repeated ? " any more: either its lease expired, or the first "
+                                           "request released it and the response was lost"
+                                         : ": it was released, or its lease expired");
+    } else if (outcome->why == LQ_WHY_REFUSED) {
+        (void)snprintf(ret_text, cap, "%d (the server is newer than this client)", outcome->code);
+    } else if (outcome->why == LQ_WHY_NO_PERMISSION) {
         lq_error_text_denied(&outcome->denied, "", ret_text, cap);
-        break;
-    default:
-        break;
+    } else if (outcome->why == LQ_WHY_TWO_INSTANCES) {
+        lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
     }
 }
 
-/* test_client_error_text.c checks that every enum lq_why value has a message. */
 void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
                    size_t cap)
 {
-    const char *fixed = fixed_text(outcome);
+    const struct wording *wording = &wordings[outcome->why];
+    bool is_unknown = outcome->result == LOQUET_INDETERMINATE;
+    size_t len;
 
-    ret_text[0] = '\0';
-    if (fixed != NULL) {
-        (void)snprintf(ret_text, cap, "%s", fixed);
-    } else if (lq_error_text_is_tls(outcome)) {
-        (void)snprintf(ret_text, cap, "%.100s %s", where, tls_text(outcome->why));
-    } else if (!describe_connection(outcome, where, ret_text, cap)) {
-        describe_server(outcome, where, ret_text, cap);
+    if (outcome->why == LQ_WHY_HELD && is_unknown) { /* an earlier attempt may be the holder */
+        (void)snprintf(ret_text, cap, "the next attempt timed out");
+    } else {
+        (void)snprintf(ret_text, cap, "%s%.*s%s", wording->before, wording->where_max, where,
+                       wording->after);
+        len = strlen(ret_text);
+        add_details(outcome, where, ret_text + len, cap - len);
     }
-    if (outcome->is_abandoned && outcome->result == LOQUET_INDETERMINATE) {
-        size_t len = strlen(ret_text);
+    if (outcome->is_abandoned && is_unknown) {
+        len = strlen(ret_text);
         (void)snprintf(ret_text + len, cap - len,
                        "; the client is abandoning the unanswered attempt");
     }
@@ -317,48 +229,7 @@ bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome)
 
 bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
 {
-    switch (outcome->why) {
-    case LQ_WHY_DIAL:
-    case LQ_WHY_EOF:
-    case LQ_WHY_BROKEN:
-    case LQ_WHY_GARBAGE:
-    case LQ_WHY_UNSOLICITED:
-    case LQ_WHY_ERROR_FRAME:
-    case LQ_WHY_PING_TIMEOUT:
-    case LQ_WHY_RESPONSE_TIMEOUT:
-    case LQ_WHY_NOT_SENT:
-    case LQ_WHY_NO_LEADER:
-    case LQ_WHY_STOPPING:
-    case LQ_WHY_QUARANTINE:
-    case LQ_WHY_TWO_INSTANCES:
-    case LQ_WHY_REFUSED:
-    case LQ_WHY_UNTRUSTED:
-    case LQ_WHY_TLS_ALERT:
-    case LQ_WHY_NO_TLS:
-    case LQ_WHY_NEEDS_TLS:
-    case LQ_WHY_CERT_WITHDRAWN:
-    case LQ_WHY_CONNECTION_QUOTA:
-    case LQ_WHY_SUPERSEDED:
-    case LQ_WHY_SILENT:
-        return true;
-    case LQ_WHY_NOTHING:
-    case LQ_WHY_NO_PERMISSION:
-    case LQ_WHY_LATE_GRANT:
-    case LQ_WHY_LEASE_OVER:
-    case LQ_WHY_CANCELED:
-    case LQ_WHY_CLIENT_CLOSING:
-    case LQ_WHY_HELD:
-    case LQ_WHY_FULL:
-    case LQ_WHY_NOT_HELD:
-    case LQ_WHY_RANGE:
-    case LQ_WHY_FEATURE_LEVEL:
-    case LQ_WHY_SERVER_TOO_OLD:
-    case LQ_WHY_STRAY_RENEWAL:
-    case LQ_WHY_MAX_WATCHES:
-    case LQ_WHY_UNCONFIRMED:
-        return false;
-    }
-    return false;
+    return wordings[outcome->why].cause == OUTAGE;
 }
 
 bool lq_error_text_is_success(enum loquet_result result)

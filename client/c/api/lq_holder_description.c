@@ -59,12 +59,11 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap)
 {
-    char shown[LQ_KEY_SHOWN_MAX + 1], whom[400], all[sizeof shown + sizeof whom + 20];
+    char shown[LQ_KEY_QUOTED_MAX], whom[400], all[sizeof shown + sizeof whom + 20];
 
-    lq_printable_copy(shown, sizeof shown, key, key_len);
+    lq_printable_key(shown, key, key_len);
     lq_holder_describe(whom, sizeof whom, holder);
-    (void)snprintf(all, sizeof all, "'%s%s' is held by %s", shown,
-                   key_len > LQ_KEY_SHOWN_MAX ? "..." : "", whom);
+    (void)snprintf(all, sizeof all, "%s is held by %s", shown, whom);
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 

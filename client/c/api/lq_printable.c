@@ -1,6 +1,7 @@
 #include "lq_printable.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <unictype.h>
 #include <unistr.h>
@@ -31,4 +32,13 @@ void lq_printable_copy(char *ret_text, size_t cap, const void *text, size_t len)
         len -= used;
     }
     ret_text[n] = '\0';
+}
+
+void lq_printable_key(char ret_text[LQ_KEY_QUOTED_MAX], const void *key, size_t key_len)
+{
+    char shown[LQ_KEY_SHOWN_MAX + 1];
+
+    lq_printable_copy(shown, sizeof shown, key, key_len);
+    (void)snprintf(ret_text, LQ_KEY_QUOTED_MAX, "'%s%s'", shown,
+                   key_len > LQ_KEY_SHOWN_MAX ? "..." : "");
 }

@@ -127,6 +127,7 @@ enum lq_why {
     LQ_WHY_CONNECTION_QUOTA, /* the server allows this identity no further connection */
     LQ_WHY_SUPERSEDED,       /* the claim already had this attempt, which is therefore unknown */
     LQ_WHY_SILENT,           /* the server removed the waiter, because this client sent no pings */
+    LQ_WHY_COUNT,
 };
 
 /* One holder of a lock, as reported by a server. */

@@ -50,7 +50,7 @@ static void write_message(const struct loquet_event *fields, const struct loquet
                           char ret_message[MESSAGE_MAX])
 {
     const char *words = kinds[fields->kind].words, *reason = why->text;
-    char key[LQ_KEY_SHOWN_MAX + 1], subject[LQ_ENDPOINT_TEXT_MAX];
+    char subject[LQ_ENDPOINT_TEXT_MAX];
 
     if (fields->kind == LOQUET_EVENT_RELEASED && reason[0] != '\0') {
         words = "could not release";
@@ -61,9 +61,7 @@ static void write_message(const struct loquet_event *fields, const struct loquet
         const char *server = why->endpoint[0] != '\0' ? why->endpoint : "a server";
         lq_printable_copy(subject, sizeof subject, server, strlen(server));
     } else {
-        lq_printable_copy(key, sizeof key, fields->key, fields->key_len);
-        (void)snprintf(subject, sizeof subject, "'%s%s'", key,
-                       fields->key_len > LQ_KEY_SHOWN_MAX ? "..." : "");
+        lq_printable_key(subject, fields->key, fields->key_len);
     }
     (void)snprintf(ret_message, MESSAGE_MAX, "%s %s%s%.255s", words, subject,
                    reason[0] != '\0' ? ": " : "", reason);

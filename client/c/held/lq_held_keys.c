@@ -48,7 +48,7 @@ void lq_held_keys_explain(const struct lq_held_keys *held, const struct lq_reque
                           uint64_t now_ms, struct loquet_why *why)
 {
     static const char own[] = "is held by this client; locks are not reentrant";
-    char shown[LQ_KEY_SHOWN_MAX + 1];
+    char shown[LQ_KEY_QUOTED_MAX];
     size_t len = strlen(why->text);
 
     if (lq_error_class_get(why) != LOQUET_ERROR_HELD ||
@@ -60,7 +60,6 @@ void lq_held_keys_explain(const struct lq_held_keys *held, const struct lq_reque
         (void)snprintf(why->text + len, sizeof why->text - len, ". It %s", own);
         return;
     }
-    lq_printable_copy(shown, sizeof shown, acquire->key, acquire->key_len);
-    (void)snprintf(why->text, sizeof why->text, "'%s%s' %s", shown,
-                   acquire->key_len > LQ_KEY_SHOWN_MAX ? "..." : "", own);
+    lq_printable_key(shown, acquire->key, acquire->key_len);
+    (void)snprintf(why->text, sizeof why->text, "%s %s", shown, own);
 }

@@ -70,14 +70,13 @@ uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index)
 
 static void name_key(struct loquet_why *why, const void *key, size_t key_len)
 {
-    char shown[LQ_KEY_SHOWN_MAX + 1], text[sizeof shown + sizeof why->text + 8];
+    char shown[LQ_KEY_QUOTED_MAX], text[sizeof shown + sizeof why->text + 8];
 
     if (why->text[0] == '\'') {
         return; /* the message describes the key's holder */
     }
-    lq_printable_copy(shown, sizeof shown, key, key_len);
-    (void)snprintf(text, sizeof text, "'%s%s': %s", shown, key_len > LQ_KEY_SHOWN_MAX ? "..." : "",
-                   why->text);
+    lq_printable_key(shown, key, key_len);
+    (void)snprintf(text, sizeof text, "%s: %s", shown, why->text);
     lq_printable_copy(why->text, sizeof why->text, text, strlen(text));
 }
 

@@ -154,7 +154,9 @@ static size_t room_for(const struct lq_endpoints *endpoints, size_t i)
     return LQ_ADDRESSES_MAX - endpoints->n_addresses - (endpoints->n - 1 - i);
 }
 
-void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found)
+/* Adds the addresses found for endpoint `i`, leaving room for at least one address per later
+ * endpoint. Call this in endpoint order, starting with `n_addresses` set to 0. */
+static void add_found(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found)
 {
     size_t room = room_for(endpoints, i);
 
@@ -197,7 +199,7 @@ static int resolve_one(struct lq_endpoints *endpoints, size_t i, int flags)
     int code = getaddrinfo(endpoints->items[i].host, endpoints->items[i].port, &hints, &found);
 
     if (code == 0) {
-        lq_endpoints_add(endpoints, i, found);
+        add_found(endpoints, i, found);
         freeaddrinfo(found);
     }
     return code;
@@ -244,7 +246,7 @@ void lq_endpoints_update(struct lq_endpoints *endpoints, size_t i, const struct 
         if (j != i) {
             copy_addresses(endpoints, j, &old);
         } else if (found != NULL) {
-            lq_endpoints_add(endpoints, i, found);
+            add_found(endpoints, i, found);
         } else {
             lq_endpoints_add_old(endpoints, i, &old);
         }

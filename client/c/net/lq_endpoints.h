@@ -46,10 +46,6 @@ bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_
  * 0. Returns the number of host names. */
 size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints);
 
-/* Adds the addresses found for endpoint `i`, leaving room for at least one address per later
- * endpoint. Call this in endpoint order, starting with `n_addresses` set to 0. */
-void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found);
-
 /* Copies the addresses of endpoint `i` from the previous list `old`. Call this if the endpoint's
  * new DNS lookup has failed. If `old` has no address for the endpoint either, sets `is_missing`. */
 void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old);

@@ -6,6 +6,7 @@
  * already arrived wins over a deadline that has just passed. */
 #include "lq_poll_driver.h"
 
+#include "lq_api_args.h"
 #include "lq_error_class.h"
 #include "lq_mem.h"
 #include "lq_socket.h"
@@ -147,7 +148,16 @@ void lq_driver_set_transport(struct lq_driver *driver, struct loquet_transport *
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why)
 {
-    return lq_server_set_submit(&driver->cluster, params, lq_time_now_ms(), ret_why);
+    const char *problem = lq_api_args_validate(params);
+
+    if (problem == NULL && driver->cluster.core == NULL) {
+        problem = "no endpoints were set";
+    }
+    if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, ret_why);
+        return NULL;
+    }
+    return lq_core_submit(driver->cluster.core, params, lq_time_now_ms());
 }
 
 bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome)

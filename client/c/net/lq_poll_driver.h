@@ -70,7 +70,7 @@ void lq_driver_set_transport(struct lq_driver *driver, struct loquet_transport *
  * again. */
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
-/* Validates and starts a request. See lq_server_set_submit. */
+/* Validates and starts a request. If a parameter is invalid, returns NULL and fills in `ret_why`. */
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_request_params *params,
                                       struct loquet_why *ret_why);
 

@@ -1,6 +1,5 @@
 #include "lq_server_set.h"
 
-#include "lq_api_args.h"
 #include "lq_check.h"
 #include "lq_error_class.h"
 #include "lq_error_text.h"
@@ -75,22 +74,6 @@ void lq_server_set_use_name(struct lq_server_set *cluster, const char *name)
         *feed = ' '; /* a newline would terminate the frame */
     }
     lq_core_set_name(cluster->core, text);
-}
-
-struct lq_operation *lq_server_set_submit(struct lq_server_set *cluster,
-                                          struct lq_request_params *params, uint64_t now_ms,
-                                          struct loquet_why *ret_why)
-{
-    const char *problem = lq_api_args_validate(params);
-
-    if (problem == NULL && cluster->core == NULL) {
-        problem = "no endpoints were set";
-    }
-    if (problem != NULL) {
-        (void)lq_api_args_refuse(problem, ret_why);
-        return NULL;
-    }
-    return lq_core_submit(cluster->core, params, now_ms);
 }
 
 /* Returns whether connecting failed because the host name did not resolve or is still being

@@ -33,12 +33,6 @@ void lq_server_set_use_tls(struct lq_server_set *cluster, struct lq_client_tls *
  * name. The endpoints must already be set. */
 void lq_server_set_use_name(struct lq_server_set *cluster, const char *name);
 
-/* Validates and starts a request. If a parameter is invalid, returns NULL and fills
- * in `ret_why`. */
-struct lq_operation *lq_server_set_submit(struct lq_server_set *cluster,
-                                          struct lq_request_params *params, uint64_t now_ms,
-                                          struct loquet_why *ret_why);
-
 /* Fills in `ret_why` with the outcome's error message, which is "" on success, and with the
  * endpoint involved. */
 void lq_server_set_explain(const struct lq_server_set *cluster,

@@ -200,7 +200,7 @@ void lq_fake_table_forget(struct lq_fake_table *table, const struct lq_fake_sess
 {
     struct lq_list *at = table->entries.prev;
 
-    lq_fake_watches_forget(&table->watches, session);
+    lq_fake_watches_remove(&table->watches, session, NULL);
     while (at != &table->entries) { /* backwards, so that none of these waiters is granted a lock */
         struct lq_fake_entry *entry = entry_at(at);
         at = at->prev;

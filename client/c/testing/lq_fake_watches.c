@@ -34,8 +34,7 @@ void lq_fake_watches_add(struct lq_fake_watches *watches, struct lq_fake_session
     }
 }
 
-/* Removes the session's watch that `request` names, or all of them if `request` is NULL. */
-static void remove_matching(struct lq_fake_watches *watches, const struct lq_fake_session *session,
+void lq_fake_watches_remove(struct lq_fake_watches *watches, const struct lq_fake_session *session,
                             const struct lq_frame *request)
 {
     struct lq_list *at = watches->list.next;
@@ -50,17 +49,6 @@ static void remove_matching(struct lq_fake_watches *watches, const struct lq_fak
             lq_free(watch);
         }
     }
-}
-
-void lq_fake_watches_remove(struct lq_fake_watches *watches, const struct lq_fake_session *session,
-                            const struct lq_frame *request)
-{
-    remove_matching(watches, session, request);
-}
-
-void lq_fake_watches_forget(struct lq_fake_watches *watches, const struct lq_fake_session *session)
-{
-    remove_matching(watches, session, NULL);
 }
 
 void lq_fake_watches_mark(struct lq_fake_watches *watches, const struct lq_frame *request,

@@ -23,14 +23,12 @@ struct lq_fake_watches {
 
 void lq_fake_watches_init(struct lq_fake_watches *watches, uint64_t instance);
 
-/* These functions execute WATCH, without its first event, and UNWATCH. */
+/* These functions execute WATCH, without its first event, and UNWATCH. Without a `request`, the
+ * second removes all watches of the session. */
 void lq_fake_watches_add(struct lq_fake_watches *watches, struct lq_fake_session *session,
                          const struct lq_frame *request);
 void lq_fake_watches_remove(struct lq_fake_watches *watches, const struct lq_fake_session *session,
                             const struct lq_frame *request);
-
-/* Removes the watches of a session that has ended. */
-void lq_fake_watches_forget(struct lq_fake_watches *watches, const struct lq_fake_session *session);
 
 /* Records a change of the key of `request`, and marks its watches with this mode as due. */
 void lq_fake_watches_mark(struct lq_fake_watches *watches, const struct lq_frame *request,

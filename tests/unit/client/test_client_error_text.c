@@ -17,7 +17,7 @@ static const char *explain(struct lq_operation_outcome outcome)
 
 LQ_TEST(every_error_has_a_message)
 {
-    for (int why = LQ_WHY_NOTHING + 1; why <= LQ_WHY_SILENT; why++) {
+    for (int why = LQ_WHY_NOTHING + 1; why < LQ_WHY_COUNT; why++) {
         ck_assert_str_ne(explain((struct lq_operation_outcome){.why = (enum lq_why)why}), "");
         ck_assert_uint_lt(strlen(text), sizeof text - 1);
     }
