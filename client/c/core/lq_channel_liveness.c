@@ -84,9 +84,8 @@ uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
         return LQ_NEVER;
     }
     if (channel->liveness != LQ_LIVENESS_LIVE) {
-        uint64_t received_ms = channel->received_ms, pinged_ms = channel->pinged_ms;
-        uint64_t by_ms = (received_ms > pinged_ms ? received_ms : pinged_ms) + LQ_PING_TIMEOUT_MS;
-        return by_ms > channel->excused_until_ms ? by_ms : channel->excused_until_ms;
+        return lq_later(lq_later(channel->received_ms, channel->pinged_ms) + LQ_PING_TIMEOUT_MS,
+                        channel->excused_until_ms);
     }
     return channel->received_ms + LQ_PING_AFTER_MS;
 }

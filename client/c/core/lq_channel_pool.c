@@ -261,14 +261,13 @@ uint64_t lq_channel_pool_dial_ms(const struct lq_core *core)
 {
     size_t max = core->dial.is_proven ? LQ_CHANNEL_DIALS : 1;
     size_t n = core->n_dialing[LQ_CHANNEL_COMMON] + core->n_dialing[LQ_CHANNEL_WAITING];
-    uint64_t from_ms = core->dial.not_before_ms > core->scarce_until_ms ? core->dial.not_before_ms
-                                                                        : core->scarce_until_ms;
+    uint64_t from_ms = lq_later(core->dial.not_before_ms, core->scarce_until_ms);
 
     if (n < max && wants(core, LQ_CHANNEL_COMMON)) {
         return from_ms;
     }
     if (n < max && wants(core, LQ_CHANNEL_WAITING)) {
-        return from_ms > core->waits_from_ms ? from_ms : core->waits_from_ms;
+        return lq_later(from_ms, core->waits_from_ms);
     }
     return LQ_NEVER;
 }

@@ -7,11 +7,6 @@
 #include "lq_channel_pool.h"
 #include "lq_core_impl.h"
 
-static void postpone(uint64_t *at_ms, uint64_t until_ms)
-{
-    *at_ms = *at_ms < until_ms ? until_ms : *at_ms;
-}
-
 static void excuse_requests(struct lq_core *core, struct lq_channel *channel, uint64_t until_ms)
 {
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
@@ -19,7 +14,7 @@ static void excuse_requests(struct lq_core *core, struct lq_channel *channel, ui
         for (struct lq_list *at = sent->next; at != sent; at = at->next) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
             if (request->role != LQ_OPERATION_PLACEHOLDER) {
-                postpone(&request->failover_ms, until_ms);
+                request->failover_ms = lq_later(request->failover_ms, until_ms);
                 lq_operation_set_timer(core, request);
             }
         }
@@ -32,10 +27,10 @@ static void excuse(struct lq_core *core, struct lq_channel *channel, uint64_t no
 
     channel->excused_until_ms = until_ms;
     if (lq_channel_is_dialing(channel)) {
-        postpone(&channel->due_ms, until_ms);
+        channel->due_ms = lq_later(channel->due_ms, until_ms);
     }
     if (channel->check_by_ms != 0) {
-        postpone(&channel->check_by_ms, until_ms);
+        channel->check_by_ms = lq_later(channel->check_by_ms, until_ms);
     }
     excuse_requests(core, channel, until_ms);
     lq_channel_pool_refresh(core, channel);
@@ -43,9 +38,8 @@ static void excuse(struct lq_core *core, struct lq_channel *channel, uint64_t no
 
 void lq_core_wake(struct lq_core *core, uint64_t now_ms)
 {
-    uint64_t due_ms = lq_core_timer_ms(core);
+    uint64_t due_ms = lq_later(lq_core_timer_ms(core), core->woken_ms);
 
-    postpone(&due_ms, core->woken_ms);
     core->woken_ms = core->now_ms = now_ms;
     if (due_ms > now_ms || now_ms - due_ms < LQ_STALL_MIN_MS) {
         return;

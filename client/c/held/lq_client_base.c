@@ -15,7 +15,9 @@ void lq_client_base_init(struct lq_client_base *base, struct lq_client_tls *tls)
     lq_server_set_use_tls(&base->driver.cluster, tls);
     lq_events_init(&base->events, &base->driver.cluster);
     lq_list_init(&base->locks);
-    lq_held_keys_init(&base->held);
+    for (size_t i = 0; i < LQ_CLIENT_BASE_BUCKETS; i++) {
+        lq_list_init(&base->by_key[i]);
+    }
 }
 
 void lq_client_base_done(struct lq_client_base *base)

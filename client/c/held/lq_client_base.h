@@ -5,17 +5,19 @@
 
 #include "lq_events.h"
 #include "lq_fork.h"
-#include "lq_held_keys.h"
 #include "lq_poll_driver.h"
+
+#define LQ_CLIENT_BASE_BUCKETS 256
 
 struct lq_client_base {
     unsigned process; /* lq_fork_generation() of the opening process; constant */
     struct lq_driver driver;
     struct lq_events events;
-    struct lq_list locks;     /* the states of all tickets, linked through `in_client` */
-    struct lq_held_keys held; /* those that this client has acquired itself */
-    int alarm_fd;             /* a timerfd, or -1 if no descriptor was left */
-    uint64_t alarm_ms;        /* when the alarm is due; set it to 0 once it has fired */
+    struct lq_list locks; /* the states of all tickets, linked through `in_client` */
+    /* those that this client has acquired, to recognize an acquire that fails because of them */
+    struct lq_list by_key[LQ_CLIENT_BASE_BUCKETS];
+    int alarm_fd;      /* a timerfd, or -1 if no descriptor was left */
+    uint64_t alarm_ms; /* when the alarm is due; set it to 0 once it has fired */
     bool closing;
     uint64_t close_by_ms; /* deadline for closing; LQ_NEVER unless the client is closing */
 };

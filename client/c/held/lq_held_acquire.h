@@ -3,14 +3,14 @@
 #ifndef LQ_HELD_ACQUIRE_H
 #define LQ_HELD_ACQUIRE_H
 
-#include "lq_held_keys.h"
+#include "lq_client_base.h"
 
 struct lq_held_acquire {
     /* Only the key or key set, `lease_ms` and `holder` are read. A request that was rejected may have
      * no key. */
     const struct lq_request_params *params;
     const struct lq_operation_outcome *outcome;
-    struct lq_held_keys *held;        /* the client's locks */
+    struct lq_client_base *base;
     struct loquet_holder *ret_holder; /* the caller's, or NULL */
 };
 

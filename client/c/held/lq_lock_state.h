@@ -38,7 +38,7 @@ struct lq_lock_state {
     uint64_t cap_ms;
     struct lq_lease lease;
     struct lq_list in_client; /* link in the client's list of all locks */
-    struct lq_list by_key;    /* link in the client's struct lq_held_keys */
+    struct lq_list by_key;    /* link in the client's index of acquired locks */
     struct lq_list in_set;    /* ring of the locks of one set (lq_held_set.h) */
     size_t key_len;
     char *key; /* NUL-terminated */

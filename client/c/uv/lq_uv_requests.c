@@ -335,7 +335,7 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
 {
     struct lq_request_params failed,
         params = {.lease_ms = wait->lease_ms, .key_set = wait->key_set, .holder = wait->holder};
-    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base.held,
+    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base,
                                             wait->ret_holder};
 
     if (wait->ticket != NULL) {
