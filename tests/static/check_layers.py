@@ -10,6 +10,7 @@ usage: check_layers.py BUILD_FOLDER     (of preset release, built)
 4. The build itself keeps the layers apart: with a layer's own compile command, no header of a layer that it must
    not see is found, and an include of one does not compile.
 5. Only one file touches the private fields of libraft's `struct raft`.
+6. The folders of the C client include, and the files of its core call, only those below them.
 """
 
 import collections
@@ -79,6 +80,12 @@ SYMBOL_EXCEPTIONS = {
 LIBRAFT_FIELDS_FILE = "consensus/replica/lq_libraft_fields.c"
 # A field of a `struct raft`, or such a struct under another name than `raft`, which would hide its fields from this check.
 LIBRAFT_FIELD = re.compile(r"(?:\braft|(?<!\w)\([&*][\w>.-]*raft\))(?:\.(?!h\b)|->)\w+|\bstruct raft\b[\s*]+(?!raft\b)\w+")
+
+# The folders of client/c from the bottom up. Those of one rank must not see each other.
+CLIENT_RANKS = {"include": 0, "core": 1, "api": 2, "os": 2, "net": 3, "tls": 3, "held": 4, "blocking": 5, "uv": 5, "testing": 5}
+# The driver calls TLS through the table in this header, and TLS uses the sockets.
+CLIENT_EXCEPTIONS = {("net", "lq_client_tls.h"), ("tls", "lq_socket.h")}
+CORE_ORDER_FILE = "client/c/core/lq_core_impl.h"  # its first comment lists the files from the top down
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
@@ -174,6 +181,31 @@ def check_symbols(tally, build):
         tally.add(name, faults or ([] if defined else ["no object fits " + pure]))
 
 
+def check_client_folders(tally):
+    paths = [path for path in tree.with_suffix(".c", ".h") if path.is_relative_to("client/c") and path.parent.name != "examples"]
+    folders = {path.name: path.parent.name for path in paths}
+    for path in paths:
+        own = path.parent.name
+        faults = [
+            f"includes {name} of {folders[name]}/, which is not below {own}/"
+            for _, name in INCLUDE.findall(tree.read(path))
+            if folders.get(name, own) != own and CLIENT_RANKS[folders[name]] >= CLIENT_RANKS[own] and (own, name) not in CLIENT_EXCEPTIONS
+        ]
+        tally.add(path, faults if own in CLIENT_RANKS else ["is in no folder of CLIENT_RANKS"])
+
+
+def check_core_calls(tally, build):
+    order = re.findall(r"^ \*     (lq_\w+\.c) ", tree.read(CORE_ORDER_FILE), re.M)
+    actual = {path.name for path in tree.with_suffix(".c") if path.is_relative_to("client/c/core")}
+    tally.add(CORE_ORDER_FILE, [f"must list {name} if and only if it exists" for name in sorted(actual ^ set(order))])
+    above = {}
+    for name in order:
+        defined, taken = archive_symbols(build / "client/libloquet.a", re.escape(name + ".o"))
+        faults = [f"calls {symbol} of {above[symbol]}, which {CORE_ORDER_FILE} lists above it" for _, symbol in taken if symbol in above]
+        tally.add(name, faults if defined else ["was not built"])
+        above |= dict.fromkeys(defined, name)
+
+
 def folder_commands(build):
     """{folder of the tree: (compile command of one of its files without output and input, where it runs)}."""
     found = {}
@@ -227,6 +259,8 @@ def main():
     check_includes(tally, headers)
     check_libraft_fields(tally)
     check_symbols(tally, build)
+    check_client_folders(tally)
+    check_core_calls(tally, build)
     check_build(tally, build, headers)
     return tally.close()
 
