@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+"""Checks the constants of all five clients against the table "Timeouts and limits" in docs/clients.md."""
+
+import re
+import runpy
+import sys
+from collections.abc import Iterator
+
+import tree
+
+PAGE = "docs/clients.md"
+CLIENTS = ("C", "Python", "Node.js", "Go", "Java")
+JAVA = "client/java/core/src/main/java/loquet/internal"
+# The form of a definition, and the files that have them. Python's file is simply run.
+SOURCES = {
+    "C": (r"^#define (\w+) +(.+)", "client/c/core/lq_client_limits.h", "client/c/include/loquet.h", "client/c/held/lq_events.c"),
+    "Node.js": (r"^  (\w+): (.+),", "client/node/lib/limits.js"),
+    "Go": (r"^\t(\w+) += (.+)", "client/go/limits.go"),
+    "Java": (r"static final \w+ (\w+) = (.+);", f"{JAVA}/core/Limits.java", f"{JAVA}/io/Reporter.java"),
+}
+PYTHON_SOURCE = "client/python/src/loquet/_limits.py"
+GO_UNITS = {"time.Millisecond": "0.001", "time.Second": "1", "time.Minute": "60", "time.Hour": "3600"}
+
+# For each row, its constant in each of the CLIENTS, or "-". Times are in seconds, unless the name ends in _MS.
+CONSTANTS = {
+    "Timeout of a call that does not wait": "LQ_REQUEST_TIMEOUT_MS REQUEST_TIMEOUT REQUEST_MS callTimeout REQUEST_TIMEOUT",
+    "Wait for the response to a cancel at the deadline": "LQ_RESPONSE_MARGIN_MS CANCEL_MARGIN MARGIN_MS deadlineMargin CANCEL_MARGIN",
+    "Wait for a canceled call to end": "LQ_CANCEL_MARGIN_MS - - cancelMargin -",
+    "Shortest wait before a release or renewal fails over":
+        "LQ_RESPONSE_MIN_MS RESPONSE_MIN RESPONSE_MIN_MS minAttemptTimeout RESPONSE_MIN",
+    "Timeout for naming the holder": "LQ_WHO_MS HOLDER_QUERY HOLDER_QUERY_MS holderQueryTimeout AFTERMATH",
+    "Timeout for closing": "LQ_CLOSE_MS CLOSE CLOSE_MS closeTimeout CLOSE",
+    "Keys in one call": "LOQUET_KEYS_MAX KEYS_MAX KEYS_MAX maxKeys KEYS_MAX",
+    "Initial lease, if more than 255 s are requested": "LQ_LEASE_FIRST_MS FIRST_LEASE_MS LEASE_FIRST_MS firstLease FIRST_LEASE_MS",
+    "Longest renewal interval": "LQ_RENEW_MAX_MS RENEW_MAX RENEW_MAX_MS maxRenewGap RENEW_MAX",
+    "Longest pause after a failed renewal": "LQ_RENEW_RETRY_MAX_MS RETRY_MAX RENEW_RETRY_MAX_MS maxRetryGap RETRY_MAX",
+    "Renewals in flight": "LQ_RENEWALS_MAX RENEWALS_MAX RENEWALS_MAX maxRenewals RENEWALS",
+    "Time held before a lock is watched": "LQ_HINT_AFTER_MS NOTICE_AFTER WATCH_AFTER_MS watchAfter NOTICE_AFTER",
+    "Watched locks": "LQ_HINTS_MAX NOTICES_MAX NOTICES_MAX maxHints NOTICES",
+    "Time with fewer, after a refused watch": "LQ_HINTS_LOWERED_MS NOTICES_LOWERED NOTICES_LOWERED_MS hintLimitPeriod NOTICES_LOWERED",
+    "Releases in flight": "LQ_RELEASES_STARTED_MAX RELEASES_MAX RELEASES_MAX maxReleases RELEASES",
+    "Pending releases": "LQ_RELEASES_PENDING_MAX - - - -",
+    "Time beyond the lease that a release continues": "LQ_RELEASE_GRACE_MS RELEASE_GRACE RELEASE_GRACE_MS outageAllowance OUTAGE",
+    "Pending abandons": "LQ_ABANDONS_MAX ABANDONS_MAX ABANDONS_MAX maxAbandons ABANDONS",
+    "Queued events": "QUEUE_MAX EVENTS_MAX - maxPendingEvents BACKLOG_MAX",
+    "Delay that counts as a stall of the process": "LQ_STALL_MIN_MS STALL - minStall STALL",
+    "Endpoints": "LQ_ENDPOINTS_MAX ENDPOINTS_MAX ENDPOINTS_MAX maxEndpoints ENDPOINTS_MAX",
+    "Addresses per host name (C: in all)": "LQ_ADDRESSES_MAX ADDRESSES_MAX ENDPOINTS_MAX maxAddresses ADDRESSES_MAX",
+    "Connect timeout": "LQ_DIAL_MS DIAL DIAL_MS dialTimeout DIAL",
+    "TLS handshake timeout": "LQ_HANDSHAKE_MS HANDSHAKE HANDSHAKE_MS handshakeTimeout HANDSHAKE",
+    "Probe timeout, if there are other servers": "LQ_PROBE_TIMEOUT_MS - - - -",
+    "Longest wait before also dialing the next server": "LQ_STAGGER_MS STAGGER STAGGER_MS maxStagger STAGGER",
+    "The same with TLS": "LQ_TLS_STAGGER_MS NEXT_SERVER STAGGER_TLS_MS maxTLSStagger STAGGER_TLS",
+    "The same at the least": "LQ_STAGGER_MIN_MS STAGGER_MIN STAGGER_MIN_MS minStagger STAGGER_MIN",
+    "Concurrent dials": "LQ_CHANNEL_DIALS DIALS DIALS_MAX maxDials DIALS",
+    "Shortest backoff": "LQ_BACKOFF_MIN_MS BACKOFF_MIN BACKOFF_MIN_MS minBackoff BACKOFF_MIN",
+    "Longest backoff": "LQ_BACKOFF_MAX_MS BACKOFF_MAX BACKOFF_MAX_MS maxBackoff BACKOFF_MAX",
+    "Longest jitter before a TLS reconnect": "LQ_JITTER_MS RECONNECT_JITTER JITTER_MS reconnectJitter RECONNECT_JITTER",
+    "Time until the warning that no server was reached":
+        "LQ_NEVER_CONNECTED_MS FIRST_CONTACT FIRST_CONTACT_MS contactTimeout FIRST_CONTACT",
+    "Waits per connection": "LQ_CHANNEL_WAITS WAITS_PER_CONNECTION WAITS_MAX waitsPerConn WAITS_PER_CONNECTION",
+    "Connections for waits": "LQ_CHANNEL_WAITING_MAX WAIT_CONNECTIONS WAIT_CONNECTIONS_MAX maxWaitConns WAIT_CONNECTIONS",
+    "Pause in dialing when descriptors or the quota run out": "LQ_CHANNEL_SCARCE_MS SHARE SHORTAGE_MS scarcePeriod SHARE",
+    "Idle timeout": "LQ_CHANNEL_IDLE_MS IDLE IDLE_MS idleTimeout IDLE",
+    "Silence after which an acquire needs a ping first": "LQ_QUIET_MS PROBE_AFTER UNVERIFIED_MS probeAfter PROBE_AFTER",
+    "Silence after which a pending request causes a ping": "LQ_PING_AFTER_MS PING_AFTER PING_AFTER_MS pingAfter PING_AFTER",
+    "Ping timeout": "LQ_PING_TIMEOUT_MS PING_TIMEOUT PING_TIMEOUT_MS pingTimeout PING_TIMEOUT",
+    "Ping timeout if cluster instances differ": "LQ_INSTANCE_CHECK_MS INSTANCE_CHECK INSTANCE_CHECK_MS instanceCheck INSTANCE_CHECK",
+    "Ping interval of a waiting claim": "LQ_CLAIM_PING_MS WAIT_PING WAIT_PING_MS claimPingAfter KEEP_ALIVE",
+    "Wait for a pong or a leader before a claim moves": "LQ_DOUBT_MS DOUBT DOUBT_MS doubtAfter DOUBT_AFTER",
+    "The same in round trips, if that is longer": "LQ_DOUBT_RTTS DOUBT_TRIPS DOUBT_TRIPS doubtRoundTrips DOUBT_ROUND_TRIPS",
+    "TCP timeout for unacknowledged data": "LQ_USER_TIMEOUT_MS - - - -",
+}
+
+
+def definitions(client: str) -> dict[str, str]:
+    """The expression of each constant."""
+    if client == "Python":
+        return {name: str(value) for name, value in runpy.run_path(str(tree.ROOT / PYTHON_SOURCE)).items()}
+    pattern, *paths = SOURCES[client]
+    return GO_UNITS | dict(re.findall(pattern, "\n".join(tree.read(path) for path in paths), re.M))
+
+
+def evaluate(name: str, defined: dict[str, str]) -> float:
+    expression = re.sub(r"/[/*].*|\(size_t\)", "", defined[name])
+    arithmetic = re.sub(r"\b[A-Za-z][\w.]*", lambda other: str(evaluate(other[0], defined)), expression)
+    return float(eval(arithmetic))  # only numbers and operators are left
+
+
+def documented() -> dict[str, dict[str, float]]:
+    """The value for each client, by row. A cell reads "3 s; Go, Java: 4 s"."""
+    section = tree.read(PAGE).partition("\n## Timeouts and limits\n")[2].partition("\n#")[0]
+    rows: dict[str, dict[str, float]] = {}
+    for row, cell in re.findall(r"^\| (.+) \| (.*\d.*) \|$", section, re.M):
+        rows[row] = {}
+        for part in cell.split("; "):
+            clients, _, value = part.rpartition(": ")
+            rows[row] |= dict.fromkeys(clients.split(", ") if clients else CLIENTS, float(value.removesuffix(" s").replace(",", "")))
+    return rows
+
+
+def faults(row: str, values: dict[str, float], defined: dict[str, dict[str, str]]) -> Iterator[str]:
+    for client, name in zip(CLIENTS, CONSTANTS[row].split(), strict=True):
+        actual = None
+        if name in defined[client]:
+            actual = round(evaluate(name, defined[client]) / (1000 if name.endswith("_MS") else 1), 9)
+        if actual != values.get(client) or (actual is None and name != "-"):
+            yield f"{name} of {client} is {actual}, but {PAGE} says {values.get(client)}"
+
+
+def main() -> int:
+    tally = tree.Tally()
+    rows, defined = documented(), {client: definitions(client) for client in CLIENTS}
+    for row in CONSTANTS | rows:
+        tally.add(row, list(faults(row, rows.get(row, {}), defined)) if row in CONSTANTS else ["is missing from CONSTANTS"])
+    return tally.close()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
