@@ -118,7 +118,8 @@ final class Request {
 
     /** Returns whether a connection leads to the cluster instance that the request is meant for. */
     boolean mayUse(Connection target) {
-        return (claim == null || claim.mayUse(target)) && (instance == 0 || target.instance == 0 || target.instance == instance);
+        boolean mayNotReport = target.instance == 0 && target.level < 3;
+        return (claim == null || claim.mayUse(target)) && (instance == 0 || mayNotReport || target.instance == instance);
     }
 
     /** Returns why the request must not be sent on a connection, or null. */

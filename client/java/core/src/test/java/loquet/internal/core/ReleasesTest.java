@@ -69,6 +69,30 @@ class ReleasesTest {
     }
 
     @Test
+    void aReleaseWaitsUntilTheServerKnowsItsInstance() {
+        scene.instance = 1;
+        releaseInOutage(scene.hold(30_000, false));
+        scene.instance = 0;
+        endOutage();
+        scene.pass(10);
+        assertEquals("", scene.ops());
+        scene.beginOutage();
+        scene.instance = 1;
+        endOutage();
+        assertEquals(1, scene.take('R').number());
+    }
+
+    @Test
+    void aServerThatIsTooOldToReportItsInstanceGetsTheRelease() {
+        scene.instance = 1;
+        releaseInOutage(scene.hold(30_000, false));
+        scene.instance = 0;
+        scene.level = 2;
+        endOutage();
+        assertEquals(1, scene.take('R').number());
+    }
+
+    @Test
     void aBacklogIsSentInPortions() {
         List<Lease> leases = new ArrayList<>();
         for (int i = 0; i < 1000; i++) {
