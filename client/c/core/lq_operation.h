@@ -302,7 +302,7 @@ void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fau
  * very short time, so it does not replace an earlier error. */
 void lq_operation_note_silence(struct lq_core *core, size_t address);
 
-/* ---- Deadlines and cancellation (lq_operation_deadline.c). */
+/* ---- Deadlines (lq_operation_deadline.c). */
 
 /* Shortens the request's current deadline to `by_ms`, because the client is closing. Must not be
  * called for acquires. */
