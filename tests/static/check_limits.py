@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator
 
 import tree
+import junit
 
 PAGE = "docs/clients.md"
 CLIENTS = ("C", "Python", "Node.js", "Go", "Java")
@@ -109,7 +110,7 @@ def faults(row: str, values: dict[str, float], defined: dict[str, dict[str, str]
 
 
 def main() -> int:
-    tally = tree.Tally()
+    tally = junit.Report("limits")
     rows, defined = documented(), {client: definitions(client) for client in CLIENTS}
     for row in CONSTANTS | rows:
         tally.add(row, list(faults(row, rows.get(row, {}), defined)) if row in CONSTANTS else ["is missing from CONSTANTS"])
