@@ -277,7 +277,7 @@ client_detects() {
     local found plain seed test=(env -u LQ_REPORTS "$out/planted/tests/unit/test_client_random")
     found=$(LQ_PLANT=$1 "${test[@]}" 2>&1) && found="passed: $found"
     seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
-    if ! grep -qE ':F:client random:|check failed: ' <<<"$found"; then
+    if ! grep -qE ':[0-9]+:F:|check failed: ' <<<"$found"; then
         printf '%s\nnot detected\n' "$found"
         return 1
     fi
