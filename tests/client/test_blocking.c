@@ -3,12 +3,11 @@
  *
  * Durations are measured with the library's own clock, lq_time_now_ms. The clock of loquet_now_ms
  * ticks at other moments and follows NTP, so it can show a deadline as reached too early. */
+#include "blocking_fixture.h"
 #include "idle_threads.h"
 #include "loquet.h"
 #include "lq_test.h"
 #include "lq_time.h"
-#include "open_client.h"
-#include "server_process.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -25,30 +24,9 @@
  * so an interval that the server measures may read one less here. */
 #define TICK_MS 1
 
-static struct server server;
-static struct loquet_client *client;
 static struct loquet_why why;
 
-static void setup(void)
-{
-    server_start(&server);
-    client = open_client(server.endpoint, &why);
-    ck_assert_msg(client != NULL, "%s", why.text);
-}
-
-static void teardown(void)
-{
-    loquet_close(client);
-    server_kill(&server);
-}
-
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 20);
-
-static void pause_ms(unsigned ms)
-{
-    struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
-    (void)nanosleep(&time, NULL);
-}
 
 static enum loquet_result acquire(const char *key, uint32_t wait_ms, uint32_t lease_s,
                                   struct loquet_ticket **ret_ticket)

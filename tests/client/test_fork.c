@@ -1,10 +1,10 @@
 /* Tests a client that is inherited through fork. Calls in the child fail with an error message,
  * whatever other threads were doing at the fork, and the parent is not affected. */
+#include "blocking_fixture.h"
+#include "forked_child.h"
 #include "idle_threads.h"
 #include "loquet.h"
 #include "lq_test.h"
-#include "open_client.h"
-#include "server_process.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -17,40 +17,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A child that runs for longer than this is killed, which fails the test. */
-#define CHILD_S 20
-
 #define THREADS 6
 #define FORKS   60
 
-static struct server server;
-static struct loquet_client *client;
-
-static void setup(void)
-{
-    server_start(&server);
-    client = open_client(server.endpoint, NULL);
-    ck_assert_ptr_nonnull(client);
-}
-
-static void teardown(void)
-{
-    loquet_close(client);
-    server_kill(&server);
-}
-
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
-
-/* An assertion for child processes. The framework's assertions would be reported as
- * the parent's. */
-#define MUST(condition)                                                                            \
-    do {                                                                                           \
-        if (!(condition)) {                                                                        \
-            (void)fprintf(stderr, "in the child, line %d: assertion failed: %s\n", __LINE__,       \
-                          #condition);                                                             \
-            _exit(1);                                                                              \
-        }                                                                                          \
-    } while (0)
 
 /* Runs `job` in a child process, and fails the test if the child fails. Forks whatever the other
  * threads are doing, so `job` must not allocate memory (see idle_threads.h). */
@@ -88,12 +58,6 @@ static struct loquet_ticket *take(const char *key)
     struct loquet_ticket *ticket = NULL;
     ck_assert_int_eq(acquire(client, key, 0, &ticket, NULL), LOQUET_ACQUIRED);
     return ticket;
-}
-
-static void pause_ms(unsigned ms)
-{
-    struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
-    (void)nanosleep(&time, NULL);
 }
 
 static void must_refuse(enum loquet_result result, struct loquet_why *why)

@@ -2,8 +2,8 @@
 #include "loquet.h"
 #include "lq_blocking_lock_handle.h"
 #include "lq_test.h"
-#include "open_client.h"
-#include "server_process.h"
+
+#include "blocking_fixture.h" /* last, because the header above has parameters named `client` */
 
 #include <dirent.h>
 #include <pthread.h>
@@ -14,22 +14,6 @@
 #include <unistd.h>
 
 #define KEYS 50
-
-static struct server server;
-static struct loquet_client *client;
-
-static void setup(void)
-{
-    server_start(&server);
-    client = open_client(server.endpoint, NULL);
-    ck_assert_ptr_nonnull(client);
-}
-
-static void teardown(void)
-{
-    loquet_close(client);
-    server_kill(&server);
-}
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 

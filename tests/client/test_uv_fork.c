@@ -1,6 +1,7 @@
 /* Tests a libuv client that is inherited through fork. In the child, which keeps using the loop,
  * requests fail with an error message and the client closes without sending anything. The parent is
  * not affected. */
+#include "forked_child.h"
 #include "loquet_uv.h"
 #include "lq_test.h"
 #include "open_client.h"
@@ -10,8 +11,6 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#define CHILD_S 20
 
 static struct server server;
 static uv_loop_t loop;
@@ -103,15 +102,6 @@ static void run(int n)
 }
 
 /* ---- Checks that run in the forked child. */
-
-#define MUST(condition)                                                                            \
-    do {                                                                                           \
-        if (!(condition)) {                                                                        \
-            (void)fprintf(stderr, "in the child, line %d: assertion failed: %s\n", __LINE__,       \
-                          #condition);                                                             \
-            _exit(1);                                                                              \
-        }                                                                                          \
-    } while (0)
 
 static void must_refuse(void)
 {

@@ -12,12 +12,6 @@ static struct lq_channel *connect_4(uint64_t now_ms)
     return connect_at_level(4, 5, true, now_ms);
 }
 
-static void run_at(uint64_t now_ms)
-{
-    lq_core_wake(core, now_ms);
-    lq_core_tick(core, now_ms);
-}
-
 static void announce(struct lq_channel *channel, bool ready, uint64_t now_ms)
 {
     const struct lq_frame info = {

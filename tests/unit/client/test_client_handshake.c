@@ -3,11 +3,6 @@
  * until the probe is answered. */
 #include "support/client_rig.h"
 
-static void setup_three(void)
-{
-    use_addresses(3);
-}
-
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 
 /* Returns a connected channel whose handshake PINGs (probes) have not been answered yet. */

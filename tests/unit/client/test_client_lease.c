@@ -202,12 +202,6 @@ static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
     ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &got));
 }
 
-static void expect_no_loss(uint64_t now_ms)
-{
-    enum loquet_loss loss;
-    ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &loss));
-}
-
 LQ_TEST(auto_renewal_repeats)
 {
     struct lq_channel *channel = NULL;

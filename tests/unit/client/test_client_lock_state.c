@@ -66,12 +66,6 @@ static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
     lq_lock_state_lose(&state, loss);
 }
 
-static void expect_no_loss(uint64_t now_ms)
-{
-    enum loquet_loss loss;
-    ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &loss));
-}
-
 /* ---- Manual renewals. */
 
 LQ_TEST(lease_counts_from_when_renewal_was_sent)

@@ -5,11 +5,6 @@
 
 #include <errno.h>
 
-static void setup_three(void)
-{
-    use_addresses(3);
-}
-
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 
 /* Returns a channel whose server has accepted the connection, but does not respond. */
@@ -207,12 +202,6 @@ LQ_TEST(held_back_acquire_fails_definitely)
 }
 
 /* ---- Stalls of the client. */
-
-static void run_at(uint64_t now_ms)
-{
-    lq_core_wake(core, now_ms);
-    lq_core_tick(core, now_ms);
-}
 
 LQ_LOOP_TEST(silence_is_excused_once, 0, 2)
 {

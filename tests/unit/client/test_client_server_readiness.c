@@ -4,11 +4,6 @@
 
 #define UNKNOWN_REASON 77
 
-static void setup_three(void)
-{
-    use_addresses(3);
-}
-
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 
 /* Opens a connection to a server that reports that it is not ready. */

@@ -1,37 +1,13 @@
 /* Tests when empty nodes may create a cluster. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include "lq_quarantine.h"
 
 #define DELAY_MS 2000
 #define CREATED  UINT64_C(0x1234)
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
-
-static struct lq_replica *replica_of(uint32_t id)
-{
-    return nodes.nodes[id].replica;
-}
-
-static void start_all(void)
-{
-    for (uint32_t id = 1; id <= 3; id++) {
-        lq_nodes_start(&nodes, id);
-    }
-}
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 60);
 
 static enum lq_creation_state state_of(uint32_t id)
 {
@@ -111,7 +87,7 @@ LQ_TEST(each_creation_gets_a_new_instance_id)
     ck_assert_uint_ne(first, 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).instance, first);
     tear_down();
-    set_up();
+    set_up_stopped();
     lq_nodes_advance(&nodes, 7); /* gives the nodes new random seeds, which depend on the time */
     (void)lq_nodes_form(&nodes, 3);
     ck_assert_uint_ne(lq_nodes_status(&nodes, 1).instance, first);

@@ -3,33 +3,18 @@
  * disk. The rules are implemented outside the engine, so these tests use complete nodes. */
 #include "lq_replica_impl.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+LQ_FIXTURE(.setup = set_up_serving, .teardown = tear_down, .timeout_s = 60);
 
 static enum lq_change_result change(uint32_t at, enum lq_change_kind kind, uint32_t node)
 {
     char address[16];
     (void)snprintf(address, sizeof address, "node%u:1", node);
-    return lq_replica_change(nodes.nodes[at].replica, kind, node,
-                             kind == LQ_CHANGE_ADD ? address : NULL);
+    return lq_replica_change(replica_of(at), kind, node, kind == LQ_CHANGE_ADD ? address : NULL);
 }
 
 /* Advances time until node 1's applied configuration has `node` in the given state. Fails after
@@ -38,7 +23,7 @@ static void advance_until(uint32_t node, bool is_member, bool is_voter, uint64_t
 {
     uint64_t until = nodes.now_ms + ms;
     while (true) {
-        const struct lq_members *members = &nodes.nodes[1].replica->replay.members;
+        const struct lq_members *members = &replica_of(1)->replay.members;
         if ((lq_members_find(members, node) != NULL) == is_member &&
             lq_members_is_voter(members, node) == is_voter) {
             return;
@@ -54,7 +39,7 @@ static void advance_until(uint32_t node, bool is_member, bool is_voter, uint64_t
 LQ_TEST(a_new_leader_appends_an_entry_in_its_term)
 {
     for (uint32_t id = 2; id <= 3; id++) {
-        const struct lq_replica *replica = nodes.nodes[id].replica;
+        const struct lq_replica *replica = replica_of(id);
         struct lq_replica_status status;
         lq_nodes_advance(&nodes, 1000);
         lq_nodes_lead(&nodes, id);
@@ -93,7 +78,7 @@ LQ_TEST(membership_changes_wait_for_a_commit_in_the_new_term)
     ck_assert_int_eq(lq_nodes_status(&nodes, 2).role, LQ_REPLICA_LEADER);
     ck_assert_int_eq(change(2, LQ_CHANGE_ADD, 4), LQ_CHANGE_BUSY);
     ck_assert_int_eq(change(2, LQ_CHANGE_REMOVE, 3), LQ_CHANGE_BUSY);
-    ck_assert_uint_eq(lq_replica_members(nodes.nodes[2].replica)->n, 3);
+    ck_assert_uint_eq(lq_replica_members(replica_of(2))->n, 3);
     drops_results = false;
     lq_nodes_advance(&nodes, 100);
     ck_assert_int_eq(change(2, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED);
@@ -142,13 +127,12 @@ LQ_TEST(invalid_changes_are_refused)
     ck_assert_int_eq(change(1, LQ_CHANGE_PROMOTE, 2), LQ_CHANGE_DONE);
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 9), LQ_CHANGE_INVALID);
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 1), LQ_CHANGE_DONE);
-    ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 4, NULL),
-                     LQ_CHANGE_INVALID);
-    ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 4, "node2:1"),
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, 4, NULL), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, 4, "node2:1"),
                      LQ_CHANGE_INVALID); /* node 2 already has the address "node2:1" */
-    ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 2, "other:1"),
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, 2, "other:1"),
                      LQ_CHANGE_INVALID);
-    ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 0, "other:1"),
+    ck_assert_int_eq(lq_replica_change(replica_of(1), LQ_CHANGE_ADD, 0, "other:1"),
                      LQ_CHANGE_INVALID);
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 3), LQ_CHANGE_DONE);
 }
@@ -178,7 +162,7 @@ LQ_TEST(a_removed_leader_steps_down_and_stops)
     nodes.nodes[1].may_stop = true;
     ck_assert_int_eq(change(1, LQ_CHANGE_REMOVE, 1), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 2000);
-    ck_assert_ptr_null(nodes.nodes[1].replica);
+    ck_assert_ptr_null(replica_of(1));
     ck_assert_ptr_nonnull(strstr(nodes.nodes[1].stop_text, "removed"));
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
     lq_rig_send_text(client, "R 1 key");

@@ -1,23 +1,12 @@
 /* Tests that invalid or stale Raft messages neither crash the engine nor change its state. */
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
 #include <string.h>
 
-static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
-static void set_up(void)
-{
-    lq_engines_init(&engines, 3, 3);
-}
-
-static void tear_down(void)
-{
-    lq_engines_done(&engines);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 60);
 
 /* Makes node 1 follow node 2 in term 4. Entries 2 to 5 are from term 3, entries 6 to 8 are from
  * term 4, and the commit index is 6. */

@@ -1,22 +1,16 @@
 /* Tests how the engine persists, truncates and commits log entries. */
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
 /* Only node 1 of the three-node cluster is running. The tests inject the messages of nodes 2 and 3.
  */
-static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
 static void set_up(void)
 {
-    lq_engines_init(&engines, 3, 3);
+    set_up_stopped();
     engines.is_mute = true;
     lq_engines_start(&engines, 1);
-}
-
-static void tear_down(void)
-{
-    lq_engines_done(&engines);
 }
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down);

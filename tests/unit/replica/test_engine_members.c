@@ -1,22 +1,11 @@
 /* Tests membership changes in the engine. */
 #include "lq_mem.h"
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
-static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
-static void set_up(void)
-{
-    lq_engines_init(&engines, 3, 3);
-}
-
-static void tear_down(void)
-{
-    lq_engines_done(&engines);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 30);
 
 static struct lq_members with(uint32_t node, const char *address, enum lq_role role)
 {

@@ -2,7 +2,7 @@
  * must free. These tests count libraft's allocations and check that repeated operations do not
  * leak. They also run with tests/faults/libraft_preload.c, because later revisions have other rules. */
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
 #include <raft.h>
 #include <stdlib.h>
@@ -15,7 +15,6 @@
 
 #define ADVICE "lq_libraft_probe.c does not detect that this libraft leaves them to its caller"
 
-static struct lq_engines engines;
 static long n_blocks;
 
 /* ---- A counting allocator for libraft. */
@@ -73,19 +72,19 @@ static struct raft_heap heap = {.malloc = count_malloc,
 static void set_up(void)
 {
     raft_heap_set(&heap);
-    lq_engines_init(&engines, 3, 3);
+    set_up_stopped();
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 1);
 }
 
-static void tear_down(void)
+static void tear_down_all(void)
 {
-    lq_engines_done(&engines);
+    tear_down();
     ck_assert_msg(n_blocks == 0, "%ld libraft blocks were leaked: " ADVICE, n_blocks);
     raft_heap_set_default();
 }
 
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down_all);
 
 /* ---- The operations that the tests repeat to look for leaks. */
 

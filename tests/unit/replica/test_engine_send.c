@@ -1,24 +1,18 @@
 /* Tests the engine's outgoing messages: their contents, size limit, latency and rate. */
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
 #include <string.h>
 
-static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
 static void set_up(void)
 {
-    lq_engines_init(&engines, 3, 3);
+    set_up_stopped();
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 1);
     ck_assert(lq_engines_submit(&engines, 1, "of this term"));
     lq_engines_advance(&engines, 200);
-}
-
-static void tear_down(void)
-{
-    lq_engines_done(&engines);
 }
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);

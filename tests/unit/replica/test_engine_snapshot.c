@@ -1,23 +1,12 @@
 /* Tests snapshots in the engine. A local snapshot compacts the log, and a snapshot from the leader
  * replaces it. */
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
-static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 static struct lq_engines_node *const three = &engines.nodes[3];
 
-static void set_up(void)
-{
-    lq_engines_init(&engines, 3, 3);
-}
-
-static void tear_down(void)
-{
-    lq_engines_done(&engines);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 30);
 
 /* Returns the initial configuration, from node 2's log, which is never compacted. */
 static struct lq_members members_of(void)

@@ -1,21 +1,10 @@
 /* Tests elections in the engine: voting, sole voters and fast elections. */
 #include "lq_test.h"
-#include "support/replica_engines.h"
+#include "support/replica_engines_fixture.h"
 
-static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
-static void set_up(void)
-{
-    lq_engines_init(&engines, 3, 3);
-}
-
-static void tear_down(void)
-{
-    lq_engines_done(&engines);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 30);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 30);
 
 static void give_vote(uint32_t from, uint64_t term, bool is_pre_vote)
 {

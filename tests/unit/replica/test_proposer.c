@@ -1,23 +1,9 @@
 /* Tests how the proposer, which forwards a node's requests to the leader, submits them, holds them
  * back and responds to them, with and without a leader. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <string.h>
-
-static struct lq_nodes nodes;
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-static void set_up_three(void)
-{
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
-}
 
 static void set_up_one(void)
 {
@@ -47,7 +33,7 @@ LQ_TEST(one_node_serves)
     LQ_RECEIVES(client, "A 1 7 key; T 8 key; R 1 key; N 1 key; A 2 9 key");
 }
 
-LQ_FIXTURE(.setup = set_up_three, .teardown = tear_down, .timeout_s = 60);
+LQ_FIXTURE(.setup = set_up_serving, .teardown = tear_down, .timeout_s = 60);
 
 LQ_TEST(every_node_serves_the_same_locks)
 {

@@ -1,12 +1,11 @@
 /* Tests exactly-once semantics. Despite leader changes, broken links and lost messages, each
  * command takes effect once and its client gets one response. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_nodes nodes;
 static struct lq_rand random_of_filter;
 
 /* Number of commands that node 2 applied, by outcome. */
@@ -29,17 +28,10 @@ static void on_applied(void *context, uint64_t index, const struct lq_stamp *sta
 
 static void set_up(void)
 {
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    set_up_serving();
     n_acquired = n_released = n_skipped = 0;
-    lq_replica_observe(nodes.nodes[2].replica, on_applied, NULL);
+    lq_replica_observe(replica_of(2), on_applied, NULL);
     random_of_filter = lq_rand_of(lq_test_seed(), 1);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
@@ -75,14 +67,6 @@ LQ_TEST(commands_are_resent_when_a_new_leader_requests_them)
     lq_nodes_advance(&nodes, 100);
     LQ_RECEIVES(two, "N 1 key");
     LQ_RECEIVES(three, "N 1 key");
-}
-
-static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
-                                            const struct lq_message *message)
-{
-    (void)from;
-    return to == 2 && message->kind == LQ_MESSAGE_APPEND && message->count > 0 ? LQ_NODES_DROP
-                                                                               : LQ_NODES_PASS;
 }
 
 /* A follower learns a command's outcome from the leader or from its own table, whichever is first.
@@ -246,7 +230,7 @@ LQ_LOOP_TEST(commands_apply_once_across_many_leader_changes, 0, 5)
         if (i % 10 == 5) {
             uint32_t leader = lq_nodes_leader(&nodes);
             if (leader != 0) {
-                (void)lq_replica_change(nodes.nodes[leader].replica, LQ_CHANGE_TRANSFER,
+                (void)lq_replica_change(replica_of(leader), LQ_CHANGE_TRANSFER,
                                         1 + (uint32_t)lq_rand_below(&rand, 3), NULL);
             }
         } else if (i % 40 == 20) {

@@ -1,26 +1,15 @@
 /* Tests extend-only renewals that are submitted through a follower. Also tests how max_lease limits
  * a renewal that reuses the current lease length. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *client;
 
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 60);
 
 static void restart(uint64_t max_lease_ms)
 {
-    for (uint32_t id = 1; id <= 3 && nodes.nodes[id].replica != NULL; id++) {
+    for (uint32_t id = 1; id <= 3 && replica_of(id) != NULL; id++) {
         lq_nodes_kill(&nodes, id);
     }
     nodes.options.limits.lease_ms = max_lease_ms;

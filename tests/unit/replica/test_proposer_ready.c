@@ -1,7 +1,7 @@
 /* Tests how a node reports its readiness to clients, and which requests it rejects while it is not
  * ready. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,13 +10,7 @@
 /* Longer than a node takes to report that it has no leader. */
 #define LONG_MS 2500
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *prober, *other; /* both on node 2; only `prober` requested INFO */
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
 
 static void connect_both(void)
 {
@@ -28,9 +22,7 @@ static void connect_both(void)
 
 static void set_up(void)
 {
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    set_up_serving();
     connect_both();
     LQ_RECEIVES(prober, "I 2 1 ; P probe");
 }
@@ -50,7 +42,7 @@ static void lose_quorum(void)
 LQ_TEST(new_node_without_a_leader_is_not_ready)
 {
     lq_nodes_done(&nodes);
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 5);
     connect_both();

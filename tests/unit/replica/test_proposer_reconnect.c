@@ -4,9 +4,8 @@
  * - the leader no longer accepts the node's commands;
  * - the node installs a snapshot, and so misses the outcomes of its commands. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
-static struct lq_nodes nodes;
 static uint64_t n_renewed, n_not_held;
 
 static void on_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
@@ -24,15 +23,14 @@ static void on_applied(void *context, uint64_t index, const struct lq_stamp *sta
 
 static void form(void)
 {
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     n_renewed = n_not_held = 0;
-    lq_replica_observe(nodes.nodes[1].replica, on_applied, NULL);
+    lq_replica_observe(replica_of(1), on_applied, NULL);
 }
 
 static void set_up(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     form();
 }
 
@@ -40,16 +38,11 @@ static void set_up(void)
  * leader keeps accepting a silent node's commands for 100 s. */
 static void set_up_small(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.snapshot_entries = 20;
     nodes.options.trailing_entries = 0;
     nodes.options.origin_timeout_ms = 100000;
     form();
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
@@ -310,9 +303,9 @@ LQ_TEST(a_node_that_shuts_down_deregisters_from_the_leader)
     lq_nodes_advance(&nodes, 50);
     lq_rig_send_text(waiter, "A 60 60 8 key");
     lq_nodes_advance(&nodes, 50);
-    lq_replica_leave(nodes.nodes[2].replica);
+    lq_replica_leave(replica_of(2));
     lq_nodes_advance(&nodes, 100);
-    ck_assert(lq_replica_has_left(nodes.nodes[2].replica));
+    ck_assert(lq_replica_has_left(replica_of(2)));
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
     lq_nodes_advance(&nodes, 1000); /* the node must not register with the leader again */
     ck_assert(!lq_nodes_status(&nodes, 2).is_serving);
@@ -320,11 +313,11 @@ LQ_TEST(a_node_that_shuts_down_deregisters_from_the_leader)
 
 LQ_TEST(a_leader_that_shuts_down_transfers_leadership)
 {
-    lq_replica_leave(nodes.nodes[1].replica);
-    for (int i = 0; i < 500 && !lq_replica_has_left(nodes.nodes[1].replica); i++) {
+    lq_replica_leave(replica_of(1));
+    for (int i = 0; i < 500 && !lq_replica_has_left(replica_of(1)); i++) {
         lq_nodes_advance(&nodes, 1);
     }
-    ck_assert(lq_replica_has_left(nodes.nodes[1].replica));
+    ck_assert(lq_replica_has_left(replica_of(1)));
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 1);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
@@ -350,8 +343,8 @@ static void heal_with_a_snapshot(void)
     lq_nodes_advance(&nodes, 1500);
     ck_assert_uint_ge(nodes.nodes[2].notes[LQ_NOTE_INSTALLED], 1);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
-    ck_assert_uint_eq(lq_table_digest(lq_replica_table(nodes.nodes[2].replica)),
-                      lq_table_digest(lq_replica_table(nodes.nodes[1].replica)));
+    ck_assert_uint_eq(lq_table_digest(lq_replica_table(replica_of(2))),
+                      lq_table_digest(lq_replica_table(replica_of(1))));
 }
 
 LQ_FIXTURE(.setup = set_up_small, .teardown = tear_down, .timeout_s = 60);

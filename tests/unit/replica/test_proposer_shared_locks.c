@@ -2,20 +2,11 @@
  * must work on any node, and handle failures as the basic acquire, release and renewal (A, R, K)
  * do. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
-
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
-}
+#include "support/replica_fixture.h"
 
 static void set_up_level_1(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.level_max = 1;
     nodes.wall_us = 0;
     (void)lq_nodes_form(&nodes, 3);
@@ -23,25 +14,12 @@ static void set_up_level_1(void)
 
 static void set_up_short_leases(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.limits.lease_ms = 10000;
     (void)lq_nodes_form(&nodes, 3);
 }
 
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
-
-static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
-                                            const struct lq_message *message)
-{
-    (void)from;
-    return to == 2 && message->kind == LQ_MESSAGE_APPEND && message->count > 0 ? LQ_NODES_DROP
-                                                                               : LQ_NODES_PASS;
-}
+LQ_FIXTURE(.setup = set_up_serving, .teardown = tear_down, .timeout_s = 60);
 
 LQ_TEST(clients_of_different_nodes_share_a_lock)
 {

@@ -1,20 +1,8 @@
 /* Tests cluster time on a node with slow event loop iterations. */
 #include "lq_test.h"
-#include "replica_rig.h"
+#include "replica_fixture.h"
 
-static struct lq_nodes nodes;
-
-static void setup(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void teardown(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down);
 
 /* A follower starts an event loop iteration and stalls for a second. It then reads a message that
  * the leader sent during the stall. The follower's estimate of the cluster time must not get ahead
@@ -22,7 +10,7 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown);
 LQ_TEST(a_message_read_late_is_timed_when_it_is_read)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
-    struct lq_replica *replica = nodes.nodes[id].replica;
+    struct lq_replica *replica = replica_of(id);
     struct lq_replica_status status;
     struct lq_message ping = {.kind = LQ_MESSAGE_APPEND};
     struct lq_buffer bytes;

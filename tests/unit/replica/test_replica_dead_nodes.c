@@ -2,20 +2,18 @@
  * node, spares a live one that was refused for a moment, and lets claims continue on other nodes. */
 #include "lq_feature_level.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *holder, *first, *second;
 
 /* Node 1 leads. A client of node 3 holds the key, for which `first` waits on `node` and then `second`
  * on node 3. */
 static void set_up(uint8_t level, uint32_t node, const char *request)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.level_max = level;
     nodes.wall_us = level == 1 ? 0 : nodes.wall_us;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     holder = lq_nodes_connect(&nodes, 3);
     second = lq_nodes_connect(&nodes, 3);
     first = lq_nodes_connect(&nodes, node);
@@ -27,11 +25,6 @@ static void set_up(uint8_t level, uint32_t node, const char *request)
     lq_rig_send_text(second, "A 60 60 3 key");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 2);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.teardown = tear_down, .timeout_s = 60);
@@ -78,8 +71,8 @@ LQ_TEST(a_leader_that_never_had_a_link_to_the_dead_node_removes_its_waiter)
     lq_nodes_start(&nodes, 1);
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 10);
-    lq_replica_link_down(nodes.nodes[1].replica, 2, true);
-    lq_replica_link_down(nodes.nodes[3].replica, 2, true);
+    lq_replica_link_down(replica_of(1), 2, true);
+    lq_replica_link_down(replica_of(3), 2, true);
     lq_nodes_advance(&nodes, 2000); /* less than the origin timeout */
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);

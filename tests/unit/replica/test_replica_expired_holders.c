@@ -6,24 +6,17 @@
 #include "lq_feature_level.h"
 #include "lq_force_release.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *holder, *other;
 
 static void form(int level)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.level_max = (uint8_t)level;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     holder = lq_nodes_connect(&nodes, 1);
     other = lq_nodes_connect(&nodes, 1);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.teardown = tear_down);

@@ -7,7 +7,7 @@
 #include "lq_journal.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,7 +30,6 @@ struct grant {
     unsigned key;
 };
 
-static struct lq_nodes nodes;
 static struct lq_rand generator;
 static uint64_t segment_bytes[N_NODES + 1];
 static struct lq_rig_client *clients[N_CLIENTS];
@@ -81,11 +80,6 @@ static void set_up(void)
     n_grants = n_open = 0;
 }
 
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
 
 /* ---- Picking extreme node options. */
@@ -109,7 +103,7 @@ static void draw_options(void)
 /* Fills the member list with standbys that have the longest addresses and never start. */
 static void fill_member_list(void)
 {
-    struct lq_replica *leader = nodes.nodes[lq_nodes_leader(&nodes)].replica;
+    struct lq_replica *leader = leader_replica();
     for (uint32_t id = 100; lq_replica_members(leader)->n < LQ_MEMBERS_MAX; id++) {
         char address[LQ_ADDRESS_MAX + 1];
         (void)snprintf(address, sizeof address, "%0*" PRIu32 ":1", LQ_ADDRESS_MAX - 2, id);
@@ -260,9 +254,9 @@ static void meet_expired_leases(unsigned n)
 
 static void assert_equal_states(void)
 {
-    uint64_t digest = lq_table_digest(lq_replica_table(nodes.nodes[1].replica));
+    uint64_t digest = lq_table_digest(lq_replica_table(replica_of(1)));
     for (uint32_t id = 1; id <= N_NODES; id++) {
-        const struct lq_table *table = lq_replica_table(nodes.nodes[id].replica);
+        const struct lq_table *table = lq_replica_table(replica_of(id));
         ck_assert_uint_eq(lq_table_counts(table).keys, 0);
         ck_assert_uint_eq(lq_table_digest(table), digest);
     }

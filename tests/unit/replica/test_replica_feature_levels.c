@@ -2,7 +2,7 @@
  * releases. A node with a lower level_max emulates an earlier release. */
 #include "lq_test.h"
 #include "support/replica_disk.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include "lq_apply_entry.h"
 #include "lq_engine.h"
@@ -10,30 +10,13 @@
 #include "lq_feature_level.h"
 #include "lq_journal.h"
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
-
-static struct lq_replica *leader(void)
-{
-    return nodes.nodes[lq_nodes_leader(&nodes)].replica;
-}
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 60);
 
 /* Returns whether `level` is active on all running nodes. */
 static bool all_at(uint8_t level)
 {
     for (uint32_t id = 1; id <= 3; id++) {
-        if (nodes.nodes[id].replica != NULL && lq_nodes_status(&nodes, id).level != level) {
+        if (replica_of(id) != NULL && lq_nodes_status(&nodes, id).level != level) {
             return false;
         }
     }
@@ -119,9 +102,7 @@ LQ_TEST(an_unseen_member_does_not_block_a_new_cluster)
 LQ_LOOP_TEST(a_wrong_clock_does_not_advance_tokens, 0, 3)
 {
     nodes.wall_us = _i == 0 ? 5000000 : UINT64_C(16725225600000000);
-    for (uint32_t id = 1; id <= 3; id++) {
-        lq_nodes_start(&nodes, id);
-    }
+    start_all();
     lq_nodes_advance(&nodes, 2000);
     ck_assert(!lq_nodes_status(&nodes, 1).is_serving);
     if (_i == 2) { /* the clock is corrected in time */
@@ -137,11 +118,9 @@ LQ_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
 {
     struct lq_rig_client *client;
     nodes.options.quarantine_ms = 10000;
-    for (uint32_t id = 1; id <= 3; id++) {
-        lq_nodes_start(&nodes, id);
-    }
+    start_all();
     lq_nodes_advance(&nodes, 1000);
-    ck_assert_ptr_nonnull(strstr(lq_replica_not_ready(leader()), "quarantine"));
+    ck_assert_ptr_nonnull(strstr(lq_replica_not_ready(leader_replica()), "quarantine"));
     client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(client, "A 60 10 7 key");
     lq_nodes_advance(&nodes, 8500);
@@ -174,39 +153,39 @@ LQ_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_uint_eq(first_token(1), 1);
     /* The request to raise the feature level does nothing, because the leader's release supports
      * only level 1. */
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_DONE);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_DONE);
     install(1, 0);
     install(2, 0);
     lq_nodes_lead(&nodes, 1);
-    ck_assert_int_eq(lq_replica_raise_level(nodes.nodes[2].replica), LQ_CHANGE_NOT_LEADER);
-    ck_assert_int_eq(lq_replica_level_blocker(leader(), 1, 2), LQ_BLOCKER_NONE);
-    ck_assert_int_eq(lq_replica_level_blocker(leader(), 2, 2), LQ_BLOCKER_NONE);
-    ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_OLD_RELEASE);
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_raise_level(replica_of(2)), LQ_CHANGE_NOT_LEADER);
+    ck_assert_int_eq(lq_replica_level_blocker(leader_replica(), 1, 2), LQ_BLOCKER_NONE);
+    ck_assert_int_eq(lq_replica_level_blocker(leader_replica(), 2, 2), LQ_BLOCKER_NONE);
+    ck_assert_int_eq(lq_replica_level_blocker(leader_replica(), 3, 2), LQ_BLOCKER_OLD_RELEASE);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_INVALID);
     /* Node 3 now supports feature level 2, but not the latest level. Raising the level must fail.
      * The leader must not raise it to 2 instead, because a level can never be lowered again. */
     install(3, 2);
     lq_nodes_lead(&nodes, 1);
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_INVALID);
     install(3, 0);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 10);
-    ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2), LQ_BLOCKER_LINK_DOWN);
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_level_blocker(leader_replica(), 3, 2), LQ_BLOCKER_LINK_DOWN);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_INVALID);
     /* Restarting node 1 causes an election. The new leader may never have had contact with node 3.
      */
     install(1, 0);
     id = lq_nodes_leader(&nodes);
-    ck_assert_int_eq(lq_replica_level_blocker(leader(), 3, 2),
+    ck_assert_int_eq(lq_replica_level_blocker(leader_replica(), 3, 2),
                      id == 1 ? LQ_BLOCKER_NO_CONTACT : LQ_BLOCKER_LINK_DOWN);
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 1000);
     ck_assert(all_at(1));
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_STARTED);
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_DONE);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_DONE);
     lq_nodes_advance(&nodes, 12000); /* let the first lock's lease end */
     ck_assert_uint_gt(first_token(2), LQ_NODES_WALL_US);
 }
@@ -232,7 +211,7 @@ LQ_TEST(a_downgrade_is_possible_until_the_level_is_raised)
     for (uint32_t id = 1; id <= 3; id++) {
         install(id, 0);
     }
-    ck_assert_int_eq(lq_replica_raise_level(leader()), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 2, "key"), 1);
     lq_nodes_kill(&nodes, 3);
@@ -260,14 +239,14 @@ LQ_TEST(an_uncommitted_level_is_rolled_back)
     }
     old = lq_nodes_leader(&nodes);
     lq_nodes_partition(&nodes, old, true);
-    ck_assert_int_eq(lq_replica_raise_level(nodes.nodes[old].replica), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(replica_of(old)), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_ne(lq_nodes_leader(&nodes), old);
     lq_nodes_partition(&nodes, old, false);
     lq_nodes_advance(&nodes, 3000);
     ck_assert(all_at(1));
     lq_nodes_lead(&nodes, old);
-    ck_assert_int_eq(lq_replica_raise_level(leader()),
+    ck_assert_int_eq(lq_replica_raise_level(leader_replica()),
                      LQ_CHANGE_STARTED); /* must append a new entry */
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
@@ -306,7 +285,7 @@ LQ_TEST(a_leader_rejects_commands_of_a_higher_level)
                                         .bytes = segment.bytes,
                                         .len = segment.len},
                    NULL, NULL);
-    ck_assert(!lq_replica_receive(leader(), 3, body.bytes + LQ_MESSAGE_LEN_BYTES,
+    ck_assert(!lq_replica_receive(leader_replica(), 3, body.bytes + LQ_MESSAGE_LEN_BYTES,
                                   body.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 1)));
     lq_buffer_done(&segment);
     lq_buffer_done(&body);

@@ -2,24 +2,16 @@
  * process the input that arrived during the pause before it picks the next holder. A single release
  * must be able to grant the lock to many waiters. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *holder, *waiter, *next;
 
 /* Forms a cluster with node 1 as the leader. */
 static void set_up(void)
 {
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    set_up_serving();
     holder = lq_nodes_connect(&nodes, 3);
     next = lq_nodes_connect(&nodes, 1);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down);

@@ -2,11 +2,10 @@
  * changes, leadership transfers and the election timeout. Node 1 is the first leader. */
 #include "lq_test.h"
 #include "replica_disk.h"
-#include "replica_rig.h"
+#include "replica_fixture.h"
 
 #define N_NODES 3
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *client;
 static uint64_t sync_ms[N_NODES + 1], waited_ms[N_NODES + 1];
 static unsigned n_keys;
@@ -25,12 +24,7 @@ static void setup(void)
     }
 }
 
-static void teardown(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup, .teardown = tear_down, .timeout_s = 60);
 
 /* Completes the node's queued disk operations once they have waited for its sync time. */
 static void run_disk(uint32_t id)
@@ -78,7 +72,7 @@ static const char *health_seen(uint32_t by, uint32_t id)
     if (by == id) {
         return lq_health_name(lq_nodes_status(&nodes, id).health);
     }
-    ck_assert(lq_replica_peer(nodes.nodes[by].replica, id, &peer));
+    ck_assert(lq_replica_peer(replica_of(by), id, &peer));
     return lq_health_name(peer.health);
 }
 
@@ -91,13 +85,13 @@ static void assert_all_see(uint32_t id, const char *health)
 
 static const char *readiness(uint32_t id)
 {
-    const char *why = lq_replica_not_ready(nodes.nodes[id].replica);
+    const char *why = lq_replica_not_ready(replica_of(id));
     return why == NULL ? "ready" : why;
 }
 
 static enum lq_change_result change(enum lq_change_kind kind, uint32_t id)
 {
-    return lq_replica_change(nodes.nodes[1].replica, kind, id, NULL);
+    return lq_replica_change(replica_of(1), kind, id, NULL);
 }
 
 /* ---- The guard on membership changes. */
@@ -287,7 +281,7 @@ LQ_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
                                         .last_term = 1,
                                         .is_disrupting = true},
                    NULL, NULL);
-    ck_assert(lq_replica_receive(nodes.nodes[1].replica, 3, request.bytes + LQ_MESSAGE_LEN_BYTES,
+    ck_assert(lq_replica_receive(replica_of(1), 3, request.bytes + LQ_MESSAGE_LEN_BYTES,
                                  request.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 1)));
     lq_buffer_done(&request);
     advance(7 * ms / 2);

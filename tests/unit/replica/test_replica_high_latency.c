@@ -2,14 +2,7 @@
  * leases still work. */
 #include "lq_replica_impl.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
-
-static struct lq_nodes nodes;
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
+#include "support/replica_fixture.h"
 
 /* ---- RTT estimates. */
 
@@ -52,9 +45,7 @@ LQ_FIXTURE(.teardown = tear_down);
 
 LQ_TEST(a_distant_voter_is_healthy)
 {
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    set_up_serving();
     for (uint32_t id = 1; id <= 2; id++) {
         nodes.links[id][3].delay_ms = nodes.links[3][id].delay_ms = 300;
     }
@@ -62,7 +53,7 @@ LQ_TEST(a_distant_voter_is_healthy)
     for (int i = 0; i < 50; i++) {
         struct lq_replica_peer peer;
         lq_nodes_advance(&nodes, 17);
-        ck_assert(lq_replica_peer(nodes.nodes[1].replica, 3, &peer));
+        ck_assert(lq_replica_peer(replica_of(1), 3, &peer));
         ck_assert_int_eq(peer.health, LQ_HEALTH_OK);
     }
 }
@@ -82,7 +73,7 @@ static struct lq_replica *partition_node_3(unsigned n)
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
     LQ_RECEIVES(client, "A 1 7 key");
-    return nodes.nodes[1].replica;
+    return replica_of(1);
 }
 
 /* Makes the leader see the follower `node` as lagging for the first time. The follower fell behind
@@ -134,9 +125,7 @@ LQ_TEST(a_leader_of_five_nodes_does_not_wait_for_one_slow_voter)
 LQ_TEST(a_frozen_voter_does_not_slow_the_others)
 {
     struct lq_rig_client *client;
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    set_up_serving();
     client = lq_nodes_connect(&nodes, 1);
     lq_nodes_advance(&nodes, 200);
     nodes.nodes[3].is_paused = true;
@@ -155,11 +144,10 @@ LQ_TEST(a_frozen_voter_does_not_slow_the_others)
 LQ_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.heartbeat_ms = 100;
     nodes.options.election_ms = 1500;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     nodes.latency_ms = 150;
     lq_nodes_advance(&nodes, 2000);
     clients[1] = lq_nodes_connect(&nodes, 1);
@@ -183,11 +171,10 @@ LQ_LOOP_TEST(a_late_grant_is_confirmed_despite_inflated_rtt_estimates, 0, 2)
     struct lq_rig_client *client;
     struct lq_replica *follower;
     struct lq_rtt *estimate;
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.election_ms = 1500;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
-    follower = nodes.nodes[2].replica;
+    form_under_node_1();
+    follower = replica_of(2);
     client = lq_nodes_connect(&nodes, 2);
     lq_nodes_advance(&nodes, 500);
     lq_rig_send_text(client, "A 0 1 7 key");

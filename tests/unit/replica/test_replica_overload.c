@@ -4,28 +4,21 @@
 #include "lq_limits.h"
 #include "lq_sync_times.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #define N_FLOODS    8
 #define FLOOD_DEPTH 16000
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *floods[N_FLOODS];
 
 static void form(uint32_t grants_per_ms)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.grants_per_ms = grants_per_ms;
     nodes.options.entry_bytes = 16384;
     nodes.options.segment_bytes = 1 << 20;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     nodes.latency_ms = 1;
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.teardown = tear_down, .timeout_s = 60);
@@ -43,7 +36,7 @@ static void flood(uint32_t node, unsigned wait_s)
 
 static uint64_t n_applied(uint32_t node)
 {
-    return nodes.nodes[node].replica->n_commands;
+    return replica_of(node)->n_commands;
 }
 
 static struct lq_rig_client *holder_on(uint32_t node)
@@ -174,7 +167,7 @@ LQ_TEST(renewals_of_one_token_do_not_form_a_hash_chain)
     const struct lq_map *index;
     size_t longest = 0;
     form(0);
-    index = &nodes.nodes[1].replica->proposer.by_token;
+    index = &replica_of(1)->proposer.by_token;
     for (unsigned i = 0; i < 64; i++) {
         struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
         for (unsigned k = 0; k < 500; k++) {
@@ -206,11 +199,11 @@ LQ_TEST(the_leader_paces_the_grants_of_all_nodes)
         }
     }
     lq_nodes_advance(&nodes, 3000);
-    n_granted = lq_table_counts(nodes.nodes[1].replica->table).keys;
+    n_granted = lq_table_counts(replica_of(1)->table).keys;
     /* Entries that were in flight when the credit ran out may overdraw it. */
     ck_assert_uint_le(n_granted, PER_MS * nodes.now_ms + LQ_INFLIGHT_MAX * LQ_ITERATION_COMMANDS);
     lq_nodes_advance(&nodes, 8000);
-    ck_assert_uint_eq(lq_table_counts(nodes.nodes[1].replica->table).keys, 3 * N_EACH);
+    ck_assert_uint_eq(lq_table_counts(replica_of(1)->table).keys, 3 * N_EACH);
 }
 
 /* A node of release 0.2.0 has no commit window. Node 2 imitates one. */
@@ -219,9 +212,9 @@ LQ_TEST(the_leader_serves_nodes_in_turn)
     struct lq_rig_client *holder;
     form(0);
     holder = holder_on(3);
-    nodes.nodes[2].replica->proposer.window.size = N_FLOODS * FLOOD_DEPTH;
+    replica_of(2)->proposer.window.size = N_FLOODS * FLOOD_DEPTH;
     flood(2, 0);
     lq_nodes_advance(&nodes, 3);
-    ck_assert_uint_ge(nodes.nodes[1].replica->lead.queue_bytes, 50 * nodes.options.entry_bytes);
+    ck_assert_uint_ge(replica_of(1)->lead.queue_bytes, 50 * nodes.options.entry_bytes);
     ck_assert_uint_le(commands_until_renewed(holder), FLOOD_DEPTH);
 }

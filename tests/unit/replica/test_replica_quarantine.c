@@ -2,47 +2,18 @@
  * for other running clusters, such as the one that its backup came from. Whenever a probe finds
  * one, the quarantine starts over. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include "lq_quarantine.h"
 
 #define LENGTH_MS 20000
 #define OTHER     UINT64_C(0xBAD)
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
-
-static struct lq_replica *replica_of(uint32_t id)
-{
-    return nodes.nodes[id].replica;
-}
-
-static void start_all(void)
-{
-    for (uint32_t id = 1; id <= 3; id++) {
-        lq_nodes_start(&nodes, id);
-    }
-}
-
-static struct lq_replica *leader(void)
-{
-    return replica_of(lq_nodes_leader(&nodes));
-}
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down, .timeout_s = 60);
 
 static struct lq_quarantine_status status(void)
 {
-    return lq_replica_quarantine(leader());
+    return lq_replica_quarantine(leader_replica());
 }
 
 /* Forms a cluster that looks as if it was restored from a backup. The quarantine after the restore
@@ -73,7 +44,7 @@ static void form_as_restored(void)
 static void other_answers(uint64_t for_ms)
 {
     for (uint64_t ms = 0; ms < for_ms; ms += 1000) {
-        lq_replica_probe_answered(leader(), "old:1", OTHER);
+        lq_replica_probe_answered(leader_replica(), "old:1", OTHER);
         lq_nodes_advance(&nodes, 1000);
     }
 }
@@ -103,7 +74,7 @@ LQ_TEST(quarantine_survives_restarts_and_leader_changes)
     lq_nodes_advance(&nodes, 1800); /* the restart lost up to a second of cluster time */
     ck_assert(!status().is_active);
     lq_nodes_advance(&nodes, 1000);
-    ck_assert_ptr_null(lq_replica_not_ready(leader()));
+    ck_assert_ptr_null(lq_replica_not_ready(leader_replica()));
 }
 
 LQ_TEST(an_operator_ends_the_quarantine)
@@ -121,9 +92,11 @@ LQ_TEST(an_operator_ends_the_quarantine)
     ck_assert_int_eq(
         lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
         LQ_CHANGE_NOT_LEADER);
-    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_END),
+                     LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 1000);
-    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_DONE);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_END),
+                     LQ_CHANGE_DONE);
     lq_rig_send_text(client, "S 0 5000 1 8 key");
     lq_nodes_advance(&nodes, 100);
     LQ_RECEIVES(client, "A 1 8 key");
@@ -160,7 +133,8 @@ LQ_TEST(quarantine_counts_from_the_last_probe_response)
     form_as_restored();
     other_answers(3 * LENGTH_MS);
     ck_assert_str_eq(status().other_address, "old:1");
-    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_INVALID);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_END),
+                     LQ_CHANGE_INVALID);
     lq_nodes_advance(&nodes, LENGTH_MS + LQ_QUARANTINE_RESTART_MS - 1100);
     ck_assert(status().is_active);
     ck_assert_ptr_null(status().other_address);
@@ -173,7 +147,7 @@ LQ_TEST(a_forced_end_stops_the_probes)
     struct lq_members former;
     form_as_restored();
     other_answers(1000);
-    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_FORCE_END),
+    ck_assert_int_eq(lq_replica_end_quarantine(leader_replica(), LQ_QUARANTINE_FORCE_END),
                      LQ_CHANGE_STARTED);
     other_answers(2000); /* probe responses that were already in flight */
     ck_assert(!status().is_active);
@@ -189,17 +163,17 @@ LQ_TEST(own_members_are_not_mistaken_for_another_cluster)
     struct lq_members former;
     form_as_restored();
     lq_nodes_lead(&nodes, 1);
-    lq_replica_to_probe(leader(), &former);
+    lq_replica_to_probe(leader_replica(), &former);
     ck_assert_uint_eq(former.n, 1);
     lq_nodes_kill(&nodes, 2);
     lq_nodes_advance(&nodes, 100);
-    lq_replica_to_probe(leader(), &former);
+    lq_replica_to_probe(leader_replica(), &former);
     ck_assert_uint_eq(former.n, 2);
-    lq_replica_probe_answered(leader(), own, nodes.options.cluster);
-    lq_replica_probe_answered(leader(), own, 0);
+    lq_replica_probe_answered(leader_replica(), own, nodes.options.cluster);
+    lq_replica_probe_answered(leader_replica(), own, 0);
     lq_nodes_advance(&nodes, 100);
     ck_assert(!status().is_active);
-    lq_replica_probe_answered(leader(), own, OTHER);
+    lq_replica_probe_answered(leader_replica(), own, OTHER);
     lq_nodes_advance(&nodes, 100);
     ck_assert(status().is_active);
 }

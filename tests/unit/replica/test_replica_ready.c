@@ -1,34 +1,22 @@
 /* Tests when a node reports that it is ready, and the reason it gives when it is not. */
 #include "lq_sync_times.h"
 #include "lq_test.h"
-#include "replica_rig.h"
+#include "replica_fixture.h"
 #include "session_frame_notation.h"
 
 #include <string.h>
 
-static struct lq_nodes nodes;
-
-static void setup(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void teardown(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down);
 
 static void is_ready(uint32_t id)
 {
-    const char *text = lq_replica_not_ready(nodes.nodes[id].replica);
+    const char *text = lq_replica_not_ready(replica_of(id));
     ck_assert_msg(text == NULL, "node %u: %s", id, text);
 }
 
 static void is_not_ready(uint32_t id, const char *why)
 {
-    const char *text = lq_replica_not_ready(nodes.nodes[id].replica);
+    const char *text = lq_replica_not_ready(replica_of(id));
     ck_assert_msg(text != NULL && strstr(text, why) != NULL, "node %u: \"%s\" instead of \"%s\"",
                   id, text == NULL ? "ready" : text, why);
 }
@@ -60,7 +48,7 @@ LQ_TEST(an_empty_node_whose_id_was_removed_waits_for_a_new_one)
 {
     lq_nodes_start(&nodes, 1);
     lq_nodes_advance(&nodes, 10);
-    lq_replica_link_refused(nodes.nodes[1].replica, 2, LQ_LINK_NOT_MEMBER);
+    lq_replica_link_refused(replica_of(1), 2, LQ_LINK_NOT_MEMBER);
     is_not_ready(1, "replace this node");
 }
 
@@ -134,7 +122,7 @@ LQ_TEST(not_ready_when_commits_stall)
 LQ_TEST(not_ready_during_shutdown)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
-    lq_replica_leave(nodes.nodes[leader].replica);
+    lq_replica_leave(replica_of(leader));
     is_not_ready(leader, "shutting down");
 }
 
@@ -164,7 +152,7 @@ LQ_TEST(not_ready_after_removal)
 LQ_TEST(only_a_not_member_refusal_stops_the_node)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
-    struct lq_replica *replica = nodes.nodes[id].replica;
+    struct lq_replica *replica = replica_of(id);
     lq_replica_link_refused(replica, leader, LQ_LINK_LOST_DISK);
     lq_replica_link_refused(replica, leader, LQ_LINK_WRONG_NODE);
     is_ready(id);
@@ -177,11 +165,11 @@ LQ_TEST(a_leader_reports_the_status_of_its_peers)
     uint32_t leader = lq_nodes_form(&nodes, 3);
     struct lq_replica_peer peer;
     lq_nodes_advance(&nodes, 1000);
-    ck_assert(lq_replica_peer(nodes.nodes[leader].replica, leader % 3 + 1, &peer));
+    ck_assert(lq_replica_peer(replica_of(leader), leader % 3 + 1, &peer));
     ck_assert(peer.is_linked);
     ck_assert_uint_le(peer.echo_age_ms, 150);
     ck_assert_uint_eq(peer.match_index, lq_nodes_status(&nodes, leader).last_index);
-    ck_assert(!lq_replica_peer(nodes.nodes[leader].replica, 77, &peer));
+    ck_assert(!lq_replica_peer(replica_of(leader), 77, &peer));
 }
 
 static uint64_t sent_ms[LQ_NODES_MAX + 1]; /* when node 2 last sent to each node */
@@ -200,8 +188,7 @@ static enum lq_nodes_fate record_sends_of_node_2(uint32_t from, uint32_t to,
  */
 LQ_TEST(a_node_with_a_stalled_disk_keeps_pinging)
 {
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[2].holds_disk = true;
     lq_nodes_lead(&nodes, 3); /* starts a term that node 2 cannot persist */

@@ -1,34 +1,14 @@
 /* Tests replacing a member, and membership changes that time out. */
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <string.h>
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
-
-static struct lq_replica *leader(void)
-{
-    uint32_t id = lq_nodes_leader(&nodes);
-    return id == 0 ? NULL : nodes.nodes[id].replica;
-}
+LQ_FIXTURE(.setup = set_up_serving, .teardown = tear_down, .timeout_s = 60);
 
 static enum lq_change_result replace(uint32_t old_node, uint32_t new_node, const char *address)
 {
-    struct lq_replica *replica = leader();
+    struct lq_replica *replica = leader_replica();
     return replica == NULL ? LQ_CHANGE_NOT_LEADER
                            : lq_replica_replace(replica, old_node, new_node, address);
 }
@@ -53,7 +33,7 @@ static void change_and_wait(enum lq_change_kind kind, uint32_t node, const char 
     enum lq_change_result result = LQ_CHANGE_BUSY;
     for (int i = 0; i < 10000 && result != LQ_CHANGE_DONE; i++) {
         lq_nodes_advance(&nodes, 1);
-        result = lq_replica_change(leader(), kind, node, address);
+        result = lq_replica_change(leader_replica(), kind, node, address);
         ck_assert_int_ne(result, LQ_CHANGE_INVALID);
     }
     ck_assert_int_eq(result, LQ_CHANGE_DONE);
@@ -79,7 +59,7 @@ static void check_node_4_at(uint32_t gone, const char *address)
         if (id == gone) {
             continue;
         }
-        members = lq_replica_members(nodes.nodes[id].replica);
+        members = lq_replica_members(replica_of(id));
         ck_assert_uint_eq(members->n, 3);
         ck_assert_uint_eq(lq_members_n_voters(members), 3);
         ck_assert(lq_members_is_voter(members, 4));
@@ -101,8 +81,7 @@ static void check_node_4_replaced(uint32_t gone)
 static bool is_origin_open(uint32_t at, uint32_t node)
 {
     struct lq_origin_state origin;
-    return lq_table_origin(lq_replica_table(nodes.nodes[at].replica), node, &origin) &&
-           origin.is_open;
+    return lq_table_origin(lq_replica_table(replica_of(at)), node, &origin) && origin.is_open;
 }
 
 /* ---- Successful replacements. */
@@ -122,7 +101,7 @@ LQ_LOOP_TEST(a_voter_is_replaced, 1, 4)
     lq_nodes_start(&nodes, 4);
     replace_and_wait(old_node, 4, "node4:1");
     check_node_4_replaced(old_node);
-    ck_assert_ptr_null(nodes.nodes[old_node].replica);
+    ck_assert_ptr_null(replica_of(old_node));
     ck_assert_ptr_nonnull(strstr(nodes.nodes[old_node].stop_text, "removed"));
     ck_assert(!is_origin_open(other, old_node));
     ck_assert(is_origin_open(other, 4));
@@ -141,8 +120,8 @@ LQ_TEST(a_dead_voter_is_replaced)
     lq_nodes_advance(&nodes, 100);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 2000);
-    ck_assert_uint_eq(lq_replica_members(leader())->n, 4);
-    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);
+    ck_assert_uint_eq(lq_replica_members(leader_replica())->n, 4);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader_replica())), 3);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_start(&nodes, 4);
     lq_nodes_advance(&nodes, 3000); /* one request suffices if the leader does not change */
@@ -157,7 +136,7 @@ LQ_TEST(a_standby_is_replaced_by_a_standby)
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_start(&nodes, 4);
     replace_and_wait(3, 4, "node4:1");
-    members = lq_replica_members(nodes.nodes[2].replica);
+    members = lq_replica_members(replica_of(2));
     ck_assert_uint_eq(members->n, 3);
     ck_assert_uint_eq(lq_members_n_voters(members), 2);
     ck_assert_ptr_nonnull(lq_members_find(members, 4));
@@ -181,7 +160,7 @@ LQ_LOOP_TEST(a_new_leader_resumes_a_repeated_replacement, 0, 30)
     nodes.nodes[3].may_stop = true;
     lq_nodes_advance(&nodes, (uint64_t)_i); /* varies how far the replacement gets */
     lq_nodes_kill(&nodes, 1);
-    for (int i = 0; i < 3000 && leader() == NULL; i++) {
+    for (int i = 0; i < 3000 && leader_replica() == NULL; i++) {
         lq_nodes_advance(&nodes, 1);
     }
     lq_nodes_start(&nodes, 1);
@@ -198,8 +177,8 @@ LQ_TEST(a_new_leader_does_not_resume_unprompted)
     lq_nodes_lead(&nodes, 2);
     lq_nodes_start(&nodes, 4);
     lq_nodes_advance(&nodes, 3000);
-    ck_assert_uint_eq(lq_replica_members(leader())->n, 4);
-    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);
+    ck_assert_uint_eq(lq_replica_members(leader_replica())->n, 4);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader_replica())), 3);
     replace_and_wait(3, 4, "node4:1");
     check_node_4_replaced(3);
 }
@@ -226,7 +205,7 @@ LQ_LOOP_TEST(same_address_replacement_survives_leader_changes, 0, 30)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_advance(&nodes, 100);
     lq_nodes_start(&nodes, 1);
-    for (int i = 0; i < 3000 && leader() == NULL; i++) {
+    for (int i = 0; i < 3000 && leader_replica() == NULL; i++) {
         lq_nodes_advance(&nodes, 1);
     }
     replace_and_wait(3, 4, "node3:1");
@@ -246,8 +225,8 @@ LQ_TEST(a_standby_is_replaced_at_the_same_address)
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
     replace_and_wait(3, 4, "node3:1");
-    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 2);
-    ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 4));
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader_replica())), 2);
+    ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader_replica()), 4));
 }
 
 /* The new node gets the old one's role even if the leader changes in between. `_i` selects that
@@ -270,7 +249,7 @@ LQ_LOOP_TEST(the_role_survives_leader_changes, 0, 8)
     lq_nodes_start(&nodes, 5);
     for (uint32_t next = 1; next <= 2; next++) {
         replace_and_wait(3, 5, address);
-        ck_assert_int_eq(lq_members_is_voter(lq_replica_members(leader()), 5), is_voter);
+        ck_assert_int_eq(lq_members_is_voter(lq_replica_members(leader_replica()), 5), is_voter);
         lq_nodes_lead(&nodes, next);
     }
 }
@@ -295,7 +274,7 @@ LQ_TEST(the_only_voter_is_replaced)
     lq_nodes_start(&nodes, 4);
     replace_and_wait(1, 4, "node4:1");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 4);
-    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 1);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader_replica())), 1);
 }
 
 LQ_TEST(the_leader_of_two_voters_is_replaced_at_the_same_address)
@@ -303,15 +282,15 @@ LQ_TEST(the_leader_of_two_voters_is_replaced_at_the_same_address)
     change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_start(&nodes, 4);
     replace_and_wait(1, 4, "node1:1");
-    ck_assert(lq_members_is_voter(lq_replica_members(leader()), 4));
-    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 1));
+    ck_assert(lq_members_is_voter(lq_replica_members(leader_replica()), 4));
+    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader_replica()), 1));
 }
 
 /* ---- Followers. */
 
 LQ_TEST(a_follower_confirms_only_what_it_has_applied)
 {
-    struct lq_replica *follower = nodes.nodes[2].replica;
+    struct lq_replica *follower = replica_of(2);
     lq_nodes_kill(&nodes, 3);
     ck_assert_int_eq(lq_replica_change(follower, LQ_CHANGE_REMOVE, 3, NULL), LQ_CHANGE_NOT_LEADER);
     ck_assert_int_eq(replace(3, 4, "node3:1"), LQ_CHANGE_STARTED);
@@ -341,7 +320,7 @@ static void open_later_boot_of_node_4(void)
     ck_assert_int_eq(
         lq_message_unframe(buffer.bytes, buffer.len, LQ_MESSAGE_MAX, &body, &len, &used),
         LQ_FRAMED_ONE);
-    ck_assert(lq_replica_receive(leader(), 4, body, len,
+    ck_assert(lq_replica_receive(leader_replica(), 4, body, len,
                                  lq_nodes_local_ms(&nodes, lq_nodes_leader(&nodes))));
     lq_buffer_done(&buffer);
 }
@@ -362,7 +341,7 @@ LQ_TEST(late_messages_from_an_earlier_boot_are_ignored)
     lq_nodes_advance(&nodes, 200);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 100);
-    ck_assert(lq_table_origin(lq_replica_table(nodes.nodes[2].replica), 4, &origin));
+    ck_assert(lq_table_origin(lq_replica_table(replica_of(2)), 4, &origin));
     ck_assert_uint_eq(origin.id.incarnation >> 32, boot + 1);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
 }
@@ -379,10 +358,9 @@ LQ_TEST(invalid_requests_are_refused)
     ck_assert_int_eq(replace(3, 2, "other:1"), LQ_CHANGE_INVALID);
     ck_assert_int_eq(replace(3, 4, NULL), LQ_CHANGE_INVALID);
     ck_assert_int_eq(replace(3, 4, long_address), LQ_CHANGE_INVALID);
-    ck_assert_int_eq(lq_replica_replace(nodes.nodes[2].replica, 3, 4, "node4:1"),
-                     LQ_CHANGE_NOT_LEADER);
+    ck_assert_int_eq(lq_replica_replace(replica_of(2), 3, 4, "node4:1"), LQ_CHANGE_NOT_LEADER);
     lq_nodes_advance(&nodes, 500);
-    ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
+    ck_assert_uint_eq(lq_replica_members(leader_replica())->n, 3);
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 0);
 }
 
@@ -398,14 +376,14 @@ LQ_TEST(a_concurrent_replacement_is_refused)
     check_node_4_replaced(3);
     lq_nodes_start(&nodes, 5);
     replace_and_wait(2, 5, "node5:1");
-    ck_assert(lq_members_is_voter(lq_replica_members(leader()), 5));
+    ck_assert(lq_members_is_voter(lq_replica_members(leader_replica()), 5));
 }
 
 LQ_TEST(an_address_in_use_is_refused)
 {
     ck_assert_int_eq(replace(3, 4, "node2:1"), LQ_CHANGE_INVALID);
     lq_nodes_advance(&nodes, 500);
-    ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
+    ck_assert_uint_eq(lq_replica_members(leader_replica())->n, 3);
     lq_nodes_start(&nodes, 4);
     replace_and_wait(3, 4, "node4:1");
     check_node_4_replaced(3);
@@ -417,8 +395,8 @@ LQ_TEST(a_removed_node_id_cannot_be_reused)
     replace_and_wait(3, 4, "node4:1");
     ck_assert_int_eq(replace(2, 3, "node3:1"), LQ_CHANGE_INVALID);
     lq_nodes_advance(&nodes, 500);
-    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 3));
-    ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 2));
+    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader_replica()), 3));
+    ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader_replica()), 2));
 }
 
 /* ---- Logging of membership changes that time out. */
@@ -429,12 +407,13 @@ LQ_TEST(a_failed_promotion_is_logged)
     add_four();
     *n_failed = 0;
     lq_nodes_partition(&nodes, 4, true);
-    ck_assert_int_eq(lq_replica_change(leader(), LQ_CHANGE_PROMOTE, 4, NULL), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_change(leader_replica(), LQ_CHANGE_PROMOTE, 4, NULL),
+                     LQ_CHANGE_STARTED);
     for (int i = 0; i < 10000 && *n_failed == 0; i++) {
         lq_nodes_advance(&nodes, 1);
     }
     ck_assert_uint_eq(*n_failed, 1);
-    ck_assert(!lq_members_is_voter(lq_replica_members(leader()), 4));
+    ck_assert(!lq_members_is_voter(lq_replica_members(leader_replica()), 4));
     lq_nodes_partition(&nodes, 4, false);
     change_and_wait(LQ_CHANGE_PROMOTE, 4, NULL);
     ck_assert_uint_eq(*n_failed, 1);
@@ -445,8 +424,10 @@ LQ_TEST(a_failed_transfer_is_logged)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
     lq_nodes_partition(&nodes, 2, true);
-    ck_assert_int_eq(lq_replica_change(leader(), LQ_CHANGE_TRANSFER, 2, NULL), LQ_CHANGE_STARTED);
-    ck_assert_int_eq(lq_replica_change(leader(), LQ_CHANGE_TRANSFER, 3, NULL), LQ_CHANGE_BUSY);
+    ck_assert_int_eq(lq_replica_change(leader_replica(), LQ_CHANGE_TRANSFER, 2, NULL),
+                     LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_change(leader_replica(), LQ_CHANGE_TRANSFER, 3, NULL),
+                     LQ_CHANGE_BUSY);
     lq_nodes_advance(&nodes, 900);
     ck_assert_uint_eq(*n_failed, 0);
     lq_nodes_advance(&nodes, 200);
@@ -465,7 +446,7 @@ LQ_TEST(a_failed_transfer_is_logged)
 
 static enum lq_change_result change(enum lq_change_kind kind, uint32_t node, const char *address)
 {
-    return lq_replica_change(nodes.nodes[1].replica, kind, node, address);
+    return lq_replica_change(replica_of(1), kind, node, address);
 }
 
 LQ_LOOP_TEST(an_uncommitted_change_is_not_reported_done, 0, 3)
@@ -485,8 +466,8 @@ LQ_LOOP_TEST(an_uncommitted_change_is_not_reported_done, 0, 3)
     lq_nodes_advance(&nodes, 2000); /* the others elect a leader that lacks the change */
     lq_nodes_partition(&nodes, 1, false);
     lq_nodes_advance(&nodes, 1000);
-    ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
-    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);
+    ck_assert_uint_eq(lq_replica_members(leader_replica())->n, 3);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader_replica())), 3);
 }
 
 /* Only two of three voters are up. Removing either would block all commits until the third is back.
@@ -507,6 +488,6 @@ LQ_TEST(a_voter_needed_for_quorum_is_not_removed)
     nodes.nodes[2].may_stop = true;
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 2000);
-    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 2));
-    ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 4));
+    ck_assert_ptr_null(lq_members_find(lq_replica_members(leader_replica()), 2));
+    ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader_replica()), 4));
 }

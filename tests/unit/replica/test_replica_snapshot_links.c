@@ -1,15 +1,13 @@
 /* Tests snapshot transfers from node 1 to node 3 over links with a bandwidth and a round trip. */
 #include "lq_replica_impl.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define KEY_LEN     900
 #define TRANSFER_MS 60000
-
-static struct lq_nodes nodes;
 
 /* What the transfer did on the link. */
 static struct {
@@ -62,17 +60,16 @@ static void fill(unsigned n_locks)
     }
     lq_nodes_advance(&nodes, 100);
     index = lq_nodes_status(&nodes, 1).applied_index;
-    (void)lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name);
+    (void)lq_replica_want_snapshot(replica_of(1), index, &name);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).snapshot_index, index);
 }
 
 static void begin_transfer(uint64_t kbit_per_s, uint64_t rtt_ms, unsigned n_locks)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.trailing_entries = 4;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     lq_nodes_kill(&nodes, 3);
     fill(n_locks);
     nodes.links[1][3] = nodes.links[3][1] =
@@ -102,11 +99,6 @@ static void finish_transfer(uint64_t pause_ms)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
     ck_assert(lq_nodes_status(&nodes, 3).is_serving);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
 }
 
 LQ_FIXTURE(.teardown = tear_down, .timeout_s = 60);
@@ -162,10 +154,10 @@ LQ_TEST(a_backlogged_disk_stops_the_leader)
 {
     begin_transfer(4000, 20, 1000);
     lq_nodes_advance(&nodes, 500);
-    lq_replica_snapshot_backlog(nodes.nodes[3].replica, LQ_SNAPSHOT_BACKLOG_BYTES_MAX);
+    lq_replica_snapshot_backlog(replica_of(3), LQ_SNAPSHOT_BACKLOG_BYTES_MAX);
     lq_nodes_advance(&nodes, 35000);
     ck_assert_uint_lt(seen.sent_bytes, seen.total / 2);
-    lq_replica_snapshot_backlog(nodes.nodes[3].replica, 0);
+    lq_replica_snapshot_backlog(replica_of(3), 0);
     finish_transfer(0);
     ck_assert_uint_eq(seen.sent_bytes, seen.total + LQ_SEND_WINDOW_MIN);
     ck_assert_uint_eq(seen.n_votes, 0);

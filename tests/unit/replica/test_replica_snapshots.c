@@ -5,7 +5,7 @@
 #include "lq_replica_limits.h"
 #include "lq_test.h"
 #include "support/replica_disk.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,6 @@
 
 #define SNAPSHOT_ENTRIES 64
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *client;
 static struct lq_rand rand_of_keys;
 static unsigned n_locks;
@@ -64,11 +63,6 @@ static void set_up(void)
     set_up_nodes(3);
 }
 
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
 
 /* ---- Acquiring locks, with one or many per entry. */
@@ -107,7 +101,7 @@ static void take_large_locks(unsigned n)
 
 static uint64_t n_locks_at(uint32_t id)
 {
-    return lq_table_counts(lq_replica_table(nodes.nodes[id].replica)).keys;
+    return lq_table_counts(lq_replica_table(replica_of(id))).keys;
 }
 
 static void start_again(uint32_t id)
@@ -146,7 +140,7 @@ static void hold_an_own_snapshot(void)
 
 LQ_TEST(a_requested_snapshot_is_taken_once)
 {
-    struct lq_replica *replica = nodes.nodes[2].replica;
+    struct lq_replica *replica = replica_of(2);
     struct lq_snapshot_name name = {0};
     uint64_t index;
     take_locks(3);
@@ -168,7 +162,7 @@ LQ_TEST(a_requested_snapshot_is_taken_once)
 /* An urgent snapshot of these few records would otherwise be written in one event loop iteration. */
 LQ_TEST(a_batch_of_long_records_is_limited_in_bytes)
 {
-    struct lq_replica *replica = nodes.nodes[2].replica;
+    struct lq_replica *replica = replica_of(2);
     uint64_t snapshot_bytes = replica->options.snapshot_bytes;
     for (int i = 0; i < 4; i++) {
         for (int k = 0; k < 128; k++) {
@@ -193,7 +187,7 @@ LQ_TEST(a_local_snapshot_is_retried_after_a_full_disk)
     uint64_t newest, oldest, first = lq_nodes_status(&nodes, 2).first_index;
     hold_an_own_snapshot();
     lq_nodes_drop_pending(&nodes, 2, LQ_EFFECT_SNAPSHOT_FINISH);
-    lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
+    lq_replica_snapshot_failed(replica_of(2), false);
     nodes.nodes[2].holds_disk = false;
     lq_nodes_advance(&nodes, 20);
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 2)); /* the file was deleted */
@@ -217,12 +211,12 @@ LQ_TEST(a_local_snapshot_is_retried_after_a_full_disk)
 /* The I/O layer may report a failure late, or twice. */
 LQ_TEST(a_spurious_failure_report_is_ignored)
 {
-    lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
-    lq_replica_snapshot_failed(nodes.nodes[2].replica, true);
+    lq_replica_snapshot_failed(replica_of(2), false);
+    lq_replica_snapshot_failed(replica_of(2), true);
     take_locks(2 * SNAPSHOT_ENTRIES);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_ge(lq_nodes_status(&nodes, 2).snapshot_index, SNAPSHOT_ENTRIES);
-    lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
+    lq_replica_snapshot_failed(replica_of(2), false);
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(n_refused, 0);
     ck_assert_uint_eq(n_locks_at(2), n_locks);
@@ -333,7 +327,7 @@ static void check_node_3(void)
     uint64_t newest, oldest;
     ck_assert_uint_ge(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 1);
     ck_assert_uint_eq(newest, lq_nodes_status(&nodes, 3).snapshot_index);
-    ck_assert_uint_eq(lq_replica_members(nodes.nodes[3].replica)->n, 3);
+    ck_assert_uint_eq(lq_replica_members(replica_of(3))->n, 3);
     start_again(3);
     ck_assert_uint_eq(n_locks_at(3), n_locks_at(1));
     third = lq_nodes_connect(&nodes, 3);
@@ -388,7 +382,7 @@ LQ_TEST(a_transfer_restarts_after_a_full_disk)
     ck_assert_ptr_nonnull(file);
     ck_assert(file->name.is_incoming);
     ck_assert_uint_eq(file->len, LQ_CHUNK_BYTES);
-    lq_replica_snapshot_failed(nodes.nodes[3].replica, true);
+    lq_replica_snapshot_failed(replica_of(3), true);
     wait_for_a_refusal();
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
     pass_below = UINT64_MAX;
@@ -406,7 +400,7 @@ LQ_TEST(a_disk_that_stays_full_only_delays_the_transfer)
     for (int i = 0; i < 10000; i++) {
         lq_nodes_advance(&nodes, 1);
         if (lq_nodes_temporary_file(&nodes, 3) != NULL) {
-            lq_replica_snapshot_failed(nodes.nodes[3].replica, true);
+            lq_replica_snapshot_failed(replica_of(3), true);
         }
     }
     ck_assert_uint_ge(n_refused, 2);
@@ -468,12 +462,12 @@ LQ_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
     lag_and_hold_before_verification();
     file = lq_nodes_temporary_file(&nodes, 3);
     ck_assert_ptr_nonnull(file);
-    lq_replica_snapshot_loaded(nodes.nodes[3].replica, file->bytes, file->len);
+    lq_replica_snapshot_loaded(replica_of(3), file->bytes, file->len);
     lq_nodes_drop_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD);
     lq_nodes_advance(&nodes, 100);
     ck_assert(lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH));
     lq_nodes_drop_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH);
-    lq_replica_snapshot_failed(nodes.nodes[3].replica, true);
+    lq_replica_snapshot_failed(replica_of(3), true);
     nodes.nodes[3].holds_disk = false;
     wait_for_a_refusal();
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
@@ -538,10 +532,10 @@ LQ_TEST(commits_continue_while_a_snapshot_is_taken)
     }
     lq_nodes_advance(&nodes, 100);
     index = lq_nodes_status(&nodes, 1).applied_index;
-    ck_assert(!lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
+    ck_assert(!lq_replica_want_snapshot(replica_of(1), index, &name));
     take_locks(2);
     ck_assert_uint_eq(n_locks_at(1), 2002);
-    ck_assert(!lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
+    ck_assert(!lq_replica_want_snapshot(replica_of(1), index, &name));
     lq_nodes_advance(&nodes, 12);
-    ck_assert(lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
+    ck_assert(lq_replica_want_snapshot(replica_of(1), index, &name));
 }

@@ -1,34 +1,27 @@
 /* Tests watches with the cluster backend, above all on nodes that fall behind. */
 #include "lq_replica_impl.h"
 #include "lq_test.h"
-#include "support/replica_rig.h"
+#include "support/replica_fixture.h"
 
 #define SNAPSHOT_ENTRIES 16
 
 /* A node that stops applying entries ends its watches within this time. */
 #define STALE_MS 3000
 
-static struct lq_nodes nodes;
 static struct lq_rig_client *holder, *observer;
 
 /* Node 1 leads, and `holder` is its client. */
 static void setup(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.snapshot_entries = SNAPSHOT_ENTRIES;
     nodes.options.trailing_entries = 4;
-    (void)lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     lq_nodes_advance(&nodes, 500);
     holder = lq_nodes_connect(&nodes, 1);
 }
 
-static void teardown(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown);
+LQ_FIXTURE(.setup = setup, .teardown = tear_down);
 
 static void send(struct lq_rig_client *client, const char *script)
 {
@@ -122,7 +115,7 @@ LQ_LOOP_TEST(a_partition_ends_watches, 0, 2)
 /* A standby never campaigns, and its former leader still responds to its pings. */
 LQ_TEST(a_standby_without_entries_ends_its_watches)
 {
-    while (lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_DEMOTE, 3, NULL) != LQ_CHANGE_DONE) {
+    while (lq_replica_change(replica_of(1), LQ_CHANGE_DEMOTE, 3, NULL) != LQ_CHANGE_DONE) {
         ck_assert_uint_lt(nodes.now_ms, 60000);
         lq_nodes_advance(&nodes, 10);
     }
@@ -155,7 +148,7 @@ LQ_LOOP_TEST(a_node_with_a_stalled_disk_reports_a_change_or_ends_its_watches, 0,
 
 LQ_TEST(a_restarted_quarantine_ends_watches_at_once)
 {
-    struct lq_table *table = nodes.nodes[3].replica->table;
+    struct lq_table *table = replica_of(3)->table;
     struct lq_instance instance = *lq_table_instance(table);
     observe_at(3);
     instance.is_quarantined = true;

@@ -1,37 +1,24 @@
 /* Tests how revocations are replicated, and when each node enforces them. */
 #include "lq_revocation_log.h"
 #include "lq_test.h"
-#include "replica_rig.h"
+#include "replica_fixture.h"
 
 static const struct lq_revocation_change add = {.action = LQ_REVOCATION_ADD,
                                                 .revocation.subject = "billing"};
 static const struct lq_revocation_change lift = {.action = LQ_REVOCATION_LIFT,
                                                  .revocation.subject = "billing"};
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down);
 
 static void form(void)
 {
-    lq_nodes_form(&nodes, 3);
-    lq_nodes_lead(&nodes, 1);
+    form_under_node_1();
     lq_nodes_advance(&nodes, 100);
 }
 
 static enum lq_change_result ask(uint32_t id, const struct lq_revocation_change *change)
 {
-    return lq_replica_change_revocation(nodes.nodes[id].replica, change);
+    return lq_replica_change_revocation(replica_of(id), change);
 }
 
 /* Repeats the change on the leader until it is done. */
@@ -45,12 +32,12 @@ static void complete(const struct lq_revocation_change *change)
 
 static bool enforces(uint32_t id)
 {
-    return lq_revocations_include(lq_replica_revocations(nodes.nodes[id].replica), &add);
+    return lq_revocations_include(lq_replica_revocations(replica_of(id)), &add);
 }
 
 static const struct lq_table *table_of(uint32_t id)
 {
-    return lq_replica_table(nodes.nodes[id].replica);
+    return lq_replica_table(replica_of(id));
 }
 
 static bool may_submit(uint32_t id)

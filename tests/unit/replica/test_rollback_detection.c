@@ -4,24 +4,17 @@
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "replica_disk.h"
-#include "replica_rig.h"
+#include "replica_fixture.h"
 
 #include <string.h>
 
-static struct lq_nodes nodes;
-
 static void form(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     (void)lq_nodes_form(&nodes, 3);
 }
 
-static void done(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = form, .teardown = done);
+LQ_FIXTURE(.setup = form, .teardown = tear_down);
 
 static void stop(uint32_t id)
 {
@@ -104,7 +97,7 @@ LQ_TABLE_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum, copies)
     term = lq_nodes_status(&nodes, 1).term;
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 3000);
-    ck_assert_ptr_null(nodes.nodes[2].replica);
+    ck_assert_ptr_null(replica_of(2));
     ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
     ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "under a new id"));
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
@@ -129,7 +122,7 @@ LQ_TEST(a_rolled_back_node_detects_it_from_the_log)
     lq_nodes_advance(&nodes, 3000);
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 3000);
-    ck_assert_ptr_null(nodes.nodes[2].replica);
+    ck_assert_ptr_null(replica_of(2));
     ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
 }
 
@@ -138,17 +131,17 @@ LQ_TEST(a_rolled_back_node_detects_it_from_the_log)
  * run. */
 LQ_TEST(a_late_hello_does_not_block_the_next_boot)
 {
-    struct lq_hello late = lq_replica_hello(nodes.nodes[2].replica, 1), hello;
+    struct lq_hello late = lq_replica_hello(replica_of(2), 1), hello;
     stop(2);
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 2000);
-    hello = lq_replica_hello(nodes.nodes[2].replica, 1);
+    hello = lq_replica_hello(replica_of(2), 1);
     stop(2);
     stop(1);
     lq_nodes_start(&nodes, 1);
     lq_nodes_advance(&nodes, 3000);
-    ck_assert_int_ne(lq_replica_link_up(nodes.nodes[1].replica, &late), LQ_LINK_OK);
-    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
+    ck_assert_int_ne(lq_replica_link_up(replica_of(1), &late), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
 }
 
 static unsigned n_opens;
@@ -218,10 +211,10 @@ LQ_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
     message.boot = lq_nodes_status(&nodes, 2).boot;
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &message, NULL, NULL);
-    ck_assert(lq_replica_receive(nodes.nodes[2].replica, 1, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
+    ck_assert(lq_replica_receive(replica_of(2), 1, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
                                  bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 2)));
     lq_buffer_done(&bytes);
-    ck_assert(lq_replica_next_effect(nodes.nodes[2].replica, &effect));
+    ck_assert(lq_replica_next_effect(replica_of(2), &effect));
     ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_rolled_back);
 }
 
@@ -242,21 +235,19 @@ LQ_TEST(many_restarts_do_no_harm)
         lq_nodes_advance(&nodes, i % 30);
         stop(2);
     }
-    for (uint32_t id = 1; id <= 3; id++) {
-        lq_nodes_start(&nodes, id);
-    }
+    start_all();
     lq_nodes_advance(&nodes, 3000);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
 }
 
 static void form_at_1(void)
 {
-    lq_nodes_init(&nodes, 3);
+    set_up_stopped();
     nodes.options.level_max = 1;
     (void)lq_nodes_form(&nodes, 3);
 }
 
-LQ_FIXTURE(.setup = form_at_1, .teardown = done);
+LQ_FIXTURE(.setup = form_at_1, .teardown = tear_down);
 
 /* While the cluster is at feature level 1, a node can be downgraded to a release that supports only
  * that level, and then upgraded again. */
@@ -286,27 +277,27 @@ LQ_TEST(a_fallback_to_hello_version_1_is_accepted)
     lq_nodes_advance(&nodes, 10);
     stop(2);
     (void)lq_nodes_form(&nodes, 3);
-    hello = lq_replica_hello(nodes.nodes[2].replica, 1);
+    hello = lq_replica_hello(replica_of(2), 1);
     first = lq_hello_to_v1(&hello);
     ck_assert_uint_lt(hello.since, hello.boot);
-    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
-    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &first), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
     /* A version 1 HELLO must not make node 1 forget node 2's earlier boots (process runs). Node 1
      * needs them to detect another disk that reports the same boot number. */
-    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &first), LQ_LINK_OK);
     hello.since = hello.boot;
-    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_ROLLED_BACK);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_ROLLED_BACK);
 }
 
-LQ_FIXTURE(.setup = form, .teardown = done);
+LQ_FIXTURE(.setup = form, .teardown = tear_down);
 
 /* Every other member may have been replaced while this node was down. It must accept links from all
  * the new members, because any of them may be the leader. */
 LQ_TEST(an_outdated_node_links_with_a_whole_new_membership)
 {
-    struct lq_hello hello = lq_replica_hello(nodes.nodes[2].replica, 1);
+    struct lq_hello hello = lq_replica_hello(replica_of(2), 1);
     for (hello.from = 10; hello.from < 10 + LQ_MEMBERS_MAX; hello.from++) {
-        ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
+        ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_OK);
     }
 }
 
@@ -315,7 +306,7 @@ LQ_TEST(an_outdated_node_links_with_a_whole_new_membership)
 static uint64_t match_of(uint32_t leader, uint32_t id)
 {
     struct lq_replica_peer peer;
-    ck_assert(lq_replica_peer(nodes.nodes[leader].replica, id, &peer));
+    ck_assert(lq_replica_peer(replica_of(leader), id, &peer));
     return peer.match_index;
 }
 
@@ -344,7 +335,7 @@ static void acquire_and_roll_back(struct copy *copy)
     lq_nodes_refuse(&nodes, 1, 2, false);
 }
 
-LQ_FIXTURE(.teardown = done);
+LQ_FIXTURE(.teardown = tear_down);
 
 LQ_LOOP_TEST(a_follower_that_denies_its_acknowledgments_is_stopped, 1, LQ_LEVEL_MAX + 1)
 {

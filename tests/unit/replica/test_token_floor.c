@@ -1,30 +1,17 @@
 /* Tests the token floor: how far each term advances the token counter, given the voters' clocks. */
 #include "lq_feature_level.h"
 #include "lq_test.h"
-#include "replica_rig.h"
+#include "replica_fixture.h"
 
 #define SECOND_US INT64_C(1000000)
 #define HOUR_US   (3600 * SECOND_US)
 #define YEAR_US   (8766 * HOUR_US)
 
-static struct lq_nodes nodes;
-
-static void set_up(void)
-{
-    lq_nodes_init(&nodes, 3);
-}
-
-static void tear_down(void)
-{
-    lq_nodes_done(&nodes);
-}
-
-LQ_FIXTURE(.setup = set_up, .teardown = tear_down);
+LQ_FIXTURE(.setup = set_up_stopped, .teardown = tear_down);
 
 static uint64_t last_token(void)
 {
-    return lq_table_counts(lq_replica_table(nodes.nodes[lq_nodes_leader(&nodes)].replica))
-        .last_token;
+    return lq_table_counts(lq_replica_table(leader_replica())).last_token;
 }
 
 /* Advances time until the leader has granted a lock, and returns its token. */
@@ -50,7 +37,7 @@ static uint64_t next_token(void)
 static void power_off(void)
 {
     for (uint32_t id = 1; id <= LQ_NODES_MAX; id++) {
-        if (nodes.nodes[id].replica != NULL) {
+        if (replica_of(id) != NULL) {
             lq_nodes_kill(&nodes, id);
         }
     }
@@ -130,7 +117,7 @@ LQ_LOOP_TEST(raising_the_level_ignores_the_leaders_wrong_clock, 0, N_ERRORS)
     leader = lq_nodes_leader(&nodes);
     nodes.nodes[leader].wall_error_us = errors_us[_i];
     let_seconds_pass();
-    ck_assert_int_eq(lq_replica_raise_level(nodes.nodes[leader].replica), LQ_CHANGE_STARTED);
+    ck_assert_int_eq(lq_replica_raise_level(replica_of(leader)), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 200);
     ck_assert_uint_eq(next_token(), nodes.wall_us + 1);
 }

@@ -23,6 +23,11 @@ void setup(void)
     use_addresses(1);
 }
 
+void setup_three(void)
+{
+    use_addresses(3);
+}
+
 void teardown(void)
 {
     lq_core_shutdown(core, 0);
@@ -67,12 +72,24 @@ void expect(enum loquet_result result, uint64_t now_ms)
     ck_assert_int_eq(outcome.result, result);
 }
 
+void expect_no_loss(uint64_t now_ms)
+{
+    enum loquet_loss loss;
+    ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &loss));
+}
+
 void expect_nothing(uint64_t now_ms)
 {
     ck_assert(!lq_core_take(core, now_ms, &outcome));
 }
 
 /* ---- Helpers that act as the I/O layer. */
+
+void run_at(uint64_t now_ms)
+{
+    lq_core_wake(core, now_ms);
+    lq_core_tick(core, now_ms);
+}
 
 struct lq_channel *dial(uint64_t now_ms)
 {

@@ -24,6 +24,9 @@ void use_addresses(size_t n);
 
 void setup(void);
 
+/* Like setup, with three server addresses. */
+void setup_three(void);
+
 void teardown(void);
 
 /* ---- Helpers that act as the application. For their requests, the core keeps reconnecting until
@@ -37,9 +40,15 @@ struct lq_operation *submit(enum lq_goal goal, uint64_t now_ms);
 
 void expect(enum loquet_result result, uint64_t now_ms);
 
+/* Checks that the core reports no lost lock. */
+void expect_no_loss(uint64_t now_ms);
+
 void expect_nothing(uint64_t now_ms);
 
 /* ---- Helpers that act as the I/O layer. */
+
+/* Runs the core at `now_ms`, as the I/O layer does when its timer fires. */
+void run_at(uint64_t now_ms);
 
 struct lq_channel *dial(uint64_t now_ms);
 

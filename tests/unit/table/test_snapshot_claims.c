@@ -1,31 +1,29 @@
 /* Tests of claims, arrival numbers and records in snapshots. */
 #include "lq_snapshot.h"
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
 #define RUNS(script, wanted) ck_assert_str_eq(lq_table_rig_do(&rig, script), wanted)
 
-static struct lq_table_rig rig;
 static struct lq_buffer bytes;
 
 /* Key k has an immune holder, and the waiters b, d and e. Claim c keeps a position between b and d. */
 static void setup(void)
 {
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
+    setup_level_4();
     lq_buffer_init(&bytes);
     lq_table_rig_do(&rig,
                     "I web; T 1 a1 0 1 k; K 1 30 1 k; T 1 b1 9 1 k; T 1 c1 9 1 k; T 1 d1 9 1 k; "
                     "T 1 e1 9 1 k; U 1 4; T 1 s1 0 2 shared; Z 1 z1 free");
 }
 
-static void teardown(void)
+static void teardown_all(void)
 {
     lq_buffer_done(&bytes);
-    lq_table_rig_done(&rig);
+    teardown();
 }
 
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup, .teardown = teardown_all, .timeout_s = 60);
 
 static struct lq_buffer take_snapshot(void)
 {

@@ -3,26 +3,11 @@
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
 #include <string.h>
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
-
-#define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
-#define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
+LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
 
 static struct lq_table_counts counts(void)
 {

@@ -4,26 +4,13 @@
 #include "lq_frame.h"
 #include "lq_table_stats.h"
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
 #include <stdio.h>
 
 #define RUNS(script, wanted) ck_assert_str_eq(lq_table_rig_do(&rig, script), wanted)
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_level_4, .teardown = teardown, .timeout_s = 60);
 
 static uint64_t n_records(void)
 {
@@ -159,7 +146,7 @@ LQ_TEST(a_returning_reader_passes_a_later_writer)
 LQ_TEST(waiters_from_before_level_4_stay_first)
 {
     teardown();
-    lq_table_rig_init(&rig);
+    setup_level_1();
     lq_table_rig_do(&rig, "A 1 0 5 1 k; A 1 9 5 2 k");
     lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 4, .instance = 1});
     lq_table_rig_do(&rig, "T 2 a1 9 1 k; U 2 1; T 2 a2 9 1 k");

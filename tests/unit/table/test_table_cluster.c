@@ -4,28 +4,14 @@
 #include "lq_snapshot.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
-
-#define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
+LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
 
 /* Runs a script and ignores its outcomes. */
 static void run_script(const char *script)

@@ -2,23 +2,9 @@
  * open. The tests cover opening and closing origins, and that each command is applied exactly once.
  */
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
-
-#define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
+LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
 
 LQ_TEST(an_origin_that_was_never_opened_is_skipped)
 {

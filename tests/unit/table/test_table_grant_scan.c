@@ -1,15 +1,13 @@
 /* Scans for grants in small steps while the table changes. */
 #include "lq_grant_scan.h"
 #include "lq_test.h"
-#include "table_rig.h"
+#include "table_fixture.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define GRANTS_MAX 4096
-
-static struct lq_table_rig rig;
 
 /* Every grant so far, indexed by token. */
 static struct grant {
@@ -20,14 +18,8 @@ static struct grant {
 
 static void setup(void)
 {
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
+    setup_level_2();
     memset(grants, 0, sizeof grants);
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
 }
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);

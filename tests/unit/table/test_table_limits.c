@@ -1,23 +1,9 @@
 /* Tests of the lock table's limits: each limit at its exact boundary, the order in which an acquire
  * checks them, and limits that change between commands. */
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
-
-#define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
+LQ_FIXTURE(.setup = setup_level_1, .teardown = teardown, .timeout_s = 60);
 
 LQ_TEST(keys)
 {

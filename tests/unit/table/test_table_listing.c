@@ -3,7 +3,7 @@
 #include "lq_listing.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
-#include "table_rig.h"
+#include "table_fixture.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,8 +12,6 @@
 
 #define KEYS      24
 #define STEPS_MAX 400
-
-static struct lq_table_rig rig;
 
 /* The expected state of one key. `place` holds the token of the grant that made the key held. */
 struct seen {
@@ -25,17 +23,11 @@ static struct seen present[KEYS];
 
 static void setup(void)
 {
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
+    setup_level_2();
     for (unsigned i = 0; i < KEYS; i++) {
         present[i] = (struct seen){0};
         (void)snprintf(present[i].key, sizeof present[i].key, "%c%u", 'a' + i % 3, i);
     }
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
 }
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);

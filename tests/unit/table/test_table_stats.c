@@ -2,13 +2,12 @@
 #include "lq_limits.h"
 #include "lq_table_stats.h"
 #include "lq_test.h"
-#include "table_rig.h"
+#include "table_fixture.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_table_rig rig;
 static struct lq_monitor monitor;
 static unsigned n_losses;
 
@@ -21,8 +20,7 @@ static void on_loss(void *context, const struct lq_event *event)
 
 static void setup(void)
 {
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
+    setup_level_2();
     lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
     lq_monitor_attach(&monitor, rig.table, (struct lq_gap){.kind = LQ_GAP_START, .index = 7});
     monitor.index = 8;
@@ -30,13 +28,13 @@ static void setup(void)
     n_losses = 0;
 }
 
-static void teardown(void)
+static void teardown_all(void)
 {
-    lq_table_rig_done(&rig);
+    teardown();
     lq_monitor_done(&monitor);
 }
 
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup, .teardown = teardown_all, .timeout_s = 60);
 
 static void after(uint64_t ms, const char *script)
 {

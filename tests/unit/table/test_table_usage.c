@@ -1,25 +1,12 @@
 /* Tests of the usage per identity: what counts toward it, and the query for the largest users. */
 #include "lq_identity_usage.h"
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 3, .instance = 1});
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_level_3, .teardown = teardown, .timeout_s = 60);
 
 /* Runs a script as the client `name`, which may contain spaces. */
 static const char *run_as(const char *name, const char *script)

@@ -5,25 +5,12 @@
 #include "lq_listing.h"
 #include "lq_snapshot.h"
 #include "lq_test.h"
-#include "support/table_rig.h"
+#include "support/table_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_table_rig rig;
-
-static void setup(void)
-{
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 3, .instance = 1});
-}
-
-static void teardown(void)
-{
-    lq_table_rig_done(&rig);
-}
-
-LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
+LQ_FIXTURE(.setup = setup_level_3, .teardown = teardown, .timeout_s = 60);
 
 static const char *run_with(const char *value, const char *script)
 {
@@ -195,8 +182,7 @@ LQ_TEST(a_snapshot_of_level_2_with_a_value_is_rejected)
 {
     struct lq_buffer bytes;
     teardown();
-    lq_table_rig_init(&rig);
-    lq_table_raise_level(rig.table, &(struct lq_level_entry){.level = 2});
+    setup_level_2();
     run_with("x", "A 1 0 5 1 a");
     bytes = take_snapshot();
     ck_assert_ptr_null(restore(&bytes));

@@ -1,0 +1,60 @@
+/* The cluster of a replica test program, with the setups and helpers that such programs share. */
+#ifndef LQ_REPLICA_FIXTURE_H
+#define LQ_REPLICA_FIXTURE_H
+
+#include "replica_rig.h"
+
+static struct lq_nodes nodes;
+
+/* Configures three voters, so that the test can change their options before it starts them. */
+static inline void set_up_stopped(void)
+{
+    lq_nodes_init(&nodes, 3);
+}
+
+/* Starts the three nodes, waits until they serve, and makes node 1 the leader. */
+static inline void form_under_node_1(void)
+{
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, 1);
+}
+
+static inline void set_up_serving(void)
+{
+    set_up_stopped();
+    form_under_node_1();
+}
+
+static inline void tear_down(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+static inline void start_all(void)
+{
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_start(&nodes, id);
+    }
+}
+
+static inline struct lq_replica *replica_of(uint32_t id)
+{
+    return nodes.nodes[id].replica;
+}
+
+/* Returns NULL if there is no leader. */
+static inline struct lq_replica *leader_replica(void)
+{
+    return replica_of(lq_nodes_leader(&nodes));
+}
+
+/* A filter that keeps log entries from node 2, but not heartbeats. */
+static inline enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
+                                                   const struct lq_message *message)
+{
+    (void)from;
+    return to == 2 && message->kind == LQ_MESSAGE_APPEND && message->count > 0 ? LQ_NODES_DROP
+                                                                               : LQ_NODES_PASS;
+}
+
+#endif
