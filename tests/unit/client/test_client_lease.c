@@ -102,8 +102,7 @@ LQ_TEST(error_with_several_pending_requests)
     channel = connect_now(1100);
     frame = written(channel, 1100); /* the idempotent requests are resent */
     ck_assert(frame.op == 'R' || frame.op == 'K');
-    frame = written(channel, 1100);
-    ck_assert(frame.op == 'R' || frame.op == 'K');
+    ck_assert_int_eq(written(channel, 1100).op, frame.op == 'R' ? 'K' : 'R');
 }
 
 /* ---- A grant that arrives after a long wait is confirmed by a renewal, which restarts the lease.

@@ -243,8 +243,8 @@ LQ_TEST(an_unconfigured_node_survives_any_message)
     lq_engines_advance(&engines, 2000);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
     ck_assert_ptr_null(lq_engine_fault(one->engine));
-    ck_assert(!lq_engine_skip_timeout(one->engine) ||
-              lq_engine_role(one->engine) == LQ_ENGINE_FOLLOWER);
+    (void)lq_engine_skip_timeout(one->engine);
+    ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
 }
 
 /* ---- Invalid and stale messages sent to a leader. */

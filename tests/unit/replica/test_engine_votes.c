@@ -212,6 +212,13 @@ LQ_TEST(the_sole_voter_elects_itself_in_a_new_term)
     ck_assert_uint_gt(engines.now_ms, before);
 }
 
+static void assert_elected_in_a_new_term(void)
+{
+    lq_engines_advance(&engines, 1000);
+    ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
+    ck_assert_uint_gt(lq_engine_term(one->engine), 6);
+}
+
 LQ_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
 {
     lq_engines_done(&engines);
@@ -222,6 +229,7 @@ LQ_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
     (void)lq_engine_skip_timeout(one->engine);
     lq_engines_run_until_idle(&engines);
     ck_assert(lq_engine_role(one->engine) != LQ_ENGINE_LEADER || lq_engine_term(one->engine) > 6);
+    assert_elected_in_a_new_term();
 }
 
 LQ_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
@@ -235,6 +243,7 @@ LQ_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
                         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 6, .last_index = 1, .last_term = 1},
                     NULL);
     ck_assert(lq_engine_role(one->engine) != LQ_ENGINE_LEADER || lq_engine_term(one->engine) > 6);
+    assert_elected_in_a_new_term();
 }
 
 /* ---- Fast elections. */

@@ -34,7 +34,8 @@ static struct lq_rand generator;
 static uint64_t segment_bytes[N_NODES + 1];
 static struct lq_rig_client *clients[N_CLIENTS];
 static struct grant grants[GRANTS_MAX];
-static size_t n_grants, n_open, key_len;
+static size_t n_open[N_CLIENTS]; /* unanswered requests of each client */
+static size_t n_grants, key_len;
 
 static uint64_t pick(const uint64_t *numbers, size_t n)
 {
@@ -77,7 +78,7 @@ static void set_up(void)
 {
     lq_nodes_init(&nodes, N_NODES);
     nodes.filter = check_entries;
-    n_grants = n_open = 0;
+    n_grants = 0;
 }
 
 LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
@@ -144,8 +145,9 @@ static struct lq_rig_client *connect_named(uint32_t node, int name_len)
 /* Picks the client for the next request, and counts that request as pending. */
 static struct lq_rig_client *sender(void)
 {
-    n_open++;
-    return clients[lq_rand_below(&generator, N_CLIENTS)];
+    uint64_t i = lq_rand_below(&generator, N_CLIENTS);
+    n_open[i]++;
+    return clients[i];
 }
 
 /* Reads all responses and records the grants. The owner id of an acquire is its key number plus 1.
@@ -156,7 +158,7 @@ static void read_answers(void)
     for (size_t i = 0; i < N_CLIENTS; i++) {
         while (lq_rig_next(clients[i], &answer)) {
             LQ_FAST_ASSERT(answer.op != LQ_OP_ERROR);
-            n_open -= answer.op != LQ_OP_INFO && answer.op != LQ_OP_PING;
+            n_open[i] -= answer.op != LQ_OP_INFO && answer.op != LQ_OP_PING;
             if (answer.op == LQ_OP_ACQUIRE && n_grants < GRANTS_MAX) {
                 grants[n_grants++] = (struct grant){answer.token, (unsigned)answer.owner - 1};
             }
@@ -164,25 +166,24 @@ static void read_answers(void)
     }
 }
 
-/* Returns whether a node closed a client connection. A node may do so under overload. The outcomes
- * of the requests on that connection are then unknown. */
-static bool was_any_closed(void)
+/* Returns the number of requests that still need an answer. A node may close a connection under
+ * overload. The outcomes of the requests on that connection are then unknown. */
+static size_t n_awaited(void)
 {
+    size_t n = 0;
     for (size_t i = 0; i < N_CLIENTS; i++) {
-        if (clients[i]->session == NULL) {
-            return true;
-        }
+        n += clients[i]->session != NULL ? n_open[i] : 0;
     }
-    return false;
+    return n;
 }
 
 static void wait_for_answers(void)
 {
-    for (int ms = 0; ms < 20000 && n_open > 0 && !was_any_closed(); ms += 10) {
+    for (int ms = 0; ms < 20000 && n_awaited() > 0; ms += 10) {
         lq_nodes_advance(&nodes, 10);
         read_answers();
     }
-    ck_assert_msg(n_open == 0 || was_any_closed(), "%zu requests got no answer", n_open);
+    ck_assert_msg(n_awaited() == 0, "%zu requests got no answer", n_awaited());
 }
 
 static void acquire_many(unsigned n)
@@ -295,9 +296,10 @@ LQ_LOOP_TEST(extreme_requests_under_extreme_options, 0, lq_test_number("LQ_SEEDS
         fill_member_list();
     }
     for (int round = 0; round < N_ROUNDS; round++) {
-        n_open = n_grants = 0;
+        n_grants = 0;
         key_len = PICK(1, 1, 300, LQ_KEY_MAX);
         for (uint32_t i = 0; i < N_CLIENTS; i++) {
+            n_open[i] = 0;
             clients[i] = connect_named(1 + i % N_NODES, (int)PICK(0, LQ_NAME_MAX, LQ_KEY_MAX));
         }
         meet_expired_leases(key_len == 1 ? 400 : 60);
