@@ -1,0 +1,242 @@
+/* Tests snapshots from the leader: chunked transfers, full disks and corrupt incoming files. */
+#include "lq_replica_impl.h"
+#include "lq_replica_limits.h"
+#include "lq_test.h"
+#include "support/replica_snapshot_fixture.h"
+
+/* How long a follower may take to catch up, including libraft's retries of a failed transfer. */
+#define CATCH_UP_MS 60000
+
+LQ_FIXTURE(.setup = set_up, .teardown = tear_down, .timeout_s = 60);
+
+/* Grows the log until a node that is down can catch up only from a snapshot of several hundred
+ * kilobytes. */
+static void outgrow_the_log(void)
+{
+    take_large_locks(800);
+    take_locks(SNAPSHOT_ENTRIES + 8);
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).first_index, 100);
+}
+
+static void make_node_3_lag(void)
+{
+    lq_nodes_kill(&nodes, 3);
+    outgrow_the_log();
+    lq_nodes_start(&nodes, 3);
+}
+
+/* Waits until node 3 serves and has caught up. */
+static void wait_for_node_3(void)
+{
+    uint64_t until = nodes.now_ms + CATCH_UP_MS;
+    while (nodes.now_ms < until && !lq_nodes_status(&nodes, 3).is_serving) {
+        lq_nodes_advance(&nodes, 10);
+    }
+    ck_assert(lq_nodes_status(&nodes, 3).is_serving);
+    lq_nodes_advance(&nodes, 200);
+    /* Compare with node 1 and not with a fixed count, because some leases may have ended. */
+    ck_assert_uint_eq(n_locks_at(3), n_locks_at(1));
+    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
+}
+
+/* Checks that node 3 has stored the snapshot that it received, and that after a restart it has all
+ * locks and serves clients. */
+static void check_node_3(void)
+{
+    struct lq_rig_client *third;
+    uint64_t newest, oldest;
+    ck_assert_uint_ge(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 1);
+    ck_assert_uint_eq(newest, lq_nodes_status(&nodes, 3).snapshot_index);
+    ck_assert_uint_eq(lq_replica_members(replica_of(3))->n, 3);
+    start_again(3);
+    ck_assert_uint_eq(n_locks_at(3), n_locks_at(1));
+    third = lq_nodes_connect(&nodes, 3);
+    lq_rig_send_text(third, "A 0 60 7 of-three");
+    lq_nodes_advance(&nodes, 50);
+    ck_assert_uint_eq(lq_rig_recv_count(third, LQ_OP_ACQUIRE), 1);
+}
+
+LQ_TEST(a_large_snapshot_is_sent_in_chunks)
+{
+    make_node_3_lag();
+    wait_for_node_3();
+    ck_assert_uint_ge(offset_max, 3 * LQ_CHUNK_BYTES);
+    ck_assert_uint_ge(n_chunks, 4);
+    ck_assert_uint_ge(n_results, 4);
+    ck_assert_uint_eq(n_refused, 0);
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+    check_node_3();
+}
+
+/* The transfer resumes from the follower's current offset. */
+LQ_TEST(lost_chunks_are_resent)
+{
+    pass_below = 2 * LQ_CHUNK_BYTES;
+    make_node_3_lag();
+    lq_nodes_advance(&nodes, 2000);
+    ck_assert_ptr_nonnull(lq_nodes_temporary_file(&nodes, 3));
+    ck_assert_uint_eq(lq_nodes_temporary_file(&nodes, 3)->len, 2 * LQ_CHUNK_BYTES);
+    pass_below = UINT64_MAX;
+    n_chunks = 0;
+    wait_for_node_3();
+    ck_assert_uint_gt(n_chunks, 0);
+    check_node_3();
+}
+
+static void wait_for_a_refusal(void)
+{
+    ck_assert_uint_eq(n_refused, 0);
+    for (int i = 0; i < 50 && n_refused == 0; i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    ck_assert_uint_eq(n_refused, 1);
+}
+
+LQ_TEST(a_transfer_restarts_after_a_full_disk)
+{
+    struct lq_nodes_file *file;
+    pass_below = LQ_CHUNK_BYTES;
+    make_node_3_lag();
+    lq_nodes_advance(&nodes, 500);
+    file = lq_nodes_temporary_file(&nodes, 3);
+    ck_assert_ptr_nonnull(file);
+    ck_assert(file->name.is_incoming);
+    ck_assert_uint_eq(file->len, LQ_CHUNK_BYTES);
+    lq_replica_snapshot_failed(replica_of(3), true);
+    wait_for_a_refusal();
+    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
+    pass_below = UINT64_MAX;
+    wait_for_node_3();
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+    check_node_3();
+}
+
+/* While the disk stays full, the leader keeps retrying and the follower keeps running. */
+LQ_TEST(a_disk_that_stays_full_only_delays_the_transfer)
+{
+    uint64_t newest, oldest;
+    pass_below = LQ_CHUNK_BYTES;
+    make_node_3_lag();
+    for (int i = 0; i < 10000; i++) {
+        lq_nodes_advance(&nodes, 1);
+        if (lq_nodes_temporary_file(&nodes, 3) != NULL) {
+            lq_replica_snapshot_failed(replica_of(3), true);
+        }
+    }
+    ck_assert_uint_ge(n_refused, 2);
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
+    pass_below = UINT64_MAX;
+    wait_for_node_3();
+    check_node_3();
+}
+
+/* Stalls node 3's disk after the whole incoming snapshot is in a temporary file, but before the
+ * node has read that file back to verify it. */
+static void hold_before_verification(void)
+{
+    uint64_t newest, oldest;
+    for (int i = 0; i < 3000 && !nodes.nodes[3].holds_disk; i++) {
+        const struct lq_nodes_file *file;
+        lq_nodes_advance(&nodes, 1);
+        file = lq_nodes_temporary_file(&nodes, 3);
+        nodes.nodes[3].holds_disk = file != NULL && file->len >= 3 * LQ_CHUNK_BYTES;
+    }
+    for (int i = 0; i < 3000 && !lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD); i++) {
+        lq_nodes_advance(&nodes, 1);
+    }
+    ck_assert(lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD));
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
+}
+
+static void lag_and_hold_before_verification(void)
+{
+    make_node_3_lag();
+    hold_before_verification();
+}
+
+LQ_TEST(a_corrupt_incoming_file_is_discarded)
+{
+    uint64_t newest, oldest;
+    struct lq_nodes_file *file;
+    lag_and_hold_before_verification();
+    file = lq_nodes_temporary_file(&nodes, 3);
+    ck_assert_ptr_nonnull(file);
+    file->bytes[lq_rand_below(&rand_of_keys, file->len)] ^=
+        (uint8_t)(1 << lq_rand_below(&rand_of_keys, 8));
+    nodes.nodes[3].holds_disk = false;
+    lq_nodes_advance(&nodes, 1);
+    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3)); /* the file was deleted */
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).snapshot_index, 0);
+    wait_for_node_3();
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+    check_node_3();
+}
+
+/* The file is valid, but finishing it fails because the disk is full. */
+LQ_TEST(a_valid_file_is_resent_if_the_disk_fills_at_the_end)
+{
+    uint64_t newest, oldest;
+    struct lq_nodes_file *file;
+    lag_and_hold_before_verification();
+    file = lq_nodes_temporary_file(&nodes, 3);
+    ck_assert_ptr_nonnull(file);
+    lq_replica_snapshot_loaded(replica_of(3), file->bytes, file->len);
+    lq_nodes_drop_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert(lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH));
+    lq_nodes_drop_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH);
+    lq_replica_snapshot_failed(replica_of(3), true);
+    nodes.nodes[3].holds_disk = false;
+    wait_for_a_refusal();
+    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
+    ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
+    wait_for_node_3();
+    check_node_3();
+}
+
+/* The follower is slow to load a large snapshot, and the leader takes more snapshots in the
+ * meantime. The leader must not compact the entries that the follower needs next, so one transfer
+ * is enough. */
+LQ_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
+{
+    struct lq_nodes_file *file;
+    lag_and_hold_before_verification();
+    take_locks(4 * SNAPSHOT_ENTRIES);
+    file = lq_nodes_temporary_file(&nodes, 3);
+    ck_assert_ptr_nonnull(file);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).snapshot_index, file->name.index);
+    nodes.nodes[3].holds_disk = false;
+    wait_for_node_3();
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
+    check_node_3();
+}
+
+/* The leader once caught up by installing a snapshot, so its log has no entries up to that
+ * snapshot's index. The leader now sends the same snapshot to a follower, and takes a newer
+ * snapshot during the transfer. In this situation libraft cannot send the entries that follow the
+ * first snapshot. It must send the newer snapshot as well. */
+LQ_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
+{
+    lq_nodes_done(&nodes);
+    set_up_nodes(5);
+    lq_nodes_kill(&nodes, 2);
+    lq_nodes_kill(&nodes, 3);
+    outgrow_the_log();
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 2000);
+    ck_assert_uint_eq(nodes.nodes[2].notes[LQ_NOTE_INSTALLED], 1);
+    lq_nodes_lead(&nodes, 2);
+    client = lq_nodes_connect(&nodes, 2);
+    lq_nodes_start(&nodes, 3);
+    hold_before_verification();
+    take_locks(5 * SNAPSHOT_ENTRIES);
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 2).snapshot_index,
+                      lq_nodes_temporary_file(&nodes, 3)->name.index);
+    nodes.nodes[3].holds_disk = false;
+    lq_nodes_advance(&nodes, 5000);
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 2);
+    wait_for_node_3();
+}
