@@ -2,7 +2,7 @@
 # Checks the Go client: runs gofmt, go vet, staticcheck, and the tests under the race detector. The tests include the
 # install commands and example programs of docs/go.md.
 #
-# usage: client/go/check.sh
+# usage: client/go/check.sh [lint|test]...     (default: both)
 #
 # The server is $LOQUETD, or the release build in $LQ_BUILD. LQ_LONG=1 also fuzzes, and vets other platforms.
 # Requires the packages from `deploy/install-deps.sh build clients`. The first run installs staticcheck into
@@ -25,13 +25,6 @@ give_up() {
     exit 1
 }
 
-check() {
-    if ! "$@"; then
-        failed=$((failed + 1))
-        echo "FAILED: $*"
-    fi
-}
-
 is_formatted() {
     local changes
     changes=$(gofmt -s -d "$@") && [ -z "$changes" ] && return
@@ -40,7 +33,7 @@ is_formatted() {
 }
 
 # Runs staticcheck. Each of its releases supports only two versions of Go, so the pinned release depends on Go's.
-lint() {
+run_staticcheck() {
     local version
     case $(go env GOVERSION) in
     go1.21*) version=v0.4.7 ;;
@@ -67,21 +60,31 @@ fuzz() {
     return "$status"
 }
 
+step_lint() {
+    is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/http/generated" &&
+        go vet ./... && go -C "$driver" vet . && run_staticcheck || return
+    [ "${LQ_LONG:-}" = 1 ] || return 0
+    for target in darwin/arm64 windows/amd64 linux/386; do
+        GOFLAGS='' GOOS="${target%/*}" GOARCH="${target#*/}" go vet ./... || return
+    done
+}
+
+step_test() {
+    [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
+    gotestsum --junitfile "$(new_report go)" -- -count=1 -vet=off -parallel 16 -p 1 -timeout 5m ./... || return
+    [ "${LQ_LONG:-}" != 1 ] || fuzz
+}
+
 for program in go gotestsum; do
     command -v $program >/dev/null || give_up "$program is not in PATH: run deploy/install-deps.sh clients"
 done
-[ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
 cd "$root/client/go" || exit 1
-
-check is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/http/generated"
-check go vet ./...
-check go -C "$driver" vet .
-check lint
-check gotestsum --junitfile "$(new_report go)" -- -count=1 -vet=off -parallel 16 -p 1 -timeout 5m ./...
-if [ "${LQ_LONG:-}" = 1 ]; then
-    check fuzz
-    for target in darwin/arm64 windows/amd64 linux/386; do
-        check env GOFLAGS= GOOS="${target%/*}" GOARCH="${target#*/}" go vet ./...
-    done
-fi
+[ $# -gt 0 ] || set -- lint test
+for step; do
+    case $step in
+    lint) test_case --count "$(find . "$driver" -name '*.go' | wc -l)" "gofmt, go vet and staticcheck" step_lint ;;
+    test) step_test ;;
+    *) give_up "unknown step '$step': expected lint or test" ;;
+    esac || failed=1
+done
 [ "$failed" -eq 0 ]

@@ -90,8 +90,7 @@ def run(parts: list[Part], settings: Settings) -> dict[Part, Result]:
             before = time.monotonic()
             time.sleep(0.1)
             for job in list(jobs):
-                if job.part.kind != "batch" or len(jobs) == 1:
-                    job.charged_s += time.monotonic() - before
+                job.charged_s += (time.monotonic() - before) * plan.cpu_share(job.part, [other.part for other in jobs])
                 if result := job.poll():
                     jobs.remove(job)
                     done[job.part] = check_skips(job.part, result, settings)

@@ -9,10 +9,10 @@ BESIDE: dict[str, set[str]] = {
     "light": {"light", "timed", "batch"},
     "timed": {"light", "batch"},
     "heavy": {"batch"},
-    "batch": {"light", "timed", "heavy"},
+    "batch": {"light", "timed", "heavy", "batch"},
     "alone": set(),
 }
-MAX_FOREGROUND = 2  # parts other than batch parts: one for each core
+MAX_RUNNING = 2  # batch parts, and as many others: one for each core
 UNITS = ("tests", "reruns", "seeds", "files", "-")
 
 
@@ -84,12 +84,18 @@ def select(table: Table, run: str, only: list[str]) -> list[Part]:
 def next_part(waiting: list[Part], running: list[Part]) -> Part | None:
     """Returns the part to start now, or None."""
     unfinished = {part.name for part in waiting + running}
-    is_full = sum(part.kind != "batch" for part in running) >= MAX_FOREGROUND
     for part in waiting:
         if unfinished.isdisjoint(part.needs) and all(other.kind in BESIDE[part.kind] for other in running):
-            if part.kind == "batch" or not is_full:
+            if sum((other.kind == "batch") == (part.kind == "batch") for other in running) < MAX_RUNNING:
                 return part
     return None
+
+
+def cpu_share(part: Part, running: list[Part]) -> float:
+    """Returns the fraction of the current time that counts toward the limit of a running part."""
+    if part.kind != "batch":
+        return 1
+    return 1 / len(running) if all(other.kind == "batch" for other in running) else 0
 
 
 def soak_share(part: Part, waiting: list[Part], remaining_s: float) -> int:

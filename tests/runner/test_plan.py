@@ -61,12 +61,20 @@ def test_every_command_exists():
 
 def test_which_kinds_overlap():
     pairs = {(a, b) for a in plan.BESIDE for b in plan.BESIDE if plan.next_part([part("a", a)], [part("b", b)])}
-    expected = {("light", "light"), ("light", "timed"), ("batch", "light"), ("batch", "timed"), ("batch", "heavy")}
+    expected = {("light", "light"), ("light", "timed"), ("batch", "light"), ("batch", "timed"), ("batch", "heavy"), ("batch", "batch")}
     assert pairs == expected | {(b, a) for a, b in expected}
 
 
-def test_only_a_batch_part_joins_two_others():
-    assert plan.next_part([part("a", "light"), part("b", "batch")], [part("c", "light"), part("d")]).name == "b"
+def test_two_batch_parts_and_two_others_run_at_most():
+    light, batch = part("a", "light"), part("b", "batch")
+    assert plan.next_part([light, batch], [part("c", "light"), part("d")]) == batch
+    assert plan.next_part([batch, light], [part("c", "batch"), part("d", "batch")]) == light
+
+
+def test_a_batch_part_is_charged_only_for_the_time_that_it_can_use():
+    timed, batch = part("a"), part("b", "batch")
+    assert [plan.cpu_share(batch, [batch, *others]) for others in ([], [batch], [timed])] == [1, 0.5, 0]
+    assert plan.cpu_share(timed, [timed, batch]) == 1
 
 
 def test_a_part_waits_for_its_needs():
