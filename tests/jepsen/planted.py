@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Plants faults in the nodes of real clusters, one after the other, and lets the judge find them on fresh seeds.
+"""Plants faults in the nodes of real clusters, a few at a time, and lets the judge find them on fresh seeds.
 
     tests/jepsen/planted.py [--with planted | --build FOLDER] [--out FOLDER] [--limit S] [NUMBER...]
 
@@ -8,6 +8,7 @@ and ends. Prints how long that took, and by which rule. The numbers are those of
 """
 
 import argparse
+import concurrent.futures
 import os
 import re
 import subprocess
@@ -20,6 +21,7 @@ import junit
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIMIT_S = 600
 RUN_S = 40
+AT_ONCE = 3  # Each run has its own namespaces, and mostly waits.
 PROCESSES = "kill-*,freeze-*,term-*,power-*"
 
 # What shows a fault soonest. Left out, since the simulator finds them and these runs hardly can: a bad checksum that is
@@ -79,9 +81,10 @@ def main():
     parser.add_argument("--limit", type=float, default=LIMIT_S)
     options = parser.parse_args()
     report = junit.Report("planted")
-    for number in options.number or FAULTS:
-        name, nemeses = FAULTS[number]
-        found = hunt(number, nemeses, options)
+    numbers = options.number or list(FAULTS)
+    hunts = concurrent.futures.ThreadPoolExecutor(AT_ONCE).map(lambda number: hunt(number, FAULTS[number][1], options), numbers)
+    for number, found in zip(numbers, hunts):
+        name = FAULTS[number][0]
         if found:
             print("planted %2d, %s: found after %.0f s by %s" % (number, name, *found), flush=True)
         report.add("planted %d, %s" % (number, name), [] if found else ["not found within %.0f s" % options.limit])

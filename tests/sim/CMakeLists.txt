@@ -1,4 +1,4 @@
-# loquet_sim: runs whole clusters with simulated time, network and disks. See docs/testing.md for usage.
+# loquet_sim: runs whole clusters with simulated time, network and disks. See README.md for usage.
 file(GLOB sim_files CONFIGURE_DEPENDS sim_*.c)
 list(FILTER sim_files EXCLUDE REGEX "/sim_(main|parallel_seeds|failover_benchmark)\\.c$")
 add_library(lq_sim STATIC ${sim_files})

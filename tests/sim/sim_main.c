@@ -1,5 +1,5 @@
 /* loquet_sim simulates whole clusters in one process, one deterministic run per seed.
- * docs/testing.md explains its output. */
+ * README.md explains its output. */
 #include "sim_main.h"
 
 #include "lq_planted_faults.h"
