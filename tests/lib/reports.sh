@@ -1,13 +1,15 @@
 # shellcheck shell=bash
 # Functions that leave JUnit reports in $LQ_REPORTS, where tests/run.sh reads them. Sourced by parts.sh and by each
-# check.sh. When LQ_REPORTS is unset, as in a check.sh run by hand, the reports are discarded.
+# check.sh. When LQ_REPORTS is unset, as in a check.sh run by hand, they overwrite those of the last such run.
+
+scratch_reports=$(realpath -m "${LQ_BUILD:-$(dirname "${BASH_SOURCE[0]}")/../../build}")/test-logs/by-hand
 
 # new_report NAME: creates an empty report and prints its path. If the tool then writes nothing, the part fails.
 new_report() {
     if [ -n "${LQ_REPORTS:-}" ]; then
         mktemp "$LQ_REPORTS/$1-XXXXXX.xml"
-    else
-        echo /dev/null
+    else # Not /dev/null, because ctest replaces its report by renaming another file.
+        mkdir -p "$scratch_reports" && echo "$scratch_reports/$1.xml"
     fi
 }
 

@@ -104,6 +104,11 @@ def test_the_reports_of_an_earlier_run_do_not_count(run):
     assert [run(part("a", script))[0].problem for script in (ONE, "true")] == ["", "wrote no report"]
 
 
+def test_by_hand_the_report_is_an_ordinary_file(run, tmp_path):
+    (result,) = run(part("a", f"LQ_REPORTS= LQ_BUILD={tmp_path} {main.ROOT}/tests/lib/parts.sh {ONE}", counts="-"))
+    assert not result.problem and (tmp_path / "test-logs/by-hand/case.xml").is_file()
+
+
 def test_the_time_limit(run):
     for result in run(*(part(kind, "sleep 60", kind, limit_s=0.2) for kind in plan.BESIDE)):
         assert "ran longer" in result.problem

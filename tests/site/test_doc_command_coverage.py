@@ -30,7 +30,7 @@ INSTALL_SECTIONS = {("docs/client-library.md", "Install")}
 # tests/packages/manual.py runs the commands under headings with this prefix.
 DEBIAN_HEADING = "Debian: "
 # The commands on these pages take hours, and some of them run this test.
-NOT_RUN = ("docs/benchmarks.md", "docs/testing.md")
+NOT_RUN = ("docs/benchmarks.md", "docs/testing.md", "tests/judge/README.md", "tests/sim/README.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
 
@@ -95,6 +95,8 @@ class Coverage(unittest.TestCase):
             if "cmake" not in words and (source := next(filter(None, map(source_of, words)), None)):
                 with self.subTest(command):
                     self.assertTrue(source.exists())
+                    if source.is_dir():  # an argument of pytest
+                        continue
                     text = "".join(path.read_text() for path in source.parent.iterdir() if path.suffix in (".c", ".py", ".sh"))
                     text += help_of(source) if "import argparse" in source.read_text() else ""
                     self.assertFalse([name for name in OPTION.findall(" ".join(words)) if not re.search(rf'(--|"){name[2:]}\b', text)])
