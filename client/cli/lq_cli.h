@@ -56,12 +56,21 @@ enum lq_cli_forward_to {
     LQ_CLI_TO_COMMAND, /* only its main process */
 };
 
+/* Where a setting comes from, in order of increasing precedence. */
+enum lq_cli_source { LQ_CLI_DEFAULT, LQ_CLI_FILE, LQ_CLI_VARIABLE, LQ_CLI_OPTION };
+
+/* An unparsed address list, which lq_settings_fill completes. */
+struct lq_cli_addresses {
+    const char *text;
+    const char *origin; /* the option, variable or line to name in error messages */
+    enum lq_cli_source source;
+};
+
 /* The parsed options and arguments. */
 struct lq_cli {
     const struct lq_cli_command *command;
-    const char *endpoints, *admin, *config;
-    /* The option or other setting that supplied `endpoints` and `admin`, for error messages. */
-    const char *endpoints_origin, *admin_origin;
+    struct lq_cli_addresses endpoints, admin;
+    const char *config;
     const char *cert, *key, *ca; /* TLS file paths, or NULL */
     bool tls;                    /* use TLS even without any of these files */
     bool json, no_json, verbose, quiet, help, no_wait, no_renew;

@@ -149,8 +149,8 @@ static enum lq_exit open_all(struct bench *bench)
     struct loquet_options options = lq_cli_tls_options(cli);
     struct lq_client_tls *tls;
     struct loquet_why why = {0};
-    if (!lq_endpoints_parse(&endpoints, lq_server_addresses_endpoints(cli), LQ_ENDPOINTS_PORT,
-                            why.text, sizeof why.text)) {
+    if (!lq_endpoints_parse(&endpoints, cli->endpoints.text, LQ_ENDPOINTS_PORT, why.text,
+                            sizeof why.text)) {
         return lq_server_addresses_fail(cli, LOQUET_INVALID, why.text);
     }
     if (!lq_cli_tls_open(cli, &tls)) {

@@ -12,8 +12,7 @@
 enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver)
 {
     struct loquet_why why;
-    enum loquet_result result =
-        lq_driver_set_endpoints(driver, lq_server_addresses_endpoints(cli), &why);
+    enum loquet_result result = lq_driver_set_endpoints(driver, cli->endpoints.text, &why);
     char name[LQ_NAME_MAX + 1];
     struct lq_client_tls *tls;
 

@@ -286,8 +286,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
                            .grace_ms = LQ_CLI_GRACE_MS,
                            .conflict_exit = LQ_EXIT_NOT_ACQUIRED,
                            .value = "",
-                           .endpoints_origin = "--endpoints",
-                           .admin_origin = "--admin",
+
                            .seconds = LQ_CLI_BENCH_S,
                            .connections = 1,
                            .interval_ms = LQ_CLI_INTERVAL_MS,

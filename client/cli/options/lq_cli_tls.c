@@ -2,8 +2,8 @@
 
 #include "lq_check.h"
 #include "lq_error_text.h"
+#include "lq_number.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 
 #include <curl/curl.h>
 #include <openssl/err.h>
@@ -21,28 +21,25 @@ bool lq_cli_tls_read_switch(const struct lq_cli *cli, bool *is_on)
 {
     static const char *const words[] = {"0", "1", "false", "true", "no", "yes", "off", "on"};
     const char *text = getenv("LOQUET_TLS");
-    size_t len;
 
     text = text == NULL ? "" : text + strspn(text, BLANKS);
-    len = strcspn(text, BLANKS);
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (len == strlen(words[i]) && strncasecmp(text, words[i], len) == 0 &&
-            text[len + strspn(text + len, BLANKS)] == '\0') {
+        if (lq_number_is_word(text, words[i])) {
             *is_on = i % 2 == 1;
             return true;
         }
     }
-    if (len > 0) {
+    if (*text != '\0') {
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                           "LOQUET_TLS: invalid value '%.40s': expected 1 or 0", text);
     }
-    return len == 0;
+    return *text == '\0';
 }
 
 struct loquet_options lq_cli_tls_options(const struct lq_cli *cli)
 {
     return (struct loquet_options){.size = sizeof(struct loquet_options),
-                                   .endpoints = lq_server_addresses_endpoints(cli),
+                                   .endpoints = cli->endpoints.text,
                                    .cert = cli->cert,
                                    .key = cli->key,
                                    .ca = cli->ca == NULL && cli->tls ? LOQUET_SYSTEM_CA : cli->ca};

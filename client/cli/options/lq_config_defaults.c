@@ -240,13 +240,19 @@ static bool is_set(const char *variable)
     return value != NULL && *value != '\0';
 }
 
-static void fill_list(const struct list *list, const char *variable, const char **text,
-                      const char **origin)
+/* Returns the list with the highest precedence. Without any, errors name the variable. */
+static struct lq_cli_addresses choose_list(const char *given, const char *option,
+                                           const char *variable, const struct list *list,
+                                           const char *by_default)
 {
-    if (*text == NULL && !is_set(variable) && list->text[0] != '\0') {
-        *text = list->text;
-        *origin = list->origin;
+    if (given != NULL) {
+        return (struct lq_cli_addresses){given, option, LQ_CLI_OPTION};
     }
+    if (is_set(variable)) {
+        return (struct lq_cli_addresses){getenv(variable), variable, LQ_CLI_VARIABLE};
+    }
+    return list->text[0] != '\0' ? (struct lq_cli_addresses){list->text, list->origin, LQ_CLI_FILE}
+                                 : (struct lq_cli_addresses){by_default, variable, LQ_CLI_DEFAULT};
 }
 
 static enum lq_exit fill_name(struct lq_cli *cli, const char *name)
@@ -302,8 +308,10 @@ enum lq_exit lq_settings_fill(struct lq_cli *cli)
     if (!read_for(cli, &settings)) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s", settings.why);
     }
-    fill_list(&settings.endpoints, "LOQUET_ENDPOINTS", &cli->endpoints, &cli->endpoints_origin);
-    fill_list(&settings.admin, "LOQUET_ADMIN", &cli->admin, &cli->admin_origin);
+    cli->endpoints = choose_list(cli->endpoints.text, "--endpoints", "LOQUET_ENDPOINTS",
+                                 &settings.endpoints, "127.0.0.1:" LQ_ENDPOINTS_PORT);
+    cli->admin = choose_list(cli->admin.text, "--admin", "LOQUET_ADMIN", &settings.admin,
+                             "127.0.0.1:" LQ_CLI_ADMIN_PORT);
     fill_tls(cli, getenv("LOQUET_TLS_CERT"), getenv("LOQUET_TLS_KEY"), getenv("LOQUET_TLS_CA"));
     fill_tls(cli, settings.cert, settings.key, settings.ca);
     if (!lq_cli_tls_read_switch(cli, &settings.tls)) {

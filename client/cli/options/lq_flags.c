@@ -331,11 +331,11 @@ const struct lq_cli_option lq_cli_options[] = {
     {"endpoints", "HOST:PORT[,...]",
      "servers to connect to (default: LOQUET_ENDPOINTS, then the configuration, then "
      "127.0.0.1:7311)",
-     LQ_CLI_SERVER, ADDRESSES(endpoints)},
+     LQ_CLI_SERVER, ADDRESSES(endpoints.text)},
     {"admin", "HOST:PORT[,...]",
      "admin addresses of the nodes (default: LOQUET_ADMIN, then the configuration, then "
      "127.0.0.1:7313; commands that inspect locks try that port on the hosts of the endpoints)",
-     LQ_CLI_ADMIN, ADDRESSES(admin)},
+     LQ_CLI_ADMIN, ADDRESSES(admin.text)},
     {"tls", NULL,
      "use TLS even without --ca or --cert (default: LOQUET_TLS, then the configuration)",
      LQ_CLI_CONFIG, SWITCH(tls)},

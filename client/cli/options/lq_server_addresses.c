@@ -6,20 +6,10 @@
 #include "lq_output.h"
 #include "lq_safe_text.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-#define DEFAULT_ENDPOINTS "127.0.0.1:7311"
-#define DEFAULT_ADMIN     "127.0.0.1:7313"
 
 #define HTTPS     "https://"
 #define ERROR_MAX 256
-
-const char *lq_server_addresses_endpoints(const struct lq_cli *cli)
-{
-    const char *text = cli->endpoints != NULL ? cli->endpoints : getenv("LOQUET_ENDPOINTS");
-    return text == NULL || *text == '\0' ? DEFAULT_ENDPOINTS : text;
-}
 
 /* Returns false if `host` contains characters that are special in a URL, since it becomes part of
  * one. */
@@ -64,10 +54,9 @@ static bool parse_admins(const char *text, struct lq_endpoints *ret_admins, char
 
 bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
 {
-    const char *origin = cli->admin != NULL ? cli->admin_origin : "LOQUET_ADMIN";
-    const char *text = cli->admin != NULL ? cli->admin : getenv("LOQUET_ADMIN");
+    const char *origin = cli->admin.origin, *text = cli->admin.text;
     char why[ERROR_MAX], hint[LQ_TEXT_HINT_MAX];
-    text = text == NULL || *text == '\0' ? DEFAULT_ADMIN : text;
+
     if (!lq_cli_tls_init(cli)) {
         return false;
     }
@@ -79,31 +68,9 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
     return check_hosts(cli, origin, ret_admins);
 }
 
-/* Where an address list was set, in order of increasing precedence. */
-enum place { NOWHERE, IN_FILE, IN_VARIABLE, IN_OPTION };
-
-static enum place place_of(const struct lq_cli *cli, unsigned option, const char *variable,
-                           const char *text)
-{
-    const char *value = getenv(variable);
-    if ((cli->used & option) != 0) {
-        return IN_OPTION;
-    }
-    if (value != NULL && value[0] != '\0') {
-        return IN_VARIABLE;
-    }
-    return text != NULL ? IN_FILE : NOWHERE;
-}
-
-static enum place place_of_admins(const struct lq_cli *cli)
-{
-    return place_of(cli, LQ_CLI_ADMIN, "LOQUET_ADMIN", cli->admin);
-}
-
 bool lq_server_addresses_endpoints_override(const struct lq_cli *cli)
 {
-    enum place place = place_of(cli, LQ_CLI_SERVER, "LOQUET_ENDPOINTS", cli->endpoints);
-    return place == IN_OPTION || place > place_of_admins(cli);
+    return cli->endpoints.source == LQ_CLI_OPTION || cli->endpoints.source > cli->admin.source;
 }
 
 static void add_host(struct lq_endpoints *admins, const struct lq_endpoint *endpoint)
@@ -122,12 +89,12 @@ bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret
 {
     char why[ERROR_MAX];
 
-    if (!lq_endpoints_parse(ret_endpoints, lq_server_addresses_endpoints(cli), LQ_ENDPOINTS_PORT,
-                            why, sizeof why)) {
+    if (!lq_endpoints_parse(ret_endpoints, cli->endpoints.text, LQ_ENDPOINTS_PORT, why,
+                            sizeof why)) {
         (void)lq_server_addresses_fail(cli, LOQUET_INVALID, why);
         return false;
     }
-    if (place_of_admins(cli) != NOWHERE) {
+    if (cli->admin.source != LQ_CLI_DEFAULT) {
         return lq_server_addresses_admins(cli, ret_admins);
     }
     *ret_admins = (struct lq_endpoints){0};
@@ -140,9 +107,9 @@ bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret
 enum lq_exit lq_server_addresses_fail(const struct lq_cli *cli, enum loquet_result result,
                                       const char *why)
 {
-    const char *origin = cli->endpoints != NULL ? cli->endpoints_origin : "LOQUET_ENDPOINTS";
+    const char *origin = cli->endpoints.origin;
     char hint[LQ_TEXT_HINT_MAX];
-    lq_text_non_ascii_hint(hint, sizeof hint, lq_server_addresses_endpoints(cli));
+    lq_text_non_ascii_hint(hint, sizeof hint, cli->endpoints.text);
     if (result == LOQUET_INVALID) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
     }

@@ -1,18 +1,12 @@
-/* Determines the server addresses from options, the environment, configuration files
- * (lq_config_defaults.h) and defaults. */
+/* Parses the server addresses that lq_config_defaults.h has chosen. */
 #ifndef LQ_SERVER_ADDRESSES_H
 #define LQ_SERVER_ADDRESSES_H
 
 #include "lq_cli.h"
 #include "lq_endpoints.h"
 
-/* Returns the unparsed endpoint list from --endpoints, LOQUET_ENDPOINTS or a configuration file, in
- * that order. The default is 127.0.0.1:7311. */
-const char *lq_server_addresses_endpoints(const struct lq_cli *cli);
-
-/* Calls lq_cli_tls_init, then parses the admin addresses from --admin, LOQUET_ADMIN or a
- * configuration file, in that order. The default is 127.0.0.1:7313, and the default port is 7313.
- * On failure, prints the error and returns false; the caller should exit with LQ_EXIT_USAGE. */
+/* Calls lq_cli_tls_init, then parses the admin addresses. The default port is 7313. On failure,
+ * prints the error and returns false; the caller should exit with LQ_EXIT_USAGE. */
 bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins);
 
 /* Parses both the endpoints and the admin addresses, for commands that inspect locks. If no admin

@@ -6,7 +6,6 @@
 #include "lq_format.h"
 #include "lq_number.h"
 #include "lq_output.h"
-#include "lq_server_addresses.h"
 
 #define APPEND(failure, ...)                                                                       \
     lq_format_append((failure)->message, sizeof(failure)->message, __VA_ARGS__)
@@ -37,7 +36,7 @@ struct lq_report_failure lq_report_explain(const struct lq_best_node_query *sele
 {
     struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
     const struct lq_source *worst = &selector->items[0];
-    const char *endpoints = lq_server_addresses_endpoints(selector->cli);
+    const char *endpoints = selector->cli->endpoints.text;
 
     for (size_t i = 1; i < selector->n; i++) {
         worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
