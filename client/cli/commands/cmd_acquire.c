@@ -76,15 +76,10 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
     static struct lq_driver driver;
     static struct lq_held_locks locks;
     struct lq_signals signals;
-    enum lq_exit code;
+    enum lq_exit code = lq_acquisition_open(cli, &driver, &signals);
 
-    lq_driver_init(&driver);
-    code = lq_blocking_set_endpoints(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
-    }
-    if (!lq_signals_init(&signals)) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     if (lq_acquisition_run(cli, &driver, &signals, &locks, &code)) {
         code = deliver_token(cli, &driver, &signals, &locks.items[0]);

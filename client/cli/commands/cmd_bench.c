@@ -123,7 +123,7 @@ static enum lq_exit report_unconnected(const struct bench *bench, const char *wh
     struct lq_request_params params =
         lq_blocking_params(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
     struct lq_single_request_response response;
-    enum lq_exit code = lq_single_request_open(bench->cli, &driver);
+    enum lq_exit code = lq_blocking_open(bench->cli, &driver);
     bool is_denied = code == LQ_EXIT_OK && lq_single_request_send(&driver, &params, &response) &&
                      lq_error_text_is_tls(&response.outcome);
 

@@ -1,4 +1,5 @@
 /* `loquet leader` prints the value of the oldest holder of a lock. */
+#include "lq_blocking_request.h"
 #include "lq_output.h"
 #include "lq_single_request.h"
 #include "lq_state_format.h"
@@ -29,7 +30,7 @@ enum lq_exit lq_cmd_leader(const struct lq_cli *cli)
     const char *key = cli->arguments[0];
     struct lq_single_request_response response;
     struct lq_key_state state = {0};
-    enum lq_exit code = lq_single_request_open(cli, &driver);
+    enum lq_exit code = lq_blocking_open(cli, &driver);
 
     if (code != LQ_EXIT_OK) {
         return code;

@@ -127,7 +127,7 @@ enum lq_exit lq_cmd_renew(const struct lq_cli *cli)
     if (!lq_single_request_parse_lock(cli, &held)) {
         return LQ_EXIT_USAGE;
     }
-    code = lq_single_request_open(cli, &driver);
+    code = lq_blocking_open(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }

@@ -52,15 +52,10 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     struct lq_signals signals;
     struct lq_run run = {.cli = cli, .driver = &driver, .signals = &signals};
     struct lq_run_report report;
-    enum lq_exit code;
+    enum lq_exit code = lq_acquisition_open(cli, &driver, &signals);
 
-    lq_driver_init(&driver);
-    code = lq_blocking_set_endpoints(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
-    }
-    if (!lq_signals_init(&signals)) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     run.had_children = lq_descendants_exist(); /* this check is slow, so do it before acquiring */
     if (!lq_acquisition_run(cli, &driver, &signals, &run.locks, &code)) {

@@ -129,10 +129,8 @@ enum lq_exit lq_cmd_watch(const struct lq_cli *cli)
     const struct lq_request_params key = {.key = cli->arguments[0],
                                           .key_len = strlen(cli->arguments[0])};
     struct watcher watcher = {.cli = cli, .driver = &driver, .trouble.result = LOQUET_CLOSED};
-    enum lq_exit code;
+    enum lq_exit code = lq_blocking_open(cli, &driver);
 
-    lq_driver_init(&driver);
-    code = lq_blocking_set_endpoints(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }

@@ -137,7 +137,7 @@ enum lq_exit lq_cmd_who(const struct lq_cli *cli)
     static struct lq_driver driver;
     static struct holders holders;
     struct lq_single_request_response response;
-    enum lq_exit code = lq_single_request_open(cli, &driver);
+    enum lq_exit code = lq_blocking_open(cli, &driver);
 
     if (code != LQ_EXIT_OK) {
         return code;

@@ -266,6 +266,15 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
                            : "");
 }
 
+enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *driver,
+                                 struct lq_signals *signals)
+{
+    enum lq_exit code = lq_blocking_open(cli, driver);
+    return code != LQ_EXIT_OK || lq_signals_init(signals)
+               ? code
+               : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
+}
+
 bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
                         const struct lq_signals *signals, struct lq_held_locks *ret_locks,
                         enum lq_exit *ret_code)

@@ -7,6 +7,10 @@
 #include "lq_poll_driver.h"
 #include "lq_signals.h"
 
+/* Calls lq_blocking_open, during which a signal still ends the program, and then lq_signals_init. */
+enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *driver,
+                                 struct lq_signals *signals);
+
 /* Acquires all keys of the command line, with the options in `cli`. Returns true and fills
  * `ret_locks`, or releases the keys that it got, prints the error and stores its exit code, which may
  * be 0. If a signal interrupts the wait, that is LQ_EXIT_SIGNAL plus the signal number, and no lock or

@@ -9,13 +9,15 @@
 
 #include <unistd.h>
 
-enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver)
+enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver)
 {
     struct loquet_why why;
-    enum loquet_result result = lq_driver_set_endpoints(driver, cli->endpoints.text, &why);
+    enum loquet_result result;
     char name[LQ_NAME_MAX + 1];
     struct lq_client_tls *tls;
 
+    lq_driver_init(driver);
+    result = lq_driver_set_endpoints(driver, cli->endpoints.text, &why);
     if (result != LOQUET_ALIVE) {
         return lq_server_addresses_fail(cli, result, why.text);
     }

@@ -6,9 +6,9 @@
 #include "lq_held_lock.h"
 #include "lq_poll_driver.h"
 
-/* Sets the driver's endpoints from the options and the environment. May block on DNS. Returns
- * LQ_EXIT_OK, or prints the error and returns its exit code. */
-enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver);
+/* Initializes the driver with the configured endpoints, TLS settings and name. May block on DNS.
+ * Returns LQ_EXIT_OK, or prints the error and returns its exit code. */
+enum lq_exit lq_blocking_open(const struct lq_cli *cli, struct lq_driver *driver);
 
 /* Initializes a second client with the TLS settings of `driver`, which must outlive it. It connects to
  * the addresses in `endpoints`, and looks up no names. */

@@ -1,9 +1,9 @@
 /* Builds the name by which the CLI identifies itself to servers. */
 #include "lq_client_name.h"
 
+#include "lq_process.h"
 #include "lq_safe_text.h"
 
-#include <fcntl.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -14,9 +14,6 @@
 
 /* Number of process arguments to examine. A script name is always among the first few. */
 #define ARGS_MAX 16
-
-/* Process flag from linux/sched.h: the process was forked and has not called exec since. */
-#define PF_FORKNOEXEC 0x40
 
 /* Maximum depth of nested subshells to skip. */
 #define SUBSHELLS_MAX 16
@@ -90,48 +87,10 @@ static const char *program_of(char *const *args)
 /* ---- Inspecting parent processes. */
 
 struct process {
-    pid_t pid, parent;
-    bool is_fork;             /* forked without exec */
+    struct lq_process stat;
     char text[4096];          /* the NUL-separated arguments */
     char *args[ARGS_MAX + 1]; /* NULL-terminated; empty if unknown */
 };
-
-/* Reads /proc/PID/`name` as a NUL-terminated string. Returns its length, at most `cap` - 1. */
-static size_t read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
-{
-    char path[48];
-    ssize_t len = -1;
-    int fd;
-
-    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        len = read(fd, ret_text, cap - 1);
-        (void)close(fd);
-    }
-    ret_text[len > 0 ? len : 0] = '\0';
-    return len > 0 ? (size_t)len : 0;
-}
-
-/* Reads the parent PID and the flags from /proc/PID/stat. The fields after the name and the state
- * are all numbers. */
-static void read_stat(struct process *process)
-{
-    enum { PARENT = 1, FLAGS = 6, FIELDS };
-    unsigned long fields[FIELDS] = {0};
-    char *at;
-
-    (void)read_file(process->pid, "stat", process->text, sizeof process->text);
-    at = strrchr(process->text, ')'); /* the process name may itself contain ')' */
-    if (at != NULL && strlen(at) > 3) {
-        at += 3;
-        for (int i = PARENT; i < FIELDS; i++) {
-            fields[i] = strtoul(at, &at, 10);
-        }
-    }
-    process->parent = (pid_t)fields[PARENT];
-    process->is_fork = (fields[FLAGS] & PF_FORKNOEXEC) != 0;
-}
 
 static void read_process(pid_t pid, struct process *ret_process)
 {
@@ -139,9 +98,9 @@ static void read_process(pid_t pid, struct process *ret_process)
     size_t len;
     int n = 0;
 
-    *process = (struct process){.pid = pid};
-    read_stat(process);
-    len = read_file(pid, "cmdline", process->text, sizeof process->text);
+    *process = (struct process){.stat.pid = pid};
+    (void)lq_process_read(pid, &process->stat);
+    len = lq_process_read_file(pid, "cmdline", process->text, sizeof process->text);
     for (size_t at = 0; at < len && n < ARGS_MAX; at += strlen(process->text + at) + 1) {
         process->args[n++] = process->text + at;
     }
@@ -152,10 +111,10 @@ static void read_process(pid_t pid, struct process *ret_process)
 static void find_caller(struct process *ret_process)
 {
     read_process(getppid(), ret_process);
-    for (int i = 0; i < SUBSHELLS_MAX && ret_process->is_fork && ret_process->args[0] != NULL &&
-                    is_shell(base_name(ret_process->args[0]));
+    for (int i = 0; i < SUBSHELLS_MAX && ret_process->stat.is_fork &&
+                    ret_process->args[0] != NULL && is_shell(base_name(ret_process->args[0]));
          i++) {
-        read_process(ret_process->parent, ret_process);
+        read_process(ret_process->stat.parent, ret_process);
     }
 }
 
@@ -182,9 +141,9 @@ static void describe(const struct lq_cli *cli, char *ret_name, size_t cap)
         program = program_of(cli->arguments + 1);
     } else {
         find_caller(&caller);
-        if (caller.args[0] != NULL && caller.pid > 0) {
+        if (caller.args[0] != NULL && caller.stat.pid > 0) {
             program = program_of(caller.args);
-            pid = caller.pid;
+            pid = caller.stat.pid;
         }
     }
     (void)snprintf(name, sizeof name, "%s/%d %s", host, pid, program);

@@ -96,12 +96,6 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
 
 /* ---- Step-by-step interface. */
 
-enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver)
-{
-    lq_driver_init(driver);
-    return lq_blocking_set_endpoints(cli, driver);
-}
-
 bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *params,
                             struct lq_single_request_response *ret_response)
 {
@@ -167,7 +161,7 @@ enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
                                struct lq_single_request_response *ret_response)
 {
     static struct lq_driver driver;
-    enum lq_exit code = lq_single_request_open(cli, &driver);
+    enum lq_exit code = lq_blocking_open(cli, &driver);
 
     return code == LQ_EXIT_OK
                ? lq_single_request_end(cli, &driver, run(&driver, goal, held, ret_response),

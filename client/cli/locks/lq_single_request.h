@@ -25,13 +25,11 @@ enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
                                const struct lq_held_lock *held,
                                struct lq_single_request_response *ret_response);
 
-/* The steps of lq_single_request as separate functions, for callers that send several requests.
- * - lq_single_request_open returns LQ_EXIT_OK, or prints the error and returns its exit code.
+/* The steps of lq_single_request after lq_blocking_open, for callers that send several requests.
  * - lq_single_request_send runs one request and prints nothing. It returns false if the process is
  *   out of file descriptors.
  * - lq_single_request_end closes the connections, prints an error if the last request failed, and
  *   returns the exit code. */
-enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver);
 bool lq_single_request_send(struct lq_driver *driver, struct lq_request_params *params,
                             struct lq_single_request_response *ret_response);
 enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver, bool is_sent,

@@ -9,7 +9,20 @@
 #include <unistd.h>
 
 /* Field positions in /proc/PID/stat, counted from the state field, which is field 3 in proc(5). */
-enum { PARENT = 1, GROUP = 2, THREADS = 17, STARTED = 19, BLOCKED = 29, IGNORED, CAUGHT, FIELDS };
+enum {
+    PARENT = 1,
+    GROUP = 2,
+    FLAGS = 6,
+    THREADS = 17,
+    STARTED = 19,
+    BLOCKED = 29,
+    IGNORED,
+    CAUGHT,
+    FIELDS
+};
+
+/* From linux/sched.h. */
+#define PF_FORKNOEXEC 0x40
 
 /* The last signal in the masks of /proc/PID/stat. */
 #define SIGNAL_MAX 31
@@ -34,6 +47,7 @@ static bool parse_fields(const char *at, struct lq_process *process)
     }
     process->parent = (pid_t)fields[PARENT];
     process->group = (pid_t)fields[GROUP];
+    process->is_fork = (fields[FLAGS] & PF_FORKNOEXEC) != 0;
     process->started = fields[STARTED];
     process->ignored = fields[IGNORED];
     process->handled = fields[BLOCKED] | fields[CAUGHT];
@@ -43,22 +57,29 @@ static bool parse_fields(const char *at, struct lq_process *process)
     return state != 'X';
 }
 
+size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
+{
+    char path[48];
+    ssize_t len = -1;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        len = read(fd, ret_text, cap - 1);
+        (void)close(fd);
+    }
+    ret_text[len > 0 ? len : 0] = '\0';
+    return len > 0 ? (size_t)len : 0;
+}
+
 bool lq_process_read(pid_t pid, struct lq_process *ret_process)
 {
     struct lq_process process = {.pid = pid};
-    char path[32], text[1024];
+    char text[1024];
     const char *name, *name_end;
-    ssize_t n;
-    int fd;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    n = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    text[n > 0 ? n : 0] = '\0';
+    (void)lq_process_read_file(pid, "stat", text, sizeof text);
     name = strchr(text, '(');
     name_end = strrchr(text, ')'); /* the process name may itself contain ')' */
     if (name == NULL || name_end == NULL || !parse_fields(name_end + 1, &process)) {

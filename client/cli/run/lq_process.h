@@ -14,8 +14,12 @@ struct lq_process {
     /* Bit n - 1 stands for signal n. Real-time signals are missing. */
     uint64_t ignored, handled;
     bool has_exited;
+    bool is_fork;                   /* it has not called exec since it was forked */
     char name[LQ_PROCESS_NAME_MAX]; /* any bytes */
 };
+
+/* Reads /proc/PID/`name` as a NUL-terminated string, which is empty on failure. Returns its length. */
+size_t lq_process_read_file(pid_t pid, const char *name, char *ret_text, size_t cap);
 
 /* Returns false if the process no longer exists or is dead. */
 bool lq_process_read(pid_t pid, struct lq_process *ret_process);
