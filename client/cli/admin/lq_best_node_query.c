@@ -16,6 +16,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define GRACE_MS 300 /* how long to wait for other nodes after a ready node responds */
@@ -279,6 +280,24 @@ bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
     is_answered = lq_fetch_next(http, LQ_NEVER) != NULL && accept_response(source, query);
     lq_fetch_free(http);
     return is_answered;
+}
+
+enum lq_reply_force lq_best_node_query_release(const struct lq_best_node_query *selector,
+                                               struct lq_source *source, const char *path,
+                                               json_t *fields)
+{
+    struct lq_fetch *http = lq_fetch_new(selector->interrupt);
+    struct lq_fetch_call *call = &source->call;
+    char *body = lq_json_dump(fields);
+
+    lq_fetch_done(call);
+    *call = (struct lq_fetch_call){.body = body, .timeout_ms = LQ_FETCH_SLOW_MS};
+    lq_fetch_begin(http, source->address, path, call);
+    (void)lq_fetch_next(http, LQ_NEVER); /* an abandoned call looks like a lost response */
+    lq_fetch_free(http);
+    free(body);
+    return call->status == 0 && !call->may_have_arrived ? LQ_REPLY_FORCE_UNAVAILABLE
+                                                        : lq_reply_force(call->status, call->json);
 }
 
 bool lq_best_node_query_are_unrelated(const struct lq_source *one, const struct lq_source *other)

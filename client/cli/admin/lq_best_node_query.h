@@ -5,6 +5,7 @@
 #include "lq_cli.h"
 #include "lq_fetch.h"
 #include "lq_query_url.h"
+#include "lq_status_parser.h"
 
 /* The result of the last query to a node. Failures are ordered from least to most informative. */
 enum lq_source_state {
@@ -66,6 +67,11 @@ struct lq_source *lq_best_node_query_query(struct lq_best_node_query *selector,
 bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
                                   struct lq_source *source, const struct lq_query *query,
                                   uint32_t timeout_ms);
+
+/* Posts a forced release to one node, and frees `fields`, its body. The response is in `call`. */
+enum lq_reply_force lq_best_node_query_release(const struct lq_best_node_query *selector,
+                                               struct lq_source *source, const char *path,
+                                               json_t *fields);
 
 /* Sets `state` and `call.reason` for a node whose call did not yield a usable response. */
 void lq_best_node_query_record_failure(struct lq_source *source);

@@ -5,10 +5,14 @@
 
 #include <string.h>
 
-bool lq_change_failure_is_older_leader(const struct lq_member_outcome *outcome)
+bool lq_change_failure_explain_older_leader(struct lq_member_outcome *outcome)
 {
-    return outcome->end == LQ_MEMBER_REFUSED &&
-           strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0;
+    bool is_older = outcome->end == LQ_MEMBER_REFUSED &&
+                    strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0;
+    if (is_older) {
+        lq_member_explain(outcome, LQ_MEMBER_REFUSED, LQ_OLDER_LEADER);
+    }
+    return is_older;
 }
 
 enum lq_exit lq_change_failure_print(const struct lq_cli *cli,
@@ -19,9 +23,7 @@ enum lq_exit lq_change_failure_print(const struct lq_cli *cli,
     case LQ_MEMBER_BUSY:
         return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", not_done, outcome->message);
     case LQ_MEMBER_REFUSED:
-        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: %s", not_done,
-                           lq_change_failure_is_older_leader(outcome) ? LQ_OLDER_LEADER
-                                                                      : outcome->message);
+        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: %s", not_done, outcome->message);
     case LQ_MEMBER_DENIED:
         return lq_cli_tls_deny(cli, not_done, outcome->message);
     case LQ_MEMBER_NO_LEADER:

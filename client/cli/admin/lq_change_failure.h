@@ -6,9 +6,9 @@
 
 #define LQ_OLDER_LEADER "the leader runs an earlier release: finish the upgrade, then try again"
 
-/* Returns whether the leader runs an older release, which only responds that the URL path does not
- * exist. */
-bool lq_change_failure_is_older_leader(const struct lq_member_outcome *outcome);
+/* A leader of an older release responds only that the URL path does not exist. Replaces that message
+ * with LQ_OLDER_LEADER, and returns whether it did. */
+bool lq_change_failure_explain_older_leader(struct lq_member_outcome *outcome);
 
 /* Prints the error and returns the exit code. The message starts with `not_done` if the change was
  * definitely not made, and otherwise with `unconfirmed`. */

@@ -10,7 +10,7 @@
 #include "lq_time.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,23 +20,20 @@ struct round {
     const struct lq_endpoints *admins;
     uint32_t left_ms;
     struct lq_status_poll poll;
-    const struct lq_health_node *leader;
-    struct lq_reply_members members;
     struct lq_member_outcome *outcome;
 };
 
 enum step { STEP_NONE_NEEDED, STEP_TAKEN, STEP_LATER, STEP_FAILED };
 
-__attribute__((format(printf, 3, 4))) static enum step
-explain(struct round *round, enum lq_member_end end, const char *format, ...)
+static enum step step_after(const struct lq_member_outcome *outcome)
 {
-    va_list arguments;
-    va_start(arguments, format);
-    round->outcome->end = end;
-    (void)vsnprintf(round->outcome->message, sizeof round->outcome->message, format, arguments);
-    va_end(arguments);
-    return end == LQ_MEMBER_REFUSED || end == LQ_MEMBER_DENIED ? STEP_FAILED : STEP_LATER;
+    return outcome->end == LQ_MEMBER_REFUSED || outcome->end == LQ_MEMBER_DENIED ? STEP_FAILED
+                                                                                 : STEP_LATER;
 }
+
+/* Sets the outcome, and yields the step that follows from it. */
+#define EXPLAIN(round, ...)                                                                        \
+    (lq_member_explain((round)->outcome, __VA_ARGS__), step_after((round)->outcome))
 
 static enum step change(struct round *round, const char *path, const char *body)
 {
@@ -69,33 +66,27 @@ static enum step promote(struct round *round, const struct lq_health_node *node)
 static enum step send_cluster_id(struct round *round, size_t at)
 {
     char body[64];
-    struct lq_fetch_call call = {.body = body};
-    enum step step;
+
     (void)snprintf(body, sizeof body, "{\"cluster_id\":\"%.16s\"}",
-                   round->leader->status.cluster_id);
-    lq_fetch_perform(round->admins, at, "/v1/cluster/join", &call, 1);
-    step = explain(round,
-                   call.is_denied                           ? LQ_MEMBER_DENIED
-                   : call.status == 0 || call.status == 200 ? LQ_MEMBER_UNKNOWN
-                                                            : LQ_MEMBER_REFUSED,
-                   "%s: %s", round->poll.admins[at],
-                   call.status == 200 ? "the node is restarting" : lq_fetch_why(&call));
-    lq_fetch_done(&call);
-    return step;
+                   round->poll.leader->status.cluster_id);
+    return lq_member_post(round->admins, at, "/v1/cluster/join", body, round->outcome)
+               ? EXPLAIN(round, LQ_MEMBER_UNKNOWN, "%s: the node is restarting",
+                         round->poll.admins[at])
+               : step_after(round->outcome);
 }
 
 static enum step advance(struct round *round, size_t at)
 {
     const struct lq_health_node *node = &round->poll.nodes[at];
     const struct lq_reply_member *member =
-        lq_member_report_find(&round->members, node->status.node);
-    const struct lq_reply_member *place = lq_member_report_place_of(node, &round->members);
+        lq_member_report_find(&round->poll.members, node->status.node);
+    const struct lq_reply_member *place = lq_member_report_place_of(node, &round->poll.members);
     bool is_empty = lq_json_is_true(node->json, "empty");
-    bool has_id = strcmp(node->status.cluster_id, round->leader->status.cluster_id) == 0;
+    bool has_id = strcmp(node->status.cluster_id, round->poll.leader->status.cluster_id) == 0;
     if (place != NULL && (strcmp(place->role, "voter") == 0 || place != member ||
                           strcmp(place->address, lq_member_report_peer(node)) != 0)) {
         /* That ID may have voted, so it must never start on an empty disk. */
-        return explain(round, LQ_MEMBER_REFUSED,
+        return EXPLAIN(round, LQ_MEMBER_REFUSED,
                        "%s is empty, but has the ID or the address of a member: if it lost its "
                        "disk, run loquet member replace %" PRIu32,
                        node->admin, place->node);
@@ -103,26 +94,13 @@ static enum step advance(struct round *round, size_t at)
     if (member == NULL) {
         return is_empty
                    ? add(round, node)
-                   : explain(round, LQ_MEMBER_REFUSED,
+                   : EXPLAIN(round, LQ_MEMBER_REFUSED,
                              "%s was removed from the cluster: leave out its address", node->admin);
     }
     if (!has_id) {
         return send_cluster_id(round, at);
     }
     return strcmp(member->role, "voter") == 0 ? STEP_NONE_NEEDED : promote(round, node);
-}
-
-static bool find_leader(struct round *round)
-{
-    for (size_t i = 0; i < round->poll.n; i++) {
-        round->leader = &round->poll.nodes[i];
-        if (round->leader->json != NULL && lq_reply_is_leader(&round->leader->status) &&
-            round->leader->status.node == round->poll.health.leader &&
-            lq_reply_members(round->leader->json, &round->members)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Nothing changes while a node is silent, because it may still belong to the old cluster. */
@@ -132,7 +110,7 @@ static enum step run_round(struct round *round)
     enum step step = STEP_NONE_NEEDED;
     for (size_t i = 0; i < poll->n; i++) {
         if (poll->nodes[i].json == NULL) {
-            return explain(round,
+            return EXPLAIN(round,
                            poll->calls[i].is_denied       ? LQ_MEMBER_DENIED
                            : poll->health.n_answered == 0 ? LQ_MEMBER_UNREACHABLE
                                                           : LQ_MEMBER_NO_LEADER,
@@ -140,15 +118,15 @@ static enum step run_round(struct round *round)
         }
     }
     if (poll->health.n_standalone > 0) {
-        return explain(round, LQ_MEMBER_REFUSED, "a standalone server has no members");
+        return EXPLAIN(round, LQ_MEMBER_REFUSED, "a standalone server has no members");
     }
-    if (!find_leader(round)) {
-        return explain(round, LQ_MEMBER_NO_LEADER,
+    if (poll->leader == NULL) {
+        return EXPLAIN(round, LQ_MEMBER_NO_LEADER,
                        "none of the nodes is a leader. Start the restored node, and pass its admin "
                        "address too");
     }
     if (poll->health.cluster_id == NULL) {
-        return explain(
+        return EXPLAIN(
             round, LQ_MEMBER_REFUSED,
             "the nodes belong to different clusters: see loquet status. Empty the data directories "
             "of the old nodes, and start them without cluster_id and bootstrap");
@@ -174,7 +152,7 @@ void lq_cluster_join(const struct lq_endpoints *admins, uint32_t wait_ms,
         ret_outcome->leader = round.poll.health.leader;
         lq_status_poll_done(&round.poll);
         if (step == STEP_LATER) {
-            lq_member_pause(PAUSE_MS);
+            (void)poll(NULL, 0, PAUSE_MS);
         }
         now_ms = lq_time_now_ms();
         round.left_ms = now_ms < until_ms ? (uint32_t)(until_ms - now_ms) : 0;

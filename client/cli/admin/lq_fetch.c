@@ -12,6 +12,7 @@
 #include "lq_time.h"
 
 #include <curl/curl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -376,8 +377,8 @@ void lq_fetch_free(struct lq_fetch *http)
     lq_free(http);
 }
 
-void lq_fetch_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
-                      struct lq_fetch_call *calls, size_t n)
+static struct lq_fetch *begin_all(const struct lq_endpoints *endpoints, size_t first,
+                                  const char *path, struct lq_fetch_call *calls, size_t n)
 {
     struct lq_fetch *http = lq_fetch_new(NULL);
     for (size_t i = 0; i < n; i++) {
@@ -385,6 +386,13 @@ void lq_fetch_perform(const struct lq_endpoints *endpoints, size_t first, const 
         lq_endpoints_text(endpoints, first + i, address, sizeof address);
         lq_fetch_begin(http, address, path, &calls[i]);
     }
+    return http;
+}
+
+void lq_fetch_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
+                      struct lq_fetch_call *calls, size_t n)
+{
+    struct lq_fetch *http = begin_all(endpoints, first, path, calls, n);
     for (size_t i = 0; i < n; i++) {
         LQ_CHECK(lq_fetch_next(http, LQ_NEVER) != NULL);
     }
@@ -395,15 +403,10 @@ void lq_fetch_survey(const struct lq_endpoints *endpoints, const char *path,
                      struct lq_fetch_call *calls,
                      bool (*is_enough)(const struct lq_fetch_call *call))
 {
-    struct lq_fetch *http = lq_fetch_new(NULL);
+    struct lq_fetch *http = begin_all(endpoints, 0, path, calls, endpoints->n);
     const struct lq_fetch_call *call;
     uint64_t until_ms = LQ_NEVER;
 
-    for (size_t i = 0; i < endpoints->n; i++) {
-        char address[LQ_ENDPOINT_TEXT_MAX];
-        lq_endpoints_text(endpoints, i, address, sizeof address);
-        lq_fetch_begin(http, address, path, &calls[i]);
-    }
     while ((call = lq_fetch_next(http, until_ms)) != NULL) {
         if (until_ms == LQ_NEVER && is_enough(call)) {
             until_ms = lq_time_now_ms() + SURVEY_GRACE_MS;
@@ -415,6 +418,15 @@ void lq_fetch_survey(const struct lq_endpoints *endpoints, const char *path,
             (void)snprintf(calls[i].reason, sizeof calls[i].reason, "%s", TOO_LATE);
         }
     }
+}
+
+bool lq_fetch_pause(uint64_t until_ms, int pause_ms)
+{
+    if (lq_time_now_ms() >= until_ms) {
+        return false;
+    }
+    (void)poll(NULL, 0, pause_ms);
+    return true;
 }
 
 const char *lq_fetch_why(const struct lq_fetch_call *call)

@@ -73,6 +73,9 @@ struct lq_fetch_call *lq_fetch_next(struct lq_fetch *http, uint64_t until_ms);
 /* Frees `http`. Calls that are still in progress end without a response. */
 void lq_fetch_free(struct lq_fetch *http);
 
+/* Sleeps before a retry. Returns false at once if `until_ms` has passed. */
+bool lq_fetch_pause(uint64_t until_ms, int pause_ms);
+
 /* Returns the error message for a failed call, using the server's message if it sent one. The
  * string is valid until lq_fetch_done. */
 const char *lq_fetch_why(const struct lq_fetch_call *call);

@@ -25,10 +25,10 @@
 #include "lq_time.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 /* Backoff before the change request is sent again. A change takes a few milliseconds in an idle
  * cluster, but much longer if the lock table must be copied. A removed node exits after 500 ms, and
@@ -65,13 +65,36 @@ struct round {
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 
-__attribute__((format(printf, 2, 3))) static void set_message(struct run *run, const char *format,
-                                                              ...)
+void lq_member_explain(struct lq_member_outcome *outcome, enum lq_member_end end,
+                       const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(run->outcome->message, sizeof run->outcome->message, format, arguments);
+    outcome->end = end;
+    (void)vsnprintf(outcome->message, sizeof outcome->message, format, arguments);
     va_end(arguments);
+}
+
+/* Sets the message while the outcome is still open. */
+#define SET_MESSAGE(run, ...) lq_member_explain((run)->outcome, LQ_MEMBER_UNKNOWN, __VA_ARGS__)
+
+bool lq_member_post(const struct lq_endpoints *admins, size_t at, const char *path,
+                    const char *body, struct lq_member_outcome *outcome)
+{
+    struct lq_fetch_call call = {.body = body};
+    char address[LQ_ENDPOINT_TEXT_MAX];
+
+    lq_fetch_perform(admins, at, path, &call, 1);
+    if (call.status != 200) {
+        lq_endpoints_text(admins, at, address, sizeof address);
+        lq_member_explain(outcome,
+                          call.is_denied     ? LQ_MEMBER_DENIED
+                          : call.status == 0 ? LQ_MEMBER_UNKNOWN
+                                             : LQ_MEMBER_REFUSED,
+                          "%s: %s", address, lq_fetch_why(&call));
+    }
+    lq_fetch_done(&call);
+    return call.status == 200;
 }
 
 /* ---- Sending the change to each node in turn (one round). */
@@ -94,7 +117,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at,
         /* Even after an unexpected response, the change may have started: a proxy may have
          * forwarded the request and then sent a response of its own. */
         run->may_have_begun = run->may_have_begun || call->may_have_arrived || call->status != 0;
-        set_message(run, "%s: %s", address,
+        SET_MESSAGE(run, "%s: %s", address,
                     call->reason[0] == '\0' ? "unexpected response: is this a loquetd admin port?"
                                             : call->reason);
         return;
@@ -112,7 +135,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at,
         run->change->on_committed(run->change->context, call->json);
     }
     if (reply.message != NULL) {
-        set_message(run, "%s", reply.message);
+        SET_MESSAGE(run, "%s", reply.message);
     }
 }
 
@@ -246,7 +269,7 @@ static bool handle_accepted(struct run *run, const struct round *round)
 
 static void set_leader_hint(struct run *run, uint32_t leader)
 {
-    set_message(run,
+    SET_MESSAGE(run,
                 "node %" PRIu32 " is the leader, but did not respond or was not queried: pass its "
                 "admin address with --admin or LOQUET_ADMIN",
                 leader);
@@ -281,7 +304,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
     if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_wait_over && !run->is_begun))) {
-        set_message(run, "%s", round->denial);
+        SET_MESSAGE(run, "%s", round->denial);
         return end(run,
                    run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
     }
@@ -292,7 +315,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return is_wait_over && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (round->too_old[0] != '\0' && (round->n_answered == 0 || is_wait_over)) {
-        set_message(run,
+        SET_MESSAGE(run,
                     "no node responded as the leader, and %s runs a release before 0.3.0: upgrade "
                     "it, or transfer leadership to an upgraded node",
                     round->too_old);
@@ -302,7 +325,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return end(run, LQ_MEMBER_UNREACHABLE);
     }
     if (round->leader == 0) {
-        set_message(run, "no leader is known (is a quorum of the voters up?)");
+        SET_MESSAGE(run, "no leader is known (is a quorum of the voters up?)");
     } else {
         set_leader_hint(run, round->leader);
     }
@@ -348,13 +371,6 @@ static void give_up(struct run *run, const struct round *round)
     }
 }
 
-void lq_member_pause(uint64_t pause_ms)
-{
-    struct timespec pause = {.tv_sec = (time_t)(pause_ms / 1000),
-                             .tv_nsec = (long)(pause_ms % 1000) * 1000000};
-    (void)nanosleep(&pause, NULL);
-}
-
 uint32_t lq_member_wait_ms(const struct lq_cli *cli)
 {
     if (cli->no_wait) {
@@ -380,8 +396,7 @@ void lq_member_change_run(const struct lq_member_change *change,
             give_up(&run, &round);
             return;
         }
-        lq_member_pause(pause_ms < change->wait_ms - waited_ms ? pause_ms
-                                                               : change->wait_ms - waited_ms);
-        pause_ms = pause_ms * 3 / 2 < PAUSE_MAX_MS ? pause_ms * 3 / 2 : PAUSE_MAX_MS;
+        (void)poll(NULL, 0, (int)lq_earlier(pause_ms, change->wait_ms - waited_ms));
+        pause_ms = lq_earlier(pause_ms * 3 / 2, PAUSE_MAX_MS);
     }
 }

@@ -49,8 +49,15 @@ struct lq_member_outcome {
 /* Returns the timeout for a change, according to --wait and --no-wait. */
 uint32_t lq_member_wait_ms(const struct lq_cli *cli);
 
-/* Sleeps between rounds of requests. */
-void lq_member_pause(uint64_t pause_ms);
+/* Sets the end and the message of an outcome. */
+__attribute__((format(printf, 3, 4))) void lq_member_explain(struct lq_member_outcome *outcome,
+                                                             enum lq_member_end end,
+                                                             const char *format, ...);
+
+/* Posts to the node with the index `at`, whether or not it is the leader. Returns true if it accepts.
+ * Otherwise sets `outcome` to DENIED, to REFUSED or, without a response, to UNKNOWN. */
+bool lq_member_post(const struct lq_endpoints *admins, size_t at, const char *path,
+                    const char *body, struct lq_member_outcome *outcome);
 
 /* Sends the change to the nodes until one accepts it, then waits until it takes effect or the wait
  * times out. */

@@ -8,7 +8,6 @@
 #include "lq_time.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,77 +16,38 @@
 /* How long to wait for a leader. This is longer than an election. */
 #define LEADER_WAIT_MS 4000
 
-/* The statuses of all nodes, and the leader's membership. */
-struct survey {
-    struct lq_status_poll poll;
-    const struct lq_health_node *leader; /* NULL if no leader responded */
-    struct lq_reply_members members;
-};
-
 enum step { STEP_DONE, STEP_FAILED, STEP_RETRY };
-
-static void take_survey(struct survey *survey, const struct lq_endpoints *admins)
-{
-    lq_status_poll_run(&survey->poll, admins);
-    survey->leader = NULL;
-    for (size_t i = 0; i < survey->poll.n; i++) {
-        const struct lq_health_node *node = &survey->poll.nodes[i];
-        if (node->json != NULL && lq_reply_is_leader(&node->status) &&
-            node->status.node == survey->poll.health.leader &&
-            lq_reply_members(node->json, &survey->members)) {
-            survey->leader = node;
-        }
-    }
-}
 
 static uint32_t node_field(const struct lq_health_node *node, const char *name)
 {
-    json_int_t value = json_integer_value(json_object_get(node->json, name));
-    return value > 0 && value <= UINT32_MAX ? (uint32_t)value : 0;
-}
-
-__attribute__((format(printf, 3, 4))) static void
-explain(struct lq_member_outcome *outcome, enum lq_member_end end, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    outcome->end = end;
-    (void)vsnprintf(outcome->message, sizeof outcome->message, format, arguments);
-    va_end(arguments);
+    uint64_t value = lq_json_number(node->json, name);
+    return value <= UINT32_MAX ? (uint32_t)value : 0;
 }
 
 /* Sends the new ID to the node with the index `at`. */
-static enum step assign(const struct lq_member_rejoin *rejoin, const struct survey *survey,
+static enum step assign(const struct lq_member_rejoin *rejoin, const struct lq_status_poll *survey,
                         size_t at, struct lq_member_outcome *outcome)
 {
     char body[128];
-    struct lq_fetch_call call = {.body = body};
-    enum step step = STEP_DONE;
+
     (void)snprintf(body, sizeof body,
                    "{\"cluster_id\":\"%.16s\",\"node\":%" PRIu32 ",\"replaces\":%" PRIu32 "}",
                    survey->leader->status.cluster_id, rejoin->new_node, rejoin->old_node);
-    lq_fetch_perform(rejoin->admins, at, "/v1/cluster/rejoin", &call, 1);
-    if (call.status != 200) {
-        step = call.status == 0 && !call.is_denied ? STEP_RETRY : STEP_FAILED;
-        explain(outcome,
-                call.is_denied       ? LQ_MEMBER_DENIED
-                : step == STEP_RETRY ? LQ_MEMBER_UNKNOWN
-                                     : LQ_MEMBER_REFUSED,
-                "%s: %s", survey->poll.admins[at], lq_fetch_why(&call));
+    if (lq_member_post(rejoin->admins, at, "/v1/cluster/rejoin", body, outcome)) {
+        return STEP_DONE;
     }
-    lq_fetch_done(&call);
-    return step;
+    return outcome->end == LQ_MEMBER_UNKNOWN ? STEP_RETRY : STEP_FAILED;
 }
 
 /* Returns an ID above all that any node knows, or 0 if there is none. */
-static uint32_t unused_id(const struct survey *survey)
+static uint32_t unused_id(const struct lq_status_poll *survey)
 {
     uint64_t id = 1;
     for (size_t i = 0; i < survey->members.n; i++) {
         id = survey->members.items[i].node >= id ? survey->members.items[i].node + UINT64_C(1) : id;
     }
-    for (size_t i = 0; i < survey->poll.n; i++) {
-        const struct lq_health_node *node = &survey->poll.nodes[i];
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct lq_health_node *node = &survey->nodes[i];
         if (node->json != NULL) {
             id = node->status.node >= id ? node->status.node + UINT64_C(1) : id;
             id = node_field(node, "next_node") > id ? node_field(node, "next_node") : id;
@@ -97,7 +57,7 @@ static uint32_t unused_id(const struct survey *survey)
 }
 
 static bool is_assigned(const struct lq_health_node *node, uint32_t old_node,
-                        const struct survey *survey)
+                        const struct lq_status_poll *survey)
 {
     return node_field(node, "replaces") == old_node &&
            strcmp(node->status.cluster_id, survey->leader->status.cluster_id) == 0;
@@ -105,7 +65,7 @@ static bool is_assigned(const struct lq_health_node *node, uint32_t old_node,
 
 /* Returns whether the cluster has given the ID of this empty node to another node. That happens if
  * two commands choose their IDs at the same time. */
-static bool is_id_taken(const struct lq_health_node *node, const struct survey *survey)
+static bool is_id_taken(const struct lq_health_node *node, const struct lq_status_poll *survey)
 {
     const struct lq_reply_member *member =
         lq_member_report_find(&survey->members, node->status.node);
@@ -115,10 +75,10 @@ static bool is_id_taken(const struct lq_health_node *node, const struct survey *
 }
 
 /* Returns true if a node of the cluster has already been assigned an ID in place of `old_node`. */
-static bool resume(struct lq_member_rejoin *rejoin, const struct survey *survey)
+static bool resume(struct lq_member_rejoin *rejoin, const struct lq_status_poll *survey)
 {
-    for (size_t i = 0; i < survey->poll.n; i++) {
-        const struct lq_health_node *node = &survey->poll.nodes[i];
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct lq_health_node *node = &survey->nodes[i];
         if (is_assigned(node, rejoin->old_node, survey) && !is_id_taken(node, survey)) {
             const struct lq_reply_member *member =
                 lq_member_report_find(&survey->members, node->status.node);
@@ -132,41 +92,42 @@ static bool resume(struct lq_member_rejoin *rejoin, const struct survey *survey)
 }
 
 /* Explains why no empty node runs in place of `old_node`. */
-static enum step explain_absence(uint32_t old_node, const struct survey *survey,
+static enum step explain_absence(uint32_t old_node, const struct lq_status_poll *survey,
                                  struct lq_member_outcome *outcome)
 {
     if (lq_member_report_find(&survey->members, old_node) == NULL) {
-        explain(outcome, LQ_MEMBER_REFUSED, "node %" PRIu32 " is not a member; see loquet status",
-                old_node);
+        lq_member_explain(outcome, LQ_MEMBER_REFUSED,
+                          "node %" PRIu32 " is not a member; see loquet status", old_node);
         return STEP_FAILED;
     }
-    for (size_t i = 0; i < survey->poll.n; i++) {
-        const struct lq_health_node *node = &survey->poll.nodes[i];
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct lq_health_node *node = &survey->nodes[i];
         if (node->json != NULL && node->status.node == old_node &&
             strcmp(node->status.role, "waiting") != 0) {
-            explain(outcome, LQ_MEMBER_REFUSED,
-                    "node %" PRIu32 " is running and has its data. To move it to a new node, run "
-                    "loquet member replace %" PRIu32 " NEW ADDRESS",
-                    old_node, old_node);
+            lq_member_explain(outcome, LQ_MEMBER_REFUSED,
+                              "node %" PRIu32
+                              " is running and has its data. To move it to a new node, run "
+                              "loquet member replace %" PRIu32 " NEW ADDRESS",
+                              old_node, old_node);
             return STEP_FAILED;
         }
     }
-    explain(outcome, LQ_MEMBER_NO_LEADER,
-            "no node with an empty data directory responds in place of node %" PRIu32
-            ". Start it and pass its admin address, or run loquet member replace %" PRIu32
-            " NEW ADDRESS",
-            old_node, old_node);
+    lq_member_explain(outcome, LQ_MEMBER_NO_LEADER,
+                      "no node with an empty data directory responds in place of node %" PRIu32
+                      ". Start it and pass its admin address, or run loquet member replace %" PRIu32
+                      " NEW ADDRESS",
+                      old_node, old_node);
     return STEP_RETRY;
 }
 
-static enum step find(struct lq_member_rejoin *rejoin, const struct survey *survey,
+static enum step find(struct lq_member_rejoin *rejoin, const struct lq_status_poll *survey,
                       struct lq_member_outcome *outcome)
 {
     if (resume(rejoin, survey)) {
         return STEP_DONE;
     }
-    for (size_t i = 0; i < survey->poll.n; i++) {
-        const struct lq_health_node *node = &survey->poll.nodes[i];
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct lq_health_node *node = &survey->nodes[i];
         const struct lq_reply_member *member = lq_member_report_place_of(node, &survey->members);
         if ((member == NULL || member->node != rejoin->old_node) &&
             !is_assigned(node, rejoin->old_node, survey)) {
@@ -174,7 +135,8 @@ static enum step find(struct lq_member_rejoin *rejoin, const struct survey *surv
         }
         rejoin->new_node = unused_id(survey);
         if (rejoin->new_node == 0) {
-            explain(outcome, LQ_MEMBER_REFUSED, "no higher node ID is left: pass NEW and ADDRESS");
+            lq_member_explain(outcome, LQ_MEMBER_REFUSED,
+                              "no higher node ID is left: pass NEW and ADDRESS");
             return STEP_FAILED;
         }
         (void)snprintf(rejoin->address, sizeof rejoin->address, "%s", lq_member_report_peer(node));
@@ -187,43 +149,44 @@ static enum step explain_no_leader(const struct lq_status_poll *poll, uint64_t w
                                    struct lq_member_outcome *outcome)
 {
     if (poll->health.n_answered == 0) {
-        explain(outcome, poll->is_denied ? LQ_MEMBER_DENIED : LQ_MEMBER_UNREACHABLE, "%s: %s",
-                poll->admins[0], poll->nodes[0].reason);
+        lq_member_explain(outcome, poll->is_denied ? LQ_MEMBER_DENIED : LQ_MEMBER_UNREACHABLE,
+                          "%s: %s", poll->admins[0], poll->nodes[0].reason);
         return STEP_FAILED;
     }
     if (poll->health.n_standalone == poll->health.n_answered) {
-        explain(outcome, LQ_MEMBER_REFUSED, "this is a standalone server, which has no members");
+        lq_member_explain(outcome, LQ_MEMBER_REFUSED,
+                          "this is a standalone server, which has no members");
         return STEP_FAILED;
     }
-    explain(outcome, LQ_MEMBER_NO_LEADER,
-            "none of the responding nodes is the leader. Check --admin or LOQUET_ADMIN; if a "
-            "quorum has lost its disks, see loquetd --recover");
+    lq_member_explain(
+        outcome, LQ_MEMBER_NO_LEADER,
+        "none of the responding nodes is the leader. Check --admin or LOQUET_ADMIN; if a "
+        "quorum has lost its disks, see loquetd --recover");
     return waited_ms < LEADER_WAIT_MS ? STEP_RETRY : STEP_FAILED;
 }
 
 bool lq_member_rejoin_find(struct lq_member_rejoin *rejoin, uint32_t wait_ms,
                            struct lq_member_outcome *ret_outcome)
 {
-    static struct survey survey;
+    static struct lq_status_poll survey;
     uint64_t began_ms = lq_time_now_ms(), led_ms = began_ms;
     *ret_outcome = (struct lq_member_outcome){0};
     for (;;) {
         enum step step;
-        take_survey(&survey, rejoin->admins);
+        lq_status_poll_run(&survey, rejoin->admins);
         led_ms = survey.leader != NULL ? lq_time_now_ms() : led_ms;
         step = survey.leader != NULL
                    ? find(rejoin, &survey, ret_outcome)
-                   : explain_no_leader(&survey.poll, lq_time_now_ms() - led_ms, ret_outcome);
-        lq_status_poll_done(&survey.poll);
-        if (step != STEP_RETRY || lq_time_now_ms() - began_ms >= wait_ms) {
+                   : explain_no_leader(&survey, lq_time_now_ms() - led_ms, ret_outcome);
+        lq_status_poll_done(&survey);
+        if (step != STEP_RETRY || !lq_fetch_pause(began_ms + wait_ms, PAUSE_MS)) {
             return step == STEP_DONE;
         }
-        lq_member_pause(PAUSE_MS);
     }
 }
 
 /* Returns whether `node` is an empty node at the new address that does not have the new ID yet. */
-static bool needs_id(const struct lq_member_rejoin *rejoin, const struct survey *survey,
+static bool needs_id(const struct lq_member_rejoin *rejoin, const struct lq_status_poll *survey,
                      const struct lq_health_node *node)
 {
     const struct lq_reply_member *new = lq_member_report_find(&survey->members, rejoin->new_node);
@@ -236,14 +199,14 @@ static bool needs_id(const struct lq_member_rejoin *rejoin, const struct survey 
 
 bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin)
 {
-    static struct survey survey;
+    static struct lq_status_poll survey;
     struct lq_member_outcome outcome;
     bool has_id = false;
-    take_survey(&survey, rejoin->admins);
-    for (size_t i = 0; i < survey.poll.n && survey.leader != NULL && !has_id; i++) {
-        has_id = needs_id(rejoin, &survey, &survey.poll.nodes[i]) &&
+    lq_status_poll_run(&survey, rejoin->admins);
+    for (size_t i = 0; i < survey.n && survey.leader != NULL && !has_id; i++) {
+        has_id = needs_id(rejoin, &survey, &survey.nodes[i]) &&
                  assign(rejoin, &survey, i, &outcome) == STEP_DONE;
     }
-    lq_status_poll_done(&survey.poll);
+    lq_status_poll_done(&survey);
     return has_id;
 }

@@ -22,13 +22,6 @@ struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key)
     return query;
 }
 
-struct lq_query lq_query_release(const char *key)
-{
-    struct lq_query query = {.path = "/v1/lock/release"};
-    lq_query_text(&query, "key", key);
-    return query;
-}
-
 void lq_query_text(struct lq_query *query, const char *name, const char *value)
 {
     size_t len = strlen(query->path);

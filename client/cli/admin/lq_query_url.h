@@ -16,9 +16,6 @@ struct lq_query {
 /* Starts a query for `route`. `key` is NULL for the routes that are not about one key. */
 struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key);
 
-/* Returns the query for a forced release. */
-struct lq_query lq_query_release(const char *key);
-
 /* These functions add a query parameter, unless its value is NULL, empty or 0. */
 void lq_query_text(struct lq_query *query, const char *name, const char *value);
 void lq_query_number(struct lq_query *query, const char *name, uint64_t value);

@@ -34,6 +34,14 @@ void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoin
         }
     }
     statuses->health = lq_health_of(statuses->nodes, statuses->n);
+    for (size_t i = statuses->n; i-- > 0 && statuses->leader == NULL;) {
+        const struct lq_health_node *node = &statuses->nodes[i];
+        if (node->json != NULL && lq_reply_is_leader(&node->status) &&
+            node->status.node == statuses->health.leader &&
+            lq_reply_members(node->json, &statuses->members)) {
+            statuses->leader = node;
+        }
+    }
     if (lq_cli_tls_days_left(&days)) {
         lq_security_report_add_expiry(&statuses->health, "the certificate of", "this client", days);
     }

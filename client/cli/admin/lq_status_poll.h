@@ -11,7 +11,9 @@ struct lq_status_poll {
     struct lq_fetch_call calls[LQ_ENDPOINTS_MAX];
     char admins[LQ_ENDPOINTS_MAX][LQ_ENDPOINT_TEXT_MAX];
     struct lq_health health;
-    bool is_denied; /* at least one node denied access */
+    const struct lq_health_node *leader; /* NULL if the leader did not respond */
+    struct lq_reply_members members;     /* as `leader` lists them */
+    bool is_denied;                      /* at least one node denied access */
 };
 
 /* Queries all nodes and evaluates their health. Free the result with lq_status_poll_done. */

@@ -86,6 +86,7 @@ static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action
     } else {
         lq_member_change_run(&change, &outcome);
     }
+    (void)lq_change_failure_explain_older_leader(&outcome);
     return outcome.end == LQ_MEMBER_IN_EFFECT || outcome.end == LQ_MEMBER_BEGUN
                ? print_success(cli, action, &outcome)
                : lq_change_failure_print(cli, &outcome, action->not_done, action->unconfirmed);

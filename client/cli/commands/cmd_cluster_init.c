@@ -32,16 +32,6 @@ struct init {
     uint64_t until_ms;
 };
 
-/* Sleeps before the nodes are polled again. Returns false if the deadline has passed. */
-static bool pause_for_retry(const struct init *init)
-{
-    if (lq_time_now_ms() >= init->until_ms) {
-        return false;
-    }
-    lq_member_pause(POLL_MS);
-    return true;
-}
-
 /* ---- Step 1: check that the nodes are empty and reachable. */
 
 static enum lq_exit report_denied(const struct init *init)
@@ -71,7 +61,8 @@ static enum lq_exit check(struct init *init)
     for (;;) {
         lq_status_poll_run(&init->statuses, &init->admins);
         lq_init_plan(init->statuses.nodes, init->statuses.n, init->cli->quarantine_ms, plan);
-        if (plan->verdict != LQ_INIT_WAIT || init->statuses.is_denied || !pause_for_retry(init)) {
+        if (plan->verdict != LQ_INIT_WAIT || init->statuses.is_denied ||
+            !lq_fetch_pause(init->until_ms, POLL_MS)) {
             break;
         }
         lq_status_poll_done(&init->statuses);
@@ -166,7 +157,7 @@ static enum lq_exit await(struct init *init)
     for (;;) {
         lq_status_poll_run(&init->statuses, &init->admins);
         late = first_not_running(init);
-        if (late == NULL || !pause_for_retry(init)) {
+        if (late == NULL || !lq_fetch_pause(init->until_ms, POLL_MS)) {
             break;
         }
         lq_status_poll_done(&init->statuses);

@@ -18,8 +18,6 @@
 #include "lq_time.h"
 
 #include <inttypes.h>
-#include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* How long to keep retrying if no node is ready. This is longer than an election takes. */
@@ -41,16 +39,6 @@ struct job {
 
 /* ---- Fetching the lock. */
 
-/* Sleeps before a retry. Returns false if the deadline has passed. */
-static bool may_try_again(uint64_t until_ms)
-{
-    if (lq_time_now_ms() >= until_ms) {
-        return false;
-    }
-    (void)poll(NULL, 0, PAUSE_MS);
-    return true;
-}
-
 /* Fetches the lock from a ready node, retrying until `until_ms`. */
 static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
 {
@@ -69,7 +57,7 @@ static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
             LQ_CHECK(lq_locks_json_lock(job->source->call.json, &job->lock));
             return LQ_EXIT_OK;
         }
-    } while (may_try_again(until_ms));
+    } while (lq_fetch_pause(until_ms, PAUSE_MS));
     return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                        "nothing was released: %s is not ready (%s). See: loquet status",
                        lq_format_node(&job->source->as_of).text,
@@ -201,28 +189,15 @@ static enum lq_exit choose(struct job *job)
 
 /* ---- Sending the release request. */
 
-/* Returns the request body. The caller frees it with free(3). */
-static char *body_of(const struct job *job)
-{
-    return lq_json_dump(json_pack("{so ss ss*}", "token", json_sprintf("%" PRIu64, job->token),
-                                  "by", lq_client_name_user(), "reason", job->cli->reason));
-}
-
 static enum lq_reply_force post(struct job *job)
 {
-    struct lq_fetch_call *call = &job->source->call;
-    struct lq_fetch *http = lq_fetch_new(NULL);
-    char *body = body_of(job);
+    struct lq_query query = {.path = "/v1/lock/release"};
+    json_t *fields = json_pack("{so ss ss*}", "token", json_sprintf("%" PRIu64, job->token), "by",
+                               lq_client_name_user(), "reason", job->cli->reason);
     enum lq_reply_force reply;
 
-    lq_fetch_done(call);
-    *call = (struct lq_fetch_call){.body = body, .timeout_ms = LQ_FETCH_SLOW_MS};
-    lq_fetch_begin(http, job->source->address, lq_query_release(job->key).path, call);
-    LQ_CHECK(lq_fetch_next(http, LQ_NEVER) == call);
-    lq_fetch_free(http);
-    free(body);
-    reply = call->status == 0 && !call->may_have_arrived ? LQ_REPLY_FORCE_UNAVAILABLE
-                                                         : lq_reply_force(call->status, call->json);
+    lq_query_text(&query, "key", job->key);
+    reply = lq_best_node_query_release(&job->selector, job->source, query.path, fields);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
         lq_best_node_query_record_failure(job->source);
     }
@@ -288,7 +263,7 @@ static enum lq_exit release(struct job *job)
             return code;
         }
         reply = post(job);
-    } while (reply == LQ_REPLY_FORCE_UNAVAILABLE && may_try_again(until_ms));
+    } while (reply == LQ_REPLY_FORCE_UNAVAILABLE && lq_fetch_pause(until_ms, PAUSE_MS));
     return report_outcome(job, reply);
 }
 

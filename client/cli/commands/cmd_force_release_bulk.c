@@ -16,8 +16,6 @@
 #include "lq_time.h"
 
 #include <inttypes.h>
-#include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* How long to keep retrying without progress. This is longer than an election takes. */
@@ -134,10 +132,9 @@ static bool send_all(struct job *job, enum attempt (*send)(struct job *job))
         }
         if (attempt == RETRY) {
             job->give_up_ms = lq_earlier(job->give_up_ms, lq_time_now_ms() + ELECTION_MS);
-            if (lq_time_now_ms() >= job->give_up_ms) {
+            if (!lq_fetch_pause(job->give_up_ms, PAUSE_MS)) {
                 return false;
             }
-            (void)poll(NULL, 0, PAUSE_MS);
         }
     }
     return false;
@@ -241,31 +238,20 @@ static enum lq_exit confirm(const struct job *job)
 
 /* ---- The release. */
 
-static void post(struct job *job)
+static enum lq_reply_force post(struct job *job)
 {
     struct lq_query query =
         with_filter(job, (struct lq_query){.path = "/v1/grants/release"}, job->after);
-    char *body = lq_json_dump(
-        json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason));
-    struct lq_fetch_call *call = &job->source->call;
-    struct lq_fetch *http = lq_fetch_new(job->selector.interrupt);
+    json_t *fields = json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason);
 
     lq_query_text(&query, "all", job->cli->is_all_keys ? "true" : NULL);
-    lq_fetch_done(call);
-    *call = (struct lq_fetch_call){.body = body, .timeout_ms = LQ_FETCH_SLOW_MS};
-    lq_fetch_begin(http, job->source->address, query.path, call);
-    (void)lq_fetch_next(http, LQ_NEVER); /* an abandoned call looks like a lost response */
-    lq_fetch_free(http);
-    free(body);
+    return lq_best_node_query_release(&job->selector, job->source, query.path, fields);
 }
 
 /* Handles a request that returned no counts. */
-static enum attempt explain_post(struct job *job)
+static enum attempt explain_post(struct job *job, enum lq_reply_force reply)
 {
     const struct lq_fetch_call *call = &job->source->call;
-    enum lq_reply_force reply = call->status == 0 && !call->may_have_arrived
-                                    ? LQ_REPLY_FORCE_UNAVAILABLE
-                                    : lq_reply_force(call->status, call->json);
 
     lq_best_node_query_record_failure(job->source);
     if (call->is_denied) {
@@ -294,12 +280,13 @@ static enum attempt release_some(struct job *job)
     static uint64_t noted_ms;
     const struct lq_fetch_call *call = &job->source->call;
     struct lq_locks_json_released page;
+    enum lq_reply_force reply;
     enum attempt attempt;
 
     noted_ms = noted_ms == 0 ? lq_time_now_ms() : noted_ms;
-    post(job);
+    reply = post(job);
     if (call->status != 200 || !lq_locks_json_released(call->json, &page)) {
-        return explain_post(job);
+        return explain_post(job, reply);
     }
     job->released += page.released;
     job->is_uncertain = job->is_uncertain || page.unknown > 0;

@@ -1,6 +1,7 @@
 /* `loquet member ACTION`, and `loquet transfer` as a shortcut for the most common action. Each
  * action in the table builds the path and body of a request, and lq_member_change.c carries out the
  * change. */
+#include "lq_change_failure.h"
 #include "lq_check.h"
 #include "lq_columns.h"
 #include "lq_fetch.h"
@@ -185,35 +186,19 @@ static enum lq_exit print_success(const struct job *job, const struct lq_member_
 
 static enum lq_exit print_outcome(const struct job *job, const struct lq_member_outcome *outcome)
 {
-    const struct lq_cli *cli = job->cli;
-    switch (outcome->end) {
-    case LQ_MEMBER_IN_EFFECT:
-    case LQ_MEMBER_BEGUN:
+    char not_done[40], unconfirmed[100];
+
+    if (outcome->end == LQ_MEMBER_IN_EFFECT || outcome->end == LQ_MEMBER_BEGUN) {
         return print_success(job, outcome);
-    case LQ_MEMBER_BUSY:
-        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s was not started: %s",
-                           job->action->name, outcome->message);
-    case LQ_MEMBER_REFUSED:
-        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s was refused: %s", job->action->name,
-                           outcome->message);
-    case LQ_MEMBER_DENIED:
-        return lq_cli_tls_deny(cli, "nothing was changed", outcome->message);
-    case LQ_MEMBER_NO_LEADER:
-        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s was not started: %s",
-                           job->action->name, outcome->message);
-    case LQ_MEMBER_UNREACHABLE:
-        return lq_out_fail(
-            cli, "unreachable", LQ_EXIT_UNAVAILABLE,
-            "%s was not started: no node responded. Check --admin or LOQUET_ADMIN. Last error: %s",
-            job->action->name, outcome->message);
-    case LQ_MEMBER_UNKNOWN:
-        break;
     }
-    return lq_out_fail(cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "%s may be in progress, but is not confirmed. See: loquet member list. It "
-                       "is safe to retry%s%s",
-                       job->action->name,
-                       outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
+    (void)snprintf(not_done, sizeof not_done, "%s was %s", job->action->name,
+                   outcome->end == LQ_MEMBER_REFUSED ? "refused" : "not started");
+    (void)snprintf(unconfirmed, sizeof unconfirmed,
+                   "%s may be in progress, but is not confirmed. See: loquet member list",
+                   job->action->name);
+    return lq_change_failure_print(
+        job->cli, outcome, outcome->end == LQ_MEMBER_DENIED ? "nothing was changed" : not_done,
+        unconfirmed);
 }
 
 /* ---- Actions. */

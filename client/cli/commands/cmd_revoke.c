@@ -81,13 +81,12 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
 
 /* A script can fall back to the revocation file, so a cluster that is too old has its own result. */
 static enum lq_exit print_failure(const struct lq_cli *cli, const struct action *action,
-                                  const struct lq_member_outcome *outcome)
+                                  struct lq_member_outcome *outcome)
 {
-    bool is_too_old = lq_change_failure_is_older_leader(outcome);
-    if (is_too_old ||
+    if (lq_change_failure_explain_older_leader(outcome) ||
         (outcome->end == LQ_MEMBER_REFUSED && strstr(outcome->message, "feature level") != NULL)) {
         return lq_out_fail(cli, "level", LQ_EXIT_REFUSED, "%s: %s", action->not_done,
-                           is_too_old ? LQ_OLDER_LEADER : outcome->message);
+                           outcome->message);
     }
     return lq_change_failure_print(cli, outcome, action->not_done, action->unconfirmed);
 }

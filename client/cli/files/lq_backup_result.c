@@ -1,19 +1,18 @@
 #include "lq_backup_result.h"
 
-#include "lq_fetch.h"
+#include "lq_member_change.h"
 #include "lq_output.h"
 
 /* Tries the nodes in turn, beginning with `first`, so that the result is counted once. */
 static bool post(const struct lq_endpoints *admins, size_t first, const char *path)
 {
-    bool is_delivered = false;
-    for (size_t i = 0; i < admins->n && !is_delivered; i++) {
-        struct lq_fetch_call call = {.body = "{}"};
-        lq_fetch_perform(admins, (first + i) % admins->n, path, &call, 1);
-        is_delivered = call.status == 200;
-        lq_fetch_done(&call);
+    struct lq_member_outcome unused;
+    for (size_t i = 0; i < admins->n; i++) {
+        if (lq_member_post(admins, (first + i) % admins->n, path, "{}", &unused)) {
+            return true;
+        }
     }
-    return is_delivered;
+    return false;
 }
 
 void lq_backup_result_report(const struct lq_endpoints *admins, const struct lq_fetched *fetched,

@@ -16,7 +16,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <string.h>
 
 /* Timeouts that apply if --wait is not given. GRACE_MS limits the time in which no node is ready,
@@ -212,8 +211,7 @@ enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *ad
     struct run run = {.admins = admins, .temp = temp, .fetched = ret_fetched};
 
     run_round(&run);
-    while (lq_time_now_ms() - cli->began_ms < timeout_ms(cli, run.end)) {
-        (void)poll(NULL, 0, PAUSE_MS);
+    while (lq_fetch_pause(cli->began_ms + timeout_ms(cli, run.end), PAUSE_MS)) {
         run_round(&run);
     }
     if (run.end == SAVED) {
