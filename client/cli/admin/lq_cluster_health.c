@@ -12,11 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-__attribute__((format(printf, 2, 3))) static void add(json_t *problems, const char *format, ...)
+void lq_health_add(json_t *lines, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)json_array_append_new(problems, json_vsprintf(format, arguments));
+    (void)json_array_append_new(lines, json_vsprintf(format, arguments));
     va_end(arguments);
 }
 
@@ -37,7 +37,7 @@ static void report_unresponsive(json_t *problems, const struct lq_health_node *n
 {
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json == NULL) {
-            add(problems, "%s returned no status: %s", nodes[i].admin, nodes[i].reason);
+            lq_health_add(problems, "%s returned no status: %s", nodes[i].admin, nodes[i].reason);
         }
     }
 }
@@ -50,11 +50,11 @@ static void report_not_ready(json_t *problems, const struct lq_health_node *node
             continue;
         }
         if (status->is_standalone) {
-            add(problems, "the server at %s is not ready%s%s", nodes[i].admin,
-                status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
+            lq_health_add(problems, "the server at %s is not ready%s%s", nodes[i].admin,
+                          status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
         } else {
-            add(problems, "node %" PRIu32 " is not ready%s%s", status->node,
-                status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
+            lq_health_add(problems, "node %" PRIu32 " is not ready%s%s", status->node,
+                          status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
         }
     }
 }
@@ -90,11 +90,11 @@ static void report_different(json_t *problems, const struct lq_health_node *node
                              id_of_status *id_of)
 {
     const char *kind = id_of == cluster_of ? "cluster" : "cluster instance";
-    add(problems, "the nodes belong to different %ss", kind);
+    lq_health_add(problems, "the nodes belong to different %ss", kind);
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL && id_of(&nodes[i].status)[0] != '\0') {
-            add(problems, "node %" PRIu32 " at %s belongs to %s %s", nodes[i].status.node,
-                nodes[i].admin, kind, id_of(&nodes[i].status));
+            lq_health_add(problems, "node %" PRIu32 " at %s belongs to %s %s", nodes[i].status.node,
+                          nodes[i].admin, kind, id_of(&nodes[i].status));
         }
     }
 }
@@ -115,7 +115,7 @@ static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, s
     if (n_ids > 0) {
         char who[sizeof "nodes " + sizeof ids];
         (void)snprintf(who, sizeof who, "node%s %s", n_ids == 1 ? "" : "s", ids);
-        add(notes, LQ_WARNING_BOOTSTRAP, who);
+        lq_health_add(notes, LQ_WARNING_BOOTSTRAP, who);
     }
 }
 
@@ -151,7 +151,7 @@ static void check_lock_quota(json_t *notes, const struct lq_health_node *nodes, 
     for (size_t i = 0; i < n; i++) {
         if (json_is_false(json_object_get(nodes[i].json, "lock_quota_enforced")) &&
             strcmp(nodes[i].status.role, "leader") == 0) {
-            add(notes, "lock_quota is set but not enforced: it requires feature level 3");
+            lq_health_add(notes, "lock_quota is set but not enforced: it requires feature level 3");
             return;
         }
     }
@@ -166,12 +166,13 @@ static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, 
         sees_other = sees_other || json_is_object(json_object_get(quarantine, "other_instance"));
     }
     if (sees_other) {
-        add(notes, "another cluster responds at the address of a former member: stop that cluster. "
+        lq_health_add(
+            notes, "another cluster responds at the address of a former member: stop that cluster. "
                    "Restore a backup on one machine only; on the others, empty the data directory "
                    "and add them with loquet cluster join");
     } else if (is_active) {
-        add(notes, "if no client can still hold a lock from the earlier cluster, end the "
-                   "quarantine now: loquet cluster end-quarantine");
+        lq_health_add(notes, "if no client can still hold a lock from the earlier cluster, end the "
+                             "quarantine now: loquet cluster end-quarantine");
     }
 }
 
@@ -182,14 +183,15 @@ static void check_restores(struct lq_health *health, const struct lq_health_node
         const char *other = lq_json_text(nodes[i].json, "replaced_by");
         is_drill = is_drill || lq_json_is_true(nodes[i].json, "drill");
         if (other != NULL) {
-            add(health->problems,
-                "the restored cluster %.16s has replaced the cluster of node %" PRIu32
-                ": stop one of the two",
-                other, nodes[i].status.node);
+            lq_health_add(health->problems,
+                          "the restored cluster %.16s has replaced the cluster of node %" PRIu32
+                          ": stop one of the two",
+                          other, nodes[i].status.node);
         }
     }
     if (is_drill) {
-        add(health->notes, "this cluster is a restore drill: keep real clients away from it");
+        lq_health_add(health->notes,
+                      "this cluster is a restore drill: keep real clients away from it");
     }
 }
 
@@ -198,10 +200,21 @@ static void report_standalone_servers(json_t *problems, const struct lq_health_n
 {
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL && nodes[i].status.is_standalone) {
-            add(problems, "%s is a standalone server: it shares no locks with the others",
-                nodes[i].admin);
+            lq_health_add(problems, "%s is a standalone server: it shares no locks with the others",
+                          nodes[i].admin);
         }
     }
+}
+
+const struct lq_health_node *lq_health_find(const struct lq_health_node *nodes, size_t n,
+                                            uint64_t node)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.node == node) {
+            return &nodes[i];
+        }
+    }
+    return NULL;
 }
 
 /* Returns the node with the most reliable member list: the leader, or else the node with the
@@ -225,16 +238,6 @@ static const struct lq_health_node *best_of(const struct lq_health *health,
     return best;
 }
 
-static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t node)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (nodes[i].json != NULL && nodes[i].status.node == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Reports each member whose status is missing. If any status query failed, the missing member is
  * reported as a problem. If all queries succeeded, the member was simply not queried. That may be
  * intentional, so the member is reported only in an informational note. */
@@ -249,23 +252,14 @@ static void check_members(const struct lq_health *health, const struct lq_health
     }
     for (size_t i = 0; i < members.n; i++) {
         const struct lq_reply_member *member = &members.items[i];
-        if (!has_answered(nodes, n, member->node)) {
-            add(was_asked ? health->problems : health->notes,
-                "node %" PRIu32 ", a %s with the peer address %s, %s", member->node, member->role,
-                member->address,
-                was_asked ? "did not respond" : "was not queried: pass its admin address too");
+        if (lq_health_find(nodes, n, member->node) == NULL) {
+            lq_health_add(was_asked ? health->problems : health->notes,
+                          "node %" PRIu32 ", a %s with the peer address %s, %s", member->node,
+                          member->role, member->address,
+                          was_asked ? "did not respond"
+                                    : "was not queried: pass its admin address too");
         }
     }
-}
-
-static bool is_reported_not_ready(const struct lq_health_node *nodes, size_t n, json_int_t node)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (nodes[i].json != NULL && nodes[i].status.node == node) {
-            return !nodes[i].status.is_ready;
-        }
-    }
-    return false;
 }
 
 /* Reports the members whose logs do not keep up, as the leader sees them. Such a member may not have
@@ -284,11 +278,12 @@ static void check_logs(const struct lq_health *health, const struct lq_health_no
     for (size_t i = 0; i < json_array_size(peers); i++) {
         const json_t *peer = json_array_get(peers, i);
         json_int_t node = json_integer_value(json_object_get(peer, "node"));
+        const struct lq_health_node *own = lq_health_find(nodes, n, (uint64_t)node);
         for (size_t k = 0; k < sizeof faults / sizeof *faults; k++) {
             if (lq_json_is_text(peer, "health", faults[k].health) &&
-                !is_reported_not_ready(nodes, n, node)) {
-                add(health->problems, "node %" JSON_INTEGER_FORMAT " is not healthy: %s", node,
-                    faults[k].text);
+                (own == NULL || own->status.is_ready)) {
+                lq_health_add(health->problems, "node %" JSON_INTEGER_FORMAT " is not healthy: %s",
+                              node, faults[k].text);
             }
         }
     }
@@ -328,9 +323,10 @@ static void check_level(struct lq_health *health, const struct lq_health_node *n
     for (size_t i = 0; i < json_array_size(unready); i++) {
         const json_t *member = json_array_get(unready, i);
         const char *reason = lq_json_text(member, "reason");
-        add(health->notes, "node %" JSON_INTEGER_FORMAT " is not ready for feature level %u: %s",
-            json_integer_value(json_object_get(member, "node")), health->highest_level,
-            reason == NULL ? "" : reason);
+        lq_health_add(health->notes,
+                      "node %" JSON_INTEGER_FORMAT " is not ready for feature level %u: %s",
+                      json_integer_value(json_object_get(member, "node")), health->highest_level,
+                      reason == NULL ? "" : reason);
     }
     for (size_t i = 0; i < n; i++) {
         health->has_older_leader |= nodes[i].json != NULL &&
@@ -338,8 +334,9 @@ static void check_level(struct lq_health *health, const struct lq_health_node *n
                                     level_field(&nodes[i], "highest") < highest;
     }
     if (json_array_size(unready) == 0 && best->status.node == health->leader) {
-        add(health->notes, "all members are ready for feature level %u: see loquet cluster --help",
-            health->highest_level);
+        lq_health_add(health->notes,
+                      "all members are ready for feature level %u: see loquet cluster --help",
+                      health->highest_level);
     }
 }
 
@@ -377,7 +374,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     check_lock_quota(health.notes, nodes, n);
     add_warnings(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_standalone) {
-        add(health.problems, "the cluster has no leader");
+        lq_health_add(health.problems, "the cluster has no leader");
     }
     lq_security_report_add(&health, nodes, n);
     return health;

@@ -34,6 +34,13 @@ struct lq_health {
 
 struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n);
 
+/* Returns the first node with this ID that returned a status, or NULL. */
+const struct lq_health_node *lq_health_find(const struct lq_health_node *nodes, size_t n,
+                                            uint64_t node);
+
+/* Adds a formatted line to the problems or notes. */
+__attribute__((format(printf, 2, 3))) void lq_health_add(json_t *lines, const char *format, ...);
+
 /* Adds `line` to the problems or notes, unless it is already there. Takes ownership of it. */
 void lq_health_add_once(json_t *lines, json_t *line);
 

@@ -48,8 +48,8 @@ static void report_mismatch(json_t *problems, const struct lq_health_node *node)
     }
     self = lq_member_report_find(&members, node->status.node);
     if (self != NULL) {
-        (void)json_array_append_new(problems, json_sprintf(LQ_WARNING_ADDRESS, self->node, peer,
-                                                           self->address, self->node, peer));
+        lq_health_add(problems, LQ_WARNING_ADDRESS, self->node, peer, self->address, self->node,
+                      peer);
     }
 }
 
@@ -63,10 +63,10 @@ static void report_lost_disks(json_t *notes, const struct lq_health_node *leader
     for (size_t i = 0; i < n; i++) {
         const struct lq_reply_member *member = lq_member_report_place_of(&nodes[i], &members);
         if (member != NULL && strcmp(member->role, "voter") == 0) {
-            (void)json_array_append_new(
-                notes, json_sprintf("the node at %s has an empty data directory: if it lost its "
-                                    "disk, run loquet member replace %" PRIu32,
-                                    nodes[i].admin, member->node));
+            lq_health_add(notes,
+                          "the node at %s has an empty data directory: if it lost its "
+                          "disk, run loquet member replace %" PRIu32,
+                          nodes[i].admin, member->node);
         }
     }
 }

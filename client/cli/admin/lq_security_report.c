@@ -13,8 +13,6 @@
 #define DAY_S     86400
 #define NO_END    LLONG_MAX
 
-#define ADD(list, ...) (void)json_array_append_new(list, json_sprintf(__VA_ARGS__))
-
 /* Totals over the nodes that have a certificate. */
 struct summary {
     size_t n, n_authenticating, n_with_rights;
@@ -37,8 +35,8 @@ void lq_security_report_add_expiry(const struct lq_health *health, const char *w
                                    const char *who, json_int_t days)
 {
     if (days <= SOON_DAYS) {
-        ADD(days < 0 ? health->problems : health->notes, "%s%s %s %s",
-            days < 0 ? "" : "warning: ", what, who, expiry_text(days).text);
+        lq_health_add(days < 0 ? health->problems : health->notes, "%s%s %s %s",
+                      days < 0 ? "" : "warning: ", what, who, expiry_text(days).text);
     }
 }
 
@@ -100,9 +98,9 @@ static void check_reload(const struct lq_health *health, const struct lq_health_
     const json_t *error = json_object_get(node->json, "config_error");
     if (json_is_string(error) &&
         !json_equal(error, json_object_get(security_of(node), "reload_error"))) {
-        ADD(health->problems,
-            "%s failed to reload its configuration and still uses the old one: %s", who,
-            json_string_value(error));
+        lq_health_add(health->problems,
+                      "%s failed to reload its configuration and still uses the old one: %s", who,
+                      json_string_value(error));
     }
 }
 
@@ -112,19 +110,21 @@ static void check_node(const struct lq_health *health, const json_t *security, c
     const char *error = lq_json_text(security, "reload_error");
 
     if (security == NULL) {
-        ADD(health->notes, "warning: %s has no TLS", who);
+        lq_health_add(health->notes, "warning: %s has no TLS", who);
         return;
     }
     if (lq_json_is_true(security, "plain")) {
-        ADD(health->notes,
-            "warning: %s also accepts plaintext connections and has %" JSON_INTEGER_FORMAT " open",
-            who, json_integer_value(json_object_get(security, "plain_connections")));
+        lq_health_add(health->notes,
+                      "warning: %s also accepts plaintext connections and has %" JSON_INTEGER_FORMAT
+                      " open",
+                      who, json_integer_value(json_object_get(security, "plain_connections")));
     }
     if (!lq_json_is_true(security, "authenticates") && summary->n_authenticating > 0) {
-        ADD(health->notes, "warning: %s does not require client certificates, unlike other nodes",
-            who);
+        lq_health_add(health->notes,
+                      "warning: %s does not require client certificates, unlike other nodes", who);
     } else if (!lq_json_is_true(security, "rights") && summary->n_with_rights > 0) {
-        ADD(health->notes, "warning: %s does not enforce an ACL, unlike other nodes", who);
+        lq_health_add(health->notes, "warning: %s does not enforce an ACL, unlike other nodes",
+                      who);
     }
     if (json_is_object(json_object_get(security, "expiring"))) {
         add_expiring(health, json_object_get(security, "expiring"), who);
@@ -135,8 +135,9 @@ static void check_node(const struct lq_health *health, const json_t *security, c
         lq_security_report_add_expiry(health, "a CA of", who, days_of(security, "ca_days", NO_END));
     }
     if (error != NULL) {
-        ADD(health->problems,
-            "%s failed to reload its TLS or ACL files and still uses the old ones: %s", who, error);
+        lq_health_add(health->problems,
+                      "%s failed to reload its TLS or ACL files and still uses the old ones: %s",
+                      who, error);
     }
 }
 
@@ -158,7 +159,7 @@ static void add_summary(const struct lq_health *health, const struct summary *su
     if (summary->ca_days != NO_END) {
         lq_format_append(text, sizeof text, "; the CA %s", expiry_text(summary->ca_days).text);
     }
-    ADD(health->notes, "%s", text);
+    lq_health_add(health->notes, "%s", text);
 }
 
 void lq_security_report_add(const struct lq_health *health, const struct lq_health_node *nodes,

@@ -23,12 +23,11 @@ struct view {
 /* Prints a message, escaped and wrapped. */
 __attribute__((format(printf, 1, 2))) static void print_message(const char *format, ...)
 {
-    char text[LQ_CELL_MAX], shown[LQ_CELL_MAX];
+    char shown[LQ_CELL_MAX];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
+    lq_text_format(shown, sizeof shown, format, arguments);
     va_end(arguments);
-    lq_text_escape(shown, sizeof shown, text);
     lq_columns_print_wrapped(stdout, 0, shown);
 }
 

@@ -11,12 +11,10 @@
 
 void lq_columns_set(char ret_cell[LQ_CELL_MAX], const char *format, ...)
 {
-    char text[LQ_CELL_MAX];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
+    lq_text_format(ret_cell, LQ_CELL_MAX, format, arguments);
     va_end(arguments);
-    lq_text_escape(ret_cell, LQ_CELL_MAX, text);
 }
 
 static bool is_noted(const struct lq_row *row)

@@ -9,22 +9,13 @@
 #include <string.h>
 
 #define KEY_COLUMNS 80
-#define PART_MAX    2048 /* maximum bytes formatted per call */
-
-__attribute__((format(printf, 3, 0))) static void write_part(char *ret_text, size_t cap,
-                                                             const char *format, va_list arguments)
-{
-    char part[PART_MAX];
-    (void)vsnprintf(part, sizeof part, format, arguments);
-    lq_text_escape(ret_text, cap, part);
-}
 
 void lq_format_append(char *text, size_t cap, const char *format, ...)
 {
     size_t len = strlen(text);
     va_list arguments;
     va_start(arguments, format);
-    write_part(text + len, cap - len, format, arguments);
+    lq_text_format(text + len, cap - len, format, arguments);
     va_end(arguments);
 }
 
@@ -33,7 +24,7 @@ __attribute__((format(printf, 1, 2))) static struct lq_format formatf(const char
     struct lq_format formatted;
     va_list arguments;
     va_start(arguments, format);
-    write_part(formatted.text, sizeof formatted.text, format, arguments);
+    lq_text_format(formatted.text, sizeof formatted.text, format, arguments);
     va_end(arguments);
     return formatted;
 }

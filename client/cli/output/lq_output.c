@@ -226,30 +226,6 @@ static void print_failure(const struct lq_cli *cli, const char *result, enum lq_
     }
 }
 
-static enum lq_exit fail(const struct lq_cli *cli, const char *result, enum lq_exit code,
-                         json_t *more, const char *message)
-{
-    if (cli->json) {
-        print_failure(cli, result, code, more, message);
-    } else {
-        lq_out_warn("%s", message);
-    }
-    json_decref(more);
-    return code;
-}
-
-enum lq_exit lq_out_fail(const struct lq_cli *cli, const char *result, enum lq_exit code,
-                         const char *format, ...)
-{
-    char message[LINE_MAX_BYTES];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
-    va_end(arguments);
-    return fail(cli, result, code, NULL, message);
-}
-
 enum lq_exit lq_out_fail_more(const struct lq_cli *cli, const char *result, enum lq_exit code,
                               json_t *more, const char *format, ...)
 {
@@ -259,5 +235,11 @@ enum lq_exit lq_out_fail_more(const struct lq_cli *cli, const char *result, enum
     va_start(arguments, format);
     (void)vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
-    return fail(cli, result, code, more, message);
+    if (cli->json) {
+        print_failure(cli, result, code, more, message);
+    } else {
+        lq_out_warn("%s", message);
+    }
+    json_decref(more);
+    return code;
 }

@@ -62,10 +62,7 @@ enum lq_exit lq_out_end_json(json_t *object);
 /* Reports a failure and returns `code`. Prints "loquet: MESSAGE" to standard error or, with --json,
  * an object with "result", "message" and "exit" to standard output. For `run` and `fence` the
  * object goes to standard error, because standard output belongs to the child command. */
-__attribute__((format(printf, 4, 5))) enum lq_exit lq_out_fail(const struct lq_cli *cli,
-                                                               const char *result,
-                                                               enum lq_exit code,
-                                                               const char *format, ...);
+#define lq_out_fail(cli, result, code, ...) lq_out_fail_more(cli, result, code, NULL, __VA_ARGS__)
 
 /* Like lq_out_fail, but adds the fields of `more` to the JSON object. Frees `more`. */
 __attribute__((format(printf, 5, 6))) enum lq_exit lq_out_fail_more(const struct lq_cli *cli,

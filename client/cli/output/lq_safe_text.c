@@ -54,6 +54,13 @@ void lq_text_escape(char *ret_text, size_t cap, const char *text)
     *to = '\0';
 }
 
+void lq_text_format(char *ret_text, size_t cap, const char *format, va_list arguments)
+{
+    char text[2048];
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    lq_text_escape(ret_text, cap, text);
+}
+
 bool lq_text_needs_escape(const char *text)
 {
     ucs4_t character;

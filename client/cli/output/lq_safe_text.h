@@ -5,6 +5,7 @@
 
 #include "lq_limits.h"
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -17,6 +18,10 @@
 /* Copies `text`, escaping control and bidirectional characters ("\x1b", "\u202e") and invalid UTF-8
  * bytes ("\xff"). Truncates at a character boundary if `cap` is too small. */
 void lq_text_escape(char *ret_text, size_t cap, const char *text);
+
+/* Like vsnprintf followed by lq_text_escape, for text of up to 2 KiB. */
+__attribute__((format(printf, 3, 0))) void lq_text_format(char *ret_text, size_t cap,
+                                                          const char *format, va_list arguments);
 
 /* Returns true if lq_text_escape would escape any part of `text`. */
 bool lq_text_needs_escape(const char *text);
