@@ -19,7 +19,7 @@ class Report:
     def add(self, name, faults=()):
         """Records a test, which has failed if `faults` has any lines."""
         if faults:
-            self._add(name, "FAILED", "failure", "\n    ".join(faults))
+            self._add(name, "FAILED", "failure", "\n    ".join(map(str, faults)))
         else:
             self._add(name, "passed")
 
@@ -35,7 +35,7 @@ class Report:
         case = ElementTree.SubElement(self.suite, "testcase", name=NOT_IN_XML.sub("?", str(name)))
         if tag:
             print(f"{word} {name}: {text}", flush=True)
-            text = NOT_IN_XML.sub("?", text)
+            text = NOT_IN_XML.sub("?", str(text))
             ElementTree.SubElement(case, tag, message=text.partition("\n")[0]).text = text
 
     def close(self):

@@ -19,6 +19,7 @@ class Unattended(ClusterCase):
     def test_the_five_commands(self):
         """The start of the next test, which is short enough for CI."""
         self.create()
+        self.watchers.pop().communicate(timeout=120)  # the spare machine joins no cluster here
         self.assertPortsWereProtected()
 
     def test_a_job_keeps_its_lock(self):

@@ -67,7 +67,7 @@ def test_ctest_failures_are_named_and_shown(run, capsys):
 def test_the_report_of_a_python_program(run):
     pathlib.Path("program.py").write_text(
         "import junit\nreport = junit.Report('x')\nreport.add('a')\nreport.add('b', ['<bad> \\0', 'more'])\n"
-        "report.skip('c', 'why')\nreport.retry('d', 'a stall')\nexit(report.close())\n")
+        "report.skip('c', OSError('why'))\nreport.retry('d', 'a stall')\nexit(report.close())\n")
     (result,) = run(part("p", f"PYTHONPATH={main.ROOT}/tests/lib {sys.executable} program.py"))
     assert result.passed == 1
     assert failure_lines(result) == ["skipped p: c: why", "retried p: d: a stall", "FAILED p: exit status 1: b: <bad> ?"]
