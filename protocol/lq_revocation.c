@@ -5,11 +5,24 @@
 #include "lq_mem.h"
 
 #include <string.h>
+#include <strings.h>
 
 #define HEX_DIGITS "0123456789abcdef"
 #define PREFIX_LEN (sizeof LQ_SUBJECT_DIGEST_PREFIX - 1)
 
 /* ---- Subjects. */
+
+static bool is_prefixed_hex(const char *text, const char *prefix)
+{
+    size_t len = strlen(prefix), n_digits = (size_t)2 * LQ_SUBJECT_DIGEST_BYTES;
+    return strncmp(text, prefix, len) == 0 && strspn(text + len, HEX_DIGITS) == n_digits &&
+           text[len + n_digits] == '\0';
+}
+
+bool lq_is_bearer_token(const char *text)
+{
+    return is_prefixed_hex(text, LQ_BEARER_PREFIX);
+}
 
 const char *lq_subject_error(const char *subject)
 {
@@ -25,12 +38,12 @@ const char *lq_subject_error(const char *subject)
     if (subject[len - 1] == '*') {
         return "a revocation needs an exact name, not a prefix";
     }
-    if (strncmp(subject, LQ_SUBJECT_DIGEST_PREFIX, PREFIX_LEN) == 0 &&
-        (len != LQ_SUBJECT_DIGEST_SIZE - 1 ||
-         strspn(subject + PREFIX_LEN, HEX_DIGITS) != len - PREFIX_LEN)) {
-        return "expected 64 lowercase hexadecimal digits after sha256:";
+    if (strncasecmp(subject, LQ_SUBJECT_DIGEST_PREFIX, PREFIX_LEN) == 0 &&
+        !is_prefixed_hex(subject, LQ_SUBJECT_DIGEST_PREFIX)) {
+        return "expected sha256: and 64 hexadecimal digits, all in lowercase";
     }
-    return NULL;
+    return lq_is_bearer_token(subject) ? "this is a bearer token: give its sha256:HEX instead"
+                                       : NULL;
 }
 
 void lq_subject_of_digest(const uint8_t digest[LQ_SUBJECT_DIGEST_BYTES],

@@ -28,6 +28,9 @@
 #define LQ_SUBJECT_DIGEST_SIZE                                                                     \
     (sizeof LQ_SUBJECT_DIGEST_PREFIX + (size_t)2 * LQ_SUBJECT_DIGEST_BYTES)
 
+/* `loquet token` puts this before 64 hexadecimal digits, so that secret scanners recognize a token. */
+#define LQ_BEARER_PREFIX "lqt_"
+
 struct lq_revocation {
     uint64_t at_ms; /* Unix time; only for display */
     /* The peer port enforces it too, because every member was known not to be its subject. */
@@ -51,6 +54,10 @@ struct lq_revocation_change {
 
 /* Returns why `subject` is invalid, or NULL. */
 const char *lq_subject_error(const char *subject);
+
+/* Returns true for a token from `loquet token`. It is no subject, because subjects are listed and
+ * logged. Its digest is one. */
+bool lq_is_bearer_token(const char *text);
 
 void lq_subject_of_digest(const uint8_t digest[LQ_SUBJECT_DIGEST_BYTES],
                           char ret_subject[LQ_SUBJECT_DIGEST_SIZE]);

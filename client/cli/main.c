@@ -298,15 +298,16 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "revoke",
      .usage = "[SUBJECT]",
      .summary = "Refuse a client's name, certificate or bearer token",
-     .details = "SUBJECT is a name, which covers all present and future certificates and bearer\n"
-                "tokens that carry it. It can also be the sha256:HEX of one bearer token, from\n"
-                "its line in http_tokens. --certificate selects one certificate's key instead.\n"
-                "\n"
-                "Open connections close, and a node that is down learns of the revocation before\n"
-                "it serves again. Locks stay until their leases end: see force-release --holder.\n"
-                "You cannot revoke a member or your own certificate.\n"
-                "\n"
-                "Pass the admin addresses of all nodes. The command is idempotent.\n",
+     .details =
+         "SUBJECT is a name, which covers all present and future certificates and bearer\n"
+         "tokens that carry it. It can also be one token from loquet token, or its\n"
+         "sha256:HEX from http_tokens. --certificate selects one certificate's key instead.\n"
+         "\n"
+         "Open connections close, and a node that is down learns of the revocation before\n"
+         "it serves again. Locks stay until their leases end: see force-release --holder.\n"
+         "You cannot revoke a member or your own certificate.\n"
+         "\n"
+         "Pass the admin addresses of all nodes. The command is idempotent.\n",
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_REASON | LQ_CLI_CERTIFICATE,
      .n_optional = 1,
      .run = lq_cmd_revoke},

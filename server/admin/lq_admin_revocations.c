@@ -76,6 +76,17 @@ static bool parse(struct lq_admin_query *query, struct lq_revocation *revocation
     return lq_admin_query_end(query);
 }
 
+/* Any name can be revoked, so the lack of an ACL rule is the only sign of a misspelled one. */
+static void set_has_permissions(json_t *response, const struct lq_security *security,
+                                const char *subject)
+{
+    const struct lq_need any = {
+        .right = LQ_RIGHT_SEE, .kind = LQ_NEED_ANY_KEY, .key = (const uint8_t *)""};
+    if (strncmp(subject, LQ_SUBJECT_DIGEST_PREFIX, strlen(LQ_SUBJECT_DIGEST_PREFIX)) != 0) {
+        lq_json_set_bool(response, "has_permissions", lq_admin_allows(security, subject, &any));
+    }
+}
+
 static struct lq_admin_response change(const struct lq_admin_request *request,
                                        enum lq_revocation_action action)
 {
@@ -106,6 +117,7 @@ static struct lq_admin_response change(const struct lq_admin_request *request,
     found = lq_revocations_find(request->view->revocations, subject, strlen(subject));
     if (result == LQ_CHANGE_DONE && found != NULL) {
         lq_json_set(response.json, "revocation", json_of(found));
+        set_has_permissions(response.json, security, subject);
     }
     return response;
 }

@@ -112,6 +112,21 @@ class Standalone(RevocationCase):
         self.assertEqual(self.with_token(None, "worker").acquire("k").status, 401)
         self.http(tls=self.anonymous, Authorization="Bearer second").hold("k")
 
+    def test_a_subject_that_would_revoke_nothing_is_noticed(self):
+        token = "lqt_" + "5a" * 32
+        self.write(tokens=token_line("worker", token))
+        self.start()
+        self.assertEqual(self.ask(self.server, self.ops, "POST", "/v1/revocations", {"subject": token})[0], 400)
+        self.assertEqual(self.done("revoke", token)["subject"], token_line("worker", token).split()[1])
+        self.assertEqual(self.http(tls=self.anonymous, Authorization="Bearer " + token).acquire("k").status, 401)
+        self.assertRefused("use --certificate", "revoke", self.worker.cert)
+        self.assertRefused("lowercase", "revoke", "SHA256:" + "5a" * 32)
+        for name in ("biling", "Billing", "CN=billing", "billing,worker"):
+            self.assertIn(f"no ACL rule applies to '{name}'", self.loquet("revoke", name).stderr)
+        self.assertFalse(self.done("revoke", "biling")["has_permissions"])
+        for words in (("revoke", "viewer"), ("revoke", "--certificate", self.worker.cert), ("unrevoke", "biling")):
+            self.assertEqual(self.loquet(*words).stderr, "")
+
     def test_what_is_refused(self):
         self.start()
         for words in (("ops",), ("--certificate", self.ops.cert), ("--certificate", self.ca.path)):

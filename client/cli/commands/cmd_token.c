@@ -3,14 +3,13 @@
 #include "lq_cli.h"
 #include "lq_limits.h"
 #include "lq_output.h"
+#include "lq_revocation.h"
 #include "lq_safe_text.h"
 
 #include <openssl/rand.h>
 #include <openssl/sha.h>
 #include <string.h>
 
-/* The prefix lets secret scanners recognize a token. */
-#define PREFIX       "lqt_"
 #define RANDOM_BYTES 32
 
 static bool is_name(const char *name)
@@ -31,7 +30,7 @@ static void append_hex(char *text, const uint8_t *bytes, size_t len)
 enum lq_exit lq_cmd_token(const struct lq_cli *cli)
 {
     uint8_t random[RANDOM_BYTES], digest[SHA256_DIGEST_LENGTH];
-    char token[sizeof PREFIX + 2 * sizeof random] = PREFIX;
+    char token[sizeof LQ_BEARER_PREFIX + 2 * sizeof random] = LQ_BEARER_PREFIX;
     char line[LQ_BEARER_NAME_MAX + sizeof " sha256:" + 2 * sizeof digest];
     if (!is_name(cli->arguments[0])) {
         char hint[LQ_TEXT_HINT_MAX];

@@ -68,6 +68,8 @@ LQ_TEST(subjects_are_exact_names_or_digests)
                                           "a\x7f",
                                           "\xff",
                                           "team/*",
+                                          ("lqt_" HEX_32 HEX_32),
+                                          ("SHA256:" HEX_32 HEX_32),
                                           ("sha256:" HEX_32),
                                           ("sha256:" HEX_32 HEX_32 "0"),
                                           ("sha256:" HEX_32 "00112233445566778899AABBCCDDEEFF")};
