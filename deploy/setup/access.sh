@@ -119,7 +119,7 @@ commit_revocations() {
         uncommitted="no leader responded"
     elif [ "$level" -lt 4 ]; then
         [ $((${#revoked[@]} + ${#revoked_tokens[@]} + ${#offboarded[@]})) -eq 0 ] ||
-            warn "below feature level 4, each node refuses only what its own bundle revokes: install all bundles, or run loquet cluster raise"
+            warn "below feature level 4, each node refuses only what its own bundle revokes: repeat this after loquet cluster raise"
     elif output=$(send_revocations 2>&1 >/dev/null); then
         settings[committed]=$digest
         write_state

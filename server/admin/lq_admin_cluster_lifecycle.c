@@ -227,8 +227,8 @@ struct lq_admin_response lq_admin_rejoin(const struct lq_admin_request *request)
     if (fault.status != 0) {
         return fault;
     }
-    if (body.cluster == 0 || body.node == 0 || body.replaces == 0) {
-        return LQ_ADMIN_INVALID("expected cluster_id (16 hexadecimal digits), node and replaces");
+    if (body.cluster == 0 || body.node == 0) {
+        return LQ_ADMIN_INVALID("expected cluster_id (16 hexadecimal digits) and node");
     }
     switch (user->rejoin(user->context, body.cluster, body.node, body.replaces)) {
     case LQ_INIT_DONE:

@@ -71,7 +71,7 @@ static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE 
 {
     (void)fprintf(
         out,
-        "The new cluster is at feature level %d: releases before 0.3.0 cannot run it.\n"
+        "The new cluster is at feature level %d: releases with a lower one cannot run it.\n"
         "It will not grant or renew locks for %" PRIu64
         " s after it starts (quarantine), because clients may still hold leases of up to %" PRIu64
         " s from the old cluster. A higher max_lease in the node's configuration "

@@ -59,7 +59,8 @@ enum lq_change_result lq_node_update_address(struct lq_node *node, uint32_t memb
                                              const char *address);
 
 /* Durably assigns a new id to a node that has no Raft state. After LQ_INIT_DONE, the caller must
- * close the node and start it again, unless it already runs under that id. */
+ * close the node and start it again, unless it already runs under that id. `replaces` is 0 if the
+ * node replaces no member. It may then keep its id, and only takes that of the cluster. */
 enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint32_t id,
                                    uint32_t replaces);
 

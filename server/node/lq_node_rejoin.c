@@ -14,7 +14,7 @@
  * node's ID, as after a restore. */
 static enum lq_init_result join(struct lq_node *node, uint64_t cluster, uint32_t id)
 {
-    if (id != node->id || !lq_replica_hello(lq_node_replica(node), 0).is_blank ||
+    if (!lq_replica_hello(lq_node_replica(node), 0).is_blank ||
         (node->cluster != 0 && node->cluster != cluster)) {
         return LQ_INIT_REFUSED;
     }
@@ -40,7 +40,7 @@ enum lq_init_result lq_node_rejoin(struct lq_node *node, uint64_t cluster, uint3
                                              .replaces = replaces,
                                              .cluster = cluster};
     uint64_t wanted = lq_config_cluster_id(config);
-    if (replaces == 0) {
+    if (replaces == 0 && id == node->id) {
         return join(node, cluster, id);
     }
     if (id == node->id) {

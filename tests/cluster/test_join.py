@@ -23,6 +23,7 @@ class Join(OperatorCase):
         shutil.rmtree(third.data_dir)
         status, said = self.run_offline("--restore", saved["file"], "--to", third.data_dir, "--node-id=3", "--peer=" + third.peer_text)
         self.assertEqual(status, 0, said)
+        self.assertIn("releases with a lower one cannot run it", said)
         self.wait_for_quarantine(third.start())
         self.assertIn("returned no status", self.loquet(nodes, "cluster", "join", "--wait=0.3", code=69)["message"])
         self.start_empty(first)
@@ -46,3 +47,20 @@ class Join(OperatorCase):
         wait_until("it responds", node.status)
         self.assertIn(f"member replace {node.id}", self.loquet(self.cluster.running(), "cluster", "join", code=78)["message"])
         self.assertIsNone(node.status()["cluster_id"])
+
+    def test_a_new_node_whose_id_is_taken_gets_another(self):
+        """As when the Helm chart grows: its fourth pod is always configured as node 4."""
+        nodes, lost = self.cluster.running(), self.cluster.followers()[0]
+        self.start_empty(lost)
+        self.loquet(nodes, "member", "replace", "--wait=60", str(lost.id))
+        new = self.cluster.add_node(4)
+        new.configure("--initial-cluster=" + ",".join(f"{node.id}={node.peer_text}" for node in (*nodes, new))).start()
+        for expected in (5, 6):  # 4 belongs to the replacement, and then 5 to a former member
+            self.loquet([*nodes, new], "cluster", "join", "--wait=60")
+            voters = {member["node"]: member["address"] for member in self.cluster.wait_for_leader().status()["members"]
+                      if member["role"] == "voter"}
+            self.assertEqual((voters[4], voters[expected], len(voters)), (lost.peer_text, new.peer_text, 4))
+            self.assertIsNone(new.status()["replaces"])
+            self.loquet(nodes, "member", "remove", str(expected))
+            new.options = [option.replace("--node-id=4", "--node-id=5").replace(",4=", ",5=") for option in new.options]
+            self.start_empty(new)

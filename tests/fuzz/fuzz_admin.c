@@ -53,7 +53,8 @@ static enum lq_change_result raise_level(void *context)
 static enum lq_init_result rejoin(void *context, uint64_t cluster, uint32_t node, uint32_t replaces)
 {
     (void)context;
-    LQ_CHECK(cluster != 0 && node != 0 && replaces != 0);
+    (void)replaces;
+    LQ_CHECK(cluster != 0 && node != 0);
     return result == LQ_CHANGE_DONE ? LQ_INIT_DONE : LQ_INIT_REFUSED;
 }
 

@@ -2,9 +2,11 @@
  *
  *   empty --add--> standby --POST /v1/cluster/join--> has the cluster ID --promote--> voter
  *
- * The leader's consent comes first, so a node whose ID it refuses stays as it was. */
+ * The leader's consent comes first. An empty node whose ID is another running member's, or a former
+ * member's, gets an unused one and starts over. */
 #include "lq_cluster_join.h"
 
+#include "lq_member_rejoin.h"
 #include "lq_member_report.h"
 #include "lq_status_poll.h"
 #include "lq_time.h"
@@ -63,16 +65,49 @@ static enum step promote(struct round *round, const struct lq_health_node *node)
     return change(round, path, "{}");
 }
 
-static enum step send_cluster_id(struct round *round, size_t at)
+static enum step restart(struct round *round, size_t at, const char *path, const char *body)
 {
-    char body[64];
-
-    (void)snprintf(body, sizeof body, "{\"cluster_id\":\"%.16s\"}",
-                   round->poll.leader->status.cluster_id);
-    return lq_member_post(round->admins, at, "/v1/cluster/join", body, round->outcome)
+    return lq_member_post(round->admins, at, path, body, round->outcome)
                ? EXPLAIN(round, LQ_MEMBER_UNKNOWN, "%s: the node is restarting",
                          round->poll.admins[at])
                : step_after(round->outcome);
+}
+
+static enum step send_cluster_id(struct round *round, size_t at)
+{
+    char body[64];
+    (void)snprintf(body, sizeof body, "{\"cluster_id\":\"%.16s\"}",
+                   round->poll.leader->status.cluster_id);
+    return restart(round, at, "/v1/cluster/join", body);
+}
+
+static enum step send_unused_id(struct round *round, size_t at)
+{
+    char body[64];
+    (void)snprintf(body, sizeof body, "{\"cluster_id\":\"%.16s\",\"node\":%" PRIu32 "}",
+                   round->poll.leader->status.cluster_id, lq_member_rejoin_unused_id(&round->poll));
+    return restart(round, at, "/v1/cluster/rejoin", body);
+}
+
+/* Returns whether `member` responds with its data, so that an empty node cannot be that member. */
+static bool runs_elsewhere(const struct round *round, const struct lq_reply_member *member)
+{
+    for (size_t i = 0; i < round->poll.n; i++) {
+        const struct lq_health_node *node = &round->poll.nodes[i];
+        if (node->status.node == member->node &&
+            json_is_false(json_object_get(node->json, "empty"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum step add_or_renumber(struct round *round, size_t at)
+{
+    enum step step = add(round, &round->poll.nodes[at]);
+    return step == STEP_FAILED && strstr(round->outcome->message, "was a member before") != NULL
+               ? send_unused_id(round, at)
+               : step;
 }
 
 static enum step advance(struct round *round, size_t at)
@@ -83,6 +118,10 @@ static enum step advance(struct round *round, size_t at)
     const struct lq_reply_member *place = lq_member_report_place_of(node, &round->poll.members);
     bool is_empty = lq_json_is_true(node->json, "empty");
     bool has_id = strcmp(node->status.cluster_id, round->poll.leader->status.cluster_id) == 0;
+    if (place != NULL && strcmp(place->address, lq_member_report_peer(node)) != 0 &&
+        runs_elsewhere(round, place)) {
+        return send_unused_id(round, at);
+    }
     if (place != NULL && (strcmp(place->role, "voter") == 0 || place != member ||
                           strcmp(place->address, lq_member_report_peer(node)) != 0)) {
         /* That ID may have voted, so it must never start on an empty disk. */
@@ -93,7 +132,7 @@ static enum step advance(struct round *round, size_t at)
     }
     if (member == NULL) {
         return is_empty
-                   ? add(round, node)
+                   ? add_or_renumber(round, at)
                    : EXPLAIN(round, LQ_MEMBER_REFUSED,
                              "%s was removed from the cluster: leave out its address", node->admin);
     }

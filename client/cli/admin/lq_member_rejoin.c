@@ -39,8 +39,7 @@ static enum step assign(const struct lq_member_rejoin *rejoin, const struct lq_s
     return outcome->end == LQ_MEMBER_UNKNOWN ? STEP_RETRY : STEP_FAILED;
 }
 
-/* Returns an ID above all that any node knows, or 0 if there is none. */
-static uint32_t unused_id(const struct lq_status_poll *survey)
+uint32_t lq_member_rejoin_unused_id(const struct lq_status_poll *survey)
 {
     uint64_t id = 1;
     for (size_t i = 0; i < survey->members.n; i++) {
@@ -133,7 +132,7 @@ static enum step find(struct lq_member_rejoin *rejoin, const struct lq_status_po
             !is_assigned(node, rejoin->old_node, survey)) {
             continue;
         }
-        rejoin->new_node = unused_id(survey);
+        rejoin->new_node = lq_member_rejoin_unused_id(survey);
         if (rejoin->new_node == 0) {
             lq_member_explain(outcome, LQ_MEMBER_REFUSED,
                               "no higher node ID is left: pass NEW and ADDRESS");

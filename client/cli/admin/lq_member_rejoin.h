@@ -3,6 +3,7 @@
 #define LQ_MEMBER_REJOIN_H
 
 #include "lq_member_change.h"
+#include "lq_status_poll.h"
 
 struct lq_member_rejoin {
     const struct lq_endpoints *admins;
@@ -19,5 +20,8 @@ bool lq_member_rejoin_find(struct lq_member_rejoin *rejoin, uint32_t wait_ms,
 /* Assigns `new_node` to the empty node that runs at `address` under another ID. Returns false if
  * there is no such node, or if it did not accept the ID. */
 bool lq_member_rejoin_offer(const struct lq_member_rejoin *rejoin);
+
+/* Returns an ID above all that any node knows, or 0 if there is none. */
+uint32_t lq_member_rejoin_unused_id(const struct lq_status_poll *survey);
 
 #endif
