@@ -22,6 +22,9 @@ set -euo pipefail
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 umask 077
 
+# shellcheck source=service.sh
+. "$(dirname "$(realpath "$0")")/service.sh"
+
 # A bundle is a tar archive of these files and their SHA256SUMS. The manifest has one "NAME VALUE" per line. `setup`
 # identifies the operator's directory, and `cluster` is empty until loquet-setup has seen the cluster running.
 # `revisions` lists the states that the directory has gone through. Only format 2 has tls/tokens.
@@ -150,15 +153,6 @@ check_data() {
         refuse "the bundle is for node $node, but $data has the data of node ${BASH_REMATCH[2]}. $advice"
 }
 
-# Refuses to replace a standalone server that holds locks, which the restart would lose.
-check_standalone() {
-    local n_keys
-    n_keys=$(loquet status --json --config /dev/null --admin 127.0.0.1 2>/dev/null |
-        jq '.nodes[0].status | select(.role == "single").table.keys') || true
-    [ "${n_keys:-0}" = 0 ] || refuse "the standalone server on this machine holds $n_keys lock(s). Stop it with systemctl stop loquetd," \
-        "and give loquet cluster init a --quarantine as long as the longest lease"
-}
-
 # ---- Building the configuration files.
 
 block_of() {
@@ -228,17 +222,6 @@ differs() {
     return 1
 }
 
-# Records what the service needs before any file changes, so that a run after a failure still does it.
-plan() {
-    mkdir -p "$todo"
-    if [ -n "$is_new_node" ]; then
-        touch "$todo/start"
-    elif [ "$(block_of "$work/loquetd.conf")" != "$(block_of "$etc/loquetd.conf")" ]; then
-        property InvocationID >"$todo/restart"
-    fi
-    ! differs tls/{ca.pem,rights,revoked.pem,tokens} || touch "$todo/reload"
-}
-
 # Switches all certificates and keys at once, by replacing a symbolic link. Neither the server nor a power failure can
 # then pair a certificate with the wrong key. Owners and modes are set every time, which repairs manual changes.
 install_files() {
@@ -266,70 +249,6 @@ install_files() {
     for name in "$etc"/bundle.??????; do
         [[ $name == "$folder" || ! -d $name/maintenance ]] || rm -rf "$name"
     done
-}
-
-# ---- The service.
-
-# control start|restart: waits until the server has started.
-control() {
-    systemctl "$1" loquetd && return
-    journalctl --identifier loquetd --output cat --lines 5 --no-pager >&2 || true
-    die 1 "the bundle is installed, but loquetd did not start: fix the cause, then run this command again"
-}
-
-property() {
-    systemctl show --property="$1" --value loquetd
-}
-
-# A reload also fails if it has applied the files but other settings await a restart.
-reload_now() {
-    local output
-    output=$(loquetd --reload "$(property MainPID)" 2>&1) && return
-    [[ $output == *restart* ]] || die 1 "the bundle is installed, but the reload failed: $output"
-    [ -e "$todo/restart" ] || log "$output" >&2
-}
-
-# Succeeds if the operator has stopped the service, as opposed to a failure or a restart in progress.
-is_stopped() {
-    case $(property ActiveState) in
-    inactive) ;;
-    deactivating) [[ $(systemctl list-jobs --no-legend loquetd.service) != *restart* ]] ;;
-    failed) ! systemctl is-enabled --quiet loquetd ;;
-    *) return 1 ;;
-    esac
-}
-
-update_running_service() {
-    if [ "$(property ActiveState)" != active ]; then
-        control start
-        result="started"
-    fi
-    if [ -e "$todo/reload" ]; then
-        reload_now
-        rm "$todo/reload"
-        result="reloaded"
-    fi
-    [[ -e $todo/restart && $(<"$todo/restart") == "$(property InvocationID)" ]] || return 0
-    if [ -z "$has_data" ]; then
-        control restart
-    else
-        loquet-restart loquetd || die 1 "the bundle is installed, but the new settings need a restart: run this command again later"
-    fi
-    result="restarted"
-}
-
-update_service() {
-    if [ -e "$todo/start" ]; then
-        systemctl enable --quiet loquetd || die 1 "the bundle is installed, but loquetd cannot be enabled"
-        [ ! -e "$todo/backups" ] || systemctl enable --quiet --now loquet-backup.timer
-        control restart
-        result="started"
-    elif is_stopped; then
-        result="is stopped; start it with systemctl start loquetd"
-    else
-        update_running_service
-    fi
-    rm -f "$todo"/*
 }
 
 print_next_step() {
