@@ -5,7 +5,7 @@ import signal
 import time
 
 from clicase import SLACK, CliCase
-from fake import FakeServer
+from lqscripted import FakeServer
 
 
 def connections_with_unread_input(port):

@@ -5,7 +5,7 @@ import signal
 import threading
 
 from clicase import PATIENCE, CliCase, state_of
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 from lqcluster import Cluster
 from relay import Relay
 

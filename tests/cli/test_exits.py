@@ -6,7 +6,7 @@ import resource
 
 from admins import Cluster
 from clicase import CliCase
-from fake import FakeServer
+from lqscripted import FakeServer
 
 DOCUMENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "command-line.md")
 

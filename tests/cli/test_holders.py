@@ -5,7 +5,7 @@ import re
 import socket
 
 from clicase import CliCase
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 
 
 class Shared(CliCase):

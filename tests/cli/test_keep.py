@@ -5,7 +5,7 @@ import shlex
 import time
 
 from clicase import KILL, SLACK, TERM, CliCase, boottime
-from fake import FakeServer, Peer, well_behaved
+from lqscripted import FakeServer, Peer, well_behaved
 
 KEPT = 4  # seconds; short ones would be over before a slow machine has looked
 

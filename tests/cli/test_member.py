@@ -5,7 +5,7 @@ import time
 
 from admins import CLUSTER_ID, Cluster
 from clicase import CliCase
-from fake import FakeServer
+from lqscripted import FakeServer
 from test_status import http, saying, silent
 
 STARTED = (202, {"result": "started"})

@@ -10,7 +10,7 @@ import threading
 
 import lqprograms
 from clicase import PATIENCE, CliCase, Single
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 from test_shown_values import ESCAPED, HOSTILE
 
 import lqwire

@@ -4,7 +4,7 @@ import json
 import time
 
 from clicase import CliCase, lqserver
-from fake import FakeServer
+from lqscripted import FakeServer
 
 ACQUIRES = (("acquire", "k"), ("acquire", "k", "--wait", "0.3"), ("run", "k", "--", "true"))
 CHANGES = (("release", "k", 5), ("renew", "k", 5))

@@ -4,7 +4,7 @@ import os
 import time
 
 from clicase import CliCase
-from fake import FakeServer, Peer, well_behaved
+from lqscripted import FakeServer, Peer, well_behaved
 
 
 class Renew(CliCase):

@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from clicase import SLACK, CliCase, boottime, members, program
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 
 
 class Status(CliCase):

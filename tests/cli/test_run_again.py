@@ -3,7 +3,7 @@
 import time
 
 from clicase import SLACK, CliCase, lqwire
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 from lqcluster import Cluster
 
 

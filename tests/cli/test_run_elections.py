@@ -3,7 +3,7 @@
 import pathlib
 
 from clicase import CliCase, Single
-from fake import FakeServer
+from lqscripted import FakeServer
 from test_observers import Lines
 from test_run_keys import KeysCase
 from test_tls import TlsCase

@@ -5,7 +5,7 @@ import os
 import signal
 
 from clicase import KILL, PATIENCE, CliCase, program
-from fake import FakeServer
+from lqscripted import FakeServer
 
 KEYS = ("b", "--also", "c", "--also=a")
 

@@ -11,7 +11,7 @@ import unittest
 
 import lqprograms
 from clicase import KILL, CliCase, Run, boottime, children, state_of
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 
 SENDTO = {"x86_64": 44, "aarch64": 206}.get(os.uname().machine)  # the number of the system call
 

@@ -6,7 +6,7 @@ import signal
 import time
 
 from clicase import KILL, CliCase, boottime, members, state_of
-from fake import FakeServer
+from lqscripted import FakeServer
 
 
 class Lost(CliCase):

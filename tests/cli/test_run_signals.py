@@ -8,7 +8,7 @@ import time
 import unittest
 
 from clicase import KILL, PATIENCE, SLACK, TERM, CliCase, boottime, children, members, name_of, program, state_of
-from fake import FakeServer
+from lqscripted import FakeServer
 
 ENDING = ("TERM", "INT", "HUP", "QUIT", "USR1", "USR2")
 ODD = ("ALRM", "VTALRM", "PROF", "POLL", "PWR", "XCPU", str(signal.SIGRTMIN + 3))  # end a process that does not handle them

@@ -5,7 +5,7 @@ import socket
 import subprocess
 
 from clicase import CliCase, program
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 
 
 class Self(CliCase):

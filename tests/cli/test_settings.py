@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from clicase import CliCase, program
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 
 
 class Settings(CliCase):

@@ -8,7 +8,7 @@ import time
 
 from admins import Cluster
 from clicase import SLACK, CliCase, program
-from fake import FakeServer
+from lqscripted import FakeServer
 
 HEADS = "ADMIN NODE NAME ROLE TERM LEADER READY COMMIT APPLIED MEMBERS KEYS WAITERS CONNECTIONS".split()
 

@@ -5,7 +5,7 @@ import math
 import time
 
 from clicase import SLACK, CliCase, Single, boottime
-from fake import FakeServer
+from lqscripted import FakeServer
 
 
 class NoServer(CliCase):

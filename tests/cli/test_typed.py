@@ -4,7 +4,7 @@ import os
 
 from admins import Cluster
 from clicase import CliCase
-from fake import FakeServer, well_behaved
+from lqscripted import FakeServer, well_behaved
 
 
 class Typed(CliCase):

@@ -4,7 +4,7 @@ commands against servers in quarantine."""
 import itertools
 
 from clicase import CliCase
-from fake import FakeServer
+from lqscripted import FakeServer
 
 QUARANTINE = 6
 

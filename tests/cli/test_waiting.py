@@ -6,7 +6,7 @@ import termios
 import time
 
 from clicase import PATIENCE, SLACK, CliCase, program
-from fake import FakeServer
+from lqscripted import FakeServer
 from pty_runner import Console
 
 ERASE = "\r\x1b[K"

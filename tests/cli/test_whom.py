@@ -3,7 +3,7 @@
 import time
 
 from clicase import CliCase
-from fake import FakeServer
+from lqscripted import FakeServer
 
 MINUTE, HOUR = 60000, 3600000
 UNKNOWN = 2**64 - 1  # in place of the time for which the lock is held

@@ -26,7 +26,7 @@ from judge import judge, tell
 from lqcluster import Cluster
 import junit
 from driver_process import Client, Program, Failure, drivers
-from proxy import Proxy
+from lqproxy import Proxy
 from case_fixture import together, until
 from stall_monitor import StallMonitor
 from fault_free_time import STALL_S, Schedule, Unexcused

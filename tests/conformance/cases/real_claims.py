@@ -4,7 +4,7 @@ import asyncio
 
 from driver_process import need
 from lqcluster import Cluster
-from proxy import Proxy
+from lqproxy import Proxy
 from case_fixture import case
 
 from .real_server import Observer, serve

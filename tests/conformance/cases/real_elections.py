@@ -5,7 +5,7 @@ from time import monotonic as now
 
 import lqadmin
 from driver_process import need
-from proxy import Proxy
+from lqproxy import Proxy
 from case_fixture import SLACK, between, case, each_to_its_end, until
 
 from .early_notice import KEPT, WATCH_AFTER

@@ -8,7 +8,7 @@ import lqpki
 import lqserver
 import lqwire
 from driver_process import Late, need
-from proxy import Proxy
+from lqproxy import Proxy
 from case_fixture import POLL, SLACK, REQUEST_TIMEOUT, case, each_to_its_end, sleep_until
 
 from .tls import PATTERNS, denied, wrong_client
