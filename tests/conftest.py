@@ -18,6 +18,7 @@ import termios
 import unittest
 
 import lqleftovers
+import lqports
 import pytest
 from _pytest import runner
 
@@ -69,6 +70,7 @@ def clean_process():
     yield
     lqleftovers.kill()
     lqserver.started.clear()
+    lqports.release_ports()
     resource.setrlimit(resource.RLIMIT_NOFILE, limits)
 
 

@@ -15,13 +15,13 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import lqcase
 import lqprograms
 import lqwire
+from lqwait import poll
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -106,12 +106,13 @@ class AppCase(lqcase.LoquetCase):
         return Path(self.log.name).read_text(errors="replace")
 
     def until(self, what, holds):
-        deadline = time.monotonic() + TIMEOUT
-        while not (value := holds()):
-            self.check(time.monotonic() < deadline, f"timed out waiting until {what}")
-            self.check(all(each.poll() is None for each in self.processes), f"a process exited before {what}")
-            self.check("Traceback" not in self.output(), f"an exception was logged before {what}")
-            time.sleep(0.05)
+        def look():
+            if not (value := holds()):
+                self.check(all(each.poll() is None for each in self.processes), f"a process exited before {what}")
+                self.check("Traceback" not in self.output(), f"an exception was logged before {what}")
+            return value
+
+        self.check(value := poll(look, TIMEOUT, 0.05), f"timed out waiting until {what}")
         return value
 
     def events(self, *names, key=None):

@@ -11,15 +11,16 @@ import re
 import signal
 import socket
 import subprocess
-import time
 import urllib.request
 
 import lqbench
+import lqcluster
 import lqprograms
+from lqports import free_port
+from lqwait import poll
 
 READY_SECONDS = 30
 STOP_SECONDS = 10
-PORT_TRIES = 5
 NODES = 3
 HTTP = ("--http", "127.0.0.1:0")
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
@@ -29,22 +30,9 @@ class ClusterTrouble(Exception):
     """A cluster does not start; the message says why."""
 
 
-class PortTaken(ClusterTrouble):
-    """Another program took a port that was free a moment ago."""
-
-
-def free_ports(count):
-    """Free ports of 127.0.0.1. All are searched for at once, so that they differ."""
-    listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [listener.getsockname()[1] for listener in listeners]
-    for listener in listeners:
-        listener.close()
-    return ports
-
-
 def environment():
     """Our environment, without variables that would set options of the servers."""
-    return {k: v for k, v in os.environ.items() if not k.startswith(("ETCD_", "LOQUETD_"))}
+    return {k: v for k, v in os.environ.items() if not k.startswith("ETCD_")}
 
 
 def fetch(url, body=None):
@@ -86,17 +74,12 @@ class Cluster:
         return [process.pid for process in self.processes[:NODES]]
 
     def __enter__(self):
-        for attempt in range(PORT_TRIES):
-            try:
-                self.start(os.path.join(self.folder, str(attempt)))
-                return self
-            except PortTaken:
-                self.stop()
-                if attempt == PORT_TRIES - 1:
-                    raise
-            except BaseException:
-                self.stop()
-                raise
+        os.makedirs(self.folder)
+        try:
+            self.start(self.folder)
+        except BaseException:
+            self.stop()
+            raise
         return self
 
     def __exit__(self, *unused):
@@ -127,23 +110,21 @@ class Cluster:
 
     def wait_for(self, what, is_true):
         """Waits until is_true() holds and returns what it returned."""
-        deadline = time.monotonic() + READY_SECONDS
-        while time.monotonic() < deadline:
-            found = is_true()
-            if found:
-                return found
-            for process in self.processes:
-                if process.poll() is not None:
-                    self.give_up("a node of %s ended" % self.name, process.log)
-            time.sleep(0.02)
-        return self.give_up("%s is not ready after %d s: no %s" % (self.name, READY_SECONDS, what),
-                            self.processes[0].log)
 
-    @staticmethod
-    def give_up(why, log):
-        with open(log, encoding="utf-8", errors="replace") as f:
-            text = f.read()[-3000:]
-        raise (PortTaken if "address already in use" in text.lower() else ClusterTrouble)("%s\n%s" % (why, text))
+        def look():
+            if not (found := is_true()):
+                for index, process in enumerate(self.processes):
+                    if process.poll() is not None:
+                        self.give_up("a node of %s ended" % self.name, index)
+            return found
+
+        return poll(look, READY_SECONDS, 0.02) or self.give_up("%s is not ready after %d s: no %s" % (self.name, READY_SECONDS, what), 0)
+
+    def give_up(self, why, index):
+        raise ClusterTrouble("%s\n%s" % (why, self.log_of(index)[-3000:]))
+
+    def log_of(self, index):
+        return pathlib.Path(self.processes[index].log).read_text(encoding="utf-8", errors="replace")
 
     def set_leader(self, leader):
         self.leader = leader
@@ -151,7 +132,7 @@ class Cluster:
 
     def wait_for_line(self, pattern):
         """Waits until the log of the first process matches `pattern`, and returns the match."""
-        return self.wait_for("address", lambda: re.search(pattern, pathlib.Path(self.processes[0].log).read_text(encoding="utf-8")))
+        return self.wait_for("address", lambda: re.search(pattern, self.log_of(0)))
 
     def stop(self):
         for process in self.processes:
@@ -176,10 +157,9 @@ class Etcd(Cluster):
         self.program = program
 
     def start(self, folder):
-        ports = free_ports(2 * NODES)
+        ports = [free_port() for _ in range(2 * NODES)]
         clients = self.clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
         peers = ["http://127.0.0.1:%d" % port for port in ports[NODES:]]
-        os.makedirs(folder)
         for i in range(NODES):
             self.spawn(os.path.join(folder, "n%d.log" % i), [
                 self.program, "--name", "n%d" % i, "--data-dir", os.path.join(folder, "n%d" % i),
@@ -226,7 +206,7 @@ class ZooKeeper(Cluster):
     def start(self, folder):
         if not os.path.exists(ZOOKEEPER_JAR):
             raise ClusterTrouble("ZooKeeper is not installed: run deploy/install-deps.sh zookeeper")
-        ports = free_ports(3 * NODES)
+        ports = [free_port() for _ in range(3 * NODES)]
         self.clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
         members = {"server.%d" % (i + 1): "127.0.0.1:%d:%d" % (ports[NODES + i], ports[2 * NODES + i]) for i in range(NODES)}
         for i in range(NODES):
@@ -261,7 +241,6 @@ class Floor(Cluster):
     stop_signal = signal.SIGTERM  # it has to end its nodes
 
     def start(self, folder):
-        os.makedirs(folder)
         self.spawn(os.path.join(folder, "log"), [lqbench.find_bench(), "--floor", folder])
         found = self.wait_for_line(r"msg=listening address=(\S+) pids=(\S+)\n")
         self.addresses = found.group(1).split(",")
@@ -273,46 +252,57 @@ class Floor(Cluster):
 
 
 class Loquet(Cluster):
-    """A cluster of loquetd. `program` defaults to LOQUETD, and then to the release build."""
+    """The harness's cluster of loquetd, behind the interface of its rivals. `program` defaults to LOQUETD."""
 
     name = "loquet"
 
     def __init__(self, folder, *options, program=None):
         super().__init__(folder)
-        self.options = options
+        self.options, self.nodes = options, []
         self.program = program or lqprograms.find("LOQUETD")
 
     def start(self, folder):
-        ports = free_ports(3 * NODES)
-        clients, peers, admins = (["127.0.0.1:%d" % p for p in ports[i * NODES : (i + 1) * NODES]] for i in range(3))
-        os.makedirs(folder)
-        for i in range(NODES):
-            self.spawn(os.path.join(folder, "n%d.log" % i), [
-                self.program, "--node-id", str(i + 1), "--listen", clients[i], "--peer", peers[i],
-                "--admin", admins[i], "--data-dir", os.path.join(folder, "n%d" % i),
-                "--initial-cluster", ",".join("%d=%s" % (j + 1, peer) for j, peer in enumerate(peers)), "--bootstrap", *self.options,
-            ])  # fmt: skip
-        self.clients, self.admins, self.data = clients, admins, folder
+        self.cluster = lqcluster.Cluster(NODES, self.options, self.prepare, folder)
+        self.launch(*self.cluster.nodes.values())
         self.wait_ready()
 
+    def prepare(self, node):
+        node.program, node.unknown_options = self.program, [lqcluster.NO_CREATE_DELAY]  # it may be an earlier release
+
+    def launch(self, *nodes):
+        for node in nodes:
+            node.spawn()
+            self.nodes.append(node)
+            self.processes.append(node.process)
+        self.clients, self.admins = (["%s:%d" % getattr(node, port) for node in self.nodes[:NODES]] for port in ("client", "admin"))
+
+    def restart(self, index):
+        self.nodes[index].kill()
+        self.nodes[index].spawn()
+        self.processes[index] = self.nodes[index].process
+
+    def stop(self):
+        for node in self.nodes:
+            node.kill()
+
+    def log_of(self, index):
+        return "".join(line + "\n" for line in self.nodes[index].lines[:])
+
     def wait_ready(self):
-        self.wait_for("readiness", lambda: all(fetch("http://%s/readyz" % a) is not None for a in self.admins))
+        self.wait_for("readiness", lambda: all(node.is_ready() for node in self.nodes[:NODES]))
         self.set_leader(self.wait_for("leader", lambda: self.leaders(self.admins))[0])
-        self.leader_admin, self.leader_dir = self.admins[self.leader], os.path.join(self.data, "n%d" % self.leader)
+        self.leader_admin, self.leader_dir = self.admins[self.leader], self.nodes[self.leader].data_dir
 
     def status(self):
         """That of the leader."""
-        with urllib.request.urlopen("http://%s/v1/status" % self.leader_admin, timeout=READY_SECONDS) as answer:
-            return json.load(answer)
+        return self.nodes[self.leader].see("status")
 
     def metrics(self, index):
-        """Returns the metrics without labels of one node."""
-        with urllib.request.urlopen("http://%s/metrics" % self.admins[index], timeout=READY_SECONDS) as answer:
-            return {name: float(value) for name, value in re.findall(r"(?m)^(\w+) (\S+)$", answer.read().decode())}
+        return self.nodes[index].samples()
 
     def logged(self, index, pattern):
         """Returns all matches of `pattern` in the log of one node."""
-        return re.findall(pattern, pathlib.Path(self.processes[index].log).read_text(encoding="utf-8"))
+        return re.findall(pattern, self.log_of(index))
 
     def http_address(self, index):
         """Requires the options in HTTP."""
@@ -342,18 +332,14 @@ class Loquet(Cluster):
         return next((member["role"] for member in self.status()["members"] if member["node"] == node), None)
 
     def uses_io_uring(self):
-        logs = b"".join(path.read_bytes() for path in pathlib.Path(self.leader_dir).parent.glob("*.log"))
-        return b"written through io_uring" in logs and b"written by a thread" not in logs
+        logs = "".join(map(self.log_of, range(NODES)))
+        return "written through io_uring" in logs and "written by a thread" not in logs
 
     def start_further_node(self):
         """It waits to be added. Its id and its peer address."""
-        node, peer = len(self.processes) + 1, "127.0.0.1:%d" % free_ports(1)[0]
-        data = os.path.join(self.folder, "further%d" % node)
-        self.spawn(data + ".log", [
-            self.program, "--node-id", str(node), "--listen", "127.0.0.1:0", "--peer", peer, "--admin", "127.0.0.1:0",
-            "--data-dir", data, "--cluster-id", self.status()["cluster_id"], *self.options,
-        ])  # fmt: skip
-        return node, peer
+        node = self.cluster.add_node(len(self.nodes) + 1).configure("--cluster-id", self.status()["cluster_id"])
+        self.launch(node)
+        return node.id, node.peer_text
 
     @staticmethod
     def leaders(admins):
@@ -379,13 +365,13 @@ class Standalone(Loquet):
     """One loquetd in standalone mode."""
 
     def start(self, folder):
-        self.clients, self.admins = (["127.0.0.1:%d" % port] for port in free_ports(2))
-        os.makedirs(folder)
-        self.spawn(os.path.join(folder, "log"), [self.program, "--listen", self.clients[0], "--admin", self.admins[0], *self.options])
+        node = lqcluster.Node(1, None)
+        node.program, node.options = self.program, ["--listen=%s:%d" % node.client, "--admin=%s:%d" % node.admin, *self.options]
+        self.launch(node)
         self.wait_ready()
 
     def wait_ready(self):
-        self.wait_for("readiness", lambda: fetch("http://%s/readyz" % self.admins[0]) is not None)
+        self.wait_for("readiness", self.nodes[0].is_ready)
         self.addresses, self.leader_admin = self.clients, self.admins[0]
 
 
@@ -395,9 +381,8 @@ class Redis(Cluster):
     name = "redis"
 
     def start(self, folder):
-        port = free_ports(1)[0]
+        port = free_port()
         self.addresses = ["127.0.0.1:%d" % port]
-        os.makedirs(folder)
         self.spawn(os.path.join(folder, "log"),
                    ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", folder])
         self.wait_for_line("Ready to accept connections")
@@ -409,6 +394,5 @@ class Echo(Cluster):
     name = "echo"
 
     def start(self, folder):
-        os.makedirs(folder)
         self.spawn(os.path.join(folder, "log"), [lqbench.find_bench(), "--echo-server"])
         self.addresses = [self.wait_for_line(r"msg=listening address=(\S+)\s").group(1)]

@@ -21,6 +21,7 @@ import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals
+from lqwait import wait_until
 from servers import lqwire
 
 READER = 65535
@@ -61,7 +62,7 @@ def let_in_ms(nodes: list[servers.Server], n_readers: int, n_connections: int) -
             count = len(range(i, n_readers, n_connections))
             connection.send(lqwire.name_frame(b"web-3/%d reader" % i) + reader_frames(key, count))
             readers.append((connection, count))
-        servers.lqcluster.wait_until("all readers wait", lambda: writer.look(key).waiters == n_readers)
+        wait_until("all readers wait", lambda: writer.look(key).waiters == n_readers)
         began = time.monotonic()
         writer.send(lqwire.release_frame(key, token))
         for connection, count in readers:

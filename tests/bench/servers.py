@@ -13,11 +13,12 @@ import lqcluster
 import lqprograms
 import lqserver
 import lqwire
+from lqwait import TimedOut, wait_until
 
 MODES = ("single", "cluster")
 
 # What ends a measurement, and says why.
-TROUBLE = (lqbench.BenchTrouble, clusters.ClusterTrouble, lqserver.ServerTrouble, lqwire.Silence, lqwire.Ended)
+TROUBLE = (lqbench.BenchTrouble, clusters.ClusterTrouble, lqserver.ServerTrouble, TimedOut, lqwire.Silence, lqwire.Ended)
 
 Server = lqserver.Server
 
@@ -65,5 +66,5 @@ def longest_turn_us(server: Server) -> int:
 
     seen = len(told())
     server.send_signal(signal.SIGUSR1)
-    lines = lqcluster.wait_until("a line msg=turns after SIGUSR1", lambda: told()[seen:])
+    lines = wait_until("a line msg=turns after SIGUSR1", lambda: told()[seen:])
     return int(lqserver.parse_logfmt(lines[-1])["longest_us"])

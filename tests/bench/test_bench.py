@@ -6,11 +6,11 @@ import re
 import socket
 import struct
 import subprocess
-import threading
 import time
 import unittest
 
 import lqbench
+from lqports import Listener
 
 SECONDS = 30
 
@@ -20,46 +20,20 @@ def bench(*options):
     return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SECONDS)
 
 
-class Peer:
-    """A server on a free port that serves one connection after the other in a thread. Its conversation is up to
+class Peer(Listener):
+    """A server on a free port that serves each connection in a thread. Its conversation is up to
     answer(requests), which gets the whole requests of each read and returns the bytes to send, or None to hang up."""
 
     KEY_BYTES = 12
 
     def __init__(self, answer):
         self.answer = answer
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
-        self.thread = threading.Thread(target=self._run, daemon=True)
-
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, *unused):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-        self.thread.join(SECONDS)
-
-    def _run(self):
-        while True:
-            try:
-                connection, (self.source, _) = self.listener.accept()
-            except OSError:
-                return
-            with connection:
-                connection.settimeout(SECONDS)
-                self._serve(connection)
+        super().__init__(self._serve)
 
     def _serve(self, connection):
+        self.source = connection.getpeername()[0]
         data = b""
-        while True:
-            try:
-                got = connection.recv(65536)
-            except OSError:
-                return
-            if not got:
-                return
+        while got := connection.recv(65536):
             data += got
             requests = []
             while data and len(data) >= self._length(data):
@@ -101,7 +75,7 @@ class Granter:
 
 
 def load(peer, *options):
-    return bench("--json", "--target", peer.address, "--connections", 1, "--key-bytes", Peer.KEY_BYTES, "--duration", 0.2,
+    return bench("--json", "--target", peer.endpoint, "--connections", 1, "--key-bytes", Peer.KEY_BYTES, "--duration", 0.2,
                  "--warmup", 0.1, *options)
 
 

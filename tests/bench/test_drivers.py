@@ -10,12 +10,12 @@ import socket
 import struct
 import subprocess
 import tempfile
-import threading
 import unittest
 
 import clusters
 import failover_probe
 import lqbench
+from lqports import Listener
 
 SECONDS = 30
 SHORT = ("--duration", 0.3, "--warmup", 0.1)
@@ -38,7 +38,7 @@ class Floor(unittest.TestCase):
 
     def journals(self):
         """What the nodes have written, without the zeros behind it, the leader's first."""
-        folder = os.path.join(self.folder, "floor", "0")
+        folder = os.path.join(self.folder, "floor")
         found = []
         for number in range(clusters.NODES):
             with open(os.path.join(folder, "floor-%d" % number), "rb") as f:
@@ -147,6 +147,20 @@ def counted(data):
     return struct.pack(">i", len(data)) + data
 
 
+def replying(responses, read_request=lambda requests: requests.read1(65536)):
+    """Returns a server that responds to each request with the next of `responses`, and then closes its side."""
+
+    def serve(connection):
+        with connection.makefile("rb") as requests:
+            for response in responses:
+                read_request(requests)
+                connection.sendall(response)
+            connection.shutdown(socket.SHUT_WR)
+            requests.read()
+
+    return Listener(serve)
+
+
 class WrongZooKeeper(unittest.TestCase):
     """Tests that the driver rejects wrong responses. The scripted server responds to each request with the next of `responses`."""
 
@@ -154,20 +168,8 @@ class WrongZooKeeper(unittest.TestCase):
     PATH = counted(b"/k00000000")
 
     def error(self, *responses, keys="own"):
-        def serve():
-            with listener.accept()[0] as connection, connection.makefile("rb") as requests:
-                for response in responses:
-                    requests.read(struct.unpack(">i", requests.read(4))[0])
-                    connection.sendall(response)
-                connection.shutdown(socket.SHUT_WR)
-                requests.read()
-
-        with socket.create_server(("127.0.0.1", 0)) as listener:
-            thread = threading.Thread(target=serve, daemon=True)
-            thread.start()
-            done = bench("--protocol", "zookeeper", "--target", "127.0.0.1:%d" % listener.getsockname()[1], "--connections", 1,
-                         "--key-bytes", 9, "--keys", keys)  # fmt: skip
-            thread.join(SECONDS)
+        with replying(responses, lambda requests: requests.read(struct.unpack(">i", requests.read(4))[0])) as server:
+            done = bench("--protocol", "zookeeper", "--target", server.endpoint, "--connections", 1, "--key-bytes", 9, "--keys", keys)
         return done.stderr or json.loads(done.stdout)["first_error"]
 
     @staticmethod
@@ -206,21 +208,8 @@ class WrongHttp(unittest.TestCase):
     ETCD_KEY = base64.b64encode(b"k00000000/ff").decode()
 
     def error(self, protocol, *responses):
-        def serve():
-            with listener.accept()[0] as connection:
-                for response in responses:
-                    connection.recv(65536)
-                    connection.sendall(response)
-                connection.shutdown(socket.SHUT_WR)
-                while connection.recv(65536):
-                    pass
-
-        with socket.create_server(("127.0.0.1", 0)) as listener:
-            thread = threading.Thread(target=serve, daemon=True)
-            thread.start()
-            done = bench("--protocol", protocol, "--target", "127.0.0.1:%d" % listener.getsockname()[1], "--connections", 1,
-                         "--key-bytes", 9)  # fmt: skip
-            thread.join(SECONDS)
+        with replying(responses) as server:
+            done = bench("--protocol", protocol, "--target", server.endpoint, "--connections", 1, "--key-bytes", 9)
         return done.stderr or json.loads(done.stdout)["first_error"]
 
     @staticmethod
@@ -264,19 +253,8 @@ class NoEtcd(unittest.TestCase):
     """What the driver says to a server that is not etcd."""
 
     def attempt(self, answer):
-        def serve():
-            with listener.accept()[0] as connection:
-                connection.recv(65536)
-                connection.sendall(answer)
-                connection.shutdown(socket.SHUT_WR)
-                while connection.recv(65536):
-                    pass
-
-        with socket.create_server(("127.0.0.1", 0)) as listener:
-            thread = threading.Thread(target=serve, daemon=True)
-            thread.start()
-            done = bench("--protocol", "etcd", "--target", "127.0.0.1:%d" % listener.getsockname()[1])
-            thread.join(SECONDS)
+        with replying([answer]) as server:
+            done = bench("--protocol", "etcd", "--target", server.endpoint)
         self.assertEqual(done.returncode, 69, done.stdout)
         return done.stderr
 

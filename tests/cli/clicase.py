@@ -7,7 +7,6 @@ ended with it.
 import json
 import os
 import signal
-import socket
 import struct
 import subprocess
 import sys
@@ -18,6 +17,7 @@ import unittest
 import lqprograms
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "holder.py")
 PATIENCE = 10.0  # seconds to wait for anything that must come; costs time only when a test fails
@@ -265,9 +265,7 @@ class CliCase(unittest.TestCase):
     def until(self, holds, what, timeout=PATIENCE):
         """Waits for a condition; returns how long that took."""
         began = time.monotonic()
-        while not holds():
-            self.assertLess(time.monotonic() - began, timeout, "waited in vain until " + what)
-            time.sleep(0.005)
+        wait_until(what, holds, timeout)
         return time.monotonic() - began
 
     @staticmethod
@@ -283,9 +281,3 @@ class CliCase(unittest.TestCase):
         self.until(lambda: self.is_connected(run.pid), "it is connected")
         self.until(lambda: state_of(run.pid) == "S", "it sleeps")
         time.sleep(0.05)
-
-    @staticmethod
-    def free_port():
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            return probe.getsockname()[1]

@@ -5,6 +5,7 @@ import signal
 import time
 
 from clicase import SLACK, CliCase
+from lqports import free_endpoint
 from lqscripted import FakeServer
 
 
@@ -61,7 +62,7 @@ class Bench(CliCase):
         self.assertSays(outcome, 69, "no acquire/release pair completed", "acquire: busy")
 
     def test_nobody_there(self):
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         self.assertSays(self.loquet("bench", "--endpoints", dead), 69, dead, "refused", "LOQUET_ENDPOINTS")
 
 

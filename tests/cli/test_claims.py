@@ -5,30 +5,29 @@ import signal
 import threading
 
 from clicase import PATIENCE, CliCase, state_of
+from lqproxy import Proxy
 from lqscripted import FakeServer, well_behaved
 from lqcluster import Cluster
-from relay import Relay
 
 LEASE = "--lease=3m"  # a blocked key outlasts the test
 
 
-class LosingRelay(Relay):
+class LosingRelay(Proxy):
     """Resets the connection in place of delivering the first grant. With `hides`, it only drops that grant."""
 
     def __init__(self, target, hides=False):
         self.grants, self.hides, self.lost = 0, hides, threading.Event()
         super().__init__(target)
-        self.endpoint = "%s:%d" % self.address
 
-    def _send(self, sink, data):
-        if data[:1] == b"A" and sink.getsockname() == self.address:
+    def change(self, client, direction, data):
+        if data[:1] == b"A" and direction == "down":
             self.grants += 1
             if self.grants == 1:
                 self.lost.set()
-                if self.hides:
-                    return len(data)
-                raise ConnectionResetError()
-        return super()._send(sink, data)
+                if not self.hides:
+                    self.cut()
+                return b""
+        return data
 
 
 class ClaimsCase(CliCase):
@@ -40,9 +39,7 @@ class ClaimsCase(CliCase):
             self.environment["LOQUET_ADMIN"] = self.server.admin_text()
 
     def relay(self, target, **options):
-        relay = LosingRelay(target, **options)
-        self.addCleanup(relay.close)
-        return relay
+        return self.enterContext(LosingRelay(target, **options))
 
     def job(self, name):
         return ("--", "sh", "-c", "echo %s >>%s" % (name, self.ledger))
@@ -135,7 +132,8 @@ class Unconfirmed(CliCase):
         with FakeServer(script, level=4) as server:
             answer = self.ask("run", "--endpoints", server.endpoint, "--verbose", "k", "true", code=70)
         attempt, abandon = server.heard
-        self.assertEqual((answer["result"], server.ops(), abandon.claim), ("indeterminate", "QZ", attempt.claim))
+        self.assertEqual((answer["result"], server.ops()), ("indeterminate", "QZ"))
+        self.assertEqual((abandon.claim, abandon.attempt), (attempt.claim, attempt.attempt))
 
 
 class Place(ClaimsCase):
@@ -164,9 +162,8 @@ class Failover(ClaimsCase):
         follower = cluster.followers()[0]
         self.environment.update(LOQUET_ENDPOINTS="%s:%d" % leader.client, LOQUET_ADMIN="%s:%d" % leader.admin)
         token = self.ask("acquire", LEASE, "k")["token"]
-        balancer = Relay(follower.client)
-        self.addCleanup(balancer.close)
-        runs = [self.start("run", "--wait=60", "--endpoints", "%s:%d" % balancer.address, "k", *self.job("first"))]
+        balancer = self.enterContext(Proxy(follower.client))
+        runs = [self.start("run", "--wait=60", "--endpoints", balancer.endpoint, "k", *self.job("first"))]
         self.until_queued(1)
         runs.append(self.start("run", "--wait=60", "k", *self.job("second")))
         self.until_queued(2)

@@ -2,6 +2,7 @@
 
 from admins import Cluster
 from clicase import CliCase
+from lqports import free_endpoint
 
 OLD = {"node": 3, "reason": "it runs an earlier release"}
 
@@ -39,7 +40,7 @@ class Levels(CliCase):
         self.assertSays(self.loquet("cluster", "raise", "--admin", cluster.admins), 78, "runs an earlier release: finish the upgrade")
 
     def test_what_is_wrong_is_said(self):
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         self.assertSays(self.loquet("cluster"), 64, "loquet cluster --help")
         self.assertSays(self.loquet("cluster", "lower"), 64, "'lower'")
         self.assertSays(self.loquet("cluster", "raise", "--admin", dead), 69, dead, "LOQUET_ADMIN")

@@ -6,6 +6,7 @@ import resource
 
 from admins import Cluster
 from clicase import CliCase
+from lqports import free_endpoint
 from lqscripted import FakeServer
 
 DOCUMENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "command-line.md")
@@ -35,7 +36,7 @@ class Exits(CliCase):
         self.assertEqual(self.code("acquire", "--lease", "0", "k"), 64)
 
     def test_69(self):
-        self.assertEqual(self.code("acquire", "k", "--endpoints", "127.0.0.1:%d" % self.free_port()), 69)
+        self.assertEqual(self.code("acquire", "k", "--endpoints", free_endpoint()), 69)
 
     def test_70(self):
         def script(peer):
@@ -63,7 +64,7 @@ class Exits(CliCase):
     def test_77_and_78(self):
         cluster = Cluster(3)
         cluster.start(self)
-        gone = "127.0.0.1:%d" % self.free_port()
+        gone = free_endpoint()
         self.assertEqual(self.code("status", "--admin", "%s,%s" % (cluster.admin(1), gone)), 77)
         cluster.script = lambda *unused: (400, {"error": "invalid", "message": "it can't be"})
         self.assertEqual(self.code("member", "remove", "2", "--admin", cluster.admins), 78)

@@ -59,8 +59,8 @@ class Wire(CliCase):
         ):
             request, outcome = self.asked(*words)
             self.assertEqual((request.op, outcome), ("S", (0, "", "")))
-            self.assertEqual(request.times[1:], times[1:])
-            self.assertTrue(times[0] - 2000 <= request.times[0] <= times[0], request.times)
+            self.assertEqual((request.lease * 1000, request.limit), times[1:])
+            self.assertTrue(times[0] - 2000 <= request.wait * 1000 <= times[0], request)
         request, _ = self.asked("--limit", 1, "--lease", "2m", "--wait", "1m")
         self.assertEqual((request.op, request.wait, request.lease), ("A", 60, 120))
 

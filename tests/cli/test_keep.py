@@ -130,7 +130,7 @@ class Frames(CliCase):
             self.assertEqual(self.loquet("run", *words, "k", "--", "sleep", 30)[0], 76)
         unanswered = next(request for request in server.heard if request.op == "K" and request.lease < 3)
         release = next(request for request in server.heard if request.op == "R")
-        self.assertLess(release.when, unanswered.when + unanswered.lease)
+        self.assertLess(release.at, unanswered.at + unanswered.lease)
 
     def test_server_that_is_gone_at_the_end(self):
         """The lock stays all the same, so there is nothing to wait for."""

@@ -5,6 +5,7 @@ import time
 
 from admins import CLUSTER_ID, Cluster
 from clicase import CliCase
+from lqports import free_endpoint
 from lqscripted import FakeServer
 from test_status import http, saying, silent
 
@@ -97,7 +98,7 @@ class List(CliCase):
         self.assertEqual([member["node"] for member in answer["members"]], [1, 2, 3])
 
     def test_nobody_there(self):
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         self.assertSays(self.loquet("member", "list", "--admin", dead), 69, dead, "refused", "LOQUET_ADMIN")
         self.assertEqual(self.ask("member", "list", "--admin", dead, code=69)["result"], "unreachable")
 
@@ -305,7 +306,7 @@ class Trouble(CliCase):
     serverless = True
 
     def test_nobody_there(self):
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         began = time.monotonic()
         self.assertSays(self.loquet("member", "promote", 2, "--admin", dead), 69, dead, "refused", "LOQUET_ADMIN")
         self.assertLess(time.monotonic() - began, 5)  # of 60
@@ -336,7 +337,7 @@ class Trouble(CliCase):
 
     def test_a_dead_node_among_them(self):
         cluster = Cluster().start(self)
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         self.assertEqual(self.loquet("member", "demote", 3, "--admin", dead + "," + cluster.admins)[0], 0)
 
     def test_a_request_that_may_have_arrived(self):

@@ -10,6 +10,7 @@ import threading
 
 import lqprograms
 from clicase import PATIENCE, CliCase, Single
+from lqports import free_endpoint
 from lqscripted import FakeServer, well_behaved
 from test_shown_values import ESCAPED, HOSTILE
 
@@ -78,7 +79,7 @@ class Watch(CliCase):
         self.assertEqual(err.next(), "loquet: the watch of 'k' is up to date again")
 
     def test_waits_for_a_server_to_start(self):
-        endpoint = "127.0.0.1:%d" % self.free_port()
+        endpoint = free_endpoint()
         watch = self.start("watch", "k", "--endpoints", endpoint)
         self.assertIn("could not connect to " + endpoint, Lines(watch.stderr).next())
         self.addCleanup(Single(listen=endpoint).start().kill)

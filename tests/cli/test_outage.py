@@ -4,6 +4,7 @@ import json
 import time
 
 from clicase import CliCase, lqserver
+from lqports import free_endpoint, free_port
 from lqscripted import FakeServer
 
 ACQUIRES = (("acquire", "k"), ("acquire", "k", "--wait", "0.3"), ("run", "k", "--", "true"))
@@ -46,7 +47,7 @@ class Outage(CliCase):
                     self.assertIn(word, answer["message"])
 
     def dead(self):
-        return "127.0.0.1:%d" % self.free_port()
+        return free_endpoint()
 
     def test_refused(self):
         self.check(COMMANDS, self.dead(), 69, "closed", "Connection refused", "LOQUET_ENDPOINTS")
@@ -67,7 +68,7 @@ class Outage(CliCase):
             self.check(ACQUIRES, server.endpoint, 69, "no_leader", server.endpoint, "no leader", "loquet status")
 
     def test_node_without_leader(self):
-        port = self.free_port()
+        port = free_port()
         first = "1=127.0.0.1:%d,2=%s,3=%s" % (port, self.dead(), self.dead())
         with lqserver.Server(
             "--node-id", 1, "--data-dir", self.folder + "/node", "--peer", "127.0.0.1:%d" % port,
@@ -96,4 +97,4 @@ class Decision(CliCase):
             answer = self.ask("acquire", "k", "--wait", "0.2", "--endpoints", server.endpoint, code=75)
         self.assertEqual(answer["result"], "timeout")
         self.assertEqual(server.ops(), "ACR")
-        self.assertEqual(server.heard[-1].number, bytes(8), "nobody's token")
+        self.assertEqual(server.heard[-1].number, 0, "nobody's token")

@@ -3,6 +3,7 @@
 import time
 
 from clicase import PATIENCE, SLACK, CliCase, Single
+from lqports import free_endpoint
 
 
 class Requests(CliCase):
@@ -85,7 +86,7 @@ class Requests(CliCase):
 
     def test_endpoints(self):
         good = self.environment.pop("LOQUET_ENDPOINTS")
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         for i in range(8):  # they are tried from a random one on
             self.assertEqual(self.loquet("ping", "--endpoints", "%s,%s" % (dead, good))[0], 0)
         self.assertEqual(self.loquet("ping", "--endpoints", good.replace("127.0.0.1", "localhost"))[0], 0)

@@ -111,7 +111,7 @@ class Holding(CliCase):
         self.assertEqual(status, (0, "", ""))
         self.assertRegex(server.ops(), r"^AKKK?R$")  # a third one, if the machine was slow to end the command
         self.assertEqual([request.lease for request in server.heard[:3]], [2, 2, 2])
-        times = [request.when for request in server.heard]
+        times = [request.at for request in server.heard]
         for before, after in ((times[0], times[1]), (times[1], times[2])):
             self.assertTrue(0.6 < after - before < 0.9, times)
 

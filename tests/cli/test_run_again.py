@@ -64,7 +64,7 @@ class Again(CliCase):
                 return
             peer.send(b"I\x01\x01fake\n")
             request = peer.request()
-            peer.send(b"FA" + bytes([left.pop()]) + request.number + request.key + b"\n")
+            peer.refuse(request, left.pop())
 
         left.append(5)
         server, outcome, _ = self.run_true(script, "--wait", 5)

@@ -77,7 +77,7 @@ class Forever(KeysCase):
                 self.assertEqual(self.output("acquire", "k", "--config", config, "--endpoints", server.endpoint), "4711\n")
                 acquires = [request for request in server.heard if request.op in "AS"]
                 self.assertEqual(len({request.number for request in acquires}), 4)
-                self.assertGreater(acquires[-1].times[0] if level else acquires[-1].wait, 0.95 * wait)
+                self.assertGreater(acquires[-1].wait * (1000 if level else 1), 0.95 * wait)
 
 
 class EarlyNotice(KeysCase):
@@ -138,7 +138,7 @@ class RefusedCheck(CliCase):
         with FakeServer(script, level=3) as server:
             outcome = self.loquet("run", "k", "--endpoints", server.endpoint, LEASE, "--no-renew", "sleep", 60)
             self.assertSays(outcome, 76, "no longer holds it")
-            self.assertLess(max(request.times[0] for request in server.heard if request.op == "X"), 179_000)
+            self.assertLess(max(request.lease for request in server.heard if request.op == "X"), 179)
 
 
 class WithTls(TlsCase):

@@ -90,7 +90,7 @@ class Lost(CliCase):
         with FakeServer(script) as server:
             run = self.start_group("stubborn", endpoints=server.endpoint)
             self.until(lambda: "AKK" in server.ops(), "it has renewed twice")
-            self.assertGoneBy(run, server.heard[2].when + 0.98)
+            self.assertGoneBy(run, server.heard[2].at + 0.98)
 
     def test_refused_renewal(self):
         """Another client may hold the key already, so loquet does not wait for the end of the lease."""
@@ -169,4 +169,4 @@ class Lost(CliCase):
         with FakeServer(script) as server:
             run = self.start("run", "--lease", 1, "--wait", 5, "k", "--endpoints", server.endpoint, "--", *self.holder())
             self.assertEqual(run.end()[0], 76)
-        self.assertLess(max(self.beats().values(), default=0), server.heard[0].when + 0.98)
+        self.assertLess(max(self.beats().values(), default=0), server.heard[0].at + 0.98)

@@ -8,6 +8,7 @@ import time
 import unittest
 
 from clicase import KILL, PATIENCE, SLACK, TERM, CliCase, boottime, children, members, name_of, program, state_of
+from lqports import free_endpoint
 from lqscripted import FakeServer
 
 ENDING = ("TERM", "INT", "HUP", "QUIT", "USR1", "USR2")
@@ -38,7 +39,7 @@ class Waiting(CliCase):
     def test_the_wait_is_cancelled_with_c(self):
         def script(peer):
             acquire = peer.request()
-            peer.answer("T", acquire._replace(op=peer.request().op))
+            peer.answer("T", acquire.but(op=peer.request().op))
             peer.idle()
 
         with FakeServer(script) as server:
@@ -128,7 +129,7 @@ class Waiting(CliCase):
         self.assertEqual(server.ops(), "ACR")
 
     def test_no_server_to_wait_for(self):
-        endpoint = "127.0.0.1:%d" % self.free_port()
+        endpoint = free_endpoint()
         run = self.start("run", "k", "--verbose", "--wait", 60, "--endpoints", endpoint, "true")
         self.assertIn("retrying", run.stderr.readline())
         run.send_signal(signal.SIGINT)

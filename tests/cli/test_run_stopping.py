@@ -8,6 +8,7 @@ import subprocess
 import time
 
 from clicase import KILL, SLACK, TERM, CliCase, boottime, children, program, state_of
+from lqports import free_endpoint
 from systemd_host import SERVICE
 
 
@@ -209,4 +210,4 @@ class Options(CliCase):
             with self.subTest(words):
                 self.assertSays(self.loquet("run", *words), 64, cause)
         self.assertSays(self.loquet("acquire", "-E", 0, "k"), 64, "not supported")
-        self.assertSays(self.loquet("member", "remove", 1, "-n", "--admin", "127.0.0.1:%d" % self.free_port()), 64, "not supported")
+        self.assertSays(self.loquet("member", "remove", 1, "-n", "--admin", free_endpoint()), 64, "not supported")

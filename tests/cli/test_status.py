@@ -8,6 +8,7 @@ import time
 
 from admins import Cluster
 from clicase import SLACK, CliCase, program
+from lqports import free_endpoint, free_port
 from lqscripted import FakeServer
 
 HEADS = "ADMIN NODE NAME ROLE TERM LEADER READY COMMIT APPLIED MEMBERS KEYS WAITERS CONNECTIONS".split()
@@ -68,12 +69,12 @@ class Status(CliCase):
 
     def test_proxies_are_not_asked(self):
         cluster = Cluster(1).start(self)
-        self.environment["http_proxy"] = "http://127.0.0.1:%d" % self.free_port()
+        self.environment["http_proxy"] = "http://127.0.0.1:%d" % free_port()
         self.assertEqual(self.loquet("status", "--admin", cluster.admins)[0], 0)
 
     def test_json(self):
         cluster = Cluster().start(self)
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         answer = self.ask("status", "--admin", cluster.admins + "," + dead, code=77)
         self.assertEqual((answer["result"], answer["leader"], answer["answered"]), ("degraded", 1, 3))
         self.assertEqual([node["admin"] for node in answer["nodes"]], (cluster.admins + "," + dead).split(","))
@@ -86,14 +87,14 @@ class Status(CliCase):
 
     def test_a_dead_node_is_told_beside_the_others(self):
         cluster = Cluster().start(self)
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         status, out, _ = self.loquet("status", "--admin", dead + "," + cluster.admins)
         self.assertEqual(status, 77)
         self.assertEqual(self.rows(out)[0], [dead, "Connection", "refused"])
         self.assertEqual(len(self.rows(out)), 6)
 
     def test_nobody_there(self):
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         status, out, _ = self.loquet("status", "--admin", dead)
         self.assertEqual(status, 69)
         self.assertIn("0 of 1 answered", out)
@@ -113,7 +114,7 @@ class Status(CliCase):
 
     def test_nobody_answers(self):
         """Most likely somebody who has a single server, or does not know of the admin port."""
-        status, out, _ = self.loquet("status", "--admin", "127.0.0.1:%d" % self.free_port())
+        status, out, _ = self.loquet("status", "--admin", free_endpoint())
         self.assertEqual(status, 69)
         self.assertIn("0 of 1 answered", out)
         self.assertIn("a standalone server of release 0.1.0 has no admin port", out)
@@ -156,7 +157,7 @@ class Status(CliCase):
         status, out, _ = self.loquet("status", "--admin", cluster.admins)
         self.assertEqual(status, 0)
         self.assertIn("node 3, a voter with the peer address 127.0.0.1:7003, was not queried", out)
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         problems = self.ask("status", "--admin", cluster.admins + "," + dead, code=77)["problems"]
         self.assertEqual(len(problems), 2, problems)
         self.assertIn(dead + " returned no status: Connection refused", problems[0])

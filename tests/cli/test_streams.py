@@ -7,6 +7,7 @@ import subprocess
 
 from admins import Cluster
 from clicase import CliCase, program
+from lqports import free_endpoint
 
 
 class Unwritable(CliCase):
@@ -89,7 +90,7 @@ class Quiet(CliCase):
 
     def test_success_says_nothing_on_standard_error(self):
         good = self.environment["LOQUET_ENDPOINTS"]
-        dead = "127.0.0.1:%d" % self.free_port()
+        dead = free_endpoint()
         self.environment["LOQUET_ADMIN"] = Cluster(1).start(self).admins
         for endpoints in (good, "%s,%s" % (dead, good), "no-such-host.invalid,%s" % good):
             self.environment["LOQUET_ENDPOINTS"] = endpoints

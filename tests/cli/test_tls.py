@@ -11,8 +11,8 @@ import threading
 import admins
 import lqprograms
 from clicase import CliCase, Single
-import lqcluster
 import lqpki
+from lqports import free_endpoint
 
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 
@@ -47,7 +47,7 @@ class TlsCase(CliCase):
         self.serve(*self.ca.node().flags(), "--rights", self.rights, *options)
 
     def protect_node(self):
-        peer = "127.0.0.1:%d" % lqcluster.free_port()
+        peer = free_endpoint()
         self.protect("--node-id=1", "--data-dir", self.folder + "/data", "--peer", peer, "--bootstrap", "--initial-cluster=1=" + peer)
         self.until(lambda: self.loquet("status", *self.boss.flags())[0] == 0, "it is ready")
 
@@ -167,7 +167,7 @@ class Certificates(TlsCase):
 
 class Files(TlsCase):
     def test_unusable_files(self):
-        nobody = "127.0.0.1:%d" % lqcluster.free_port()
+        nobody = free_endpoint()
         self.environment.update(LOQUET_ENDPOINTS=nobody, LOQUET_ADMIN=nobody)
         for flags, said in (
             (("--ca", "missing.pem"), "missing.pem': No such file"), (("--ca", self.rights), "no certificate"), (("--ca", ""), "path"),

@@ -5,6 +5,7 @@ import math
 import time
 
 from clicase import SLACK, CliCase, Single, boottime
+from lqports import free_port
 from lqscripted import FakeServer
 
 
@@ -13,7 +14,7 @@ class NoServer(CliCase):
 
     def setUp(self):
         super().setUp()
-        self.port = self.free_port()
+        self.port = free_port()
         self.environment["LOQUET_ENDPOINTS"] = "127.0.0.1:%d" % self.port
 
     def test_refused_at_once(self):
@@ -120,13 +121,13 @@ class Odd(CliCase):
 
         def grants_another(peer):
             request = peer.request()
-            peer.grant(request._replace(key=b"another"))
+            peer.grant(request.but(key=b"another"))
 
         def answers_a_release(peer):
             peer.answer("R", peer.request())
 
         def half_an_answer(peer):
-            peer.send(b"A1234567" + peer.request().number)
+            peer.send(b"A1234567" + peer.request().number.to_bytes(8, "big"))
 
         def is_going_down(peer):
             peer.request()
@@ -153,11 +154,11 @@ class Odd(CliCase):
         server, outcome = self.acquire(script, "--wait", "0.3")
         self.assertSays(outcome, 70, "too late", "was released")
         self.assertEqual(server.ops(), "ACR")
-        self.assertEqual(server.heard[-1].number, (99).to_bytes(8, "big"))
+        self.assertEqual(server.heard[-1].number, 99)
 
     def test_wait_on_the_wire_is_what_is_left_rounded_up(self):
         """The request can't be sent for a while, as nobody listens; then it is sent with a shorter wait."""
-        port = self.free_port()
+        port = free_port()
         began = boottime()
         run = self.start("acquire", "k", "--wait", "3.5", "--endpoints", "127.0.0.1:%d" % port)
         time.sleep(1.1)
@@ -169,7 +170,7 @@ class Odd(CliCase):
         with FakeServer(script, port) as server:
             self.assertEqual(run.end()[0], 75)
         (request,) = server.heard
-        left = began + 3.5 - request.when
+        left = began + 3.5 - request.at
         self.assertIn(request.wait, (math.ceil(left), math.ceil(left + 0.3)), "the program took a moment to start")
         self.assertLess(request.wait, 4)
 

@@ -22,7 +22,7 @@ def losing_first_renewal():
                 peer.tell(request)
             elif request.op == "R":
                 peer.answer("R", request)
-            elif request.number == bytes(8):
+            elif request.number == 0:
                 peer.answer("N", request)
             elif next(renewals) == 0:
                 return

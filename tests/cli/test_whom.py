@@ -130,7 +130,7 @@ class Who(CliCase):
     def three(peer):
         """Three hold it: one with a name, one without, and one of whom nothing is known."""
         while (request := peer.request()) is not None:
-            index = request.head[2]
+            index = request.number
             name = (b"10.0.0.3:1 web-3/4711 deploy", b"10.0.0.4:1", b"")[index]
             time_held = (2 * HOUR, 45000, UNKNOWN)[index]
             peer.tell(request, name, time_held, 25000, holders=3, limit=5, waiters=2)

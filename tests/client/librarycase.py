@@ -3,7 +3,7 @@
 import lqprograms
 from clustercase import ClusterCase
 from load import Load
-from relay import Relay
+from lqproxy import Proxy
 
 
 class LibraryLoad(Load):
@@ -26,10 +26,7 @@ class LibraryCase(ClusterCase):
 
     def setUp(self):
         super().setUp()
-        self.relays = {}
-        for number, node in self.cluster.nodes.items():
-            self.relays[number] = Relay(node.client)
-            self.addCleanup(self.relays[number].close)
+        self.relays = {number: self.enterContext(Proxy(node.client)) for number, node in self.cluster.nodes.items()}
 
     def work(self, threads=28):
         addresses = [relay.address for relay in self.relays.values()]

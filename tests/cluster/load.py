@@ -24,7 +24,7 @@ import history
 import judge
 import porcupine
 import lqserver
-from lqcluster import wait_until
+from lqwait import wait_until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TESTS = os.path.dirname(HERE)

@@ -6,10 +6,10 @@ import subprocess
 
 import lqprograms
 from clustercase import ClusterCase
-from lqcluster import wait_until
 
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 F_QUARANTINE = 6
 

@@ -8,7 +8,8 @@ import socket
 import subprocess
 import time
 
-from lqcluster import Node, wait_until
+from lqcluster import Node
+from lqwait import wait_until
 from operatorcase import OperatorCase
 
 import lqwire

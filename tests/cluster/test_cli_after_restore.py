@@ -1,6 +1,6 @@
 """Tests the CLI's lock commands against a restored cluster."""
 
-from lqcluster import wait_until
+from lqwait import wait_until
 from operatorcase import OperatorCase
 
 

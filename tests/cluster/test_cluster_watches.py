@@ -2,7 +2,7 @@
 
 import lqwire
 from clustercase import ClusterCase
-from lqcluster import wait_until
+from lqwait import wait_until
 from lqwatch import WatchSteps
 
 

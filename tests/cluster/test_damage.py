@@ -4,7 +4,7 @@ import glob
 import os
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
+from lqwait import wait_until
 
 
 class Damage(ClusterCase):

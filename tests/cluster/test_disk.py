@@ -8,11 +8,11 @@ import re
 from clustercase import ClusterCase
 from layers import LayeredCase
 from ledger import Ledger
-from lqcluster import wait_until
 
 import lqfaults
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 SECTOR = 512
 STATUS_FAILED = 3

@@ -1,9 +1,9 @@
 """A node that stops because of a failure exits with a failure status, however many clients it has."""
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
 
 import lqcase
+from lqwait import wait_until
 
 CLIENTS = 400  # more than are closed in one turn of the loop
 EXIT_FAILED = 3

@@ -2,9 +2,10 @@
 
 import shutil
 
-from lqcluster import Cluster, wait_until  # also finds the next
+from lqcluster import Cluster
 
 import lqcase
+from lqwait import wait_until
 
 
 class Forming(lqcase.LoquetCase):

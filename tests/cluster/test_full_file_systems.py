@@ -11,9 +11,10 @@ import tempfile
 import unittest
 
 from ledger import Ledger
-from lqcluster import Cluster, wait_until
+from lqcluster import Cluster
 
 import lqcase
+from lqwait import wait_until
 
 CLONE_NEWNS = 0x20000
 MEGABYTES = {"btrfs": 32, "ext4": 32, "xfs": 300}  # 300 MB is the minimum size for XFS

@@ -5,7 +5,8 @@ import subprocess
 import time
 
 import lqprograms
-from lqcluster import NO_CREATE_DELAY, Cluster, wait_until
+from lqcluster import NO_CREATE_DELAY, Cluster
+from lqwait import wait_until
 from operatorcase import OperatorCase
 
 import lqwire

@@ -2,7 +2,7 @@
 
 import shutil
 
-from lqcluster import wait_until
+from lqwait import wait_until
 from operatorcase import OperatorCase
 
 

@@ -6,11 +6,11 @@ import signal
 import time
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
 
 import lqcase
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 
 class Restart(ClusterCase):

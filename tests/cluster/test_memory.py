@@ -8,11 +8,11 @@ import unittest
 
 import lqprograms
 from clustercase import ClusterCase
-from lqcluster import wait_until
 
 import lqmemory
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 LIMITS = {"max_state_bytes": "24M", "snapshot_bytes": "2M", "max_unread_total_bytes": "4M", "history_bytes": "1M",
           "max_connections": "48"}

@@ -5,33 +5,25 @@ import http.client
 import json
 import os
 import pathlib
-import select
 import shutil
-import socket
-import socketserver
-import threading
 import time
 
+from lqports import free_endpoint, free_port
+from lqproxy import Proxy
+from lqwait import wait_until
 from operatorcase import OperatorCase
-from lqcluster import NO_CREATE_DELAY, free_port, wait_until
+from lqcluster import NO_CREATE_DELAY
 
 DEGRADED, UNAVAILABLE, REFUSED = 77, 69, 78
 
 
-def unused_address():
-    return "127.0.0.1:%d" % free_port()
-
-
-class Nat(socketserver.ThreadingTCPServer):
+class Nat(Proxy):
     """Forwards a node's member address to its peer port, once it is open. Like NAT without hairpinning, it drops the
     node's own connections."""
 
-    allow_reuse_address = daemon_threads = True
-
     def __init__(self, address, node):
-        super().__init__(address, None)
+        super().__init__(None, address)
         self.node, self.is_open = node, False
-        threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def is_from_peer(self, port):
         sockets = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()]
@@ -39,14 +31,9 @@ class Nat(socketserver.ThreadingTCPServer):
         own = {os.path.basename(os.path.realpath(fd)) for fd in pathlib.Path("/proc/%d/fd" % self.node.pid).iterdir()}
         return wanted and not wanted & own
 
-    def finish_request(self, request, client_address):
-        try:
-            if self.is_open and self.is_from_peer(client_address[1]):
-                with socket.create_connection(self.node.peer) as inside:
-                    while data := (source := select.select([request, inside], [], [])[0][0]).recv(65536):
-                        (inside if source is request else request).sendall(data)
-        except OSError:
-            pass
+    def admits(self, client):
+        self.target = self.node.peer
+        return self.is_open and self.is_from_peer(client[1])
 
 
 class MemberCase(OperatorCase):
@@ -120,10 +107,10 @@ class Move(MemberCase):
 
     def test_an_update_that_would_cost_the_quorum_is_refused(self):
         first, second, _ = self.nodes
-        self.member("update", first.id, unused_address())
-        self.assertIn("lose its quorum", self.member("update", second.id, unused_address(), code=REFUSED)["message"])
+        self.member("update", first.id, free_endpoint())
+        self.assertIn("lose its quorum", self.member("update", second.id, free_endpoint(), code=REFUSED)["message"])
         self.assertIn("already the address", self.member("update", first.id, second.peer_text, code=REFUSED)["message"])
-        self.assertIn("not a member", self.member("update", 9, unused_address(), code=REFUSED)["message"])
+        self.assertIn("not a member", self.member("update", 9, free_endpoint(), code=REFUSED)["message"])
         self.member("update", first.id, first.peer_text)
         self.assertInPlace()
 
@@ -145,7 +132,6 @@ class Move(MemberCase):
         node = self.nodes[0].wait_ready()
         node.stop()
         nat = self.enterContext(Nat(node.peer, node))
-        self.addCleanup(nat.shutdown)
         listed, node.peer = node.peer_text, ("127.0.0.1", free_port())
         node.configure().start().wait_ready()
         wait_until("it has dialed both peers", lambda: all(peer["up"] for peer in node.status()["peers"]))

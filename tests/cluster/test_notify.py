@@ -9,10 +9,10 @@ import unittest
 
 from layers import LayeredCase
 from ledger import Ledger
-from lqcluster import wait_until
 
 import lqserver
 import lqwire
+from lqwait import TimedOut, wait_until
 
 FED = "WATCHDOG=1"
 
@@ -40,7 +40,7 @@ class Manager:
     def wait_status(self, text):
         try:
             wait_until("the status has '%s'" % text, lambda: self.lines and text in self.lines[-1])
-        except lqserver.ServerTrouble as trouble:
+        except TimedOut as trouble:
             trouble.add_note("it was last told: %s" % self.lines[-2:])
             raise
 

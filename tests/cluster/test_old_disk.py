@@ -5,7 +5,7 @@ import os
 import shutil
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
+from lqwait import wait_until
 from lqwatch import WatchSteps
 
 import lqserver

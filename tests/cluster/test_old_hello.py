@@ -1,39 +1,27 @@
 """A member that knows only the first form of the hello, as release 0.1.0 does, made of plain sockets: nodes link with it
 in its form, at once and for good."""
 
-import socket
 import struct
-import threading
 import time
 
 from clustercase import ClusterCase
-from lqcluster import Cluster, wait_until
+from lqcluster import Cluster
 
 import lqcase
+from lqports import Listener
+from lqwait import wait_until
 
 BLANK = 1
 HELLO = struct.Struct(">4sBBHQIIQ")
 PING = struct.pack(">IB3xQQQ", 28, 11, 0, 0, 0)
 
 
-class OldPeer:
+class OldPeer(Listener):
     """Listens at the address of a node that is not started, and is blank for ever."""
 
     def __init__(self, node):
         self.node, self.refused, self.links, self.ended = node, 0, [], 0
-        self.ear = socket.socket()
-        self.ear.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self.ear.bind(node.peer)
-        self.ear.listen()
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            try:
-                sock, _ = self.ear.accept()
-            except OSError:
-                return
-            threading.Thread(target=self.greet, args=(sock,), daemon=True).start()
+        super().__init__(self.greet, node.peer)
 
     def greet(self, sock):
         with sock:
@@ -61,18 +49,13 @@ class OldPeer:
         except OSError:
             return
 
-    def close(self):
-        self.ear.shutdown(socket.SHUT_RDWR)
-        self.ear.close()
-
 
 class OldHello(ClusterCase):
     def setUp(self):
         lqcase.LoquetCase.setUp(self)
         self.cluster = Cluster(3)
         self.addCleanup(self.cluster.kill)
-        self.old = OldPeer(self.cluster[3])
-        self.addCleanup(self.old.close)
+        self.old = self.enterContext(OldPeer(self.cluster[3]))
 
     def test_a_cluster_is_founded_with_it(self):
         nodes = [self.cluster[1], self.cluster[2]]

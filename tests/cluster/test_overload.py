@@ -5,10 +5,10 @@ import struct
 import termios
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
 
 import lqcase
 import lqwire
+from lqwait import wait_until
 
 N_FLOODS = 16
 N_EACH = 3000  # acquires per connection; they fit into the socket buffers

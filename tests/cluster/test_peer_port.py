@@ -6,7 +6,7 @@ import struct
 import time
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
+from lqwait import wait_until
 
 CLOSE_SECONDS = 8.0  # who says nothing is given 5 s
 REFUSAL = struct.Struct(">I4sBBHQ")

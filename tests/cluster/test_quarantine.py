@@ -6,7 +6,7 @@ import os
 import shutil
 import time
 
-from lqcluster import wait_until
+from lqwait import wait_until
 from operatorcase import F_QUARANTINE, OperatorCase
 
 import lqwire

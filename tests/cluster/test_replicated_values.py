@@ -3,7 +3,8 @@
 import base64
 import os
 
-from lqcluster import Node, wait_until
+from lqcluster import Node
+from lqwait import wait_until
 from operatorcase import OperatorCase
 
 import lqwire

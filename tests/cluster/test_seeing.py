@@ -5,7 +5,7 @@ import concurrent.futures
 
 from clustercase import ClusterCase
 from load import Load, verdict
-from lqcluster import wait_until
+from lqwait import wait_until
 
 GRANTS = ("granted", "handed_on")
 ENDS = ("released", "expired", "forced")

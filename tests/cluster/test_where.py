@@ -7,9 +7,9 @@ import signal
 import time
 
 from clustercase import ClusterCase
-from lqcluster import wait_until
 
 import lqwire
+from lqwait import wait_until
 
 STOP_SECONDS = 5.0  # what an orderly stop takes at most; far less as a rule
 

@@ -8,19 +8,13 @@ import asyncio
 import contextlib
 import socket
 import ssl
-import struct
 from time import monotonic as now
 
 import frames
 from driver_process import Failure, need
+from lqproxy import reset
 
 TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
-
-
-def reset(transport):
-    if not transport.is_closing():
-        transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        transport.abort()
 
 
 class Tls:
@@ -101,7 +95,7 @@ class Connection(asyncio.Protocol):
         except ssl.SSLError as error:
             self.note(error)
             self.end()
-        except Failure as failure:
+        except (Failure, frames.Malformed) as failure:
             self.scene.problems.append(failure)
             self.end(1)
 

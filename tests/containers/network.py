@@ -7,6 +7,7 @@ import struct
 import subprocess
 import threading
 
+from lqproxy import Proxy
 from lqshell import run
 
 GATEWAY = "10.88.0.1"
@@ -51,7 +52,7 @@ class Host:
 
     def __init__(self, network):
         number = next(network.numbers)
-        self.address, self.listeners = f"10.88.0.{number}", []
+        self.address, self.proxies = f"10.88.0.{number}", contextlib.ExitStack()
         self.keeper = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec sleep infinity"], stdout=subprocess.PIPE)
         self.keeper.stdout.readline()
         self.enter = ["/usr/bin/nsenter", f"--net=/proc/{self.keeper.pid}/ns/net"]
@@ -59,28 +60,9 @@ class Host:
         run(*self.enter, "ip", "-batch", "-", input=f"link set lo up\nlink set eth0 up\naddress add {self.address}/24 dev eth0\n")
 
     def publish(self, outer_address, outer_port, port):
-        self.listeners.append(socket.create_server((outer_address, int(outer_port))))
-        in_background(self.forward, self.listeners[-1], int(port))
-
-    def forward(self, listener, port):
-        with contextlib.suppress(OSError), listener:
-            while True:
-                in_background(self.join, listener.accept()[0], port)
-
-    def join(self, outer, port):
-        with contextlib.suppress(OSError), outer, socket.create_connection((self.address, port)) as inner:
-            in_background(copy, outer, inner)
-            copy(inner, outer)
+        self.proxies.enter_context(Proxy((self.address, int(port)), (outer_address, int(outer_port)))).passes_half_close = True
 
     def close(self):
-        for listener in self.listeners:
-            listener.shutdown(socket.SHUT_RDWR)
+        self.proxies.close()
         self.keeper.kill()
         self.keeper.wait()
-
-
-def copy(source, target):
-    with contextlib.suppress(OSError):
-        while data := source.recv(65536):
-            target.sendall(data)
-        target.shutdown(socket.SHUT_WR)

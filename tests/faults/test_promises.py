@@ -6,11 +6,11 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 
 import faultcase
 import lqfaults
 import powerloss
+from lqwait import poll
 
 OPEN = "fd = os.open('f', os.O_RDWR | os.O_CREAT, 0o600)\n"
 SYNC_DIR = "d = os.open('.', os.O_RDONLY); os.fsync(d)\n"
@@ -307,9 +307,7 @@ class ErrorsTest(faultcase.FaultCase):
             "g = os.open('g', os.O_WRONLY | os.O_CREAT); os.write(g, b'x'); os.fsync(g); print('fast', flush=True)"
         )
         self.assertEqual(process.stdout.readline(), "fast\n")
-        deadline = time.monotonic() + faultcase.SECONDS
-        while rule.hits == 0 and time.monotonic() < deadline:
-            time.sleep(0.001)
+        poll(lambda: rule.hits, faultcase.SECONDS)
         self.assertEqual(rule.hits, 1)
         self.assertIsNone(process.poll())
         rule.disarm()

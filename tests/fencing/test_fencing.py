@@ -14,9 +14,9 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
 import clicase
+from lqwait import wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 60
@@ -146,10 +146,8 @@ class Postgres(Database, Case):
         server = subprocess.Popen([tools / "postgres", "-F", "-D", cls.data, "-k", cls.data, "-h", "", "--log_min_messages=panic"], **how)
         cls.addClassCleanup(server.wait)
         cls.addClassCleanup(server.send_signal, signal.SIGINT)
-        deadline = time.monotonic() + PATIENCE
-        while subprocess.run([tools / "pg_isready", "-h", cls.data], **how).returncode != 0:
-            assert server.poll() is None and time.monotonic() < deadline, "PostgreSQL did not start"
-            time.sleep(0.05)
+        is_ready = [tools / "pg_isready", "-h", cls.data]
+        wait_until("PostgreSQL is ready", lambda: subprocess.run(is_ready, **how).returncode == 0, PATIENCE, 0.05)
 
     def setUp(self):
         super().setUp()

@@ -1,8 +1,9 @@
 """The ground of the tests here: a cluster per class, or per test, and the small steps that tests of clusters take."""
 
-from lqcluster import Cluster, wait_until
+from lqcluster import Cluster
 import lqcase
 import lqwire
+from lqwait import wait_until
 
 
 class ClusterCase(lqcase.LoquetCase):

@@ -3,8 +3,6 @@
 import dataclasses
 import struct
 
-from driver_process import Failure, need
-
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
@@ -21,6 +19,15 @@ HEADERS = {
     "X": (">IQ", "lease number"), "V": (">IIHQH", "wait lease limit number value_len"), "O": (">BQ", "mode number"), "U": (">Q", "number"),
     "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt reserved value_len"), "Z": (">Q16sI", "number claim attempt"),
 }
+
+
+class Malformed(Exception):
+    """A client has sent something that is not a request."""
+
+
+def need(holds, problem):
+    if not holds:
+        raise Malformed(problem)
 
 
 @dataclasses.dataclass(eq=False)
@@ -95,7 +102,7 @@ def _check(request):
         try:
             request.key.decode()
         except UnicodeDecodeError:
-            raise Failure(f"key is not valid UTF-8: {request}") from None
+            raise Malformed(f"key is not valid UTF-8: {request}") from None
 
 
 def grant(request, token):
@@ -113,8 +120,8 @@ def failure(request, reason):
     return struct.pack(">ccBQ", b"F", request.op.encode(), reason, request.number) + request.key + b"\n"
 
 
-def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=1, waiters=0):
-    return struct.pack(">cHHHIQIB", b"W", request.number, holders, limit, waiters, 720_000, 9000, len(name)) + name + request.key + b"\n"
+def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=1, waiters=0, held=720_000, left=9000):
+    return struct.pack(">cHHHIQIB", b"W", request.number, holders, limit, waiters, held, left, len(name)) + name + request.key + b"\n"
 
 
 def event(watch, instance, revision, holders=1, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), value=b""):

@@ -9,51 +9,15 @@ A Node is a Server (tests/harness/lqserver.py) with fixed addresses and a data d
 """
 
 import os
-import random
 import shutil
-import socket
 import tempfile
-import time
 
 import lqadmin
 import lqserver
+from lqports import free_port
+from lqwait import WAIT_SECONDS, TimedOut, wait_until
 
-READY_SECONDS = 20.0  # loose: a slow machine with sanitizers
-POLL_SECONDS = 0.005
 NO_CREATE_DELAY = "--create-delay-ms=0"  # no earlier cluster can be at these ports
-
-_random = random.SystemRandom()
-_reserved = []  # UDP sockets that reserve ports: the process that has the UDP port may use the TCP port
-
-
-def free_port():
-    """A free port of loopback, below those that the kernel gives to outgoing connections, so it stays free until a
-    server listens on it."""
-    while True:
-        port = _random.randrange(12000, 32000)
-        mark = socket.socket(type=socket.SOCK_DGRAM)
-        with socket.socket() as s:
-            s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                mark.bind(("127.0.0.1", port))
-                s.bind(("127.0.0.1", port))
-            except OSError:
-                mark.close()
-                continue
-        _reserved.append(mark)
-        return port
-
-
-def wait_until(what, holds, seconds=READY_SECONDS):
-    """Returns what holds() returns once that is true."""
-    deadline = time.monotonic() + seconds
-    while True:
-        value = holds()
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise lqserver.ServerTrouble("not within %.0f s: %s" % (seconds, what))
-        time.sleep(POLL_SECONDS)
 
 
 class Node(lqadmin.AdminServer):
@@ -86,11 +50,6 @@ class Node(lqadmin.AdminServer):
         ]
         return self
 
-    def start(self):
-        self.lines = []
-        self._stderr_ended = False
-        return super().start()
-
     def variables(self):
         return {**super().variables(), **self.environment}
 
@@ -104,7 +63,7 @@ class Node(lqadmin.AdminServer):
     def is_ready(self):
         return self.ask("GET", "/readyz")[0] == 200
 
-    def wait_ready(self, seconds=READY_SECONDS):
+    def wait_ready(self, seconds=WAIT_SECONDS):
         def ready():
             if not self.running():
                 raise lqserver.ServerTrouble("node %d ended" % self.id + self.story())
@@ -112,16 +71,17 @@ class Node(lqadmin.AdminServer):
 
         try:
             wait_until("node %d is ready" % self.id, ready, seconds)
-        except lqserver.ServerTrouble as e:
+        except (lqserver.ServerTrouble, TimedOut) as e:
             raise lqserver.ServerTrouble("%s; %s%s" % (e, self.ask("GET", "/readyz"), self.story(30))) from None
         return self
 
 
 class Cluster:
-    """`options` for all nodes; `prepare(node)` may change each before it starts for the first time."""
+    """`options` for all nodes; `prepare(node)` may change each before it starts for the first time. The data is kept in a
+    temporary folder, in `parent` if that is given."""
 
-    def __init__(self, n=3, options=(), prepare=None):
-        self.folder = tempfile.mkdtemp(prefix="lqcluster-")
+    def __init__(self, n=3, options=(), prepare=None, parent=None):
+        self.folder = tempfile.mkdtemp(prefix="lqcluster-", dir=parent)
         self.options = list(options)
         self.nodes = {}
         self.prepare = prepare
@@ -174,7 +134,7 @@ class Cluster:
                 best = (status["term"], node)
         return best and best[1]
 
-    def wait_for_leader(self, other_than=None, seconds=READY_SECONDS):
+    def wait_for_leader(self, other_than=None, seconds=WAIT_SECONDS):
         return wait_until("there is a leader", lambda: self.leader(other_than), seconds)
 
     def followers(self):

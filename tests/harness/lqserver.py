@@ -15,6 +15,7 @@ import time
 
 import lqprograms
 import lqtls
+from lqwait import wait_until
 
 START_SECONDS = 20.0
 STOP_SECONDS = 10.0
@@ -95,7 +96,9 @@ class Server:
         """The environment of its process."""
         return environment()
 
-    def start(self):
+    def spawn(self):
+        """Starts the process, without waiting for it."""
+        self.lines, self._stderr_ended = [], False
         program = self.program or lqprograms.find("LOQUETD")
         if self not in started:
             started.append(self)
@@ -109,6 +112,9 @@ class Server:
         )
         self._reader = threading.Thread(target=self._read_log, daemon=True)
         self._reader.start()
+
+    def start(self):
+        self.spawn()
         try:
             line = self.wait_for_log(lambda pairs: pairs.get("msg") == "listening", START_SECONDS)
             if line is None:
@@ -153,11 +159,7 @@ class Server:
     def freeze(self):
         """Stops the process; returns when the kernel says that it is stopped."""
         self.send_signal(signal.SIGSTOP)
-        deadline = time.monotonic() + STOP_SECONDS
-        while self._state() not in ("T", "t"):
-            if time.monotonic() > deadline:
-                raise ServerTrouble("does not stop on SIGSTOP, state %s" % self._state())
-            time.sleep(0.001)
+        wait_until("it stops on SIGSTOP", lambda: self._state() in ("T", "t"), STOP_SECONDS, 0.001)
 
     def thaw(self):
         self.send_signal(signal.SIGCONT)

@@ -1,8 +1,7 @@
 """Steps that the tests of watches share."""
 
-import time
-
 import lqwire
+from lqwait import wait_until
 
 
 class WatchSteps:
@@ -10,10 +9,7 @@ class WatchSteps:
 
     def at_level_3(self, c):
         """Returns `c` once its server supports watches; a new cluster raises its level by itself."""
-        until = time.monotonic() + c.patience
-        while (answer := c.watch(self.key(), self.owner(), lqwire.WATCH_ONCE)).op != "O":
-            self.assertLess(time.monotonic(), until, answer)
-            time.sleep(0.05)
+        wait_until("it takes watches", lambda: c.watch(self.key(), self.owner(), lqwire.WATCH_ONCE).op == "O", c.patience, 0.05)
         return c
 
     def start_watch(self, c, key, mode=lqwire.WATCH_CHANGES):

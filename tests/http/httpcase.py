@@ -12,7 +12,7 @@ import lqcase
 import lqprograms
 import lqserver
 import lqwire
-from lqcluster import wait_until
+from lqwait import wait_until
 from securecase import ROOT, SecureCase  # noqa: F401
 
 HTTP = "--http=127.0.0.1:0"

@@ -8,9 +8,11 @@ import ssl
 import subprocess
 import unittest
 
-from httpcase import APPS, ROOT, Client, Clients, SecureCase, bearer, request, token_line, wait_until
+from httpcase import APPS, ROOT, Client, Clients, SecureCase, bearer, request, token_line
 
-from lqcluster import Cluster, free_port
+from lqcluster import Cluster
+from lqports import free_port
+from lqwait import wait_until
 
 TRAEFIK = APPS.parent / "tools/traefik/bin/traefik"
 NGINX_DEFAULTS = """

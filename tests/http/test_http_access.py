@@ -7,9 +7,10 @@ import subprocess
 import textwrap
 
 import lqprograms
-from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line, wait_until
+from httpcase import HTTP, ROOT, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
 
 import lqserver
+from lqwait import wait_until
 from securecase import DENIED, REFUSED, text_of
 
 INVALID_TOKEN = 'Bearer realm="loquet", error="invalid_token"'

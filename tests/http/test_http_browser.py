@@ -1,6 +1,7 @@
 """Chromium's EventSource follows a key through each proxy while nodes fail."""
 
-from httpcase import bearer, wait_until
+from httpcase import bearer
+from lqwait import wait_until
 from proxycase import HaproxyCase, NginxCase, TraefikCase
 from pagecase import start_browser
 

@@ -3,7 +3,8 @@ import secrets
 import time
 import uuid
 
-from httpcase import HTTP, Clients, HttpCase, acquire, bearer, wait_until
+from httpcase import HTTP, Clients, HttpCase, acquire, bearer
+from lqwait import wait_until
 from proxycase import NGINX_DEFAULTS, NginxCase
 
 import lqwire

@@ -1,9 +1,10 @@
 """The HTTP lock API of a cluster."""
 import signal
 
-from httpcase import HTTP, Clients, acquire, request, wait_until
+from httpcase import HTTP, Clients, acquire, request
 
 from clustercase import ClusterCase
+from lqwait import wait_until
 
 
 class ThreeNodes(Clients, ClusterCase):

@@ -5,9 +5,10 @@ import socket
 import ssl
 import time
 
-from httpcase import HttpCase, acquire, http_address, query, request, wait_until
+from httpcase import HttpCase, acquire, http_address, query, request
 
 import lqwire
+from lqwait import wait_until
 
 BODY = b'{"key": "k", "lease_ms": 30000, "limit": 100}'
 CHUNKED = request("POST", "/v1/acquire", b"", Content_Length=None, Transfer_Encoding="chunked")

@@ -3,11 +3,12 @@ import base64
 import signal
 import socket
 
-from httpcase import OPENAPI, ROOT, HttpCase, acquire, http_address, query, request, wait_until
+from httpcase import OPENAPI, ROOT, HttpCase, acquire, http_address, query, request
 
 import lqmemory
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 
 class Locks(HttpCase):

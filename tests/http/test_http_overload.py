@@ -4,7 +4,8 @@ import resource
 import socket
 import ssl
 
-from httpcase import HTTP, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line, wait_until
+from httpcase import HTTP, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
+from lqwait import wait_until
 
 EVICTED = 'loquet_evicted_connections_total{port="http"}'
 

@@ -1,5 +1,6 @@
 """Waiting, disconnecting and watching behind each proxy with the manual's configuration, and with nginx's defaults."""
-from httpcase import acquire, bearer, query, request, wait_until
+from httpcase import acquire, bearer, query, request
+from lqwait import wait_until
 from proxycase import NGINX_DEFAULTS, HaproxyCase, NginxCase, TraefikCase
 
 import lqwire

@@ -6,12 +6,13 @@ import subprocess
 
 from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
 import lqprograms
-from httpcase import HTTP, Clients, SecureCase, acquire, bearer, token_line, wait_until
+from httpcase import HTTP, Clients, SecureCase, acquire, bearer, token_line
 
 import lqpki
 import lqserver
 import lqwire
 from lqcluster import Cluster
+from lqwait import wait_until
 from securecase import REFUSED
 
 DENIED_EXIT, USAGE_EXIT = 79, 64

@@ -4,6 +4,7 @@ import time
 
 import lqwire
 from lqcase import SLACK, LoquetCase, sleep_until
+from lqwait import wait_until
 
 READER = 65535
 HOUR = 3600000
@@ -16,10 +17,7 @@ class SharedCase(LoquetCase):
     def setUp(self):
         super().setUp()
         c = self.connect()
-        until = time.monotonic() + c.patience
-        while c.probe().level < 2:  # a new cluster raises its level by itself
-            self.assertLess(time.monotonic(), until, "the servers stay at level 1")
-            time.sleep(0.05)
+        wait_until("a new cluster raises its level by itself", lambda: c.probe().level >= 2, c.patience, 0.05)
 
     def share(self, c, key, limit=READER, lease_ms=30000):
         """Acquires beside others, has to get A; returns the token."""

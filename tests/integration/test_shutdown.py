@@ -7,6 +7,7 @@ import time
 import lqwire
 from lqcase import LoquetCase
 from lqserver import Server
+from lqwait import poll
 
 WITHIN = 1.0
 
@@ -133,10 +134,7 @@ class Shutdown(LoquetCase):
 
     def send_patiently(self, c, data, at):
         """As much as goes; 0 when nothing went for 0.2 s."""
-        deadline = time.monotonic() + 0.2
-        while (sent := c.send_what_fits(data, at)) == 0 and time.monotonic() < deadline:
-            time.sleep(0.002)
-        return sent
+        return poll(lambda: c.send_what_fits(data, at), 0.2, 0.002)
 
     def test_signals_that_repeat_change_nothing(self):
         c = self.connect()

@@ -4,7 +4,8 @@ that the locks protect."""
 import os
 import subprocess
 import sys
-import time
+
+from lqwait import poll
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JUDGE = os.path.join(os.path.dirname(HERE), "judge")
@@ -95,12 +96,12 @@ class Clients:
     def wait_flowing(self):
         """Until each of them has recorded some more."""
         goals = [process.recorded() + FLOWING_BYTES for process in self.processes]
-        end = time.monotonic() + FLOWING_S
-        while any(process.recorded() < goal for process, goal in zip(self.processes, goals)):
-            self.check()
-            if time.monotonic() > end:
-                raise Trouble("nothing is answered any more, though all is well")
-            time.sleep(0.02)
+
+        def flows():
+            return all(process.recorded() >= goal for process, goal in zip(self.processes, goals)) or self.check()
+
+        if not poll(flows, FLOWING_S, 0.02):
+            raise Trouble("nothing is answered any more, though all is well")
 
     def recorded(self):
         return sum(process.recorded() for process in self.processes)

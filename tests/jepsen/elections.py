@@ -10,11 +10,11 @@ import itertools
 import json
 
 from clients import KEY_PREFIX, Trouble
+from lqwait import wait_until
 from nemeses import restart
 import lqwire
 from driver import QUIET_KEY, encode
 from history import EVERY_CHANGE
-from lqcluster import wait_until
 
 KEY = KEY_PREFIX + QUIET_KEY
 # With the longer election timeout, the follower usually stays ready, so its watches last through the installation.

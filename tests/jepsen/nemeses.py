@@ -15,6 +15,8 @@ The kinds say what a nemesis needs: "process" nothing, "net" namespaces and nfta
 import errno
 import time
 
+from lqwait import poll
+
 NEMESES = {}  # name -> Nemesis
 
 
@@ -255,9 +257,7 @@ def turncoat(strike):
         before = leaders_of(near)
         voters = [middle, *near]
         come_back(strike, middle)
-        end = time.monotonic() + 2
-        while time.monotonic() < end and not leaders_of(voters) - before:
-            time.sleep(0.005)
+        poll(lambda: leaders_of(voters) - before, 2)
         yield strike.draw((0, 0.02), (0.02, 0.5))
     if middle.layer is not None:
         middle.layer.heal()

@@ -15,7 +15,8 @@ import os
 import subprocess
 import sys
 import threading
-import time
+
+from lqwait import poll
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RUNNER = 254  # the number of whoever runs all this
@@ -153,12 +154,9 @@ class Net:
             self._unwire(name)
             command = [sys.executable, "-B", os.path.join(HERE, "wire.py"), "v-" + name, "w-" + name]
             command += [str(value) for value in (delay_ms, jitter_ms, reorder_percent, duplicate_percent)]
-            self.wires[name] = process = subprocess.Popen(command)
-            end = time.monotonic() + WIRE_S
-            while not os.path.exists("/sys/class/net/w-" + name) and not self._has_link("w-" + name):
-                if process.poll() is not None or time.monotonic() > end:
-                    raise NetTrouble("the wire of %s does not work" % name)
-                time.sleep(0.01)
+            self.wires[name] = subprocess.Popen(command)
+            if not poll(lambda: os.path.exists("/sys/class/net/w-" + name) or self._has_link("w-" + name), WIRE_S, 0.01):
+                raise NetTrouble("the wire of %s does not work" % name)
             run("ip", "link", "set", "v-" + name, "nomaster", "promisc", "on")
             run("ip", "link", "set", "w-" + name, "master", BRIDGE, "up")
 

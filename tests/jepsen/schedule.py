@@ -9,6 +9,8 @@ import threading
 import time
 import traceback
 
+from lqwait import poll
+
 READY_S = 30.0  # for a node after it was hurt; others may be hurt meanwhile, so this is no promise
 UNTIL_S = 90.0  # for changes of members, whatever else happens
 END_S = 120.0  # for strikes that are under way at the end
@@ -142,17 +144,12 @@ class Strike:
         self.schedule.faults.end(fault)
 
     def wait_ready(self, places):
-        end = time.monotonic() + READY_S
-        while time.monotonic() < end and not all(place.is_ready() for place in places):
-            time.sleep(0.02)
+        poll(lambda: all(place.is_ready() for place in places), READY_S, 0.02)
 
     def until(self, holds):
         """Tries again until it is done. It has to be, sooner or later."""
-        end = time.monotonic() + UNTIL_S
-        while not holds():
-            if time.monotonic() > end:
-                raise TimeoutError("not done within %.0f s" % UNTIL_S)
-            time.sleep(0.1)
+        if not poll(holds, UNTIL_S, 0.1):
+            raise TimeoutError("not done within %.0f s" % UNTIL_S)
 
 
 class Schedule:

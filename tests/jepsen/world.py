@@ -21,6 +21,8 @@ import lqcluster
 import lqfaults
 import lqserver
 import net as network
+from lqports import free_port
+from lqwait import poll
 
 CLIENT_PORT, PEER_PORT, ADMIN_PORT, HTTP_PORT = 7311, 7312, 7313, 7314
 READY_S = 40.0
@@ -39,7 +41,7 @@ class Place(lqcluster.Node):
         self.lock = threading.RLock()  # who starts, kills or asks for the process
         self.is_wanted = False  # it ought to run
         self.log = open(os.path.join(world.folder, "node-%d.log" % number), "a", encoding="utf-8")  # noqa: SIM115
-        self.http = ("127.0.0.1", lqcluster.free_port())
+        self.http = ("127.0.0.1", free_port())
         if world.net is not None:
             host = network.address_of(number)
             self.client, self.peer, self.admin, self.http = ((host, port) for port in (CLIENT_PORT, PEER_PORT, ADMIN_PORT, HTTP_PORT))
@@ -155,26 +157,20 @@ class World:
     def leader(self, seconds=5.0, guests=False):
         """The place whose node says in the highest term that it leads; None if none does within that time. `guests`: it may
         also be a node that is a member for a while only, and which is nobody's to hurt."""
-        end = time.monotonic() + seconds
-        while True:
+
+        def look():
             best = None
             for place in self.places.values() if guests else self.voters():
                 status = place.ask("GET", "/v1/status", timeout=0.3)[1] if place.running() else None
                 if isinstance(status, dict) and status["role"] == "leader" and (best is None or status["term"] > best[0]):
                     best = (status["term"], place)
-            if best is not None or time.monotonic() > end:
-                return best and best[1]
-            time.sleep(0.05)
+            return best and best[1]
+
+        return poll(look, seconds, 0.05)
 
     def change(self, method, path, body=None, seconds=30.0):
         """Asks whoever leads until it is done, as `loquet member` does. Whether it was."""
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            leader = self.leader(1.0, guests=True)
-            if leader is not None and leader.ask(method, path, body)[0] == 200:
-                return True
-            time.sleep(0.05)
-        return False
+        return bool(poll(lambda: (leader := self.leader(1.0, guests=True)) and leader.ask(method, path, body)[0] == 200, seconds, 0.05))
 
     def join(self, place):
         """Starts a node with a new id and an empty disk at this place, for a cluster that has to add it."""

@@ -5,18 +5,18 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import unittest
 
 import judge
 import lqserver
 from case import Limits
 from history import load
+from lqproxy import Proxy
 from lqseed import SEED
+from lqwait import wait_until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SECONDS = 3
@@ -174,8 +174,7 @@ class DriverTest(unittest.TestCase):
 
     def test_a_liar_in_between_is_seen(self):
         """It turns every fiftieth R into N."""
-        liar = Liar(self.server.address)
-        self.addCleanup(liar.close)
+        liar = self.enterContext(Liar(self.server.address))
         self.finish(self.drive(liar.address, seconds=1.5))
         self.assertGreater(liar.lies, 0)
         self.assertIn("N", {violation.rule for violation in self.judged("driver-").violations})
@@ -183,55 +182,20 @@ class DriverTest(unittest.TestCase):
 
 def wait_for_growth(path):
     """Until a history is written to."""
-    for _ in range(2000):
-        if os.path.exists(path) and os.path.getsize(path) > 100_000:
-            return
-        threading.Event().wait(0.01)
-    raise AssertionError("the driver writes nothing")
+    wait_until("the driver writes", lambda: os.path.exists(path) and os.path.getsize(path) > 100_000)
 
 
-class Liar:
+class Liar(Proxy):
     """A relay that changes what the server says."""
 
-    def __init__(self, server):
-        self.server, self.lies, self._seen = server, 0, 0
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self.address = self._listener.getsockname()
-        self._sockets = [self._listener]
-        self._start(self._accept)
+    passes_half_close = True
+    lies = _seen = 0
 
-    @staticmethod
-    def _start(work, *arguments):
-        threading.Thread(target=work, args=arguments, daemon=True).start()
-
-    def _accept(self):
-        while True:
-            try:
-                client, _ = self._listener.accept()
-            except OSError:
-                return
-            server = socket.create_connection(self.server)
-            self._sockets += [client, server]
-            self._start(self._relay, client, server, None)
-            self._start(self._relay, server, client, self._lie)
-
-    def _relay(self, source, target, change):
-        try:
-            while data := source.recv(1 << 16):
-                target.sendall(change(data) if change else data)
-            target.shutdown(socket.SHUT_WR)
-        except OSError:
-            pass
-
-    def _lie(self, data):
+    def change(self, client, direction, data):
         """Only where a piece begins with an R: that is the beginning of a frame, as pieces are small."""
-        if data[:1] == b"R":
+        if direction == "down" and data[:1] == b"R":
             self._seen += 1
             if self._seen % 50 == 0:
                 self.lies += 1
                 return b"N" + data[1:]
         return data
-
-    def close(self):
-        for sock in self._sockets:
-            sock.close()

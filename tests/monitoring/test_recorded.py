@@ -7,8 +7,9 @@ import time
 
 import metrics
 import promtool
-from clustercase import ClusterCase, wait_until
+from clustercase import ClusterCase
 from load import Load
+from lqwait import wait_until
 
 REAL_STEP_S = 0.1
 STEP_S = 30

@@ -14,9 +14,9 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
 from lqprograms import BUILD
+from lqwait import poll
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parent.parent
@@ -39,14 +39,11 @@ def call(*words, status=0, seconds=1800, **more):
 
 def eventually(attempt, seconds=90):
     """Calls `attempt` until it raises no AssertionError, for at most `seconds`."""
-    deadline = time.monotonic() + seconds
-    while True:
-        try:
-            return attempt()
-        except AssertionError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.2)
+    def succeeds():
+        with contextlib.suppress(AssertionError):
+            return [attempt()]
+
+    return (poll(succeeds, seconds, 0.2) or [attempt()])[0]
 
 
 def own_cgroup():

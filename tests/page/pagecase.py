@@ -1,10 +1,10 @@
 """The ground of the tests here: headless Chromium, the steps of an operator in it, and clients that hold and wait."""
 
+import contextlib
 import os
 import pathlib
 import shutil
 import tempfile
-import time
 
 from selenium import webdriver
 from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
@@ -14,7 +14,9 @@ from selenium.webdriver.common.keys import Keys
 
 import lqcase
 import lqwire
-from lqcluster import Node, free_port
+from lqcluster import Node
+from lqports import free_port
+from lqwait import poll
 
 PATIENCE_S = 60
 LONG_MS = 250_000
@@ -117,14 +119,12 @@ class PageCase(lqcase.LoquetCase):
         )
 
     def until(self, what, holds):
-        deadline = time.monotonic() + PATIENCE_S
-        while time.monotonic() < deadline:
-            try:
-                if value := holds():
-                    return value
-            except (NoSuchElementException, StaleElementReferenceException):
-                pass
-            time.sleep(0.1)
+        def look():
+            with contextlib.suppress(NoSuchElementException, StaleElementReferenceException):
+                return holds()
+
+        if value := poll(look, PATIENCE_S, 0.1):
+            return value
         self.fail(f"not within {PATIENCE_S} s: {what}. The page says:\n{self.texts('body')[0]}")
 
     def see(self, selector, *words):

@@ -6,7 +6,7 @@ import unittest
 
 from clustercase import ClusterCase
 from ledger import Ledger
-from lqcluster import wait_until
+from lqwait import wait_until
 
 X86_64, ARM64 = os.environ.get("LOQUETD"), os.environ.get("LOQUETD_ARM64")
 

@@ -11,7 +11,8 @@ import lqpki
 import lqprograms
 import lqserver
 import lqwire
-from lqcluster import Cluster, wait_until
+from lqcluster import Cluster
+from lqwait import wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FILES = ("cert", "key", "ca", "rights", "revoked")

@@ -1,7 +1,8 @@
 """Tests every combination of ACL permission and request."""
 import re
 
-from securecase import DENIED, ROOT, SecureCase, wait_until
+from lqwait import wait_until
+from securecase import DENIED, ROOT, SecureCase
 
 import lqwire
 

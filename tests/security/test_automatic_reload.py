@@ -5,7 +5,8 @@ import socket
 import ssl
 import time
 
-from securecase import SecureCase, text_of, wait_until
+from lqwait import wait_until
+from securecase import SecureCase, text_of
 
 import lqadmin
 import lqpki

@@ -3,7 +3,8 @@ import socket
 import ssl
 
 from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
-from securecase import REFUSED, SecureCase, text_of, wait_until
+from lqwait import wait_until
+from securecase import REFUSED, SecureCase, text_of
 
 import lqpki
 import lqserver

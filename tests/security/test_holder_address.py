@@ -1,5 +1,6 @@
 """Tests that operators see both the identity and the address of a client with a certificate."""
-from securecase import SecureCase, wait_until
+from lqwait import wait_until
+from securecase import SecureCase
 
 import lqwire
 

@@ -6,8 +6,9 @@ import subprocess
 import textwrap
 
 import lqprograms
-from securecase import ROOT, SecureCase, wait_until
-import lqcluster
+from lqports import free_port
+from lqwait import wait_until
+from securecase import ROOT, SecureCase
 import lqpki
 import pagecase
 
@@ -115,7 +116,7 @@ class Browsers(ManualCase):
         wait_until("the page shows the lock", lambda: "jobs/seen" in browser.page_source, 60)
 
     def test_through_a_proxy(self):
-        port = lqcluster.free_port()
+        port = free_port()
         location = PROXY.replace("/etc/nginx/loquet", str(self.made / "desk")).replace("7313", str(self.server.admin[1]))
         paths = "".join(f"{kind}_temp_path temp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         (self.made / "desk/users").write_text("desk:{PLAIN}word\n")

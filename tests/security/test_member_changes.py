@@ -1,9 +1,11 @@
 """Nodes move and are replaced under mTLS, where each certificate names only the host of its node."""
 import shutil
 
-from securecase import SecureCase, wait_until
+from lqports import free_port
+from lqwait import wait_until
+from securecase import SecureCase
 
-from lqcluster import Cluster, free_port
+from lqcluster import Cluster
 
 
 class MemberChanges(SecureCase):

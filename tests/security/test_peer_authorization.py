@@ -5,7 +5,8 @@ import subprocess
 import time
 
 import lqprograms
-from securecase import REFUSED, Cluster, SecureCase, wait_until
+from lqwait import wait_until
+from securecase import REFUSED, Cluster, SecureCase
 
 import lqadmin
 import lqserver

@@ -1,5 +1,6 @@
 """One identity that leaks locks or connections must not lock out another, in both modes."""
-from securecase import SecureCase, wait_until
+from lqwait import wait_until
+from securecase import SecureCase
 
 import lqadmin
 import lqwire

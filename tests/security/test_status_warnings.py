@@ -3,7 +3,8 @@ import hashlib
 import subprocess
 
 import lqprograms
-from securecase import SecureCase, lqpki, text_of, wait_until
+from lqwait import wait_until
+from securecase import SecureCase, lqpki, text_of
 
 
 class Warnings(SecureCase):

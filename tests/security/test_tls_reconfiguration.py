@@ -3,7 +3,8 @@ import http.client
 import signal
 import ssl
 
-from securecase import REFUSED, SecureCase, text_of, wait_until
+from lqwait import wait_until
+from securecase import REFUSED, SecureCase, text_of
 
 import lqpki
 import lqwire

@@ -12,7 +12,8 @@ import socket
 import ssl
 import time
 
-from securecase import SecureCase, wait_until
+from lqwait import wait_until
+from securecase import SecureCase
 
 import lqadmin
 import lqtls

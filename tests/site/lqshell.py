@@ -8,12 +8,12 @@ import select
 import shlex
 import subprocess
 import tempfile
-import time
 import unittest
 
 import doc_blocks
 import lqnamespaces
 from lqprograms import path_of
+from lqwait import wait_until
 
 PATIENCE_S = 120
 INSIDE = "LQ_ISOLATED_FOLDER"
@@ -30,11 +30,7 @@ def run(*words, status=0, **options):
 
 
 def until(what, look):
-    end = time.monotonic() + PATIENCE_S
-    while not (found := look()):
-        assert time.monotonic() < end, f"timed out waiting for {what}"
-        time.sleep(0.1)
-    return found
+    return wait_until(what, look, PATIENCE_S, 0.1)
 
 
 class Case(unittest.TestCase):

@@ -14,8 +14,10 @@ from pathlib import Path
 
 import lqprograms
 import lqwire
-from lqcluster import Cluster, free_port, wait_until
-from relay import Relay
+from lqcluster import Cluster
+from lqports import free_port
+from lqproxy import Proxy
+from lqwait import poll, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
 JARS = lqprograms.BUILD / "spring"
@@ -44,10 +46,7 @@ class Instance:
         assert self.said(text), self.log.read_text()[-4000:]
 
     def says(self, text, within):
-        deadline = time.monotonic() + within
-        while not self.said(text) and time.monotonic() < deadline:
-            time.sleep(0.05)
-        return self.said(text)
+        return poll(lambda: self.said(text), within, 0.05)
 
     def submit(self, job, seconds=0):
         tag = next(self.tags)
@@ -65,10 +64,7 @@ class Instance:
 
     def runs(self, job, within=0):
         """Returns whether the job runs now, or in one of the attempts of the next seconds."""
-        deadline = time.monotonic() + within
-        while not (ran := self.ran(self.submit(job))) and time.monotonic() < deadline:
-            time.sleep(0.2)
-        return ran
+        return poll(lambda: self.ran(self.submit(job)), within, 0.2)
 
     def stop(self):
         self.process.terminate()
@@ -83,8 +79,8 @@ class Backend(contextlib.ExitStack):
         self.boot = boot
 
     def relay(self, addresses):
-        self.relays = [self.enter_context(contextlib.closing(Relay(address))) for address in addresses]
-        return ["%s:%d" % relay.address for relay in self.relays]
+        self.relays = [self.enter_context(Proxy(address)) for address in addresses]
+        return [relay.endpoint for relay in self.relays]
 
     def start(self, *options, profiles=(), web=False):
         instance = Instance(self, *self.options, *options, "--spring.profiles.active=" + ",".join(("default", *self.profiles, *profiles)),

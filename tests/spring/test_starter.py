@@ -4,7 +4,8 @@ import http.client
 import json
 
 import lqcase
-from lqcluster import free_port, wait_until
+from lqports import free_port
+from lqwait import wait_until
 from springcase import TIMEOUT, Instance, Loquet
 
 

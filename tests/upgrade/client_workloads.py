@@ -7,7 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from upgradecase import HERE, TODAY, V0_1_0, Load, wait_until
+from lqwait import wait_until
+from upgradecase import HERE, TODAY, V0_1_0, Load
 
 DRIVERS = "tests/conformance/drivers"
 JAVA = ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]

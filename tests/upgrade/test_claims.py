@@ -3,7 +3,8 @@
 import os
 import subprocess
 
-from upgradecase import TODAY, V0_3_0, for_releases, wait_until
+from lqwait import wait_until
+from upgradecase import TODAY, V0_3_0, for_releases
 
 from load import second_opinion
 

@@ -2,7 +2,8 @@
 
 import os
 
-from upgradecase import RELEASES, SINCE_0_2_0, TODAY, Held, for_releases, wait_until
+from lqwait import wait_until
+from upgradecase import RELEASES, SINCE_0_2_0, TODAY, Held, for_releases
 
 import lqserver
 import lqwire

@@ -1,67 +1,42 @@
 """Tests a cluster that is upgraded but whose feature level is not yet raised. A proxy can make its healthy nodes
 fall back to version 1 of the peer HELLO message."""
 
-import contextlib
-import socket
 import struct
-import threading
 
-from upgradecase import TODAY, V0_1_0, V0_2_0, UpgradeCase, wait_until
-
-from lqcluster import free_port
+from lqports import free_port
+from lqproxy import Proxy
+from lqwait import wait_until
+from upgradecase import TODAY, V0_1_0, V0_2_0, UpgradeCase
 
 HELLO_HEAD = struct.Struct(">I4sB3xQII")  # length, magic, version, cluster, from, to
 
 
-class PeerProxy:
+class PeerProxy(Proxy):
     """A proxy on a node's peer address. While `drops` is set, it closes the connection after reading a HELLO in the
     newer format.
     """
 
+    passes_half_close = True
+
     def __init__(self, address):
-        self.backend = ("127.0.0.1", free_port())
+        super().__init__(("127.0.0.1", free_port()), address)
         self.drops = False
+        self.pairs = {}  # connection -> its two nodes if it began with the older HELLO format, otherwise None
         self.first_form_links = set()  # node pairs whose link was established with the older HELLO format
-        self.sockets = []
-        self.listener = socket.create_server(address)
-        threading.Thread(target=self.accept, daemon=True).start()
 
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self.serve, args=(self.listener.accept()[0],), daemon=True).start()
-
-    def serve(self, near):
-        with near, contextlib.suppress(OSError, struct.error):
-            hello = near.recv(4096)
-            _, _, version, _, *pair = HELLO_HEAD.unpack_from(hello)
+    def change(self, client, direction, data):
+        if direction == "up" and client not in self.pairs:
+            _, _, version, _, *pair = HELLO_HEAD.unpack_from(data)
             if self.drops and version == 2:
-                return
-            with socket.create_connection(self.backend) as far:
-                self.sockets += [near, far]
-                far.sendall(hello)
-                threading.Thread(target=self.carry, args=(far, near), daemon=True).start()
-                self.carry(near, far, frozenset(pair) if version == 1 else None)
-
-    def carry(self, source, sink, pair=None):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                if pair is not None and b"LQNR" not in data:
-                    self.first_form_links.add(pair)
-                sink.sendall(data)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_WR)
+                raise ConnectionAbortedError()
+            self.pairs[client] = frozenset(pair) if version == 1 else None
+        elif direction == "up" and self.pairs[client] and b"LQNR" not in data:
+            self.first_form_links.add(self.pairs[client])
+        return data
 
     def cut(self):
         self.first_form_links.clear()
-        for sock in list(self.sockets):
-            with contextlib.suppress(OSError):
-                sock.shutdown(socket.SHUT_RDWR)
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-        self.cut()
+        super().cut()
 
 
 class Fallback(UpgradeCase):
@@ -69,9 +44,8 @@ class Fallback(UpgradeCase):
 
     def prepare(self, node):
         super().prepare(node)
-        node.proxy = PeerProxy(node.peer)
-        self.addCleanup(node.proxy.close)
-        node.extra.append("--peer-listen=%s:%d" % node.proxy.backend)
+        node.proxy = self.enterContext(PeerProxy(node.peer))
+        node.extra.append("--peer-listen=%s:%d" % node.proxy.target)
 
     def wait_while_all_run(self, what, holds):
         def is_done():

@@ -12,7 +12,8 @@ import signal
 import subprocess
 import time
 
-from upgradecase import RELEASES, TODAY, V0_1_0, for_releases, wait_until
+from lqwait import wait_until
+from upgradecase import RELEASES, TODAY, V0_1_0, for_releases
 
 WAIT_S = 3
 EXIT_UNKNOWN = 70

@@ -2,7 +2,8 @@
 
 import itertools
 
-from upgradecase import BELOW_LEVEL_3, BELOW_TODAYS_LEVEL, RELEASES, TODAY, V0_1_0, Held, for_releases, wait_until
+from lqwait import wait_until
+from upgradecase import BELOW_LEVEL_3, BELOW_TODAYS_LEVEL, RELEASES, TODAY, V0_1_0, Held, for_releases
 
 import lqwire
 

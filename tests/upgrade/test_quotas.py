@@ -1,6 +1,7 @@
 """Quotas in an upgraded cluster, and released clients that meet them."""
 
-from upgradecase import BELOW_LEVEL_3, TODAY, for_releases, wait_until
+from lqwait import wait_until
+from upgradecase import BELOW_LEVEL_3, TODAY, for_releases
 
 import lqadmin
 import lqwire

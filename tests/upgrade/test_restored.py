@@ -1,7 +1,8 @@
 """Tests a cluster that is restored from a backup while the original cluster is still running an older release. Also
 tests clients that cannot tell the two clusters apart."""
 
-from upgradecase import RELEASES, TODAY, V0_2_0, for_releases, wait_until
+from lqwait import wait_until
+from upgradecase import RELEASES, TODAY, V0_2_0, for_releases
 
 from operatorcase import OperatorCase
 

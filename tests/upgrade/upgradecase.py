@@ -15,9 +15,10 @@ from typing import NamedTuple
 import lqprograms
 from clustercase import ClusterCase
 from load import Load, verdict
-from lqcluster import NO_CREATE_DELAY, wait_until  # noqa: F401  (for the tests)
+from lqcluster import NO_CREATE_DELAY  # noqa: F401  (for the tests)
 import lqserver
 import lqwire
+from lqwait import wait_until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LATE_MS = 5000  # none of this is about slow disks

@@ -6,7 +6,6 @@ import subprocess
 import sys
 import tempfile
 import textwrap
-import time
 import unittest
 from pathlib import Path
 
@@ -17,15 +16,13 @@ for name in [name for name in os.environ if name.startswith("LOQUET_") or name =
     del os.environ[name]
 sys.path.append(str(ROOT / "tests/harness"))
 import lqserver  # noqa: E402
+import lqwait  # noqa: E402
 
 TIMEOUT = 30
 
 
 def until(holds):
-    deadline = time.monotonic() + TIMEOUT
-    while not holds():
-        assert time.monotonic() < deadline, "timed out waiting for a condition"
-        time.sleep(0.005)
+    lqwait.wait_until("a condition holds", holds, TIMEOUT)
 
 
 class Case(unittest.TestCase):

@@ -16,9 +16,9 @@ import lqprograms
 from clustercase import ClusterCase
 from layers import LayeredCase
 from load import Load, second_opinion, verdict
-from lqcluster import wait_until
 
 import lqserver
+from lqwait import wait_until
 from rules_disks import pause_max_ms
 
 LONG = bool(os.environ.get("LQ_LONG"))
