@@ -53,6 +53,9 @@ def pytest_configure(config):
     for variable in ("LOQUETD", "LOQUET"):  # for the scripts that tests run
         os.environ[variable] = lqprograms.path_of(variable)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
+        if signal.getsignal(number) == signal.SIG_IGN:  # by nohup or "&". Children would inherit that, but not a handler.
+            signal.signal(number, lambda *unused: None)
     # Give up the controlling terminal, so that `loquet run` behaves the same way here as in CI. Ctrl-C still arrives.
     if os.getsid(0) != os.getpid():
         with contextlib.suppress(OSError), open("/dev/tty", "rb") as terminal:

@@ -19,6 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import lqcase
+import lqprocess
 import lqprograms
 import lqwire
 from lqwait import poll
@@ -38,10 +39,7 @@ TROUBLE = re.compile(r"Traceback|Exception ignored|Fatal Python|never awaited|Ta
 
 def state_of(pid):
     """Returns the state letter of a process, or "Z" if it no longer exists."""
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
-    except (FileNotFoundError, ProcessLookupError):
-        return "Z"
+    return lqprocess.state_of(pid) or "Z"
 
 
 class AppCase(lqcase.LoquetCase):

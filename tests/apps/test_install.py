@@ -8,13 +8,13 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 from pathlib import Path
 
 import lqcase
 from appcase import INSTALLED, PYTHON, ROOT
 import tree
+from lqprocess import run
 
 REVISION = "tested"
 
@@ -46,9 +46,7 @@ class InstallCase(lqcase.LoquetCase):
                        git -c user.name=test -c user.email=test@localhost -c gc.auto=0 commit -q -m Loquet""")
 
     def shell(self, script):
-        done = subprocess.run(["bash", "-ec", script], cwd=self.project, env=self.environment, capture_output=True, text=True, timeout=350)
-        self.assertEqual(done.returncode, 0, f"{script}\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
-        return done.stdout
+        return run("bash", "-ec", script, cwd=self.project, env=self.environment, timeout=350)
 
     def check_lock(self, command):
         """Checks that `command` prints a token without the source tree."""

@@ -12,7 +12,6 @@ import contextlib
 import multiprocessing
 import os
 import pathlib
-import resource
 import statistics
 import sys
 import tempfile
@@ -26,6 +25,7 @@ from goals import Goals
 
 import lqpki
 import lqwire
+from lqprocess import allow_all_files
 
 IDLE, STRANGERS = 1000, 500
 SETTLE_S = 5  # pause before measuring; longer than the server's delay in refusing a certificate
@@ -115,7 +115,7 @@ def main() -> int:
     parser.add_argument("--only", choices=parts, action="append")
     parser.add_argument("--rounds", type=int, default=5, help="(5; five times as many for CPU)")
     options, goals = parser.parse_args(), Goals()
-    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+    allow_all_files()
     try:
         with tempfile.TemporaryDirectory() as folder:
             for name in options.only or parts:

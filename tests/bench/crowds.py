@@ -12,7 +12,6 @@ import argparse
 import contextlib
 import os
 import random
-import resource
 import statistics
 import sys
 import time
@@ -21,6 +20,7 @@ import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals
+from lqprocess import allow_all_files
 from lqwait import wait_until
 from servers import lqwire
 
@@ -143,8 +143,7 @@ def parse() -> argparse.Namespace:
 def main() -> int:
     options = parse()
     goals = Goals()
-    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    allow_all_files()
     print("%d processors, load %.2f" % (os.cpu_count(), os.getloadavg()[0]))
     try:
         for part in options.part or PARTS:

@@ -4,7 +4,6 @@ import argparse
 import contextlib
 import http.client
 import math
-import re
 import shutil
 import subprocess
 import tempfile
@@ -59,11 +58,6 @@ def load(cluster: clusters.Cluster, shape: Shape, seconds: float, *options: obje
     if refused:
         raise lqbench.BenchTrouble("%d requests were refused" % refused)
     return report
-
-
-def memory_bytes(pid: int, field: str = "VmRSS") -> int:
-    with open("/proc/%d/status" % pid, encoding="utf-8") as f:
-        return 1024 * int(re.search(r"%s:\s*(\d+)" % field, f.read()).group(1))
 
 
 def cpu_seconds(*pids: int) -> float:

@@ -13,7 +13,6 @@ import importlib
 import json
 import os
 import pathlib
-import resource
 import signal
 import sys
 import time
@@ -24,6 +23,7 @@ import lqbench
 import lqprograms
 from goals import Goals
 from harness import TROUBLE, Harness
+from lqprocess import allow_all_files
 from reports import number, rate
 
 # A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals) and
@@ -138,7 +138,7 @@ def show(results: dict[str, dict]) -> int:
 def main() -> int:
     options = parse()
     signal.signal(signal.SIGTERM, lambda *unused: sys.exit(130))
-    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+    allow_all_files()
     try:
         if not options.report:
             lqbench.find_bench()

@@ -20,6 +20,7 @@ import pythonpath  # noqa: F401
 import lqbench
 import servers
 from goals import Goals
+from lqprocess import cpu_ticks
 from servers import longest_turn_us, target
 
 KEY_BYTES = 32
@@ -33,12 +34,6 @@ GOAL_TURN_US = 10_000
 GOAL_SLOWDOWN = 1.3
 
 SETTLE_SECONDS = 60
-
-
-def cpu_ticks(pid):
-    with open("/proc/%d/stat" % pid) as f:
-        fields = f.read().rpartition(")")[2].split()
-    return int(fields[11]) + int(fields[12])  # utime, stime
 
 
 def settle(server):

@@ -6,7 +6,8 @@ import urllib.request
 
 import clusters
 import lqbench
-from harness import PIPELINED, Harness, load, memory_bytes, settle
+from harness import PIPELINED, Harness, load, settle
+from lqprocess import memory_bytes
 from reports import cell, figure, rate, table
 from servers import lqwire
 

@@ -8,7 +8,8 @@ import time
 import clusters
 import libraries
 from goals import Goals
-from harness import Harness, cpu_seconds, memory_bytes
+from harness import Harness, cpu_seconds
+from lqprocess import memory_bytes
 from many_clients import need, split
 from reports import cell, figure, table
 

@@ -11,7 +11,8 @@ import clusters
 import lqbench
 import lqprograms
 from goals import Goals
-from harness import Harness, memory_bytes
+from harness import Harness
+from lqprocess import memory_bytes
 from reports import cell, figure, latency_ms, median, number, runs_of, table
 
 FLOODS = (32, 320)  # connections

@@ -6,7 +6,8 @@ import socket
 import clusters
 import many_clients
 from goals import Goals
-from harness import Harness, memory_bytes
+from harness import Harness
+from lqprocess import memory_bytes
 from many_clients import KEY, LEASE_MS, SYSTEMS, need, post
 from reports import cell, figure, spread_cell, table
 from servers import lqwire

@@ -4,12 +4,12 @@ Not a measurement."""
 
 import json
 import pathlib
-import subprocess
 
 import pytest
 
 import lqbench
 import lqserver
+from lqprocess import run
 
 SHAPES = {
     "own keys, depth 1": ("--connections", 8, "--depth", 1),
@@ -42,8 +42,5 @@ def test_load(shape):
 @pytest.mark.parametrize("shape", HEART_SHAPES.values(), ids=HEART_SHAPES)
 def test_replica(shape):
     program = pathlib.Path(lqbench.find_bench()).with_name("bench_replica")
-    command = [program, "--json", "--repeat", "1", "--pairs", "10000", *shape]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
-    assert done.returncode == 0, done.stderr
-    report = json.loads(done.stdout)
+    report = json.loads(run(program, "--json", "--repeat", 1, "--pairs", 10000, *shape, timeout=60))
     assert report["pairs_per_s"] >= 10 and ("--snapshot-entries" in shape) == (report["snapshots"] > 0), report

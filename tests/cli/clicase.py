@@ -15,8 +15,9 @@ import time
 import unittest
 
 import lqprograms
-import lqserver
 import lqwire
+from lqadmin import Single
+from lqprocess import stat_fields, state_of
 from lqwait import wait_until
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "holder.py")
@@ -35,12 +36,8 @@ def boottime():
 
 def stat_of(pid):
     """(state, process group, parent, foreground group of its terminal) of a process, or None when it is gone."""
-    try:
-        with open("/proc/%d/stat" % pid, encoding="utf-8", errors="replace") as file:
-            fields = file.read().rpartition(")")[2].split()
-    except (FileNotFoundError, ProcessLookupError):
-        return None
-    return fields[0], int(fields[2]), int(fields[1]), int(fields[5])
+    fields = stat_fields(pid)
+    return fields and (fields[0], int(fields[2]), int(fields[1]), int(fields[5]))
 
 
 def pids():
@@ -67,21 +64,6 @@ def name_of(pid):
             return file.read().strip()
     except (FileNotFoundError, ProcessLookupError):
         return None
-
-
-def state_of(pid):
-    stat = stat_of(pid)
-    return stat[0] if stat else None
-
-
-class Single(lqserver.Server):
-    """A single server that leaves the usual admin port alone."""
-
-    def __init__(self, *options, **more):
-        super().__init__("--admin", "127.0.0.1:0", *options, **more)
-
-    def admin_text(self):
-        return self.wait_for_log(lambda pairs: pairs.get("msg") == "listening for admin", PATIENCE)["address"]
 
 
 class Run(subprocess.Popen):
@@ -114,9 +96,7 @@ class CliCase(unittest.TestCase):
         self.environment["LQ_TEST_FOLDER"] = self.folder
         self.server = None
         if not self.serverless:
-            self.server = Single(*self.options)
-            self.server.start()
-            self.addCleanup(self.server.kill)
+            self.server = self.enterContext(Single(*self.options))
             self.environment["LOQUET_ENDPOINTS"] = "%s:%d" % self.server.address
 
     # Running loquet

@@ -4,7 +4,8 @@ import pathlib
 import signal
 import threading
 
-from clicase import PATIENCE, CliCase, state_of
+from clicase import PATIENCE, CliCase
+from lqprocess import state_of
 from lqproxy import Proxy
 from lqscripted import FakeServer, well_behaved
 from lqcluster import Cluster

@@ -8,7 +8,8 @@ import re
 import subprocess
 import sys
 
-from clicase import TERM, CliCase, program, state_of
+from clicase import TERM, CliCase, program
+from lqprocess import state_of
 from lqseed import SEED
 
 

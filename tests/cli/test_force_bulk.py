@@ -34,8 +34,7 @@ class Standalone(CliCase):
 
     def setUp(self):
         super().setUp()
-        self.server = lqadmin.Single().start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(lqadmin.Single())
         self.environment.update(LOQUET_ENDPOINTS="%s:%d" % self.server.address, LOQUET_ADMIN="%s:%d" % self.server.admin)
 
     def fill(self, name, *keys, limit=1):

@@ -2,16 +2,16 @@
 
 import subprocess
 
-from clicase import CliCase, Single
+from clicase import CliCase
 import lqcluster
+from lqadmin import Single
 
 
 class InspectionCase(CliCase):
     serverless = True
 
     def single(self, *options):
-        server = Single(*options).start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(Single(*options))
         self.environment.update(LOQUET_ENDPOINTS="%s:%d" % server.address, LOQUET_ADMIN=server.admin_text())
         return server
 

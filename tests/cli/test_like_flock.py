@@ -10,7 +10,8 @@ import signal
 import subprocess
 import unittest
 
-from clicase import CliCase, name_of, pids, program, state_of
+from clicase import CliCase, name_of, pids, program
+from lqprocess import state_of
 from systemd_host import SystemdCase
 from test_run_tty import CTRL_BACKSLASH, CTRL_C, CTRL_Z, PROMPT, Terminal
 

@@ -9,8 +9,8 @@ import unittest
 
 import lqprograms
 from clicase import CliCase, program
+from lqprograms import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = ROOT / "client" / "man" / "make_man.py"
 HEADERS = sorted((ROOT / "client" / "c" / "include").glob("*.h"))
 DATED = "missing date"  # a date would make each build another one

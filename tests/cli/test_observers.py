@@ -9,7 +9,8 @@ import subprocess
 import threading
 
 import lqprograms
-from clicase import PATIENCE, CliCase, Single
+from clicase import PATIENCE, CliCase
+from lqadmin import Single
 from lqports import free_endpoint
 from lqscripted import FakeServer, well_behaved
 from test_shown_values import ESCAPED, HOSTILE

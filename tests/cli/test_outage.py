@@ -3,7 +3,8 @@
 import json
 import time
 
-from clicase import CliCase, lqserver
+import lqserver
+from clicase import CliCase
 from lqports import free_endpoint, free_port
 from lqscripted import FakeServer
 

@@ -2,7 +2,8 @@
 
 import time
 
-from clicase import PATIENCE, SLACK, CliCase, Single
+from clicase import PATIENCE, SLACK, CliCase
+from lqadmin import Single
 from lqports import free_endpoint
 
 

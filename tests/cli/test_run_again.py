@@ -2,7 +2,8 @@
 
 import time
 
-from clicase import SLACK, CliCase, lqwire
+import lqwire
+from clicase import SLACK, CliCase
 from lqscripted import FakeServer, well_behaved
 from lqcluster import Cluster
 

@@ -2,7 +2,8 @@
 
 import pathlib
 
-from clicase import CliCase, Single
+from clicase import CliCase
+from lqadmin import Single
 from lqscripted import FakeServer
 from test_observers import Lines
 from test_run_keys import KeysCase

@@ -10,7 +10,8 @@ import time
 import unittest
 
 import lqprograms
-from clicase import KILL, CliCase, Run, boottime, children, state_of
+from clicase import KILL, CliCase, Run, boottime, children
+from lqprocess import cpu_ticks, state_of
 from lqscripted import FakeServer, well_behaved
 
 SENDTO = {"x86_64": 44, "aarch64": 206}.get(os.uname().machine)  # the number of the system call
@@ -172,20 +173,13 @@ class Spared(CliCase):
         self.server.freeze()
         self.until(lambda: "TERM" in self.noted(), "the lock is lost")
         self.server.thaw()
-        began = self.ticks(keeper)
+        began = cpu_ticks(keeper)
         time.sleep(1.5)
-        self.assertLess(self.ticks(keeper) - began, 50, "of 10 ms")
+        self.assertLess(cpu_ticks(keeper) - began, 50, "of 10 ms")
         os.kill(pid, KILL)
         outcome = run.end(timeout=20)
         self.assertSays(outcome, 76, "'k' was lost", "was sent TERM")
         self.assertEqual((outcome[2].count("\n"), self.noted().count("TERM")), (1, 1))
-
-    @staticmethod
-    def ticks(pid):
-        """CPU time of a process, in hundredths of a second."""
-        with open("/proc/%d/stat" % pid, encoding="utf-8") as file:
-            fields = file.read().rpartition(")")[2].split()
-        return int(fields[11]) + int(fields[12])
 
     def test_refused_renewal(self):
         """The server says so, long before the end of the lease."""

@@ -5,7 +5,8 @@ import os
 import signal
 import time
 
-from clicase import KILL, CliCase, boottime, members, state_of
+from clicase import KILL, CliCase, boottime, members
+from lqprocess import state_of
 from lqscripted import FakeServer
 
 

@@ -7,8 +7,9 @@ import threading
 import time
 import unittest
 
-from clicase import KILL, PATIENCE, SLACK, TERM, CliCase, boottime, children, members, name_of, program, state_of
+from clicase import KILL, PATIENCE, SLACK, TERM, CliCase, boottime, children, members, name_of, program
 from lqports import free_endpoint
+from lqprocess import state_of
 from lqscripted import FakeServer
 
 ENDING = ("TERM", "INT", "HUP", "QUIT", "USR1", "USR2")

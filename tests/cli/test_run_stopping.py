@@ -7,8 +7,9 @@ import signal
 import subprocess
 import time
 
-from clicase import KILL, SLACK, TERM, CliCase, boottime, children, program, state_of
+from clicase import KILL, SLACK, TERM, CliCase, boottime, children, program
 from lqports import free_endpoint
+from lqprocess import state_of
 from systemd_host import SERVICE
 
 

@@ -3,9 +3,10 @@
 import base64
 import re
 
-from clicase import CliCase, Single
+from clicase import CliCase
 
 import lqwire
+from lqadmin import Single
 
 HOSTILE = "\x1b[2J\u009b\u202e\0\n<b>'"
 ESCAPED = r"$'\x1b[2J\xc2\x9b\xe2\x80\xae\x00\x0a<b>\''"
@@ -16,8 +17,7 @@ class Values(CliCase):
 
     def setUp(self):
         super().setUp()
-        server = Single().start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(Single())
         self.environment.update(LOQUET_ENDPOINTS="%s:%d" % server.address, LOQUET_ADMIN=server.admin_text())
         self.client = self.enterContext(lqwire.Connection(server.address))
 

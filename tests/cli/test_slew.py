@@ -7,7 +7,9 @@ import time
 import unittest
 
 import lqprograms
-from clicase import CliCase, Single, boottime, lqserver, stat_of
+import lqserver
+from clicase import CliCase, boottime, stat_of
+from lqadmin import Single
 
 SERVER = pathlib.Path(lqprograms.path_of("LOQUETD"))
 IS_SANITIZED = SERVER.exists() and b"__asan_init" in SERVER.read_bytes()
@@ -25,9 +27,7 @@ class SlewedServer(CliCase):
         """Its clock is fast by half, so 2 s would be over after 1.3."""
         lqserver.extra_environment.update(slewed(50))
         self.addCleanup(lqserver.extra_environment.clear)
-        self.server = Single()
-        self.server.start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(Single())
         holder, waiter = self.connect(), self.connect()
         began = time.monotonic()
         self.assertEqual(holder.acquire(b"k", 1, 0, 2).op, "A")
@@ -38,9 +38,7 @@ class SlewedServer(CliCase):
         """A clock that shows ten minutes after each second."""
         lqserver.extra_environment.update(slewed(60000))
         self.addCleanup(lqserver.extra_environment.clear)
-        self.server = Single()
-        self.server.start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(Single())
         connection = self.connect()
 
         def told():

@@ -9,8 +9,9 @@ import threading
 
 import admins
 import lqprograms
-from clicase import PATIENCE, TERM, CliCase, Single
+from clicase import PATIENCE, TERM, CliCase
 import lqcluster
+from lqadmin import Single
 
 BUSY = (503, {"error": "busy", "message": "not yet"})
 

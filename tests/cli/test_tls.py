@@ -10,8 +10,9 @@ import threading
 
 import admins
 import lqprograms
-from clicase import CliCase, Single
+from clicase import CliCase
 import lqpki
+from lqadmin import Single
 from lqports import free_endpoint
 
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"

@@ -3,7 +3,7 @@
 import json
 import signal
 
-from clicase import state_of
+from lqprocess import state_of
 from pty_runner import Console
 from fake_locks_api import EVIL, FakeNodeCase, holder, waiter
 

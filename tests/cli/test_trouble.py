@@ -4,7 +4,8 @@ anybody's knowledge."""
 import math
 import time
 
-from clicase import SLACK, CliCase, Single, boottime
+from clicase import SLACK, CliCase, boottime
+from lqadmin import Single
 from lqports import free_port
 from lqscripted import FakeServer
 

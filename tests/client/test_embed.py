@@ -12,6 +12,7 @@ import unittest
 
 import test_package
 import tree
+from lqprocess import run
 
 ROOT = test_package.ROOT
 FETCH = """
@@ -57,7 +58,7 @@ class Embedded(unittest.TestCase):
             (self.folder / (name + ".c")).write_text(text.replace(" = loquet_request();", ";"), encoding="utf-8")
 
     def run_here(self, *words):
-        return test_package.run(*words, cwd=self.folder, env=self.environment)
+        return run(*words, cwd=self.folder, env=self.environment)
 
     def copy_source(self, target):
         """The files as they are here, committed or not."""

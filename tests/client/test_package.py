@@ -8,13 +8,13 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import tempfile
 import unittest
 
 import lqprograms
+from lqprocess import run
+from lqprograms import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEADERS = ROOT / "client" / "c" / "include"
 build = pathlib.Path(lqprograms.path_of("LOQUETD")).parents[1]
 prefix = pathlib.Path()
@@ -167,13 +167,6 @@ foreach(language c cc)
     endforeach()
 endforeach()
 """
-
-
-def run(*words, **kwargs):
-    result = subprocess.run([str(word) for word in words], capture_output=True, text=True, **kwargs)
-    if result.returncode != 0:
-        raise AssertionError("%s\n%s%s" % (words, result.stdout, result.stderr))
-    return result.stdout
 
 
 def declared(header):

@@ -2,13 +2,13 @@
 
 import json
 import os
-import subprocess
 
 import lqprograms
 from clustercase import ClusterCase
 
 import lqserver
 import lqwire
+from lqprocess import run
 from lqwait import wait_until
 
 F_QUARANTINE = 6
@@ -19,9 +19,7 @@ class OperatorCase(ClusterCase):
         return self.run_cli("--admin", ",".join("%s:%d" % node.admin for node in nodes), *words, code=code)
 
     def run_cli(self, *words, code=0):
-        result = subprocess.run([lqprograms.find("LOQUET"), "--json", "--config=/dev/null", *words], capture_output=True, timeout=120)
-        self.assertEqual(result.returncode, code, result)
-        return json.loads(result.stdout)
+        return json.loads(run(lqprograms.find("LOQUET"), "--json", "--config=/dev/null", *words, status=code, timeout=120))
 
     def save(self, *nodes, name="backup"):
         return self.loquet(nodes, "snapshot", "save", os.path.join(self.cluster.folder, name))
@@ -36,10 +34,8 @@ class OperatorCase(ClusterCase):
         return node, said
 
     def run_offline(self, *words):
-        result = subprocess.run(
-            [lqprograms.find("LOQUETD"), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60
-        )
-        return result.returncode, result.stdout + result.stderr
+        status, out, err = lqserver.run_to_exit(*words, timeout=60)
+        return status, out + err
 
     def wait_for_quarantine(self, node):
         """Waits until the node reports a quarantine, and returns the quarantine section of its status."""

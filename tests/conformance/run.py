@@ -10,7 +10,6 @@ import argparse
 import asyncio
 import itertools
 import os
-import resource
 import sys
 import zlib
 from time import monotonic as now
@@ -18,6 +17,7 @@ from time import monotonic as now
 import suite_paths  # noqa: F401
 import cases  # noqa: F401
 import junit
+from lqprocess import allow_all_files
 from mutants import MISTAKES
 from driver_process import Inconclusive, Program, Failure, drivers
 from case_fixture import CASES, Scene, is_final, together, until
@@ -143,8 +143,7 @@ def main():
     if options.list:
         print("\n".join(f"{case.name:56} {case.rule}" for case in chosen))
         return 0
-    most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    allow_all_files()
     # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
     chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
     chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))

@@ -16,9 +16,9 @@ import subprocess
 import tempfile
 
 import clicase
+from lqprograms import ROOT
 from lqwait import wait_until
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATIENCE = 60
 REPORT = "CREATE TABLE report (id int, runs int, fence bigint NOT NULL DEFAULT 0); INSERT INTO report VALUES (7, 0, 0);"
 

@@ -72,10 +72,13 @@ class AdminServer(lqserver.Server):
 class Single(AdminServer):
     """A single server with its admin interface on a free port."""
 
-    def __init__(self, *options):
-        super().__init__("--admin", "127.0.0.1:0", *options)
+    def __init__(self, *options, **more):
+        super().__init__("--admin", "127.0.0.1:0", *options, **more)
 
     def start(self):
         super().start()
         self.admin = lqserver.parse_address(self.logged("listening for admin")["address"])
         return self
+
+    def admin_text(self):
+        return "%s:%d" % self.admin

@@ -3,7 +3,9 @@
 import pathlib
 import re
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from lqprocess import memory_bytes
+from lqprograms import ROOT
+
 MIB = 1 << 20
 UNITS = {"": 1, "K": 1 << 10, "M": MIB, "G": 1 << 30}
 
@@ -27,7 +29,7 @@ def peak(options):
 
 
 def peak_resident(server):
-    return 1024 * int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{server.pid}/status").read_text())[1])
+    return memory_bytes(server.pid, "VmHWM")
 
 
 def socket_queues(*addresses):

@@ -9,10 +9,10 @@ import re
 import shutil
 import signal
 import subprocess
-import tempfile
 import threading
 import time
 
+import lqprocess
 import lqprograms
 import lqtls
 from lqwait import wait_until
@@ -159,27 +159,17 @@ class Server:
     def freeze(self):
         """Stops the process; returns when the kernel says that it is stopped."""
         self.send_signal(signal.SIGSTOP)
-        wait_until("it stops on SIGSTOP", lambda: self._state() in ("T", "t"), STOP_SECONDS, 0.001)
+        wait_until("it stops on SIGSTOP", lambda: lqprocess.state_of(self.pid) in ("T", "t"), STOP_SECONDS, 0.001)
 
     def thaw(self):
         self.send_signal(signal.SIGCONT)
 
-    def _state(self):
-        with open("/proc/%d/stat" % self.pid) as f:
-            return f.read().rpartition(")")[2].split()[0]
-
     def cpu_seconds(self):
         """User and system time so far."""
-        with open("/proc/%d/stat" % self.pid) as f:
-            fields = f.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return lqprocess.cpu_ticks(self.pid) / 100
 
     def resident_bytes(self):
-        with open("/proc/%d/status" % self.pid) as f:
-            for line in f:
-                if line.startswith("VmRSS:"):
-                    return int(line.split()[1]) * 1024
-        raise ServerTrouble("no VmRSS of %d" % self.pid)
+        return lqprocess.memory_bytes(self.pid)
 
     def wait(self, timeout=STOP_SECONDS):
         """Waits for the end of the process; returns its exit status (negative: the signal that killed it)."""
@@ -246,26 +236,6 @@ class Server:
 
 def run_to_exit(*options, timeout=START_SECONDS):
     """Runs the program until it exits by itself; (status, stdout, stderr). For options that end it."""
-    with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as err:
-        process = subprocess.Popen(
-            [lqprograms.find("LOQUETD")] + [str(o) for o in options],
-            stdin=subprocess.DEVNULL,
-            stdout=out,
-            stderr=err,
-            env=environment(),
-        )
-        try:
-            status = process.wait(timeout)
-        except subprocess.TimeoutExpired:
-            status = None
-        finally:
-            if process.poll() is None:
-                process.kill()
-                process.wait()
-        out.seek(0)
-        err.seek(0)
-        texts = out.read().decode("utf-8", "replace"), err.read().decode("utf-8", "replace")
-    if status is None:
-        told = (" ".join(map(str, options)), timeout) + texts
-        raise ServerTrouble("loquetd %s still runs after %.0f s\n%s%s" % told)
-    return (status,) + texts
+    done = subprocess.run([lqprograms.find("LOQUETD"), *map(str, options)], stdin=subprocess.DEVNULL, capture_output=True,
+                          errors="replace", env=environment(), timeout=timeout, check=False)
+    return done.returncode, done.stdout, done.stderr

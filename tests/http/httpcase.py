@@ -12,8 +12,9 @@ import lqcase
 import lqprograms
 import lqserver
 import lqwire
+from lqprograms import ROOT
 from lqwait import wait_until
-from securecase import ROOT, SecureCase  # noqa: F401
+from securecase import SecureCase  # noqa: F401
 
 HTTP = "--http=127.0.0.1:0"
 APPS = lqprograms.BUILD / "apps"

@@ -1,10 +1,10 @@
 """The HTTP lock API while the server is stalled, a quota is used up, or strangers flood the port."""
 import contextlib
-import resource
 import socket
 import ssl
 
 from httpcase import HTTP, Clients, SecureCase, Standalone, acquire, bearer, http_address, request, token_line
+from lqprocess import allow_all_files
 from lqwait import wait_until
 
 EVICTED = 'loquet_evicted_connections_total{port="http"}'
@@ -80,7 +80,7 @@ class ConnectionQuota(OverloadCase):
 
 class Strangers(OverloadCase):
     def flood(self, count, data):
-        resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+        allow_all_files()
         self.start()
         known, slow = self.with_token(), self.with_token()
         known.hold("known")

@@ -16,7 +16,6 @@ class ManyConnections(LoquetCase):
     def test_10000_idle_connections(self):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
         count = min(self.COUNT, hard - 200)
         if count < self.COUNT:
             self.note("only %d idle connections, as the limit of file descriptors is %d" % (count, hard))

@@ -16,8 +16,7 @@ class SeeCase(LoquetCase):
 
     def setUp(self):
         super().setUp()
-        self.server = Single(*self.options).start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(Single(*self.options))
 
     def tearDown(self):
         if self.server.process.returncode is None:

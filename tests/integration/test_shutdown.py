@@ -18,9 +18,7 @@ class Shutdown(LoquetCase):
 
     def setUp(self):
         super().setUp()
-        self.server = Server()
-        self.server.start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(Server())
 
     def end(self, number):
         """Sends the signal; returns once the server is gone, having checked status and time."""

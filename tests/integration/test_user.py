@@ -36,9 +36,7 @@ class UserTest(LoquetCase):
         return path
 
     def start(self, *options, prefix=()):
-        server = lqserver.Server(*options, prefix=prefix)
-        server.start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(lqserver.Server(*options, prefix=prefix))
         return server
 
     def is_nobody(self, server, groups=None):
@@ -84,9 +82,7 @@ class UserTest(LoquetCase):
 
     def test_a_port_of_root(self):
         prefix = ("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-        server = lqserver.Server("--user=nobody", listen="127.0.0.1:711", prefix=prefix)
-        server.start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(lqserver.Server("--user=nobody", listen="127.0.0.1:711", prefix=prefix))
         self.is_nobody(server)
         server.stop()
 

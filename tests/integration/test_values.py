@@ -19,8 +19,7 @@ class ValueCase(LoquetCase):
 
     def setUp(self):
         super().setUp()
-        self.server = Single(*self.options).start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(Single(*self.options))
 
     def tearDown(self):
         self.server.stop()

@@ -4,11 +4,11 @@ cable between them, and the cable is cut. Needs root; otherwise a note says that
 import contextlib
 import ctypes
 import os
-import subprocess
 import time
 
 import lqwire
 from lqcase import LoquetCase, notes, sleep_until
+from lqprocess import run
 from lqserver import Server
 
 WITHIN = 15.0
@@ -16,12 +16,6 @@ PORT = 7311  # free: the namespace is ours alone
 
 _libc = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNET = 0x40000000
-
-
-def ip(*words):
-    done = subprocess.run(("ip",) + words, capture_output=True, text=True)
-    if done.returncode != 0:
-        raise AssertionError("ip %s: %s (package iproute2)" % (" ".join(words), done.stderr.strip()))
 
 
 @contextlib.contextmanager
@@ -45,13 +39,13 @@ class VanishedHost(LoquetCase):
     def make_network(self):
         names = ["lq-%s-%d" % (side, os.getpid()) for side in ("near", "far")]
         for name in names:
-            ip("netns", "add", name)
-            self.addCleanup(ip, "netns", "del", name)
-        ip("-n", names[0], "link", "add", "cable", "type", "veth", "peer", "name", "cable", "netns", names[1])
+            run("ip", "netns", "add", name)
+            self.addCleanup(run, "ip", "netns", "del", name)
+        run("ip", "-n", names[0], "link", "add", "cable", "type", "veth", "peer", "name", "cable", "netns", names[1])
         for name, address in zip(names, (self.near, self.far)):
-            ip("-n", name, "addr", "add", address + "/24", "dev", "cable")
-            ip("-n", name, "link", "set", "cable", "up")
-            ip("-n", name, "link", "set", "lo", "up")
+            run("ip", "-n", name, "addr", "add", address + "/24", "dev", "cable")
+            run("ip", "-n", name, "link", "set", "cable", "up")
+            run("ip", "-n", name, "link", "set", "lo", "up")
         return names
 
     def start_near(self, what):
@@ -60,9 +54,7 @@ class VanishedHost(LoquetCase):
             notes.append("not root: %s were not tested" % what)
             self.skipTest("not root")
         near, far = self.make_network()
-        server = Server(listen="%s:%d" % (self.near, PORT), prefix=("ip", "netns", "exec", near))
-        server.start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(Server(listen="%s:%d" % (self.near, PORT), prefix=("ip", "netns", "exec", near)))
         return near, far, server
 
     def connect_from(self, namespace, address):
@@ -84,7 +76,7 @@ class VanishedHost(LoquetCase):
         self.queue(vanished, key, wait=255)
         owner = self.queue(second, key, wait=255)
         self.queue(told_late, key, wait=1)
-        ip("-n", far, "link", "set", "cable", "down")
+        run("ip", "-n", far, "link", "set", "cable", "down")
         cut = time.monotonic()
         while (now := time.monotonic()) < cut + WITHIN and self.connections(near) > 2:
             time.sleep(0.1)
@@ -102,7 +94,7 @@ class VanishedHost(LoquetCase):
         for c in crowd:
             c.send(lqwire.acquire_frame(key, self.owner(), 2, 1))  # answered when nobody is there
         crowd[-1].ping()
-        ip("-n", far, "link", "set", "cable", "down")
+        run("ip", "-n", far, "link", "set", "cable", "down")
         cut = time.monotonic()
         while (now := time.monotonic()) < cut + WITHIN and self.connections(near) > 1:
             time.sleep(0.1)
@@ -120,17 +112,15 @@ class VanishedHost(LoquetCase):
         owners = [self.owner() for _ in range(400)]
         c.send(b"".join(lqwire.acquire_frame(key, owner, 0, 1) for owner in owners))
         time.sleep(0.5)  # its window is closed
-        ip("-n", far, "link", "set", "cable", "down")
+        run("ip", "-n", far, "link", "set", "cable", "down")
         time.sleep(4)
-        ip("-n", far, "link", "set", "cable", "up")
+        run("ip", "-n", far, "link", "set", "cable", "up")
         self.assertEqual([c.receive().owner for _ in owners], owners)
         server.stop()
 
     def test_a_client_that_does_not_read_has_not_vanished(self):
         """For a while, and again a while later: the kernel's own timeout counts all that together, and from the first time."""
-        server = Server()
-        server.start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(Server())
         for pauses in ((WITHIN + 1,), (1, 0, 1)):
             with self.subTest(pauses=pauses), lqwire.Connection(server.address, receive_buffer=4096, patience=10) as c:
                 self.read_late(c, pauses)

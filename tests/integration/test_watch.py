@@ -1,12 +1,12 @@
 """O and U: watches of a key."""
 
-import resource
 import time
 
 import lqadmin
 import lqmemory
 import lqwire
 from lqcase import LoquetCase
+from lqprocess import allow_all_files
 from lqwatch import WatchSteps
 
 
@@ -75,9 +75,7 @@ class OwnServer(WatchSteps, LoquetCase):
     starts_server = False
 
     def start(self, *options):
-        self.server = lqadmin.Single(*options)
-        self.server.start()
-        self.addCleanup(self.server.kill)
+        self.server = self.enterContext(lqadmin.Single(*options))
         return self.connect()
 
     def test_expiry_does_not_await_the_sweep(self):
@@ -148,7 +146,7 @@ class OwnServer(WatchSteps, LoquetCase):
 
     def test_many_watchers_of_one_key(self):
         """One connection has 10,000 watches, and each of 500 others has one."""
-        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        allow_all_files()
         crowded, key = self.start(), self.key()
         singles = self.connect_many(500)
         crowded.send(b"".join(lqwire.watch_frame(key, i) for i in range(10000)))

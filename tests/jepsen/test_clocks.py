@@ -2,7 +2,6 @@
 
 import os
 import random
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -24,8 +23,7 @@ DAY = 86400
 @unittest.skipIf(clocks.library() is None, "there is no libfaketime (package libfaketime)")
 class WallClockTest(unittest.TestCase):
     def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="lqclocks-")
-        self.addCleanup(shutil.rmtree, self.folder)
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="lqclocks-"))
         self.clock = clocks.WallClock(self.folder, 1)
 
     def test_only_the_wall_clock_jumps(self):
@@ -46,9 +44,7 @@ class WallClockTest(unittest.TestCase):
     def test_a_lease_keeps_its_length(self):
         lqserver.extra_environment.update(self.clock.environment())
         self.addCleanup(lqserver.extra_environment.clear)
-        server = lqserver.Server()
-        server.start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(lqserver.Server())
         for jump in (DAY, -DAY, 0):
             with lqwire.Connection(server.address) as c, lqwire.Connection(server.address) as d:
                 began = time.monotonic()

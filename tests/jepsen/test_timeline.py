@@ -3,7 +3,6 @@
 import json
 import os
 import random
-import shutil
 import tempfile
 import time
 import unittest
@@ -45,8 +44,7 @@ STATES = [
 
 class TimelineTest(unittest.TestCase):
     def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="lqtimeline-")
-        self.addCleanup(shutil.rmtree, self.folder)
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="lqtimeline-"))
         self.path = os.path.join(self.folder, "timeline.svg")
 
     def drawn(self, events, states=(), violations=(), title="a run"):

@@ -3,7 +3,6 @@ verdict when something between them lies."""
 
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -25,11 +24,8 @@ LIMITS = Limits(exact=False)  # one process: a release after the lease may get R
 
 class DriverTest(unittest.TestCase):
     def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="lqjudge-")
-        self.addCleanup(shutil.rmtree, self.folder)
-        self.server = lqserver.Server()
-        self.server.start()
-        self.addCleanup(self.server.kill)
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="lqjudge-"))
+        self.server = self.enterContext(lqserver.Server())
 
     def spawn(self, *command):
         process = subprocess.Popen(
@@ -108,8 +104,7 @@ class DriverTest(unittest.TestCase):
         self.assertTrue(any(each.outcome == "A" and each.attempt > 1 for each in case.history.acquires))
 
     def test_elections_over_both_protocols(self):
-        server = lqserver.Server("--http", "127.0.0.1:0").start()
-        self.addCleanup(server.kill)
+        server = self.enterContext(lqserver.Server("--http", "127.0.0.1:0"))
         http = server.wait_for_log(lambda pairs: pairs.get("msg") == "serving the HTTP lock API", 20)["address"]
         mix = "candidate=6,observer=3,httpcandidate=6,httpobserver=3,httphot=2"
         self.finish(self.drive(server.address, seconds=SECONDS, more=("--http", "1=" + http, "--mix", mix)))

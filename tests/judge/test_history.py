@@ -3,7 +3,6 @@
 import io
 import json
 import os
-import shutil
 import tempfile
 import unittest
 
@@ -17,8 +16,7 @@ OTHER = "3.5 c > A j 9 0 9\n 3.6 c < A j 9 7\n 3.9 d > P 1\n 8 c closes eof\n 20
 
 class HistoryTest(unittest.TestCase):
     def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="lqhistory-")
-        self.addCleanup(shutil.rmtree, self.folder)
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="lqhistory-"))
 
     def file(self, name, story, rest=""):
         path = os.path.join(self.folder, name)

@@ -1,13 +1,13 @@
 """The files of deploy/prometheus, and Prometheus' own tool to judge them."""
 
 import json
-import pathlib
-import subprocess
 import tempfile
 
 import yaml
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+import lqprocess
+from lqprograms import ROOT
+
 FILES = ROOT / "deploy/prometheus"
 GROUPS = {group["name"]: group["rules"] for group in yaml.safe_load((FILES / "alerts.yml").read_bytes())["groups"]}
 RULES = {rule["alert"]: rule for rules in GROUPS.values() for rule in rules}
@@ -20,9 +20,7 @@ PANEL_EXPRESSIONS = [
 
 
 def run(*arguments, text=""):
-    done = subprocess.run(["promtool", *arguments], input=text, capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise AssertionError(f"promtool {arguments[0]} {arguments[1]}:\n{done.stdout}{done.stderr}")
+    lqprocess.run("promtool", *arguments, input=text)
 
 
 def scraped(series, node):

@@ -15,6 +15,7 @@ import signal
 import subprocess
 import tempfile
 
+from lqprocess import run
 from lqprograms import BUILD
 from lqwait import poll
 
@@ -30,11 +31,7 @@ ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG":
 
 def call(*words, status=0, seconds=1800, **more):
     """Runs a command and returns its output. Fails unless it exits with `status`; None accepts any status."""
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
-                          timeout=seconds, **more)
-    if status not in (None, done.returncode):
-        raise AssertionError("exit status %d instead of %d: %s\n%s" % (done.returncode, status, words[-1], done.stdout[-3000:]))
-    return done.stdout.strip()
+    return run(*words, status=status, stderr=subprocess.STDOUT, timeout=seconds, **more).strip()
 
 
 def eventually(attempt, seconds=90):

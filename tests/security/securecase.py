@@ -14,7 +14,6 @@ import lqwire
 from lqcluster import Cluster
 from lqwait import wait_until
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 FILES = ("cert", "key", "ca", "rights", "revoked")
 REFUSED, DENIED = "refused a connection", "a client lacks a right"
 

@@ -1,8 +1,9 @@
 """Tests every combination of ACL permission and request."""
 import re
 
+from lqprograms import ROOT
 from lqwait import wait_until
-from securecase import DENIED, ROOT, SecureCase
+from securecase import DENIED, SecureCase
 
 import lqwire
 

@@ -7,8 +7,10 @@ import textwrap
 
 import lqprograms
 from lqports import free_port
+from lqprocess import run
+from lqprograms import ROOT
 from lqwait import wait_until
-from securecase import ROOT, SecureCase
+from securecase import SecureCase
 import lqpki
 import pagecase
 
@@ -28,10 +30,7 @@ class ManualCase(SecureCase):
         self.ops = self.files("ops")
 
     def shell(self, commands, status=0):
-        done = subprocess.run(["bash", "-ec", commands], cwd=self.folder, env=self.variables, text=True, timeout=100,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        self.assertEqual(done.returncode, status, commands + done.stdout)
-        return done.stdout
+        return run("bash", "-ec", commands, status=status, cwd=self.folder, env=self.variables, stderr=subprocess.STDOUT, timeout=100)
 
     def files(self, name):
         return lqpki.Files(*(str(self.made / name / f"{file}.pem") for file in ("cert", "key", "ca")))

@@ -1,10 +1,10 @@
 """Tests that only members become peers when other services have certificates from the same CA. Each node has a loopback
 address of its own, which only its certificate names."""
 import socket
-import subprocess
 import time
 
 import lqprograms
+from lqprocess import run
 from lqwait import wait_until
 from securecase import REFUSED, Cluster, SecureCase
 
@@ -38,9 +38,7 @@ class PeerCase(SecureCase):
 
     def loquet(self, *words):
         admins = ",".join("%s:%d" % node.admin for node in self.nodes.running())
-        command = [lqprograms.find("LOQUET"), *map(str, words), "--admin", admins, *self.ops.flags()]
-        result = subprocess.run(command, capture_output=True, text=True, timeout=4 * lqadmin.PATIENCE, env=lqserver.environment())
-        self.assertEqual(result.returncode, 0, result)
+        run(lqprograms.find("LOQUET"), *words, "--admin", admins, *self.ops.flags(), timeout=80, env=lqserver.environment())
 
     def add(self, number):
         node = self.new_node(number)

@@ -7,11 +7,11 @@ import base64
 import contextlib
 import http.client
 import os
-import resource
 import socket
 import ssl
 import time
 
+from lqprocess import allow_all_files
 from lqwait import wait_until
 from securecase import SecureCase
 
@@ -44,7 +44,7 @@ class FloodCase(SecureCase):
 
     def setUp(self):
         super().setUp()
-        resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+        allow_all_files()
 
     def node(self, *options, tls):
         self.client_files = self.ops if tls else None

@@ -12,6 +12,7 @@ import unittest
 
 import doc_blocks
 import lqnamespaces
+import lqprocess
 from lqprograms import path_of
 from lqwait import wait_until
 
@@ -21,12 +22,7 @@ LOQUETD = path_of("LOQUETD")
 LOQUET = path_of("LOQUET")
 
 typed = collections.Counter()
-
-
-def run(*words, status=0, **options):
-    done = subprocess.run([*map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, **options)
-    assert done.returncode == status, f"{words[0]} ... {words[-1]}: status {done.returncode}\n{done.stdout}"
-    return done.stdout
+run = functools.partial(lqprocess.run, stderr=subprocess.STDOUT)
 
 
 def until(what, look):

@@ -19,7 +19,6 @@ from lqports import free_port
 from lqproxy import Proxy
 from lqwait import poll, wait_until
 
-ROOT = Path(__file__).resolve().parents[2]
 JARS = lqprograms.BUILD / "spring"
 TIMEOUT = 120  # seconds to wait for any expected event
 SCHEMA = """CREATE TABLE shedlock (name text PRIMARY KEY, lock_until timestamp, locked_at timestamp, locked_by text);

@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from lqprocess import run
 from upgradecase import RELEASES, SINCE_0_2_0, TODAY, for_releases
 
 import lqadmin
@@ -77,8 +78,7 @@ class MutualTls(ConfigFiles):
         super().setUp()
 
     def certificates(self, *arguments):
-        done = subprocess.run([self.release.source / "deploy/certificates.sh", "--dir", self.pki, *arguments], capture_output=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        run(self.release.source / "deploy/certificates.sh", "--dir", self.pki, *arguments)
 
     def files(self, name):
         return lqpki.Files(*(str(self.pki / name / file) for file in ("cert.pem", "key.pem", "ca.pem")))

@@ -1,32 +1,27 @@
 """Tests that a binary linked against a release's libloquet and libloquet_uv runs unchanged with the current libraries."""
 
-import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 from client_workloads import library_path
+from lqprocess import run
 from upgradecase import HERE, RELEASES, TODAY
 
 import lqserver
 
 
 class Libraries(unittest.TestCase):
-    def run_command(self, *words, **options):
-        done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False, **options)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
-
     def test_released_binaries_run_with_todays_libraries(self):
         program = Path(self.enterContext(tempfile.TemporaryDirectory()), "released_program")
         endpoint = "%s:%d" % self.enterContext(lqserver.Server()).address
         for release in RELEASES:
-            self.run_command("cc", "-I", release.lib.parent / "include", Path(HERE, "released_program.c"), "-o", program,
-                             "-L", release.lib, "-lloquet_uv", "-lloquet", "-luv")
+            run("cc", "-I", release.lib.parent / "include", Path(HERE, "released_program.c"), "-o", program,
+                "-L", release.lib, "-lloquet_uv", "-lloquet", "-luv")
             for library in (release, TODAY):
                 with self.subTest(release=release.name, library=library.name):
                     environment = {"LD_LIBRARY_PATH": library_path(library), "LD_BIND_NOW": "1"}
-                    loaded = self.run_command("ldd", program, env=environment)
+                    loaded = run("ldd", program, env=environment)
                     for name in ("libloquet.so.0", "libloquet_uv.so.0"):
                         self.assertIn(str(library.lib / name), loaded)
-                    self.run_command(program, endpoint, release.name + library.name, env=environment)
+                    run(program, endpoint, release.name + library.name, env=environment)

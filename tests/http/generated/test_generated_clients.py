@@ -3,9 +3,9 @@ import json
 import os
 import shutil
 import ssl
-import subprocess
 
 from httpcase import APPS, HTTP, ROOT, Clients, SecureCase, Standalone, bearer, http_address, request, token_line
+from lqprocess import run
 
 GENERATOR = APPS / "generator/openapi-generator-cli.jar"
 PROGRAMS = ROOT / "tests/http/generated"
@@ -28,9 +28,7 @@ class Generated(Clients, SecureCase):
         return "https://%s:%d" % http_address(self.server)
 
     def execute(self, command, **variables):
-        done = subprocess.run(command, cwd=self.folder, env={**os.environ, **variables}, capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
+        return run(*command, cwd=self.folder, env={**os.environ, **variables})
 
     def test_python(self):
         command = [APPS / "generator/bin/python", PROGRAMS / "use.py", self.generate("python"), self.ca.path, TOKEN]
