@@ -30,7 +30,8 @@ install_python() {
     "$python" -m venv .
     "${pip[@]}" install --no-deps --constraint "$here/requirements.txt" setuptools wheel packaging
     # uWSGI has no wheel. pip must not cache the build, which is linked against this interpreter and this system.
-    "${pip[@]}" install --no-deps --no-build-isolation --no-cache-dir --requirement "$here/requirements.txt"
+    # The tests do not need it optimized.
+    CFLAGS=-O0 "${pip[@]}" install --no-deps --no-build-isolation --no-cache-dir --requirement "$here/requirements.txt"
     "${pip[@]}" check
     # test_install.py builds the client offline, in isolation.
     "${pip[@]}" download --no-deps --constraint "$here/requirements.txt" --dest wheels setuptools

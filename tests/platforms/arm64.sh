@@ -1,6 +1,6 @@
 #!/bin/bash
 # Cross-compiles for arm64 and runs under qemu-user: golden vectors, unit tests, a cluster with x86-64 nodes, the quickstart.
-# Runs inside a Debian 13 root (run.sh arm64 trixie), because it installs arm64 libraries.
+# Runs inside a Debian 13 root (run.sh arm64 trixie), because it installs arm64 libraries. With --build, it only compiles.
 set -euo pipefail
 
 # shellcheck source=tests/lib/reports.sh
@@ -13,6 +13,7 @@ if [ "${1:-}" != --emulated ]; then
     deploy/install-deps.sh arm64
     cmake --preset release -B "$LQ_BUILD/release" --toolchain "$PWD/deploy/arm64.cmake"
     cmake --build "$LQ_BUILD/release" -j "$(nproc)"
+    [ "${1:-}" != --build ] || exit 0
     # The tests execute arm64 binaries directly. A private binfmt_misc mount allows that without changing the host's.
     emulate=(unshare --map-users=all --map-groups=all --fork --mount-binfmt=/proc/sys/fs/binfmt_misc
         "--load-interp=$(cat /usr/share/qemu/binfmt.d/qemu-aarch64.conf)")

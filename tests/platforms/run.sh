@@ -1,17 +1,17 @@
 #!/bin/bash
 # Builds and tests this working tree in minimal Debian root file systems (roots), stored in build/roots. Run as root.
 #
-# usage: tests/platforms/run.sh STEP RELEASE         (RELEASE: bookworm, trixie or sid)
+# usage: tests/platforms/run.sh STEP RELEASE [OPTION]...        (RELEASE: bookworm, trixie or sid)
 #   bootstrap   create the bare root
-#   readme      run the quickstart and tests/run.sh in a fresh copy of the bare root
+#   readme      run the quickstart, and tests/run.sh with the options, in a fresh copy of the bare root
 #   build       install the dependencies and build the programs, with warnings as errors
 # After "build":
 #   smoke       run the quickstart, and the tests of the admin port and of TLS
-#   packages    build the Debian packages, and test them on machines of that release
-#   arm64       cross-compile, and test under qemu-user
+#   build_packages, then packages   build the Debian packages, and test them on machines of that release
+#   build_arm64, then arm64         cross-compile, and test under qemu-user
 set -euo pipefail
 
-[ $# -eq 2 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
+[ $# -ge 2 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/lib/reports.sh
 . tests/lib/reports.sh
@@ -41,7 +41,7 @@ readme() {
     rm -rf --one-file-system "$root"
     copy_source
     test_case quickstart inside ./deploy/quickstart.sh
-    test_case "the quick run" inside ./tests/run.sh
+    test_case tests/run.sh inside ./tests/run.sh "$@"
     rm -rf --one-file-system "$root"
 }
 
@@ -58,12 +58,18 @@ smoke() {
     inside tests/lib/parts.sh security release test_certificates test_tls_reconfiguration
 }
 
-packages() {
+build_packages() {
     inside deploy/install-deps.sh packages
     inside deploy/packages.sh
-    export LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release
-    tests/packages/prepare.py
-    tests/lib/parts.sh suite packages 0 test_single_machine test_cluster
+    LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release tests/packages/prepare.py
+}
+
+packages() {
+    LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release tests/lib/parts.sh suite packages 0 test_single_machine test_cluster
+}
+
+build_arm64() {
+    inside tests/platforms/arm64.sh --build
 }
 
 arm64() {
@@ -71,8 +77,8 @@ arm64() {
 }
 
 case $1 in
-bootstrap | readme | build | smoke | packages | arm64) ;;
+bootstrap | readme | build | smoke | build_packages | packages | build_arm64 | arm64) ;;
 *) echo "unknown step '$1'" >&2 && exit 2 ;;
 esac
 unshare --mount true 2>/dev/null || skip_part "needs root and mount namespaces"
-"$1"
+"$1" "${@:3}"
