@@ -1,8 +1,7 @@
 """Tests a reconnection storm. Clients with 10 s leases are connected to the leader, which is killed just before they
 renew. They all reconnect to the other nodes at once, and no lock may be lost.
 
-Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients. lq_crowd must be in the same directory as
-LQ_USERS.
+Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Runs last, and only if the whole folder is tested: see conftest.py."""
+"""Runs last, and only if the whole folder is tested, which must be done without -n: see conftest.py."""
 
 import unittest
 
