@@ -5,7 +5,6 @@
 #include "lq_mem.h"
 
 #include <string.h>
-#include <strings.h>
 
 #define HEX_DIGITS "0123456789abcdef"
 #define PREFIX_LEN (sizeof LQ_SUBJECT_DIGEST_PREFIX - 1)
@@ -17,6 +16,17 @@ static bool is_prefixed_hex(const char *text, const char *prefix)
     size_t len = strlen(prefix), n_digits = (size_t)2 * LQ_SUBJECT_DIGEST_BYTES;
     return strncmp(text, prefix, len) == 0 && strspn(text + len, HEX_DIGITS) == n_digits &&
            text[len + n_digits] == '\0';
+}
+
+static bool has_digest_prefix_in_any_case(const char *text)
+{
+    for (size_t i = 0; i < PREFIX_LEN; i++) {
+        int lower = text[i] >= 'A' && text[i] <= 'Z' ? text[i] - 'A' + 'a' : text[i];
+        if (lower != LQ_SUBJECT_DIGEST_PREFIX[i]) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool lq_is_bearer_token(const char *text)
@@ -38,7 +48,7 @@ const char *lq_subject_error(const char *subject)
     if (subject[len - 1] == '*') {
         return "a revocation needs an exact name, not a prefix";
     }
-    if (strncasecmp(subject, LQ_SUBJECT_DIGEST_PREFIX, PREFIX_LEN) == 0 &&
+    if (has_digest_prefix_in_any_case(subject) &&
         !is_prefixed_hex(subject, LQ_SUBJECT_DIGEST_PREFIX)) {
         return "expected sha256: and 64 hexadecimal digits, all in lowercase";
     }
