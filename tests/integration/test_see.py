@@ -9,6 +9,7 @@ import lqwire
 from lqadmin import Single
 from lqcase import LoquetCase
 from lqserver import Server, parse_logfmt, run_to_exit
+from lqwait import poll
 
 
 class SeeCase(LoquetCase):
@@ -208,9 +209,12 @@ class DefaultPort(LoquetCase):
     starts_server = False
     alone = True
 
+    def take_port(self):
+        with contextlib.suppress(OSError):
+            return self.enterContext(socket.create_server(("127.0.0.1", 7313)))
+
     def test_taken(self):
-        with contextlib.suppress(OSError):  # then another one has it
-            self.enterContext(socket.create_server(("127.0.0.1", 7313)))
+        poll(self.take_port, 20)  # Another test's server soon frees the port. Any other program keeps it.
         with Server() as self.server:
             line = self.server.wait_for_log(lambda pairs: pairs.get("setting") == "--admin", 20)
             self.assertEqual((line["level"], line["address"]), ("warn", "127.0.0.1:7313"))
