@@ -68,11 +68,12 @@ class Conftest(unittest.TestCase):
                 test_b = test_a
                 """)[0])
 
-    def test_a_test_that_runs_alone_waits_for_the_others(self):
+    def test_a_test_that_runs_alone_overlaps_with_no_other(self):
         status, output, _ = self.pytest("""
             def test_a(self):
+                os.mkdir("busy")
                 time.sleep(1)
-                os.mkdir("done")
-            """, "-n2", more="class Alone(unittest.TestCase):\n alone = True\n def test_b(self): os.rmdir('done')")
+                os.rmdir("busy")
+            """, "-n2", more="class Alone(unittest.TestCase):\n alone = True\n def test_b(self): time.sleep(0.5); assert not os.path.exists('busy')")
         self.assertEqual(status, 0, output)
         self.assertIn("2 passed", output)
