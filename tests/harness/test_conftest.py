@@ -69,11 +69,12 @@ class Conftest(unittest.TestCase):
                 """)[0])
 
     def test_a_test_that_runs_alone_overlaps_with_no_other(self):
+        alone = "class Alone(unittest.TestCase):\n alone = True\n def test_b(self): time.sleep(0.5); assert not os.path.exists('busy')"
         status, output, _ = self.pytest("""
             def test_a(self):
                 os.mkdir("busy")
                 time.sleep(1)
                 os.rmdir("busy")
-            """, "-n2", more="class Alone(unittest.TestCase):\n alone = True\n def test_b(self): time.sleep(0.5); assert not os.path.exists('busy')")
+            """, "-n2", more=alone)
         self.assertEqual(status, 0, output)
         self.assertIn("2 passed", output)
