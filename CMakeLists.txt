@@ -154,7 +154,6 @@ endif()
 # upward or sideways does not compile. tests/static/check_layers.py lists the layers.
 add_subdirectory(protocol ${LOQUET_UNLESS_LINKED})
 if(LOQUET_SERVER)
-    add_subdirectory(common)
     add_subdirectory(consensus)
     add_subdirectory(server)
 endif()

@@ -9,8 +9,8 @@ import pythonpath  # noqa: F401
 import junit
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("protocol", "common", "consensus", "server", "client", "tests")
-NESTED = {"protocol/base": "base", "client/cli": "cli"}
+FOLDERS = ("protocol", "consensus", "server", "client", "tests")
+NESTED = {"protocol/base": "base", "server/common": "common", "client/cli": "cli"}
 NESTED |= {f"consensus/{name}": name for name in ("table", "session", "journal", "replica")}
 LAYERS = (*FOLDERS, *NESTED.values())
 
