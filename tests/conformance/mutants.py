@@ -105,7 +105,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("releases_for_one_lease", "releases.server_down,kind=short", "the release after the outage"),
     ("releases_in_turn", "releases.server_down,kind=set", "the release after the outage"),
     ("floods_releases", "releases.no_leader,how=F4", "without a pause"),
-    ("nothing_is_final", "releases.ended,answer=F1", "the idle client sent"),
+    ("nothing_is_final", "releases.ended,answer=F1", "R was sent"),
     ("releases_anywhere", "releases.other_instance", "went to another instance"),
     ("close_drops_release", "releases.close_awaits", "the request R"),
     ("close_releases_all", "releases.close_finishes", "close released a held lock"),

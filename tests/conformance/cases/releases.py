@@ -105,6 +105,7 @@ async def ended(s, answer):
     del s.on["R"]
     request = await s.next("R", RESUMES)
     request.conn.send(frames.answer(request, "N") if answer == "N" else frames.failure(request, frames.NO_RIGHT))
+    await s.only(1, "R", 1.5)
     await s.expect_silence(1.5)
     await s.only(1, "R", 0)
 
