@@ -342,17 +342,19 @@ environment() {
 
 # suite FOLDER PROCESSES [NAME | --OPTION]...: runs pytest on tests/FOLDER, against the release build unless LOQUETD is
 # set. With names, it runs only the tests whose ID contains one of them. FILE::CLASS requires both words.
+# A name that ends in .py keeps other files from being imported, which may need packages that are not installed.
 suite() {
-    local word names='' options=(--quiet --numprocesses="${LOQUET_TEST_JOBS:-$2}")
+    local word names='' files=() options=(--quiet --numprocesses="${LOQUET_TEST_JOBS:-$2}")
     for word in "${@:3}"; do
         case $word in
         -*) options+=("$word") ;;
+        *.py) files+=("tests/$1/$word") ;;
         *) names+="${names:+ or }(${word//::/ and })" ;;
         esac
     done
     [ -z "${LQ_LONG:-}" ] || options+=(--timeout=0)
     environment
-    LQ_BUILD=$out LOQUETD=${LOQUETD:-$out/release/server/loquetd} run_pytest "tests/$1" -k "$names" "${options[@]}"
+    LQ_BUILD=$out LOQUETD=${LOQUETD:-$out/release/server/loquetd} run_pytest "${files[@]:-tests/$1}" -k "$names" "${options[@]}"
 }
 
 cli() {

@@ -55,7 +55,7 @@ smoke() {
     inside tests/lib/parts.sh quickstart
     inside tests/lib/parts.sh integration release test_see test_resource_failures
     inside tests/lib/parts.sh cli release test_tls
-    inside tests/lib/parts.sh security release test_certificates test_tls_reconfiguration
+    inside tests/lib/parts.sh security release test_certificates.py test_tls_reconfiguration.py
 }
 
 build_packages() {
