@@ -8,6 +8,8 @@
  * a peer receives the whole HELLO and closes cleanly without replying, the dialer retries at once
  * with version 1. Other failures do not cause this fallback, because they usually mean that the
  * peer's process is dying or gone. A mistaken fallback is corrected later (lq_hello_version_probe.c).
+ * If the cluster's feature level rules out version 1, the retry uses version 2 again, because a
+ * process that dies before it replies also closes cleanly. Only the second close shows an old peer.
  *
  * The host name is resolved on every attempt, so a peer can change its IP address. Numeric
  * addresses need no resolver thread.
@@ -111,6 +113,7 @@ static void give_up(struct lq_links_peer *peer, const char *why)
         /* The peer's process is gone, so the link was not flapping. If the next process dies too, the
          * leader must learn that at once, or it would go on granting to that node's waiters. */
         peer->dial.immediate_reconnect_ms = 0;
+        peer->dial.seems_too_old = false;
     }
     lq_hello_version_probe_reset(peer);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
@@ -154,18 +157,20 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
     bool falls_back = closed_on_v2_hello(conn, end);
+    bool needs_v2_hello = user->level(user->context) > 1;
     char address[LQ_ADDRESS_TEXT_SIZE];
     memcpy(address, conn->address, sizeof address);
     lq_conn_close(conn);
     if (!falls_back) {
         lq_dialer_failed(peer, end, why);
-    } else if (user->level(user->context) > 1) {
+    } else if (needs_v2_hello && peer->dial.seems_too_old) {
         lq_dialer_failed(peer, end, lq_link_handshake_log_too_old(peer, address));
         if (peer->dial.conn == NULL) {
             lq_dialer_schedule(peer, LQ_OLD_PEER_RETRY_MS);
         }
     } else {
-        peer->dial.falls_back = true;
+        peer->dial.seems_too_old = true;
+        peer->dial.falls_back = !needs_v2_hello;
         peer->dial.next = peer->dial.tried;
         try_next(peer);
     }

@@ -160,6 +160,7 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
 /* Records which HELLO version the peer supports, based on its reply on `conn`. */
 static void record_hello_version(struct lq_links_peer *peer, const struct lq_conn *conn)
 {
+    peer->dial.seems_too_old = false;
     if (!conn->fell_back) {
         lq_hello_version_probe_reset(peer);
     } else if (peer->dial.probe_ms <= lq_clock_ms()) {

@@ -191,6 +191,9 @@ struct lq_dialer {
     /* whether any address tried in this attempt refused the connection, and whether any failed for
      * another reason */
     bool saw_refused, saw_other;
+    /* The peer closed a connection without replying to a version 2 HELLO, and has neither replied
+     * to one nor exited since. */
+    bool seems_too_old;
     /* Time of the next probe that checks whether the peer supports version 2 of the HELLO. Until
      * then, the peer is assumed to support only version 1. */
     uint64_t probe_ms;

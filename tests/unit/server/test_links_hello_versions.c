@@ -218,10 +218,10 @@ LQ_TEST(refusal_is_final_if_version_2_would_add_nothing)
 LQ_TEST(no_version_1_fallback_if_the_log_needs_level_2)
 {
     struct lq_hello hello;
-    int fd;
     a->log_level = 2;
-    fd = take_hello(&hello);
-    close(fd);
+    close(take_hello(&hello));
+    close(take_hello(&hello));
+    ck_assert_uint_eq(hello.level, 2);
     RUN_UNTIL(&rig, log_lines(&rig, "refused a node") == 1);
     ck_assert_uint_eq(log_lines(&rig, "install this node's release on node 2"), 1);
     ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "release is too old"));
@@ -229,6 +229,21 @@ LQ_TEST(no_version_1_fallback_if_the_log_needs_level_2)
     /* the node does not retry quickly, which would flood the old node's log */
     ck_assert_int_lt(accept(port_fd, NULL, NULL), 0);
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
+}
+
+/* A current release that is killed between reading a HELLO and replying also closes cleanly. The
+ * node must still learn at once that the process is gone, because fast elections depend on it. */
+LQ_TEST(peer_that_dies_before_its_reply_is_not_too_old)
+{
+    struct lq_hello hello;
+    int fd;
+    a->log_level = 2;
+    fd = take_hello(&hello);
+    close(port_fd);
+    port_fd = -1;
+    close(fd);
+    RUN_UNTIL(&rig, a->events[2].refused_downs > 0);
+    ck_assert_uint_eq(log_lines(&rig, "refused a node"), 0);
 }
 
 /* The old node would not understand a REFUSAL with the reason LQ_REFUSAL_OLD_LEVEL, so node 1 just
