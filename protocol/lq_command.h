@@ -5,6 +5,7 @@
 
 #include "lq_claim.h"
 #include "lq_quota.h"
+#include "lq_slot.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -90,6 +91,7 @@ struct lq_command {
     uint64_t owner;  /* ACQUIRE: the client's correlation id */
     uint64_t token;  /* the lock's token in RELEASE, renewals, EXPIRE and FORCE_RELEASE */
     uint64_t target; /* CANCEL, SUSPEND: `seq` of the acquire to cancel */
+    uint64_t pool;   /* ACQUIRE with a claim: the digest of its pool (lq_slot.h), or 0 */
     struct lq_claim claim; /* ABANDON; optional in ACQUIRE */
     const uint8_t *key;    /* not owned */
     /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE, ABANDON: the client's name (lq_holder_name.h); not owned. */

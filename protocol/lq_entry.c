@@ -60,6 +60,9 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
     case 'c':
         lq_claim_write(writer, &command->claim);
         break;
+    case 'p':
+        lq_write_u64(writer, command->pool);
+        break;
     case 'i':
         lq_write_u32(writer, command->origin.node);
         lq_write_u64(writer, command->origin.incarnation);

@@ -25,10 +25,12 @@
  *               RELEASE                     token u64, name, key
  *               FORCE_RELEASE               token u64, name, reason, key
  *               RENEW                       lease_ms u32, token u64, name, key
- *             or, in its long form with a claim (bit 5), a value (bit 6) or both:
+ *             or, in its long form with a claim (bit 5), a value (bit 6) or both, and after
+ *             a claim possibly a pool (bit 4):
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
- *                                           [claim], name, [value], key
+ *                                           [claim], [pool], name, [value], key
  *   claim     id u8[16] | attempt u32; neither is 0
+ *   pool      digest u64; never 0
  *   key       len u16 | bytes
  *   value     len u16 | bytes; never empty
  *   name      len u8 | bytes; len 255 repeats the previous name in this segment
@@ -42,8 +44,8 @@
  * (lq_feature_level.h) and are written only once that level is active. A command uses its long form
  * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE, values and version 3 require
  * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
- * the overrides of the identities that acquire a lock in the entry. Claims, ABANDON, SUSPEND and
- * CONFIRM require feature level 4.
+ * the overrides of the identities that acquire a lock in the entry. Claims, pools, ABANDON, SUSPEND
+ * and CONFIRM require feature level 4.
  *
  * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
  * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the

@@ -174,6 +174,10 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
         lq_claim_read(reader, &command->claim);
         reader->failed = reader->failed || !lq_claim_is_valid(&command->claim);
         break;
+    case 'p':
+        command->pool = lq_read_u64(reader);
+        reader->failed = reader->failed || command->pool == 0;
+        break;
     case 'i':
         command->origin.node = lq_read_u32(reader);
         command->origin.incarnation = lq_read_u64(reader);
@@ -191,7 +195,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
         lq_reader_of(commands->reader.at, (size_t)(commands->end - commands->reader.at));
     bool is_long = (type & LONG) != 0;
     const char *fields = layout_of(type);
-    *command = (struct lq_command){.type = (uint8_t)(type & ~(LONG | VALUED | CLAIMED))};
+    *command = (struct lq_command){.type = plain_type_of(type)};
     if (fields == NULL || !matches_kind(command->type, segment->kind)) {
         return false;
     }
@@ -201,7 +205,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
         command->seq = segment->first_seq + (segment->n_commands - commands->commands_left);
     }
     (void)lq_read_u8(&reader); /* the type */
-#pragma GCC unroll 7
+#pragma GCC unroll 8
     for (size_t i = 0, n = strlen(fields); i < n; i++) {
         if (fields[i] == 'n') {
             read_name(commands, &reader, command);
@@ -232,6 +236,8 @@ __attribute__((flatten)) static bool read_command(struct lq_commands *commands,
         return read_command_as(LONG | LQ_COMMAND_ACQUIRE, commands, command);
     case LONG | CLAIMED | LQ_COMMAND_ACQUIRE:
         return read_command_as(LONG | CLAIMED | LQ_COMMAND_ACQUIRE, commands, command);
+    case LONG | CLAIMED | POOLED | LQ_COMMAND_ACQUIRE:
+        return read_command_as(LONG | CLAIMED | POOLED | LQ_COMMAND_ACQUIRE, commands, command);
     case LONG | LQ_COMMAND_RELEASE:
         return read_command_as(LONG | LQ_COMMAND_RELEASE, commands, command);
     default:

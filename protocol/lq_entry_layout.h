@@ -9,16 +9,18 @@
  * feature level 2. */
 #define LONG 0x80
 
-/* Bits of the type byte that add a value and a claim to the long form of an ACQUIRE. */
+/* Bits of the type byte that add a value, a claim and a pool to the long form of an ACQUIRE. A pool
+ * needs a claim. */
 #define VALUED  0x40
 #define CLAIMED 0x20
+#define POOLED  0x10
 
 /* Name length that means "same name as the previous one in this segment". */
 #define SAME_NAME 255
 
 /* In a layout, each letter is a field, in encoding order: w wait and l lease (seconds), W
  * wait and L lease (milliseconds), m limit, x index, o owner, t token, g target, n name, r reason,
- * v value, k key, i origin, a action, c claim. */
+ * v value, k key, i origin, a action, c claim, p pool. */
 
 static inline const char *fields_of(uint8_t type)
 {
@@ -63,6 +65,10 @@ static inline const char *long_fields_of(uint8_t type)
         return "WLmocnk";
     case CLAIMED | VALUED | LQ_COMMAND_ACQUIRE:
         return "WLmocnvk";
+    case POOLED | CLAIMED | LQ_COMMAND_ACQUIRE:
+        return "WLmocpnk";
+    case POOLED | CLAIMED | VALUED | LQ_COMMAND_ACQUIRE:
+        return "WLmocpnvk";
     case LQ_COMMAND_RELEASE:
         return "tnk";
     case LQ_COMMAND_FORCE_RELEASE:
@@ -114,13 +120,20 @@ static inline uint8_t type_byte_of(const struct lq_command *command)
 {
     bool is_claimed = command->type == LQ_COMMAND_ACQUIRE && lq_claim_is_set(&command->claim);
     return (uint8_t)(command->type | (needs_long_form(command) ? LONG : 0) |
-                     (command->value_len > 0 ? VALUED : 0) | (is_claimed ? CLAIMED : 0));
+                     (command->value_len > 0 ? VALUED : 0) | (is_claimed ? CLAIMED : 0) |
+                     (command->pool != 0 ? POOLED : 0));
+}
+
+/* Returns the command type in a valid type byte. */
+static inline uint8_t plain_type_of(uint8_t type)
+{
+    return type & (uint8_t) ~(LONG | VALUED | CLAIMED | POOLED);
 }
 
 /* Returns the feature level that a valid type byte requires. */
 static inline uint8_t level_of(uint8_t type)
 {
-    uint8_t plain = type & (uint8_t) ~(LONG | VALUED | CLAIMED);
+    uint8_t plain = plain_type_of(type);
     if (plain >= LQ_COMMAND_ABANDON || (type & CLAIMED) != 0) {
         return LQ_CLAIM_LEVEL;
     }

@@ -10,7 +10,7 @@
  *       that reuses the current duration; EXPIRE ends all expired leases of its key regardless
  *       of the token that it names, and removes one; ORIGIN_CLOSE drops a limited number of
  *       waiters; lock quotas; addresses in the names of mTLS clients; values
- *   4   claims; the token floor; revocations
+ *   4   claims; the token floor; revocations; pools; token checks
  *
  * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
  * support the new level (docs/operations.md, "Rolling upgrade"). The entry also raises the last

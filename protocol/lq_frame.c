@@ -1,10 +1,10 @@
 /* A table-driven frame codec. Each opcode has a layout string that lists its header fields in wire
  * order:
  *
- *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len, M mode
- *   u16   m limit, x index, h holders, V value_len
+ *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len, M mode, H is_held
+ *   u16   m limit, x index, h holders, V value_len, s slot
  *   u32   q waiters, W wait_ms, L lease_ms
- *   u64   o owner, t token, d held_ms, i instance, r revision, R reserved
+ *   u64   o owner, t token, d held_ms, i instance, r revision, p pool
  *   20 B  C claim
  *
  * The layout also specifies the body between the header and the line feed. The decoder skips the
@@ -48,8 +48,9 @@ static const struct layout requests[] = {
     {LQ_OP_VALUE, 21, BODY_VALUE_KEY, "WLmoV"},
     {LQ_OP_WATCH, 10, BODY_KEY, "Mo"},
     {LQ_OP_UNWATCH, 9, BODY_KEY, "o"},
-    {LQ_OP_CLAIM, 49, BODY_VALUE_KEY, "WLmoCRV"},
+    {LQ_OP_CLAIM, 49, BODY_VALUE_KEY, "WLmoCpV"},
     {LQ_OP_ABANDON, 29, BODY_KEY, "oC"},
+    {LQ_OP_CHECK, 17, BODY_KEY, "to"},
 };
 
 static const struct layout responses[] = {
@@ -68,6 +69,8 @@ static const struct layout responses[] = {
     {LQ_OP_INSTANCE, 9, BODY_NONE, "o"},
     {LQ_OP_WATCH, 30, BODY_NAMED_VALUE_KEY, "oirhnV"},
     {LQ_OP_ABANDON, 9, BODY_KEY, "o"},
+    {LQ_OP_SLOT, 19, BODY_KEY, "tos"},
+    {LQ_OP_CHECK, 16, BODY_KEY, "oHLs"},
 };
 
 /* The frame layouts of one direction: requests or responses. */
@@ -81,7 +84,7 @@ static const struct grammar response_grammar = {responses, sizeof responses / si
 
 static const struct layout *find(const struct grammar *grammar, uint8_t op)
 {
-#pragma GCC unroll 16
+#pragma GCC unroll 17
     for (size_t i = 0; i < grammar->n; i++) {
         if (grammar->layouts[i].op == op) {
             return &grammar->layouts[i];
@@ -106,6 +109,8 @@ static enum lq_decoded bad(struct lq_frame *ret_frame, uint8_t op, enum lq_wire_
     FIELD('f', failed_op, 8)                                                                       \
     FIELD('n', name_len, 8)                                                                        \
     FIELD('M', mode, 8)                                                                            \
+    FIELD('H', is_held, 8)                                                                         \
+    FIELD('s', slot, 16)                                                                           \
     FIELD('m', limit, 16)                                                                          \
     FIELD('x', index, 16)                                                                          \
     FIELD('h', holders, 16)                                                                        \
@@ -118,7 +123,7 @@ static enum lq_decoded bad(struct lq_frame *ret_frame, uint8_t op, enum lq_wire_
     FIELD('d', held_ms, 64)                                                                        \
     FIELD('i', instance, 64)                                                                       \
     FIELD('r', revision, 64)                                                                       \
-    FIELD('R', reserved, 64)
+    FIELD('p', pool, 64)
 
 static void read_field(struct lq_reader *reader, char field, struct lq_frame *frame)
 {
@@ -219,6 +224,12 @@ static enum lq_wire_error check_body(enum body body, const uint8_t *bytes, size_
                : check_key(bytes + key_at, len - key_at);
 }
 
+/* The status line of an HTTP server has the form of a CHECK response, except for `is_held`. */
+static bool is_no_check_result(const struct layout *layout, const uint8_t *bytes)
+{
+    return layout->op == LQ_OP_CHECK && layout->fields[1] == 'H' && bytes[1 + sizeof(uint64_t)] > 1;
+}
+
 /* Decodes a frame of which at least the opcode has arrived. `layout` is NULL if that is unknown. */
 static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes, size_t len,
                               struct lq_frame *ret_frame, size_t *ret_used)
@@ -255,6 +266,9 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
         return room > max ? bad(ret_frame, bytes[0], LQ_WIRE_KEY_TOO_LONG) : LQ_DECODED_MORE;
     }
     body_len = (size_t)(end - body);
+    if (is_no_check_result(layout, bytes)) {
+        return bad(ret_frame, bytes[0], LQ_WIRE_UNKNOWN_OP);
+    }
     fault = check_body(layout->body, body, body_len, name_len, key_at);
     if (fault != LQ_WIRE_OK) {
         return bad(ret_frame, bytes[0], fault);
@@ -324,6 +338,8 @@ __attribute__((flatten)) size_t lq_response_encode(const struct lq_frame *frame,
     switch (frame->op) {
     case LQ_OP_ACQUIRE:
         return encode(find(&response_grammar, LQ_OP_ACQUIRE), frame, ret_bytes, cap);
+    case LQ_OP_SLOT:
+        return encode(find(&response_grammar, LQ_OP_SLOT), frame, ret_bytes, cap);
     case LQ_OP_RELEASE:
         return encode(find(&response_grammar, LQ_OP_RELEASE), frame, ret_bytes, cap);
     default:
@@ -349,8 +365,8 @@ const char *lq_wire_error_text(uint8_t code)
     case LQ_WIRE_OK:
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
-        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O, U, Q "
-               "or Z";
+        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O, U, "
+               "Q, Z or H";
     case LQ_WIRE_EMPTY_KEY:
         return "empty key: a key must have 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:

@@ -5,6 +5,7 @@
 #define LQ_FRAME_H
 
 #include "lq_claim.h"
+#include "lq_slot.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,7 +40,15 @@ enum lq_op {
     LQ_OP_UNWATCH = 'U',  /* request only: ends a watch */
     LQ_OP_CLAIM = 'Q',    /* request: like VALUE, as one attempt of a claim */
     LQ_OP_ABANDON = 'Z',  /* request: gives up an attempt of a claim; as a response: done */
+    LQ_OP_SLOT = 'G',     /* response: a CLAIM with a pool was granted */
+    LQ_OP_CHECK = 'H',    /* request and response: whether a token holds its key */
 };
+
+/* Returns true if a response with this opcode grants an acquire. */
+static inline bool lq_op_is_grant(uint8_t op)
+{
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SLOT;
+}
 
 /* Which events a watch delivers after its first, which is the key's current state. */
 enum lq_watch_mode {
@@ -87,9 +96,10 @@ enum lq_wire_reason {
     LQ_REASON_MAX_STATE_BYTES = 11,
     LQ_REASON_MAX_REQUESTS = 12,
     LQ_REASON_MAX_WATCHES = 13, /* only for WATCH */
-    /* Reasons 14 and 15 are only for CLAIM. */
+    /* Reasons 14 to 16 are only for CLAIM. */
     LQ_REASON_SUPERSEDED = 14, /* the claim already had this attempt, or has moved past it */
     LQ_REASON_SILENT = 15,     /* the client stopped pinging, so its waiter left the queue */
+    LQ_REASON_OTHER_POOL = 16, /* a holder or waiter of the key has another pool digest */
 };
 
 /* Returns true if a FAILED frame with this reason has the meaning of BUSY. */
@@ -127,29 +137,31 @@ struct lq_frame {
     uint8_t ready;     /* INFO response: 0 to try another server, 1 if ready, or LQ_READY_EXPIRED */
     uint8_t failed_op; /* FAILED: opcode of the request that failed */
     uint8_t mode;      /* WATCH request: an enum lq_watch_mode, unless it is out of range */
+    uint8_t is_held;   /* CHECK response: 1 if the token holds the key, and otherwise 0 */
     uint8_t name_len;  /* length of `name` */
     uint16_t key_len;  /* length of `key` */
     uint16_t value_len; /* length of `value`, at most LQ_VALUE_MAX */
     uint16_t limit; /* SHARE: maximum number of holders. WHO response: the holders' lowest limit */
     uint16_t index; /* WHO: index of the holder; 0 is the oldest */
+    uint16_t slot;  /* SLOT and CHECK responses; the latter may have LQ_NO_SLOT */
     /* WHO and WATCH responses: number of holders. If 0, no other field describes a holder. */
     uint16_t holders;
     uint32_t waiters; /* WHO response: number of waiters */
     uint32_t wait_ms; /* SHARE request: how long to wait for the lock */
     /* In SHARE, EXTEND and EXTEND_ONLY: the requested lease. A renewal passes 0 to reuse the
-     * current duration. In a WHO response: the remaining lease. */
+     * current duration. In WHO and CHECK responses: the remaining lease. */
     uint32_t lease_ms;
     uint64_t held_ms; /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
-    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON: the correlation id. PING: the nonce.
+    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON, SLOT, CHECK: the correlation id. PING: the nonce.
      * WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
      * INSTANCE: the instance id, or 0 if there is none. */
     uint64_t owner;
-    /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
+    /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY, the CHECK request and grants.
      */
     uint64_t token;
     uint64_t instance;     /* WATCH response: the history in which `revision` is a position */
     uint64_t revision;     /* WATCH response */
-    uint64_t reserved;     /* CLAIM: must be 0 */
+    uint64_t pool;         /* CLAIM: the digest of the pool, or 0 */
     struct lq_claim claim; /* CLAIM and ABANDON requests */
     /* WHO and WATCH responses: the holder's name (lq_holder_name.h); not owned. */
     const uint8_t *name;

@@ -118,6 +118,9 @@ static void write_entries(struct lq_writer *writer, const struct lq_message_entr
     }
 }
 
+/* In OUTCOMES_2, this bit of the kind announces a slot. */
+#define HAS_SLOT 0x80
+
 /* The parts of an outcome's encoding that differ between OUTCOMES and OUTCOMES_2. */
 struct outcome_form {
     size_t bytes;
@@ -150,11 +153,15 @@ static void write_outcomes(struct lq_writer *writer, enum tail tail,
     lq_write_u32(writer, count);
     for (uint32_t i = 0; i < count; i++) {
         LQ_CHECK(outcomes[i].kind >= 1 && outcomes[i].kind <= form.kind_last);
-        lq_write_u8(writer, outcomes[i].kind);
+        LQ_CHECK(outcomes[i].slot == 0 || form.has_ms);
+        lq_write_u8(writer, outcomes[i].kind | (outcomes[i].slot == 0 ? 0 : HAS_SLOT));
         write_lease(writer, outcomes[i].lease_ms, form.has_ms);
         lq_write_u64(writer, outcomes[i].seq);
         lq_write_u64(writer, outcomes[i].token);
         lq_write_u64(writer, outcomes[i].stamp_ms);
+        if (outcomes[i].slot != 0) {
+            lq_write_u16(writer, outcomes[i].slot);
+        }
     }
 }
 
@@ -174,8 +181,20 @@ static size_t entries_bytes(const struct lq_message_entry *entries, uint32_t cou
     return sum;
 }
 
+static size_t outcomes_bytes(enum tail tail, const struct lq_message_outcome *outcomes,
+                             uint32_t count)
+{
+    size_t sum = COUNT_BYTES + (size_t)count * form_of(tail).bytes;
+    LQ_CHECK(count == 0 || outcomes != NULL);
+    for (uint32_t i = 0; i < count; i++) {
+        sum += outcomes[i].slot == 0 ? 0 : sizeof outcomes[i].slot;
+    }
+    return sum;
+}
+
 static size_t tail_bytes(enum tail tail, const struct lq_message *message,
-                         const struct lq_message_entry *entries)
+                         const struct lq_message_entry *entries,
+                         const struct lq_message_outcome *outcomes)
 {
     switch (tail) {
     case TAIL_NONE:
@@ -186,7 +205,7 @@ static size_t tail_bytes(enum tail tail, const struct lq_message *message,
         return entries_bytes(entries, message->count);
     case TAIL_OUTCOMES:
     case TAIL_OUTCOMES_2:
-        return COUNT_BYTES + (size_t)message->count * form_of(tail).bytes;
+        return outcomes_bytes(tail, outcomes, message->count);
     case TAIL_BYTES:
         return message->len;
     }
@@ -229,7 +248,7 @@ void lq_message_put(struct lq_buffer *out, const struct lq_message *message,
     for (const uint16_t *offset = layout->numbers; *offset != 0; offset++) {
         body_len += NUMBER_BYTES;
     }
-    rest = tail_bytes(layout->tail, message, entries);
+    rest = tail_bytes(layout->tail, message, entries, outcomes);
     LQ_CHECK(rest <= LQ_MESSAGE_MAX - body_len);
     body_len += rest;
     len = LQ_MESSAGE_LEN_BYTES + body_len;
@@ -283,6 +302,11 @@ static struct lq_message_outcome read_outcome(struct lq_reader *reader, enum tai
     outcome.seq = lq_read_u64(reader);
     outcome.token = lq_read_u64(reader);
     outcome.stamp_ms = lq_read_u64(reader);
+    if (form.has_ms && (outcome.kind & HAS_SLOT) != 0) {
+        outcome.kind &= (uint8_t)~HAS_SLOT;
+        outcome.slot = lq_read_u16(reader);
+        reader->failed = reader->failed || outcome.slot == 0;
+    }
     reader->failed = reader->failed || outcome.kind == 0 || outcome.kind > form.kind_last;
     return outcome;
 }

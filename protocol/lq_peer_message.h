@@ -28,7 +28,8 @@
  *     RESEND         term u64, incarnation u64, next_seq u64
  *     OUTCOMES       term u64, incarnation u64, through u64, outcomes u32,
  *                    then each: kind u8, lease u8, seq u64, token u64, stamp_ms u64
- *     OUTCOMES_2     like OUTCOMES, with lease_ms u32 instead of lease; needs feature level 2
+ *     OUTCOMES_2     like OUTCOMES, with lease_ms u32 instead of lease; needs feature level 2.
+ *                    From level 4, an outcome with bit 7 of its kind set ends with slot u16, never 0
  *     PING           nothing
  *     REMOVED        index u64
  *     DIGEST         index u64, digest u64
@@ -175,6 +176,7 @@ struct lq_message_entry {
 /* An outcome in an OUTCOMES or OUTCOMES_2 message. `kind` is an enum lq_outcome_kind. */
 struct lq_message_outcome {
     uint8_t kind;
+    uint16_t slot;     /* only in OUTCOMES_2 */
     uint32_t lease_ms; /* in OUTCOMES, limited to whole seconds up to 255 */
     uint64_t seq;
     uint64_t token; /* for LQ_OUTCOME_BUSY, the cause instead (struct lq_outcome) */

@@ -1,9 +1,12 @@
 /* Connects the server to the HTTP lock API (server/http). Its connections are client connections
  * like those of the binary protocol; see lq_clients.h. */
+#include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_local_backend.h"
 #include "lq_server_impl.h"
 #include "lq_web_guard.h"
+
+#include <sys/random.h>
 
 static bool is_ready(void *context)
 {
@@ -38,6 +41,11 @@ static void on_refused(void *context, const char *address, const char *why)
     lq_security_refused(server->security, LQ_PORT_HTTP, address, "", why);
 }
 
+static void fill_random(uint8_t *ret_bytes, size_t len)
+{
+    LQ_CHECK(getrandom(ret_bytes, len, 0) == (ssize_t)len);
+}
+
 void lq_server_set_http_credentials(struct lq_server *server)
 {
     lq_http_set_tokens(server->http, server->security->trust->http_tokens);
@@ -55,6 +63,7 @@ void lq_server_init_http(struct lq_server *server)
                                       .is_ready = is_ready,
                                       .is_known_host = is_known_host,
                                       .on_refused = on_refused,
+                                      .random = fill_random,
                                       .delivery = lq_client_conn_delivery,
                                       .date = lq_clock_http_date};
     if (config->http[0] == '\0') {

@@ -3,7 +3,7 @@
 add_library(lq_cli_core STATIC
     admin/lq_cluster_health.c admin/lq_init_preflight.c admin/lq_limit_report.c admin/lq_locks_parser.c admin/lq_member_report.c
     admin/lq_query_url.c admin/lq_security_report.c admin/lq_status_parser.c files/lq_backup_verify.c options/lq_number.c
-    output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_latency_histogram.c output/lq_lock_tables.c
+    options/lq_pool_option.c output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_latency_histogram.c output/lq_lock_tables.c
     output/lq_loss_reason.c output/lq_release_preview.c output/lq_safe_text.c output/lq_state_format.c output/lq_top_view.c
     output/lq_wait_status.c run/lq_min_hold.c run/lq_signal_queue.c)
 target_include_directories(lq_cli_core PUBLIC . admin files locks options output run)
@@ -13,7 +13,8 @@ target_link_libraries(lq_cli_core PUBLIC lq_common loquet_client
 add_executable(loquet
     lq_exit.c lq_signals.c main.c admin/lq_admin_port_match.c admin/lq_best_node_query.c admin/lq_change_failure.c
     admin/lq_cluster_join.c admin/lq_fetch.c admin/lq_member_change.c admin/lq_member_rejoin.c admin/lq_status_poll.c
-    commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_cluster.c commands/cmd_cluster_init.c commands/cmd_completion.c
+    commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_check.c commands/cmd_cluster.c commands/cmd_cluster_init.c
+    commands/cmd_completion.c
     commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_force_release_bulk.c commands/cmd_leader.c
     commands/cmd_locks.c commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c
     commands/cmd_revocations.c commands/cmd_revoke.c commands/cmd_run.c commands/cmd_show.c commands/cmd_snapshot.c

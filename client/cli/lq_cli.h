@@ -5,6 +5,7 @@
 
 #include "loquet.h"
 #include "lq_exit.h"
+#include "lq_pool_option.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -86,11 +87,12 @@ struct lq_cli {
     const char *value;    /* --value, or "" */
     const char *also[LOQUET_KEYS_MAX - 1]; /* the keys of --also */
     size_t n_also;
-    uint32_t keep_ms;              /* --keep-at-least, or 0 if not given */
-    uint32_t limit;                /* --limit, or 0 if not given */
-    bool is_shared;                /* --shared */
-    const char *name;              /* --name, or NULL if not given */
-    uint32_t seconds, connections; /* options of `bench` */
+    uint32_t keep_ms;                  /* --keep-at-least, or 0 if not given */
+    uint32_t limit;                    /* --limit, or 0 if not given */
+    bool is_shared;                    /* --shared */
+    const struct lq_pool_option *pool; /* NULL if not given */
+    const char *name;                  /* --name, or NULL if not given */
+    uint32_t seconds, connections;     /* options of `bench` */
     const char *key_prefix;
     bool is_waiting, is_by_waiters, all; /* options of `locks` */
     bool yes;
@@ -127,6 +129,9 @@ static inline const char *lq_cli_key(const struct lq_cli *cli, size_t i)
 /* Returns the maximum number of holders that the options allow; 0 means 1. */
 static inline uint16_t lq_cli_limit(const struct lq_cli *cli)
 {
+    if (cli->pool != NULL) {
+        return (uint16_t)cli->pool->size;
+    }
     return cli->is_shared ? UINT16_MAX : (uint16_t)cli->limit;
 }
 
@@ -141,7 +146,7 @@ enum lq_cli_option_set {
     LQ_CLI_RUN = 64,          /* the options that only `run` has */
     LQ_CLI_CONFIG = 128,      /* --config, --no-json and the TLS options; for network commands */
     LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
-    LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */
+    LQ_CLI_LIMIT_QUIET = 512, /* --limit, --pool, --quiet */
     LQ_CLI_NAME = 1024,       /* --name */
     LQ_CLI_LOCKS = 2048,      /* --waiting, --sort, --after, --all */
     LQ_CLI_ROWS = 4096,
@@ -183,6 +188,7 @@ extern const struct lq_cli_command lq_cli_commands[];
 enum lq_exit lq_cmd_acquire(const struct lq_cli *cli);
 enum lq_exit lq_cmd_release(const struct lq_cli *cli);
 enum lq_exit lq_cmd_renew(const struct lq_cli *cli);
+enum lq_exit lq_cmd_check(const struct lq_cli *cli);
 enum lq_exit lq_cmd_run(const struct lq_cli *cli);
 enum lq_exit lq_cmd_who(const struct lq_cli *cli);
 enum lq_exit lq_cmd_watch(const struct lq_cli *cli);

@@ -42,7 +42,10 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "The lock outlives this process: it is held until it is released with its token\n"
                 "or its lease (TTL) expires. Pass the token to the protected resource, which\n"
                 "should reject lower tokens. If the lock is already held, loquet names the holder\n"
-                "and exits with 75.\n",
+                "and exits with 75.\n"
+                "\n"
+                "With --pool, the token is followed by a space and the item, or for a size by the\n"
+                "number of the slot.\n",
      .options = ACQUIRER,
      .n_arguments = 1,
      .has_key = true,
@@ -64,6 +67,17 @@ const struct lq_cli_command lq_cli_commands[] = {
      .n_arguments = 2,
      .has_key = true,
      .run = lq_cmd_renew},
+    {.name = "check",
+     .usage = "KEY TOKEN",
+     .summary = "Ask the cluster whether a token still holds a lock",
+     .details = "Exits with 0 if the token holds the lock, and with 76 if it does not. Any other\n"
+                "code means that this is unknown, such as 69 during an outage. The check is\n"
+                "linearizable, and does not renew the lease. The lock can end right after it, so\n"
+                "prefer loquet fence where the resource can store a token.\n",
+     .options = SERVER,
+     .n_arguments = 2,
+     .has_key = true,
+     .run = lq_cmd_check},
     {.name = "run",
      .usage = "KEY [--] COMMAND [ARGUMENT]...",
      .summary = "Run a command while holding a lock",
@@ -89,6 +103,10 @@ const struct lq_cli_command lq_cli_commands[] = {
          "ends it. Keys are acquired in sorted order, so that callers cannot deadlock.\n"
          "LOQUET_KEY_1 and LOQUET_TOKEN_1 describe KEY, LOQUET_KEY_2 and LOQUET_TOKEN_2\n"
          "the first --also, and so on up to LOQUET_KEY_COUNT.\n"
+         "\n"
+         "With --pool, each holder gets the first free item in LOQUET_ITEM, and its\n"
+         "position, from 0, in LOQUET_SLOT. For a size, both are the slot's number. All\n"
+         "callers must pass the same items in the same order, or the exit code is 78.\n"
          "\n"
          "--keep-at-least is for a job that several hosts start at the same time. The lock\n"
          "is held for at least that long after the grant, even if the job finishes sooner,\n"

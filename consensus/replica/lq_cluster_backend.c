@@ -73,7 +73,9 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
         /* Tell the session that the acquire is now waiting and can be canceled. */
         lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
     }
-    if (LQ_PLANTED(LQ_PLANT_WATCH_LOCAL_READ) && request->frame_op == LQ_OP_WATCH) {
+    if ((LQ_PLANTED(LQ_PLANT_WATCH_LOCAL_READ) && request->frame_op == LQ_OP_WATCH) ||
+        (LQ_PLANTED(LQ_PLANT_CHECK_LOCAL_READ) && request->frame_op == LQ_OP_CHECK)) {
+        lq_request_fill_holder(request, replica->table);
         lq_proposer_answer(replica, request, LQ_ANSWER_FOUND, 0);
         return;
     }

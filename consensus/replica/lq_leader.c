@@ -400,6 +400,7 @@ void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *
     }
     peer->outcomes_incarnation = outcome->origin.incarnation;
     peer->outcomes[peer->n_outcomes++] = (struct lq_message_outcome){.kind = outcome->kind,
+                                                                     .slot = outcome->slot,
                                                                      .lease_ms = outcome->lease_ms,
                                                                      .seq = outcome->seq,
                                                                      .token = outcome->token,

@@ -119,6 +119,7 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
             continue;
         }
         lq_proposer_outcome(replica, &(struct lq_outcome){.kind = item.kind,
+                                                          .slot = item.slot,
                                                           .lease_ms = item.lease_ms,
                                                           .origin = proposer->id,
                                                           .seq = item.seq,

@@ -262,6 +262,9 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
 static void granted(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
+    if (outcome->kind == LQ_OUTCOME_GRANTED) {
+        request->slot = outcome->slot;
+    }
     if (!lq_request_can_respond(request) || is_fresh(replica, outcome)) {
         finish(replica, request, LQ_ANSWER_GRANTED, outcome->token);
     } else {

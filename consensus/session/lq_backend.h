@@ -14,7 +14,7 @@ enum lq_answer_kind {
     LQ_ANSWER_OPEN,      /* not final: the acquire is waiting and can now be canceled */
     LQ_ANSWER_GRANTED,   /* acquire: granted, with `token` */
     LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
-    LQ_ANSWER_BUSY,      /* acquire: definitely not granted, because a limit was reached */
+    LQ_ANSWER_BUSY,      /* acquire: definitely not granted, for the reason in `cause` */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
     /* Like CANCELLED, but the acquire never reached a leader. It is therefore unknown whether the
      * key is held. */
@@ -45,7 +45,7 @@ struct lq_answer {
     enum lq_answer_kind kind;
     union {
         uint64_t token;
-        uint64_t cause; /* LQ_ANSWER_BUSY: the limit, as an enum lq_wire_reason; 0 if unknown */
+        uint64_t cause; /* LQ_ANSWER_BUSY: an enum lq_wire_reason; 0 if unknown */
     };
 };
 

@@ -62,6 +62,13 @@ static struct lq_request *request_for(struct lq_local *local, const struct lq_ou
 
 /* ---- Applying commands. */
 
+static void on_granted(struct lq_local *local, struct lq_request *request,
+                       const struct lq_outcome *outcome)
+{
+    request->slot = outcome->slot;
+    lq_local_answer(local, request, LQ_ANSWER_GRANTED, outcome->token);
+}
+
 static void on_looked(struct lq_local *local, struct lq_request *request)
 {
     LQ_CHECK(request != NULL);
@@ -78,8 +85,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
 {
     switch ((enum lq_outcome_kind)outcome->kind) {
     case LQ_OUTCOME_GRANTED:
-        lq_local_answer(local, request_for(local, outcome, submitted), LQ_ANSWER_GRANTED,
-                        outcome->token);
+        on_granted(local, request_for(local, outcome, submitted), outcome);
         break;
     case LQ_OUTCOME_QUEUED:
         LQ_CHECK(submitted != NULL);

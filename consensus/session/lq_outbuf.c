@@ -92,7 +92,7 @@ size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_pool *pool, const struct l
     }
     LQ_CHECK(len > 0);
     out->last->len += len;
-    out->last->n_grants += answer->op == LQ_OP_ACQUIRE;
+    out->last->n_grants += lq_op_is_grant(answer->op);
     out->unread += len;
     return len;
 }
@@ -159,7 +159,7 @@ bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_pool *pool, uint64_t 
             continue;
         }
         take(out, ret_answer);
-        if (ret_answer->op == LQ_OP_ACQUIRE) {
+        if (lq_op_is_grant(ret_answer->op)) {
             return true;
         }
     }

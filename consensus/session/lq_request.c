@@ -25,7 +25,7 @@ static bool is_in_range(const struct lq_frame *frame)
     case LQ_OP_VALUE:
         return is_acquire;
     case LQ_OP_CLAIM:
-        return is_acquire && lq_claim_is_valid(&frame->claim) && frame->reserved == 0;
+        return is_acquire && lq_claim_is_valid(&frame->claim);
     case LQ_OP_ABANDON:
         return lq_claim_is_valid(&frame->claim);
     case LQ_OP_EXTEND:
@@ -61,8 +61,8 @@ static struct lq_pool *pool_for(struct lq_hub *hub, size_t key_len, size_t value
 
 static uint8_t kind_of(uint8_t op)
 {
-    if (op == LQ_OP_WATCH) {
-        return LQ_OP_WHO; /* see lq_watch.h */
+    if (op == LQ_OP_WATCH || op == LQ_OP_CHECK) {
+        return LQ_OP_WHO; /* each reads the table when its command is applied; see lq_watch.h */
     }
     return lq_op_is_acquire(op) ? LQ_OP_ACQUIRE : lq_op_renews_in_ms(op) ? LQ_OP_RENEW : op;
 }
@@ -84,6 +84,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                    .key_len = frame->key_len,
                                    .owner = frame->owner,
                                    .token = frame->token,
+                                   .pool = frame->pool,
                                    .claim = frame->claim,
                                    .caller = lq_caller_hold(caller)};
     lq_deadline_init(&request->wait);
@@ -150,6 +151,7 @@ struct lq_command lq_request_command(const struct lq_request *request)
         .key_len = request->key_len,
         .owner = request->owner,
         .token = request->token,
+        .pool = request->op == LQ_OP_ACQUIRE ? request->pool : 0,
         .claim = request->op == LQ_OP_RELEASE ? (struct lq_claim){.attempt = 0} : request->claim,
         .key = request->key};
 }
@@ -164,6 +166,19 @@ struct lq_command lq_request_cancel_command(const struct lq_request *request)
 
 /* ---- WHO results. */
 
+static void fill_check(struct lq_request *request, const struct lq_table *table)
+{
+    struct lq_holder holder;
+    request->found = lq_malloc(sizeof *request->found);
+    *request->found = (struct lq_who_result){.slot = LQ_NO_SLOT};
+    if (lq_table_grant(table, request->key, request->key_len, request->token, &holder)) {
+        request->found->n_holders = 1;
+        request->found->slot = holder.slot;
+        request->found->left_ms =
+            lq_deadline_left_ms(holder.end_ms, lq_table_counts(table).time_ms);
+    }
+}
+
 void lq_request_fill_holder(struct lq_request *request, const struct lq_table *table)
 {
     uint64_t now_ms = lq_table_counts(table).time_ms;
@@ -172,6 +187,10 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
     bool exists;
     if (request->frame_op == LQ_OP_WATCH) {
         return; /* its event is read later, at the end of a log entry */
+    }
+    if (request->frame_op == LQ_OP_CHECK) {
+        fill_check(request, table);
+        return;
     }
     exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
     /* No holder has this index. Query the first holder, only to get the numbers of holders and

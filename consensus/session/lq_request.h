@@ -22,7 +22,8 @@ struct lq_table;
 
 /* The result of a WHO query, which asks who holds a key. */
 struct lq_who_result {
-    uint16_t n_holders, limit;
+    uint16_t n_holders, limit; /* a CHECK counts only the holder of its token */
+    uint16_t slot;             /* CHECK */
     uint32_t n_waiters;
     uint32_t left_ms;
     uint64_t held_ms; /* how long the lock has been held, or LQ_HELD_UNKNOWN */
@@ -34,7 +35,7 @@ struct lq_request {
     /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
      * whose grant cannot be delivered is turned into a release. */
     /* An enum lq_op. SHARE, VALUE and CLAIM are stored as ACQUIRE, EXTEND and EXTEND_ONLY as RENEW, and
-     * WATCH as WHO. */
+     * WATCH and CHECK as WHO. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
     /* A renewal with an out-of-range lease. It is queued only so that its rejection stays in
@@ -48,6 +49,7 @@ struct lq_request {
     uint32_t lease_ms;
     uint64_t owner;
     uint64_t token;
+    uint64_t pool;
     struct lq_claim claim;
 
     /* ---- Owned by the hub, which manages all client sessions. */
@@ -92,6 +94,7 @@ struct lq_request {
     bool is_overdue; /* the backend has reported a timeout, but the outcome may still arrive */
     /* Set on a renewal once the same session has sent a later request for the same token. */
     bool is_followed;
+    uint16_t slot;               /* of the grant, if the request has a pool */
     struct lq_who_result *found; /* the result of a WHO query; freed with the request */
 
     uint8_t key[]; /* the key, followed by the value */

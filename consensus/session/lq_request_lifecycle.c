@@ -122,6 +122,18 @@ static void put_found(const struct lq_request *request)
                                                         .key_len = request->key_len});
 }
 
+static void put_checked(const struct lq_request *request)
+{
+    const struct lq_who_result *found = request->found;
+    lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_CHECK,
+                                                        .owner = request->owner,
+                                                        .is_held = found->n_holders > 0,
+                                                        .lease_ms = found->left_ms,
+                                                        .slot = found->slot,
+                                                        .key = request->key,
+                                                        .key_len = request->key_len});
+}
+
 static void put_answer(const struct lq_request *request, const struct lq_answer *answer)
 {
     uint8_t op = answer_op(answer->kind);
@@ -137,13 +149,14 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     } else if (op != 0) {
         bool is_grant = answer->kind == LQ_ANSWER_GRANTED;
         lq_session_put(request->session,
-                       &(struct lq_frame){.op = op,
+                       &(struct lq_frame){.op = is_grant && request->pool != 0 ? LQ_OP_SLOT : op,
+                                          .slot = request->slot,
                                           .owner = request->owner,
                                           .token = is_grant ? answer->token : request->token,
                                           .key = request->key,
                                           .key_len = request->key_len});
     } else if (answer->kind == LQ_ANSWER_FOUND) {
-        put_found(request);
+        (request->frame_op == LQ_OP_CHECK ? put_checked : put_found)(request);
     } else {
         lq_session_refuse(request->session, request, reason_of(request, answer->kind));
     }
@@ -390,7 +403,7 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
             bool should_fail_over = lq_session_should_fail_over(session);
             request->cancel_reason = should_fail_over ? LQ_REASON_STOPPING : LQ_REASON_NONE;
             request->is_silent = session->error != 0 && !should_fail_over;
-            request->keeps_position = true;
+            request->keeps_position = !session->silence.cannot_resume;
             lq_requests_cancel(session->hub, request);
         } else {
             lq_list_remove(&request->in_session);

@@ -151,11 +151,19 @@ void lq_session_update_stall_timer(struct lq_session *session)
     }
 }
 
+/* The reasons that are only for claims say nothing about the server's capacity or health. */
+static bool is_busy(const struct lq_frame *answer)
+{
+    return answer->op == LQ_OP_BUSY ||
+           (lq_op_is_acquire(answer->failed_op) && answer->code != LQ_REASON_SUPERSEDED &&
+            answer->code != LQ_REASON_SILENT && answer->code != LQ_REASON_OTHER_POOL);
+}
+
 static void count_answer(struct lq_hub *hub, const struct lq_frame *answer)
 {
-    hub->counters.granted += answer->op == LQ_OP_ACQUIRE;
+    hub->counters.granted += lq_op_is_grant(answer->op);
     hub->counters.timeouts += answer->op == LQ_OP_TIMEOUT;
-    hub->counters.busy += answer->op == LQ_OP_BUSY || lq_op_is_acquire(answer->failed_op);
+    hub->counters.busy += is_busy(answer);
 }
 
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer)

@@ -57,6 +57,10 @@ void lq_session_set_names(struct lq_session *session, const char *names, const c
 /* Declares that the client cannot ping while it waits, and has one request at a time, as over HTTP. */
 void lq_session_set_cannot_ping(struct lq_session *session);
 
+/* Declares whether such a client is unaware of the claim of its next request, and so cannot send
+ * another attempt. That request then waits, and leaves its queue, like one without a claim. */
+void lq_session_set_cannot_resume(struct lq_session *session, bool cannot_resume);
+
 void *lq_session_link(const struct lq_session *session);
 
 /* Consumes up to LQ_READ_BYTES of input. Complete requests are queued for admission

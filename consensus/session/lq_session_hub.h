@@ -50,7 +50,7 @@ struct lq_hub_counters {
     uint64_t overloaded; /* requests that were admitted in turns, because others were queued too */
     uint64_t granted;    /* grant responses */
     uint64_t timeouts;   /* TIMEOUT responses */
-    uint64_t busy;       /* BUSY responses, plus FAILED responses to an acquire */
+    uint64_t busy; /* BUSY responses, plus FAILED responses to an acquire except reasons 14 to 16 */
     uint64_t errors;     /* ERROR frames caused by a malformed frame */
     uint64_t taken_back; /* grants released because they could not be delivered */
     uint64_t overdue;    /* requests that timed out while their outcome was still unknown */

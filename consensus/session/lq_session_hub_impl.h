@@ -31,7 +31,7 @@ struct lq_session_silence {
     uint64_t check_at_ms;
     uint32_t n_checks; /* checks since the client's last input */
     uint32_t limit_ms; /* no wait of the session ends after a shorter silence */
-    bool cannot_ping;
+    bool cannot_ping, cannot_resume;
 };
 
 struct lq_session {
@@ -149,6 +149,7 @@ static inline uint8_t lq_op_level(uint8_t op)
         return 3;
     case LQ_OP_CLAIM:
     case LQ_OP_ABANDON:
+    case LQ_OP_CHECK:
         return LQ_CLAIM_LEVEL;
     default:
         return 1;

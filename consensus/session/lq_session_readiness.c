@@ -130,6 +130,7 @@ static uint64_t request_id(const struct lq_frame *frame)
     case LQ_OP_CLAIM:
     case LQ_OP_ABANDON:
     case LQ_OP_WATCH:
+    case LQ_OP_CHECK:
         return frame->owner;
     case LQ_OP_WHO:
         return frame->index;

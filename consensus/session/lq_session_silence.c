@@ -34,6 +34,11 @@ void lq_session_set_cannot_ping(struct lq_session *session)
     session->silence.cannot_ping = true;
 }
 
+void lq_session_set_cannot_resume(struct lq_session *session, bool cannot_resume)
+{
+    session->silence.cannot_resume = cannot_resume;
+}
+
 void lq_silence_track(const struct lq_request *request)
 {
     struct lq_session_silence *silence = &request->session->silence;
@@ -68,7 +73,7 @@ static bool has_waiting_claim(const struct lq_session *session)
     const struct lq_request *request =
         LQ_CONTAINER(session->requests.next, const struct lq_request, in_session);
     return !lq_list_is_empty(&session->requests) && request->is_open &&
-           lq_claim_is_set(&request->claim);
+           lq_claim_is_set(&request->claim) && !session->silence.cannot_resume;
 }
 
 static void check(struct lq_session *session)

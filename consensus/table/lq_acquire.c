@@ -5,6 +5,7 @@
 #include "lq_claims.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
+#include "lq_slots.h"
 
 /* Interns the client's name, so the result is valid only until a name is next interned or dropped. */
 static struct lq_grantee grantee_of(const struct lq_apply *apply)
@@ -17,6 +18,7 @@ static struct lq_grantee grantee_of(const struct lq_apply *apply)
     return (struct lq_grantee){.origin = command->origin,
                                .seq = command->seq,
                                .owner = command->owner,
+                               .pool = command->pool,
                                .name = lq_name_find(apply->table, &parts),
                                .length = lq_deadline_length_class(command->lease_ms),
                                .limit = command->limit,
@@ -44,6 +46,7 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
                                  .name = grantee->name,
                                  .length = grantee->length,
                                  .limit = grantee->limit,
+                                 .pool = grantee->pool,
                                  .claim = grantee->claim};
     lq_queue_add(table, waiter);
     if (lock->queue->count > 1 && lock->queue->waiters.next == &waiter->in_queue) {
@@ -78,6 +81,10 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
     struct lq_grantee grantee = grantee_of(apply);
     bool must_wait = lock != NULL && !can_join(lock, &grantee, arrival);
     enum lq_wire_reason limit;
+    if (lock != NULL && !lq_slots_accept(lock, grantee.pool)) {
+        emit_busy(apply, LQ_REASON_OTHER_POOL);
+        return;
+    }
     if (must_wait && apply->command->wait_ms == 0) {
         lq_apply_emit(apply, LQ_OUTCOME_TIMEOUT);
         return;
@@ -104,7 +111,8 @@ static void take_over(struct lq_apply *apply, struct lq_lock *lock, struct lq_or
                       struct lq_grant *unseen)
 {
     struct lq_grantee grantee = grantee_of(apply);
-    if (grantee.limit == unseen->limit && lq_limits_allow_replacement(apply, unseen, &grantee)) {
+    if (grantee.limit == unseen->limit && grantee.pool == lq_grant_pool(unseen) &&
+        lq_limits_allow_replacement(apply, unseen, &grantee)) {
         lq_lock_replace_grant(apply, lock, unseen, &grantee);
         return;
     }

@@ -28,9 +28,11 @@ static uint64_t claim_bytes(const struct lq_claim *claim, uint64_t bytes)
 enum lq_wire_reason lq_limit_on_holder(const struct lq_apply *apply, const struct lq_lock *lock,
                                        const struct lq_grantee *grantee)
 {
-    uint64_t bytes = (lock == NULL ? LQ_LOCK_BYTES + (uint64_t)apply->command->key_len : 0) +
-                     (lock == NULL && grantee->limit == 1 ? 0 : LQ_SHARER_BYTES) +
-                     claim_bytes(&grantee->claim, LQ_HOLDER_CLAIM_BYTES);
+    uint64_t bytes =
+        (lock == NULL ? LQ_LOCK_BYTES + (uint64_t)apply->command->key_len : 0) +
+        (lock == NULL && grantee->limit == 1 && grantee->pool == 0 ? 0 : LQ_SHARER_BYTES) +
+        (grantee->pool == 0 ? 0 : LQ_SLOT_BYTES) +
+        claim_bytes(&grantee->claim, LQ_HOLDER_CLAIM_BYTES);
     if (is_at_quota(apply, grantee)) {
         return LQ_REASON_LOCK_QUOTA;
     }

@@ -9,6 +9,7 @@
  * The hash is unkeyed XXH3 over big-endian fields: it detects faults, not attacks. */
 #include "lq_check.h"
 #include "lq_cursor.h"
+#include "lq_slots.h"
 #include "lq_table_impl.h"
 
 /* Inlining specializes XXH3 for the constant input lengths below. */
@@ -77,6 +78,13 @@ static uint64_t mix_claim(const struct lq_grant *grant)
     return lq_map_hash_u64(mixed ^ lq_read_u64(&id));
 }
 
+/* Like mix_new_fields, for a grant's pool and slot. Returns 0 if it has none. */
+static uint64_t mix_slot(const struct lq_grant *grant)
+{
+    const struct lq_slot *slot = lq_grant_slot(grant);
+    return slot == NULL ? 0 : lq_map_hash_u64(lq_map_hash_u64(slot->pool) + slot->number);
+}
+
 /* The fields that later feature levels added are hashed only if they are set, so existing grants keep
  * their hashes when the feature level is raised. */
 __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
@@ -94,10 +102,10 @@ __attribute__((flatten)) uint64_t lq_digest_grant(const struct lq_table *table,
     lq_write_u64(&writer, grant->incarnation);
     lq_write_u64(&writer, grant->seq);
     if (grant->granted_ms != LQ_NEVER || grant->length > LQ_SECONDS_MAX ||
-        lq_claim_is_set(&grant->claim)) {
+        lq_claim_is_set(&grant->claim) || grant->has_slot) {
         lq_write_u64(&writer, mix_new_fields(table, grant->granted_ms, lq_grant_name(grant),
                                              grant->length, grant->limit) ^
-                                  mix_claim(grant));
+                                  mix_claim(grant) ^ mix_slot(grant));
     }
     return end(bytes, &writer);
 }
@@ -142,6 +150,9 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
     if (waiter->arrival != 0) {
         lq_write_u64(&writer, waiter->arrival);
         lq_claim_write(&writer, &waiter->claim);
+    }
+    if (waiter->pool != 0) {
+        lq_write_u64(&writer, waiter->pool);
     }
     return end(bytes, &writer);
 }

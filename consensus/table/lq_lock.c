@@ -6,6 +6,7 @@
 #include "lq_claims.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
+#include "lq_slots.h"
 #include "lq_table_impl.h"
 
 #include <sodium/crypto_shorthash.h>
@@ -71,6 +72,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
     lq_deadlines_begin(&table->leases, &grant->lease, now_ms, grantee->length);
     lq_outcomes_add(apply->outcomes,
                     (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
+                                        .slot = lq_grant_slot_number(grant),
                                         .lease_ms = lq_deadline_ms(grantee->length),
                                         .origin = grantee->origin,
                                         .seq = grantee->seq,
@@ -83,7 +85,9 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
 static void add_sharer(struct lq_apply *apply, struct lq_lock *lock,
                        const struct lq_grantee *grantee)
 {
-    struct lq_sharer *sharer = lq_sharer_new(lock, grantee->name);
+    struct lq_slot slot = {.pool = grantee->pool,
+                           .number = grantee->pool == 0 ? 0 : lq_slots_take(lock->shared)};
+    struct lq_sharer *sharer = lq_sharer_new(lock, grantee->name, &slot);
     begin_grant(apply, &sharer->grant, grantee);
     lq_shared_holders_add(apply->table, sharer);
 }
@@ -98,7 +102,7 @@ static void remove_sharer(struct lq_table *table, struct lq_grant *grant)
 static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
 {
     struct lq_table *table = apply->table;
-    if (grantee->limit == 1) {
+    if (grantee->limit == 1 && grantee->pool == 0) {
         lock->name = grantee->name;
         begin_grant(apply, &lock->grant, grantee);
         lq_claims_add_grant(table, &lock->grant);

@@ -11,6 +11,7 @@
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_mem.h"
+#include "lq_slots.h"
 #include "lq_table_impl.h"
 
 static uint64_t hash_command(uint32_t node, uint64_t seq)
@@ -50,10 +51,15 @@ void lq_shared_holders_end(struct lq_lock *lock)
     lq_deadline_init(&lock->grant.lease);
 }
 
-struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name)
+struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name, const struct lq_slot *slot)
 {
-    struct lq_sharer *sharer = lq_malloc(sizeof *sharer);
-    *sharer = (struct lq_sharer){.lock = lock, .name = name, .grant.is_sharer = true};
+    bool has_slot = slot->pool != 0;
+    struct lq_sharer *sharer = lq_malloc(sizeof *sharer + (has_slot ? sizeof *slot : 0));
+    *sharer = (struct lq_sharer){
+        .lock = lock, .name = name, .grant = {.is_sharer = true, .has_slot = has_slot}};
+    if (has_slot) {
+        *sharer->slot = *slot;
+    }
     lq_deadline_init(&sharer->grant.lease);
     return sharer;
 }
@@ -98,6 +104,7 @@ void lq_shared_holders_renewed(struct lq_sharer *sharer)
     lq_tree_remove(&shared->ends, &sharer->by_end);
     lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, grant->limit);
     lq_tree_set_value(&shared->ages, &sharer->by_age, grant->lease.end_ms);
+    lq_slots_renewed(sharer);
 }
 
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
@@ -107,6 +114,7 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
     lq_list_append(&shared->sharers, &sharer->in_shared);
     lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, grant->limit);
     lq_tree_insert(&shared->ages, &sharer->by_age, grant->token, grant->lease.end_ms);
+    lq_slots_add(table, sharer);
     shared->count++;
     shared->limit = grant->limit < shared->limit ? grant->limit : shared->limit;
     lq_map_insert(&table->by_token, &sharer->by_token, lq_map_hash_u64(grant->token));
@@ -130,6 +138,7 @@ void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
         lq_map_remove(&table->by_command, &sharer->by_command);
     }
     lq_map_remove(&table->by_token, &sharer->by_token);
+    lq_slots_remove(table, sharer);
     lq_tree_remove(&shared->ages, &sharer->by_age);
     lq_tree_remove(&shared->ends, &sharer->by_end);
     lq_list_remove(&sharer->in_shared);

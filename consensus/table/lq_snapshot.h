@@ -48,6 +48,10 @@
  * with an arrival number has `marker u8 = 254 | claim | arrival u64` there, with a claim of zeros if
  * it has none.
  *
+ * After that, a holder with a pool has `marker u8 = 253 | digest u64 | slot u16`, and a waiter with a
+ * pool has `marker u8 = 253 | digest u64`. Such a holder is a shared holder, whatever its limit. It may
+ * have the slot of an earlier holder that has ended.
+ *
  * From level 4 on, the set of revocations (lq_revocation.h) follows the records of claims. */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H

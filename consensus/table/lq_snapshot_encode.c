@@ -120,6 +120,7 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
     lq_write_u32(&writer, waiter->wait_ms);
     LQ_CHECK(!writer.failed && writer.left == 0);
     lq_snapshot_encode_waiter_claim(waiter, out);
+    lq_snapshot_encode_waiter_pool(waiter, out);
     write_name(table, waiter->name, out);
 }
 
@@ -138,6 +139,7 @@ void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_gra
     lq_write_u64(&writer, grant->seq);
     LQ_CHECK(!writer.failed && writer.left == 0);
     lq_snapshot_encode_holder_claim(grant, out);
+    lq_snapshot_encode_holder_pool(grant, out);
     write_name(table, lq_grant_name(grant), out);
 }
 

@@ -31,10 +31,13 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_RECORD       (LQ_CLAIM_LEN + 32)
 #define LQ_SNAPSHOT_HOLDER_CLAIM (LQ_CLAIM_LEN + 2)
 #define LQ_SNAPSHOT_WAITER_CLAIM (LQ_CLAIM_LEN + 9)
+#define LQ_SNAPSHOT_WAITER_POOL  9
+#define LQ_SNAPSHOT_HOLDER_POOL  11
 
-/* In the place of a name's length, these bytes announce a value and a claim. */
+/* In the place of a name's length, these bytes announce a value, a claim and a pool. */
 #define LQ_SNAPSHOT_VALUE_MARKER 255
 #define LQ_SNAPSHOT_CLAIM_MARKER 254
+#define LQ_SNAPSHOT_POOL_MARKER  253
 
 /* Appends `len` bytes to `out`, and returns a writer for them. */
 static inline struct lq_writer lq_snapshot_writer(struct lq_buffer *out, size_t len)
@@ -56,6 +59,15 @@ bool lq_snapshot_read_holder_claim(const struct lq_table *table, struct lq_reade
                                    struct lq_grant *grant);
 bool lq_snapshot_read_waiter_claim(const struct lq_table *table, struct lq_reader *reader,
                                    struct lq_waiter *waiter);
+
+/* These functions write and read nothing for a holder or waiter without a pool. The result's `pool`
+ * is then 0. */
+void lq_snapshot_encode_holder_pool(const struct lq_grant *grant, struct lq_buffer *out);
+void lq_snapshot_encode_waiter_pool(const struct lq_waiter *waiter, struct lq_buffer *out);
+bool lq_snapshot_read_holder_pool(const struct lq_table *table, struct lq_reader *reader,
+                                  struct lq_slot *ret_slot);
+bool lq_snapshot_read_waiter_pool(const struct lq_table *table, struct lq_reader *reader,
+                                  struct lq_waiter *waiter);
 
 /* ---- lq_snapshot_encode.c: each function appends records to `out`. `level` is the feature level
  * at which the snapshot started. */

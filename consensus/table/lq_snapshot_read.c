@@ -6,6 +6,7 @@
 #include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_slots.h"
 #include "lq_snapshot_impl.h"
 
 #include <stdlib.h>
@@ -125,7 +126,7 @@ static bool is_valid_grant(const struct lq_table *table, const struct lq_grant *
             grant->granted_ms <= lq_deadline_start(end_ms, grant->length));
 }
 
-/* Reads all fields of a holder except its name. Returns false if they are invalid. */
+/* Reads all fields of a holder except its slot and name. Returns false if they are invalid. */
 static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
 {
     struct lq_reader *reader = &restore->reader;
@@ -147,9 +148,10 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
 static void put_grant(struct restore *restore, struct lq_grant *place,
                       const struct lq_grant *fields)
 {
-    bool is_sharer = place->is_sharer;
+    bool is_sharer = place->is_sharer, has_slot = place->has_slot;
     *place = *fields;
     place->is_sharer = is_sharer;
+    place->has_slot = has_slot;
     lq_list_init(&place->lease.in_length);
     collect_grant(restore, place);
 }
@@ -164,7 +166,16 @@ static void put_exclusive(struct restore *restore, struct lq_lock *lock,
     lq_digest_grant_add(restore->table, &lock->grant);
 }
 
-static bool read_sharer(struct restore *restore, struct lq_lock *lock)
+static bool read_slot(struct restore *restore, const struct lq_lock *lock,
+                      const struct lq_grant *grant, uint64_t ended_ms, struct lq_slot *ret_slot)
+{
+    return lq_snapshot_read_holder_pool(restore->table, &restore->reader, ret_slot) &&
+           (ret_slot->pool == 0 ||
+            (ret_slot->number < grant->limit &&
+             lq_slots_restore(lock->shared, ret_slot, grant->lease.end_ms, ended_ms)));
+}
+
+static bool read_sharer(struct restore *restore, struct lq_lock *lock, uint64_t ended_ms)
 {
     const struct lq_list *last = lock->shared->sharers.prev;
     uint64_t above = last == &lock->shared->sharers
@@ -172,14 +183,17 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
                          : LQ_CONTAINER(last, const struct lq_sharer, in_shared)->grant.token;
     struct lq_sharer *sharer;
     struct lq_grant fields;
+    struct lq_slot slot;
     uint32_t name;
-    if (!read_grant(restore, &fields) || !read_name(restore, &name) || fields.token <= above ||
+    if (!read_grant(restore, &fields) || !read_slot(restore, lock, &fields, ended_ms, &slot) ||
+        !read_name(restore, &name) || fields.token <= above ||
         lq_claims_is_in_use(restore->table, lock, &fields.claim) ||
-        (fields.limit == 1 && (restore->table->level < 3 || fields.token == lock->shared->token))) {
+        (fields.limit == 1 && slot.pool == 0 &&
+         (restore->table->level < 3 || fields.token == lock->shared->token))) {
         return false;
     }
     lq_name_hold(restore->table, name);
-    sharer = lq_sharer_new(lock, name);
+    sharer = lq_sharer_new(lock, name, &slot);
     put_grant(restore, &sharer->grant, &fields);
     lq_shared_holders_add(restore->table, sharer);
     return true;
@@ -194,7 +208,7 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
     table->digest += lq_digest_shared_lock(lock);
     for (uint32_t i = 0; i < n_holders; i++) {
         want(restore, PART_MAX);
-        if (!read_sharer(restore, lock)) {
+        if (!read_sharer(restore, lock, ended_ms)) {
             return false;
         }
     }
@@ -255,6 +269,7 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     struct lq_lock *lock = read_key(restore);
     struct lq_reader at = *reader;
     struct lq_grant fields;
+    struct lq_slot slot;
     *ret_waiters = n_waiters;
     if (lock == NULL || token == 0) {
         return NULL;
@@ -262,10 +277,11 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     if (n_holders == 0) {
         return read_ended_sharers(restore, lock, token, n_waiters) ? lock : NULL;
     }
-    if (!read_grant(restore, &fields)) {
+    if (!read_grant(restore, &fields) ||
+        !lq_snapshot_read_holder_pool(restore->table, reader, &slot)) {
         return NULL;
     }
-    if (fields.limit > 1 || fields.token != token) {
+    if (fields.limit > 1 || slot.pool != 0 || fields.token != token) {
         *reader = at; /* rewind to reread this grant as the first shared holder */
         return read_sharers(restore, lock, token, n_holders, 0) ? lock : NULL;
     }
@@ -302,6 +318,7 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
         return false;
     }
     if (!lq_snapshot_read_waiter_claim(restore->table, reader, &fields) ||
+        !lq_snapshot_read_waiter_pool(restore->table, reader, &fields) ||
         !read_name(restore, &fields.name) || origin == NULL ||
         (!origin->is_open && restore->table->level < 3) || fields.seq == 0 ||
         fields.seq > origin->last_seq || fields.length == 0 || fields.limit == 0 ||

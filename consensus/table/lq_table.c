@@ -285,7 +285,8 @@ static bool is_well_formed(const struct lq_command *command)
     bool has_lease = command->lease_ms >= LQ_LEASE_MIN_MS && command->lease_ms <= LQ_LEASE_MAX_MS;
     switch ((enum lq_command_type)command->type) {
     case LQ_COMMAND_ACQUIRE:
-        return has_key && has_lease && command->limit >= 1 && command->value_len <= LQ_VALUE_MAX;
+        return has_key && has_lease && command->limit >= 1 && command->value_len <= LQ_VALUE_MAX &&
+               (command->pool == 0 || lq_claim_is_set(&command->claim));
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
     case LQ_COMMAND_CONFIRM:

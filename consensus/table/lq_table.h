@@ -39,6 +39,7 @@
 #define LQ_NAME_BYTES         96 /* per distinct pair of client name and value, plus the name length */
 #define LQ_HOLDER_CLAIM_BYTES 24  /* per holder with a claim */
 #define LQ_WAITER_CLAIM_BYTES 144 /* per waiter with a claim */
+#define LQ_SLOT_BYTES         80 /* per holder with a slot, which always counts as a shared holder */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {
@@ -63,7 +64,7 @@ enum lq_outcome_kind {
      * because its origin (the node incarnation that submitted it) is closed. */
     LQ_OUTCOME_QUEUED = 2,
     LQ_OUTCOME_TIMEOUT = 3,  /* ACQUIRE with a wait of 0: the key is already held */
-    LQ_OUTCOME_BUSY = 4,     /* ACQUIRE: refused at a limit or quota; see `cause` */
+    LQ_OUTCOME_BUSY = 4,     /* ACQUIRE: refused at a limit or for its pool; see `cause` */
     LQ_OUTCOME_RELEASED = 5, /* RELEASE, FORCE_RELEASE: the grant has ended */
     /* RELEASE, FORCE_RELEASE, RENEW, EXTEND_ONLY: no such grant exists. A renewal also has this
      * outcome if the grant's lease has expired. */
@@ -107,6 +108,7 @@ enum lq_outcome_kind {
  * to, which may be an earlier command, such as a queued acquire. */
 struct lq_outcome {
     uint8_t kind;      /* enum lq_outcome_kind */
+    uint16_t slot;     /* GRANTED: the slot if the acquire has a pool, and otherwise 0 */
     uint32_t lease_ms; /* GRANTED, RENEWED: the effective lease duration */
     struct lq_origin_id origin;
     uint64_t seq;
@@ -242,6 +244,7 @@ struct lq_holder {
     uint32_t lease_ms;
     uint32_t node; /* node through which the client acquired the lock */
     uint16_t own_limit;
+    uint16_t slot; /* or LQ_NO_SLOT */
     uint16_t value_len;
     uint8_t name_len;
     const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
@@ -268,6 +271,7 @@ struct lq_waiting {
     uint16_t limit;
     uint16_t value_len;
     uint8_t name_len;
+    bool wants_slot;
     const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
     const uint8_t *value; /* owned like `name`; NULL if the acquire has no value */
 };

@@ -23,6 +23,7 @@ static inline void lq_outcomes_add(struct lq_outcomes *outcomes, struct lq_outco
     }
     item = &outcomes->items[outcomes->count++];
     item->kind = outcome.kind;
+    item->slot = outcome.slot;
     item->lease_ms = outcome.lease_ms;
     item->origin.node = outcome.origin.node;
     item->origin.incarnation = outcome.origin.incarnation;
@@ -226,8 +227,8 @@ void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token);
 void lq_shared_holders_end(struct lq_lock *lock);
 
 /* Allocates a shared holder for `lock` without linking it. Takes over the caller's reference to
- * `name`. */
-struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
+ * `name`. The holder gets a copy of `slot`, unless its pool is 0. */
+struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name, const struct lq_slot *slot);
 
 /* lq_shared_holders_add adds `sharer` to its lock's holders; sharer->grant must already be filled
  * in. lq_shared_holders_remove removes a holder and frees it. Neither function starts or stops the

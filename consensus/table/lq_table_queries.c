@@ -1,6 +1,7 @@
 /* Read-only queries of the lock table: holders, waiters and counts. */
 #include "lq_check.h"
 #include "lq_limits.h"
+#include "lq_slots.h"
 #include "lq_table_impl.h"
 
 static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key, size_t key_len)
@@ -33,6 +34,7 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
     holder.lease_ms = lq_deadline_ms(grant->length);
     holder.node = grant->node;
     holder.own_limit = grant->limit;
+    holder.slot = grant->has_slot ? lq_grant_slot_number(grant) : LQ_NO_SLOT;
     holder.name = name.text;
     holder.name_len = name.len;
     holder.value = name.value;
@@ -101,6 +103,7 @@ static struct lq_waiting waiting_of(const struct lq_table *table, const struct l
                                .lease_ms = lq_deadline_ms(waiter->length),
                                .node = waiter->origin->id.node,
                                .limit = waiter->limit,
+                               .wants_slot = waiter->pool != 0,
                                .value_len = name.value_len,
                                .name_len = name.len,
                                .name = name.text,
@@ -200,6 +203,7 @@ enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
         return LQ_ACQUIRE_GONE;
     }
     *ret = (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
+                               .slot = lq_grant_slot_number(grant),
                                .lease_ms = lq_deadline_ms(grant->length),
                                .origin = origin,
                                .seq = seq,

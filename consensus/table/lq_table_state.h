@@ -31,6 +31,7 @@ struct lq_grant {
     uint16_t limit;
     struct lq_claim claim;
     bool is_immune; /* the grant has a claim, which cannot end it since its client has renewed it */
+    bool has_slot;  /* only a shared holder can have one */
 };
 
 static inline void lq_grant_set_length(struct lq_grant *grant, uint16_t length)
@@ -45,6 +46,7 @@ struct lq_queue {
     uint64_t
         last_position; /* position of the last waiter that was added without an arrival number */
     struct lq_tree arrivals; /* the waiters that have an arrival number, by that number */
+    uint64_t n_pooled, pool; /* the number of waiters with a pool, and their digest */
     struct lq_lock *lock;
     struct lq_snapshot_list *in_snapshot; /* set while a snapshot has waiters left to write */
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
@@ -85,7 +87,16 @@ struct lq_shared_holders {
     struct lq_list sharers; /* every struct lq_sharer, in ascending token order */
     struct lq_tree ends;    /* every struct lq_sharer; key: lease expiry, value: holder limit */
     struct lq_tree ages;    /* every struct lq_sharer; key: token, value: lease expiry */
+    struct lq_tree slots;   /* see lq_slots.c */
     struct lq_snapshot_list *in_snapshot; /* set while a snapshot has holders left to write */
+};
+
+/* The slot of a holder in a pool. */
+struct lq_slot {
+    uint64_t pool;
+    struct lq_tree_node by_number;
+    uint16_t number;
+    bool is_indexed; /* false once the holder has ended and another has taken the slot */
 };
 
 struct lq_sharer {
@@ -99,6 +110,7 @@ struct lq_sharer {
     uint32_t name;
     uint32_t saved_in; /* number of the last snapshot that saved a copy of this holder */
     struct lq_tree_node by_end, by_age;
+    struct lq_slot slot[]; /* exists if `grant.has_slot` */
 };
 
 /* A queued acquire. */
@@ -124,6 +136,7 @@ struct lq_waiter {
     uint16_t length;
     uint16_t limit;
     uint32_t added_in; /* number of the last snapshot that had started when the waiter was added */
+    uint64_t pool;
     struct lq_claim claim;
     struct lq_map_node by_claim; /* in table->claimed_waiters, if the waiter has a claim */
     struct lq_tree_node by_arrival;
@@ -244,6 +257,7 @@ struct lq_grantee {
     struct lq_origin_id origin;
     uint64_t seq;
     uint64_t owner;
+    uint64_t pool;
     uint64_t queued_ms; /* when the recipient began to wait; set only for a former waiter */
     uint32_t name;
     uint16_t length;

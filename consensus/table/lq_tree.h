@@ -48,6 +48,9 @@ struct lq_tree_tail lq_tree_after(const struct lq_tree *tree, uint64_t key);
 /* Returns the first node whose value is at most `value`, or NULL. */
 struct lq_tree_node *lq_tree_first_up_to(const struct lq_tree *tree, uint64_t value);
 
+/* Returns the lowest positive key that no node has. The keys must be positive and distinct. */
+uint64_t lq_tree_first_gap(const struct lq_tree *tree);
+
 /* Lists the nodes whose value is greater than `value`, in key order. Skips `offset` of them, stores
  * up to `max` in `ret_nodes`, and returns the number stored.
  *

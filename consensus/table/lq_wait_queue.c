@@ -120,6 +120,10 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
     }
     link_waiter(table, lock->queue, waiter);
     lock->queue->count++;
+    if (waiter->pool != 0) {
+        lock->queue->n_pooled++;
+        lock->queue->pool = waiter->pool;
+    }
     waiter->added_in = table->n_snapshots;
     lq_claims_add_waiter(table, waiter);
     lq_list_append(&waiter->origin->waiters, &waiter->in_origin);
@@ -172,6 +176,7 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
     table->state_bytes -= lq_waiter_bytes_of(table, waiter->lock, waiter->name);
     lq_name_drop(table, waiter->name);
     waiter->lock->queue->count--;
+    waiter->lock->queue->n_pooled -= waiter->pool != 0;
     lq_free(waiter);
 }
 
@@ -265,6 +270,7 @@ struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
     struct lq_grantee grantee = {.origin = first->origin->id,
                                  .seq = first->seq,
                                  .owner = first->owner,
+                                 .pool = first->pool,
                                  .queued_ms = first->queued_ms,
                                  .name = first->name,
                                  .length = first->length,

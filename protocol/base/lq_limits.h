@@ -18,6 +18,12 @@
  * JSON document, and cheap to send to every watcher. */
 #define LQ_VALUE_MAX 1024
 
+/* Maximum number of slots in a pool, which is sent as the 16-bit limit of an acquire. */
+#define LQ_POOL_SIZE_MAX 65535
+
+/* Maximum length in bytes of a pool's item: enough for a host name or a file name. */
+#define LQ_POOL_ITEM_MAX 255
+
 /* A waiter with a claim leaves its queue after half a lease of silence, but no sooner than this.
  * Clients ping once per second, so this allows for two late pings. */
 #define LQ_SILENCE_MIN_MS 3000

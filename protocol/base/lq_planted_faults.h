@@ -61,12 +61,14 @@ enum lq_planted_fault {
     LQ_PLANT_NEVER_SUSPENDS = 46,    /* a node cancels a waiter whose client may return */
     LQ_PLANT_SILENT_STAYS = 47,      /* a silent waiter stays in the queue */
     LQ_PLANT_PINGS_IGNORED = 48,     /* a waiter counts as silent although its client pings */
-    LQ_PLANT_DEAD_NODE_GRANTED =
-        49,                         /* grants to a dead node's waiters until its origin is closed */
-    LQ_PLANT_FIXED_TIMEOUTS = 50,   /* timeouts do not follow the sync times */
-    LQ_PLANT_FIXED_RESULT_AGE = 51, /* nor does the age up to which a grant is delivered */
+    LQ_PLANT_DEAD_NODE_GRANTED = 49, /* grants to the waiters of a node known to be dead */
+    LQ_PLANT_FIXED_TIMEOUTS = 50,    /* timeouts do not follow the sync times */
+    LQ_PLANT_FIXED_RESULT_AGE = 51,  /* nor does the age up to which a grant is delivered */
     LQ_PLANT_LINKED_IS_HEALTHY = 52, /* a membership change counts on any connected voter */
-    LQ_PLANT_LAST = LQ_PLANT_LINKED_IS_HEALTHY,
+    LQ_PLANT_SLOT_BY_COUNT = 53,     /* the number of holders is taken as the free slot */
+    LQ_PLANT_WAITING_POOL_IGNORED = 54, /* only the holders' pool digests are compared */
+    LQ_PLANT_CHECK_LOCAL_READ = 55,     /* a check reads the node's table without the log */
+    LQ_PLANT_LAST = LQ_PLANT_CHECK_LOCAL_READ,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

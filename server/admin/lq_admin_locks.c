@@ -21,6 +21,7 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
                        lq_deadline_renewed_ms(holder->granted_ms, holder->end_ms, holder->lease_ms),
                        now_ms);
     lq_json_set_number(object, "limit", holder->own_limit);
+    lq_json_set_number(object, "slot", holder->slot == LQ_NO_SLOT ? LQ_NEVER : holder->slot);
     return object;
 }
 
@@ -202,6 +203,7 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
                            waiter->queued_ms + waiter->wait_ms);
         lq_json_set_number(object, "lease_ms", waiter->lease_ms);
         lq_json_set_number(object, "limit", waiter->limit);
+        lq_json_set_bool(object, "wants_slot", waiter->wants_slot);
         (void)json_array_append_new(array, object);
         bytes += waiter->value_len;
     }

@@ -31,6 +31,7 @@ struct lq_http_options {
     bool (*is_known_host)(void *context, const char *host);
     /* Reports a request without the required TLS or credentials. `why` contains no secret. */
     void (*on_refused)(void *context, const char *address, const char *why);
+    void (*random)(uint8_t *ret_bytes, size_t len); /* unpredictable bytes */
     enum lq_http_delivery (*delivery)(void *link);
     const char *(*date)(void); /* the value of the Date header */
 };

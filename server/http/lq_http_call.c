@@ -1,36 +1,23 @@
+/* Reads the JSON body of a request. */
 #include "lq_http_call.h"
 
 #include "lq_check.h"
+#include "lq_http_json.h"
+#include "lq_http_pool.h"
 #include "lq_http_target.h"
 #include "lq_key.h"
 
 #include <inttypes.h>
 #include <sodium/utils.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#define BOM        "\xef\xbb\xbf"
-#define HEX_DIGITS "0123456789abcdefABCDEF"
-#define BASE64     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
+#define BOM    "\xef\xbb\xbf"
+#define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
 
 #define UUID_LEN 36
 
-/* Hexadecimal digits of the instance ID in an event ID. */
-#define INSTANCE_DIGITS 16
-
 /* ---- Values. */
-
-/* As in JSON Schema, 30000.0 and 3e4 are integers. */
-static bool get_integer(const json_t *json, uint32_t min, uint32_t max, uint32_t *ret_number)
-{
-    double number = json_number_value(json);
-    if (!json_is_number(json) || number < min || number > max || number != (uint32_t)number) {
-        return false;
-    }
-    *ret_number = (uint32_t)number;
-    return true;
-}
 
 static bool get_text(const json_t *json, uint8_t *ret_bytes, size_t cap, uint16_t *ret_len)
 {
@@ -45,7 +32,7 @@ static bool get_text(const json_t *json, uint8_t *ret_bytes, size_t cap, uint16_
 
 /* ---- Fields. */
 
-static bool reject_key(struct lq_http_error *ret_error)
+bool lq_http_reject_key(struct lq_http_error *ret_error)
 {
     return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key",
                         "key must be a string of 1 to %d bytes of UTF-8 without a line feed",
@@ -64,29 +51,45 @@ static bool read_key(struct lq_http_call *call, const json_t *json, struct lq_ht
 {
     return (get_text(json, call->key, sizeof call->key, &call->frame.key_len) &&
             lq_key_is_valid(call->key, call->frame.key_len)) ||
-           reject_key(ret_error);
+           lq_http_reject_key(ret_error);
 }
 
 static bool read_lease(struct lq_http_call *call, const json_t *json,
                        struct lq_http_error *ret_error)
 {
-    return get_integer(json, LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS, &call->frame.lease_ms) ||
+    return lq_http_json_integer(json, LQ_LEASE_MIN_MS, LQ_LEASE_MAX_MS, &call->frame.lease_ms) ||
            lq_http_reject_lease(call->max_lease_ms, ret_error);
 }
 
 static bool read_wait(struct lq_http_call *call, const json_t *json,
                       struct lq_http_error *ret_error)
 {
-    return get_integer(json, 0, LQ_WAIT_MAX_MS, &call->frame.wait_ms) ||
+    return lq_http_json_integer(json, 0, LQ_WAIT_MAX_MS, &call->frame.wait_ms) ||
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "wait_ms",
                         "wait_ms must be an integer from 0 to %d", LQ_WAIT_MAX_MS);
+}
+
+static bool read_pool(struct lq_http_call *call, const json_t *json,
+                      struct lq_http_error *ret_error)
+{
+    if (!lq_http_pool_read(json, &call->frame, ret_error)) {
+        return false;
+    }
+    call->items = json_is_array(json) ? lq_http_pool_pack(json) : NULL;
+    return true;
 }
 
 static bool read_limit(struct lq_http_call *call, const json_t *json,
                        struct lq_http_error *ret_error)
 {
     uint32_t limit = 0;
-    if (!get_integer(json, 1, UINT16_MAX, &limit)) {
+    if (call->frame.pool != 0) {
+        return lq_http_json_integer(json, call->frame.limit, call->frame.limit, &limit) ||
+               lq_http_fail(ret_error, LQ_HTTP_INVALID, "limit",
+                            "limit must be omitted or equal the pool's size, %d",
+                            call->frame.limit);
+    }
+    if (!lq_http_json_integer(json, 1, UINT16_MAX, &limit)) {
         return lq_http_fail(ret_error, LQ_HTTP_INVALID, "limit",
                             "limit must be an integer from 1 to %d", UINT16_MAX);
     }
@@ -153,6 +156,24 @@ static bool read_shorten(struct lq_http_call *call, const json_t *json,
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "shorten", "shorten must be true or false");
 }
 
+static bool ignore_slot(struct lq_http_call *call, const json_t *json,
+                        struct lq_http_error *ret_error)
+{
+    uint32_t slot = 0;
+    (void)call;
+    return lq_http_json_integer(json, 0, LQ_POOL_SIZE_MAX - 1, &slot) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "slot", "slot must be an integer from 0 to %d",
+                        LQ_POOL_SIZE_MAX - 1);
+}
+
+static bool ignore_item(struct lq_http_call *call, const json_t *json,
+                        struct lq_http_error *ret_error)
+{
+    (void)call;
+    return json_is_string(json) ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "item", "item must be a string");
+}
+
 /* Accepts 32 hexadecimal digits, or a UUID, which has hyphens between groups of them. */
 static bool parse_claim(const char *text, size_t len, struct lq_claim *ret_claim)
 {
@@ -185,7 +206,7 @@ static bool read_attempt(struct lq_http_call *call, const json_t *json,
         return lq_http_fail(ret_error, LQ_HTTP_INVALID, "claim",
                             "attempt numbers the attempts of a claim, so it needs the field claim");
     }
-    return get_integer(json, 1, UINT32_MAX, &call->frame.claim.attempt) ||
+    return lq_http_json_integer(json, 1, UINT32_MAX, &call->frame.claim.attempt) ||
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "attempt",
                         "attempt must be an integer from 1 to %" PRIu32, UINT32_MAX);
 }
@@ -198,22 +219,28 @@ struct field {
     bool is_required;
 };
 
-static const struct field acquire_fields[] = {
-    {"key", read_key, true},          {"lease_ms", read_lease, true},
-    {"wait_ms", read_wait, false},    {"limit", read_limit, false},
-    {"value", read_value, false},     {"value_base64", read_value_base64, false},
-    {"name", read_name, false},       {"claim", read_claim, false},
-    {"attempt", read_attempt, false}, {NULL, NULL, false}};
+static const struct field acquire_fields[] = {{"key", read_key, true},
+                                              {"lease_ms", read_lease, true},
+                                              {"wait_ms", read_wait, false},
+                                              {"pool", read_pool, false},
+                                              {"limit", read_limit, false},
+                                              {"value", read_value, false},
+                                              {"value_base64", read_value_base64, false},
+                                              {"name", read_name, false},
+                                              {"claim", read_claim, false},
+                                              {"attempt", read_attempt, false},
+                                              {NULL, NULL, false}};
+/* A grant can be sent back as it is, so the next two lists accept all of its fields. */
 static const struct field renew_fields[] = {{"key", read_key, true},
                                             {"token", read_token, true},
                                             {"lease_ms", read_lease, false},
                                             {"shorten", read_shorten, false},
+                                            {"slot", ignore_slot, false},
+                                            {"item", ignore_item, false},
                                             {NULL, NULL, false}};
-/* A grant can be sent back as it is, so `lease_ms` is accepted and ignored. */
-static const struct field release_fields[] = {{"key", read_key, true},
-                                              {"token", read_token, true},
-                                              {"lease_ms", read_lease, false},
-                                              {NULL, NULL, false}};
+static const struct field grant_fields[] = {
+    {"key", read_key, true},      {"token", read_token, true},  {"lease_ms", read_lease, false},
+    {"slot", ignore_slot, false}, {"item", ignore_item, false}, {NULL, NULL, false}};
 static const struct field abandon_fields[] = {{"key", read_key, true},
                                               {"claim", read_claim, true},
                                               {"attempt", read_attempt, false},
@@ -296,9 +323,10 @@ static const struct field *begin_body(struct lq_http_call *call)
         call->frame = (struct lq_frame){.op = LQ_OP_ABANDON, .key = call->key};
         return abandon_fields;
     }
-    LQ_CHECK(call->operation == LQ_HTTP_RELEASE);
-    call->frame = (struct lq_frame){.op = LQ_OP_RELEASE, .key = call->key};
-    return release_fields;
+    LQ_CHECK(call->operation == LQ_HTTP_RELEASE || call->operation == LQ_HTTP_CHECK);
+    call->frame = (struct lq_frame){
+        .op = call->operation == LQ_HTTP_CHECK ? LQ_OP_CHECK : LQ_OP_RELEASE, .key = call->key};
+    return grant_fields;
 }
 
 bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t len,
@@ -315,79 +343,13 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
     bool is_valid = object != NULL ? read_fields(call, fields, object, ret_error)
                                    : reject_syntax(fields, body + skip, &error, ret_error);
     json_decref(object);
-    if (call->operation == LQ_HTTP_ACQUIRE && lq_claim_is_set(&call->frame.claim)) {
+    if (call->operation == LQ_HTTP_ACQUIRE &&
+        (lq_claim_is_set(&call->frame.claim) || call->frame.pool != 0)) {
         call->frame.op = LQ_OP_CLAIM;
     } else if (call->frame.value_len > 0) {
         call->frame.op = LQ_OP_VALUE;
-    } else if (call->operation == LQ_HTTP_RELEASE) {
+    } else if (fields == grant_fields) {
         call->frame.lease_ms = 0;
     }
     return is_valid;
-}
-
-/* ---- Queries and headers. */
-
-/* Decodes a parameter as in an HTML form: with percent escapes, and + for a space. */
-static bool decode_key(struct lq_http_call *call, struct lq_http_span text,
-                       struct lq_http_error *ret_error)
-{
-    uint16_t len = 0;
-    for (; text.len > 0; len++) {
-        if (len == sizeof call->key) {
-            return reject_key(ret_error);
-        }
-        if (!lq_http_span_decode(&text, ' ', &call->key[len])) {
-            return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key",
-                                "key has an invalid percent escape; write %%25 for %%");
-        }
-    }
-    call->frame.key_len = len;
-    return lq_key_is_valid(call->key, len) || reject_key(ret_error);
-}
-
-bool lq_http_call_read_query(struct lq_http_call *call, const char *query,
-                             struct lq_http_error *ret_error)
-{
-    bool takes_key = call->operation == LQ_HTTP_HOLDERS || call->operation == LQ_HTTP_WATCH;
-    struct lq_http_span given, value;
-    call->name_len = 0;
-    call->frame = (struct lq_frame){.op = LQ_OP_WATCH,
-                                    .mode = call->operation == LQ_HTTP_WATCH ? LQ_WATCH_CHANGES
-                                                                             : LQ_WATCH_ONCE,
-                                    .key = call->key};
-    while (lq_http_query_next(&query, &given, &value)) {
-        char name[LQ_HTTP_FIELD_SIZE];
-        (void)snprintf(name, sizeof name, "%.*s", (int)given.len, given.text);
-        if (!takes_key || strcmp(name, "key") != 0) {
-            return lq_http_fail(ret_error, LQ_HTTP_INVALID, name, "unknown parameter '%s'; %s",
-                                name,
-                                takes_key ? "the only one is key" : "send fields in the JSON body");
-        }
-        if (call->frame.key_len > 0) {
-            return lq_http_fail(ret_error, LQ_HTTP_INVALID, "key", "key occurs more than once");
-        }
-        if (!decode_key(call, value, ret_error)) {
-            return false;
-        }
-    }
-    return !takes_key || call->frame.key_len > 0 ||
-           lq_http_fail(ret_error, LQ_HTTP_INVALID, "key", "the URL must end with ?key=KEY");
-}
-
-bool lq_http_read_event_id(const char *header, struct lq_http_event_id *ret_id,
-                           struct lq_http_error *ret_error)
-{
-    uint64_t revision = 0;
-    if (header == NULL || header[0] == '\0') {
-        *ret_id = (struct lq_http_event_id){0};
-        return true;
-    }
-    if (strspn(header, HEX_DIGITS) != INSTANCE_DIGITS || header[INSTANCE_DIGITS] != '-' ||
-        !lq_http_decimal(header + INSTANCE_DIGITS + 1, strlen(header + INSTANCE_DIGITS + 1),
-                         &revision)) {
-        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "Last-Event-ID",
-                            "Last-Event-ID must be the id of an event: INSTANCE-REVISION");
-    }
-    *ret_id = (struct lq_http_event_id){strtoull(header, NULL, 16), revision};
-    return true;
 }

@@ -11,6 +11,7 @@ enum lq_http_operation {
     LQ_HTTP_RENEW,
     LQ_HTTP_RELEASE,
     LQ_HTTP_ABANDON,
+    LQ_HTTP_CHECK,
     LQ_HTTP_HOLDERS,
     LQ_HTTP_WATCH,
     LQ_HTTP_OPENAPI,
@@ -31,6 +32,9 @@ struct lq_http_call {
     struct lq_frame frame; /* points into this structure */
     uint8_t key[LQ_KEY_MAX], value[LQ_VALUE_MAX], name[LQ_KEY_MAX];
     uint16_t name_len;
+    /* The packed items of an acquire's pool (lq_http_pool.h), or NULL. The caller initializes it, and
+     * frees it even if the request is invalid. */
+    char *items;
 };
 
 /* These functions read the JSON body of a POST, and the query of a GET (without the question mark).
@@ -44,7 +48,8 @@ bool lq_http_call_read_query(struct lq_http_call *call, const char *query,
 bool lq_http_read_event_id(const char *header, struct lq_http_event_id *ret_id,
                            struct lq_http_error *ret_error);
 
-/* Reports that lease_ms is out of range. Always returns false. */
+/* These functions report an invalid key or lease_ms, and always return false. */
+bool lq_http_reject_key(struct lq_http_error *ret_error);
 bool lq_http_reject_lease(uint64_t max_lease_ms, struct lq_http_error *ret_error);
 
 #endif

@@ -19,13 +19,14 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct lq_http_rules rules = {.target_max = LQ_HTTP_TARGET_MAX,
-                                           .fields_max = SIZE_MAX,
-                                           .body_max = LQ_HTTP_BODY_MAX,
-                                           .framing_max = LQ_HTTP_FRAMING_MAX,
-                                           .target_advice = "; a key has at most 1024",
-                                           .body_advice =
-                                               "; key, value and name have at most 1024 each"};
+static const struct lq_http_rules rules = {
+    .target_max = LQ_HTTP_TARGET_MAX,
+    .fields_max = SIZE_MAX,
+    .body_max = LQ_HTTP_BODY_MAX,
+    .framing_max = LQ_HTTP_FRAMING_MAX,
+    .target_advice = "; a key has at most 1024",
+    .body_advice = "; key, value and name have at most 1024 each, and for a pool whose items do "
+                   "not fit, send its size and look up the slot yourself"};
 
 /* ---- The timer. */
 
@@ -386,6 +387,7 @@ void lq_http_conn_closed(struct lq_http_conn *conn)
     lq_list_remove(&conn->in_touched);
     lq_http_session_close(conn);
     lq_http_parser_free(conn->parser);
+    lq_free(conn->items);
     lq_buffer_done(&conn->pipelined);
     lq_buffer_done(&conn->out);
     lq_free(conn);

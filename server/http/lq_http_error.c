@@ -17,6 +17,7 @@ static const struct lq_http_status statuses[] = {
     [LQ_HTTP_TIMEOUT] = {LQ_STATUS_REQUEST_TIMEOUT, "request_timeout"},
     [LQ_HTTP_HELD] = {LQ_STATUS_CONFLICT, "held"},
     [LQ_HTTP_NOT_HELD] = {LQ_STATUS_CONFLICT, "not_held"},
+    [LQ_HTTP_POOL_MISMATCH] = {LQ_STATUS_CONFLICT, "pool_mismatch"},
     [LQ_HTTP_BODY_TOO_LARGE] = {LQ_STATUS_CONTENT_TOO_LARGE, "too_large"},
     [LQ_HTTP_TARGET_TOO_LONG] = {LQ_STATUS_URI_TOO_LONG, "uri_too_long"},
     [LQ_HTTP_CONTENT_TYPE] = {LQ_STATUS_UNSUPPORTED_MEDIA_TYPE, "content_type"},

@@ -20,6 +20,7 @@ enum lq_http_code {
     LQ_HTTP_TIMEOUT,
     LQ_HTTP_HELD,
     LQ_HTTP_NOT_HELD,
+    LQ_HTTP_POOL_MISMATCH,
     LQ_HTTP_BODY_TOO_LARGE,
     LQ_HTTP_TARGET_TOO_LONG,
     LQ_HTTP_CONTENT_TYPE,
@@ -30,7 +31,7 @@ enum lq_http_code {
     LQ_HTTP_UNKNOWN,
 };
 
-#define LQ_HTTP_CODES 19
+#define LQ_HTTP_CODES 20
 
 struct lq_http_status {
     enum lq_status number;

@@ -57,7 +57,7 @@ struct lq_http_exchange {
     uint32_t lease_ms;
     bool may_wait;    /* a watch, or an acquire with a wait */
     bool may_shorten; /* a renewal that is not extend-only */
-    bool has_claim;   /* an acquire with a claim */
+    bool has_claim;   /* an acquire whose client sent a claim */
     bool has_left;    /* the client has given up; see LQ_HTTP_HALF_CLOSE_MS */
     bool is_head, is_http_1_0, keeps_alive;
     struct lq_http_event_id last_event; /* the latest that the client has */
@@ -90,6 +90,7 @@ struct lq_http_conn {
     struct lq_http_bearer *bearer; /* NULL unless the session belongs to a token */
     struct lq_http_parser *parser; /* NULL between requests */
     struct lq_http_exchange exchange;
+    char *items; /* the packed items of the pending acquire (lq_http_pool.h), or NULL */
     struct lq_buffer pipelined; /* input that follows the current request; at most one read */
     struct lq_buffer out;       /* at most one response or event */
     size_t out_sent;
@@ -168,6 +169,7 @@ void lq_http_respond(struct lq_http_conn *conn, enum lq_http_code code, json_t *
 void lq_http_respond_error(struct lq_http_conn *conn, const struct lq_http_error *error);
 void lq_http_respond_openapi(struct lq_http_conn *conn);
 void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *frame);
+void lq_http_respond_checked(struct lq_http_conn *conn, const struct lq_frame *frame);
 
 /* Queues the state in a WATCH response, unless the client already has it. Starts the event stream
  * if necessary. */

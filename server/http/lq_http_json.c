@@ -7,6 +7,16 @@
 #include <inttypes.h>
 #include <sodium/utils.h>
 
+bool lq_http_json_integer(const json_t *json, uint32_t min, uint32_t max, uint32_t *ret_number)
+{
+    double number = json_number_value(json);
+    if (!json_is_number(json) || number < min || number > max || number != (uint32_t)number) {
+        return false;
+    }
+    *ret_number = (uint32_t)number;
+    return true;
+}
+
 /* Returns the empty string for bytes that are not UTF-8. */
 static json_t *text_of(const uint8_t *bytes, size_t len)
 {

@@ -1,10 +1,14 @@
-/* Builds the JSON of responses and events. Like lq_mem.h, it aborts when memory runs out. */
+/* The JSON of requests, responses and events. Like lq_mem.h, it aborts when memory runs out. */
 #ifndef LQ_HTTP_JSON_H
 #define LQ_HTTP_JSON_H
 
 #include "lq_buffer.h"
 #include "lq_frame.h"
 #include "lq_json.h"
+
+/* Returns false unless `json` is an integer in the range. As in JSON Schema, 30000.0 and 3e4 are
+ * integers. */
+bool lq_http_json_integer(const json_t *json, uint32_t min, uint32_t max, uint32_t *ret_number);
 
 /* Returns the key of a frame. The caller owns the result. */
 json_t *lq_http_json_key(const struct lq_frame *frame);

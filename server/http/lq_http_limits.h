@@ -12,7 +12,8 @@
  * browsers and proxies add. */
 #define LQ_HTTP_HEAD_MAX 16384
 
-/* Maximum size of a body: enough for the longest key, value and name with every byte escaped. */
+/* Maximum size of a body: enough for the longest key, value and name with every byte escaped, or for
+ * a pool of some thousand items. */
 #define LQ_HTTP_BODY_MAX 32768
 
 /* Maximum size of everything but the body's data: the head, chunk sizes and trailers. */

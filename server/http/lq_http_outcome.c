@@ -69,6 +69,11 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
         return lq_http_fail(
             ret_error, LQ_HTTP_UNKNOWN, "",
             "this attempt was already received, superseded or abandoned; " NEXT_ATTEMPT);
+    case LQ_REASON_OTHER_POOL:
+        return lq_http_fail(
+            ret_error, LQ_HTTP_POOL_MISMATCH, "pool",
+            "other clients of this key use a pool with a different list of items or a "
+            "different size; the order of the items counts");
     case LQ_REASON_NO_LEADER:
         return fail_unavailable("no_leader", "this node has no leader", ret_error);
     case LQ_REASON_STOPPING:
@@ -113,6 +118,16 @@ static void respond_not_held(struct lq_http_conn *conn)
     lq_http_respond_error(conn, &error);
 }
 
+/* Only a token that holds its key gets 200, so that a client that tests just the status is safe. */
+static void on_checked(struct lq_http_conn *conn, const struct lq_frame *frame)
+{
+    if (frame->is_held) {
+        lq_http_respond_checked(conn, frame);
+    } else {
+        respond_not_held(conn);
+    }
+}
+
 /* The permission to lock a key includes the permission to see its holder. */
 static void describe_holder(struct lq_http_conn *conn, const struct lq_frame *timeout)
 {
@@ -149,11 +164,15 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
 {
     switch (frame->op) {
     case LQ_OP_ACQUIRE:
+    case LQ_OP_SLOT:
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND_ONLY:
     case LQ_OP_ABANDON:
         lq_http_respond_done(conn, frame);
+        break;
+    case LQ_OP_CHECK:
+        on_checked(conn, frame);
         break;
     case LQ_OP_NOT_HELD:
         respond_not_held(conn);
@@ -200,7 +219,7 @@ static void on_session_end(struct lq_http_conn *conn)
         lq_http_respond_held(conn, NULL);
     } else if (conn->phase == LQ_HTTP_STREAMING && conn->is_half_closed) {
         lq_http_stream_end(conn, NULL);
-    } else if (is_query(conn)) {
+    } else if (is_query(conn) || conn->exchange.operation == LQ_HTTP_CHECK) {
         respond_failed(conn, LQ_REASON_NO_LEADER);
     } else {
         (void)lq_http_fail(&error, LQ_HTTP_UNKNOWN, "",
@@ -232,16 +251,16 @@ void lq_http_take_outcome(struct lq_http_conn *conn)
     struct lq_frame frame;
     size_t len;
     while (conn->out.len == 0 && (len = lq_http_session_peek(conn, &frame)) > 0) {
-        if (frame.op == LQ_OP_ACQUIRE && conn->exchange.has_left) {
+        if (lq_op_is_grant(frame.op) && conn->exchange.has_left) {
             /* A write to the closed socket would succeed, and leave the lock without an owner. */
             conn->phase = LQ_HTTP_CLOSING;
             return;
         }
-        LQ_CHECK(frame.op != LQ_OP_ACQUIRE || conn->phase == LQ_HTTP_PENDING);
+        LQ_CHECK(!lq_op_is_grant(frame.op) || conn->phase == LQ_HTTP_PENDING);
         if (has_request(conn) && !is_superseded(conn, &frame, len)) {
             on_frame(conn, &frame);
         }
-        if (frame.op == LQ_OP_ACQUIRE) {
+        if (lq_op_is_grant(frame.op)) {
             lq_http_grant_queued(conn, len);
         } else {
             lq_session_wrote(conn->session, len);

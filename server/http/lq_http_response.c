@@ -2,6 +2,8 @@
 #include "lq_check.h"
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
+#include "lq_http_pool.h"
+#include "lq_mem.h"
 
 #define TO_TEXT(x) #x
 #define TEXT_OF(x) TO_TEXT(x)
@@ -39,6 +41,8 @@ static void send_response(struct lq_http_conn *conn, enum lq_http_code code,
     lq_http_head_end(out, keeps_alive, conn->exchange.is_http_1_0);
     lq_buffer_add(out, body->bytes, conn->exchange.is_head ? 0 : body->len);
     conn->phase = keeps_alive ? LQ_HTTP_READING : LQ_HTTP_CLOSING;
+    lq_free(conn->items);
+    conn->items = NULL;
 }
 
 static void send_json(struct lq_http_conn *conn, enum lq_http_code code,
@@ -73,8 +77,28 @@ void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *fram
         lq_http_add(body, ",\"lease_ms\":");
         lq_http_add_number(body, conn->exchange.lease_ms, 10, 1);
     }
+    if (frame->op == LQ_OP_SLOT) {
+        lq_http_add(body, ",\"slot\":");
+        lq_http_add_number(body, frame->slot, 10, 1);
+    }
+    if (conn->items != NULL) {
+        lq_http_add(body, ",\"item\":");
+        lq_http_json_dump(lq_http_pool_item(conn->items, frame->slot), body);
+    }
     lq_http_add(body, "}\n");
     send_response(conn, LQ_HTTP_OK, NULL, body);
+}
+
+void lq_http_respond_checked(struct lq_http_conn *conn, const struct lq_frame *frame)
+{
+    json_t *body = json_object();
+    lq_json_set(body, "held", json_true());
+    lq_json_set(body, "key", lq_http_json_key(frame));
+    lq_json_set_number(body, "left_ms", frame->lease_ms);
+    if (frame->slot != LQ_NO_SLOT) {
+        lq_json_set_number(body, "slot", frame->slot);
+    }
+    lq_http_respond(conn, LQ_HTTP_OK, body);
 }
 
 void lq_http_respond_openapi(struct lq_http_conn *conn)

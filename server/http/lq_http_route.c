@@ -1,6 +1,7 @@
 /* Decides whether a request may be served and what it asks for, and submits it to the session. */
 #include "lq_http_impl.h"
 #include "lq_http_target.h"
+#include "lq_mem.h"
 #include "lq_web_guard.h"
 
 #include <string.h>
@@ -13,10 +14,11 @@ struct route {
 };
 
 static const struct route routes[] = {
-    {"/v1/acquire", LQ_HTTP_ACQUIRE, true},       {"/v1/renew", LQ_HTTP_RENEW, true},
-    {"/v1/release", LQ_HTTP_RELEASE, true},       {"/v1/abandon", LQ_HTTP_ABANDON, true},
-    {"/v1/holders", LQ_HTTP_HOLDERS, false},      {"/v1/watch", LQ_HTTP_WATCH, false},
-    {"/v1/openapi.json", LQ_HTTP_OPENAPI, false}, {"/readyz", LQ_HTTP_READY, false},
+    {"/v1/acquire", LQ_HTTP_ACQUIRE, true}, {"/v1/renew", LQ_HTTP_RENEW, true},
+    {"/v1/release", LQ_HTTP_RELEASE, true}, {"/v1/abandon", LQ_HTTP_ABANDON, true},
+    {"/v1/check", LQ_HTTP_CHECK, true},     {"/v1/holders", LQ_HTTP_HOLDERS, false},
+    {"/v1/watch", LQ_HTTP_WATCH, false},    {"/v1/openapi.json", LQ_HTTP_OPENAPI, false},
+    {"/readyz", LQ_HTTP_READY, false},
 };
 
 struct target {
@@ -147,9 +149,10 @@ static bool check_route(const struct route *route, const char *method,
                         struct lq_http_error *ret_error)
 {
     if (route == NULL) {
-        return lq_http_fail(ret_error, LQ_HTTP_NOT_FOUND, "",
-                            "unknown path; this port has /v1/acquire, /v1/renew, /v1/release, "
-                            "/v1/abandon, /v1/holders, /v1/watch, /v1/openapi.json and /readyz");
+        return lq_http_fail(
+            ret_error, LQ_HTTP_NOT_FOUND, "",
+            "unknown path; this port has /v1/acquire, /v1/renew, /v1/release, "
+            "/v1/abandon, /v1/check, /v1/holders, /v1/watch, /v1/openapi.json and /readyz");
     }
     if (route->is_post ? strcmp(method, "POST") == 0
                        : strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) {
@@ -191,6 +194,7 @@ static bool read_call(struct lq_http_conn *conn, const struct lq_http_request *r
                       struct lq_http_error *ret_error)
 {
     call->operation = target->route->operation;
+    call->items = NULL;
     call->level = conn->http->backend->level;
     call->max_lease_ms = conn->http->options.max_lease_ms;
     if (!lq_http_call_read_query(call, target->parts.query, ret_error)) {
@@ -220,7 +224,20 @@ static bool bind_session(struct lq_http_conn *conn, const struct credentials *cr
     return false;
 }
 
-static void submit(struct lq_http_conn *conn, const struct lq_http_call *call)
+/* The lock table accepts a pool only with a claim, so the server supplies one if the client did not. */
+static void complete_claim(struct lq_http_conn *conn, struct lq_frame *frame)
+{
+    bool is_missing = frame->op == LQ_OP_CLAIM && !lq_claim_is_set(&frame->claim);
+    conn->exchange.has_claim = frame->op == LQ_OP_CLAIM && !is_missing;
+    lq_session_set_cannot_resume(conn->session, is_missing);
+    if (is_missing) {
+        conn->http->options.random(frame->claim.id, sizeof frame->claim.id);
+        frame->claim.attempt = 1;
+    }
+}
+
+/* Takes ownership of the call's items. */
+static void submit(struct lq_http_conn *conn, struct lq_http_call *call)
 {
     if (call->name_len > 0 || conn->has_name) {
         lq_http_session_send(
@@ -231,7 +248,8 @@ static void submit(struct lq_http_conn *conn, const struct lq_http_call *call)
     conn->exchange.lease_ms = call->frame.lease_ms;
     conn->exchange.may_wait = call->frame.wait_ms > 0 || call->operation == LQ_HTTP_WATCH;
     conn->exchange.may_shorten = call->frame.op == LQ_OP_EXTEND;
-    conn->exchange.has_claim = call->frame.op == LQ_OP_CLAIM;
+    complete_claim(conn, &call->frame);
+    conn->items = call->items;
     conn->phase = LQ_HTTP_PENDING;
     conn->is_proven = !conn->is_over_quota || conn->certificate_names != NULL;
     lq_http_session_send(conn, &call->frame);
@@ -270,6 +288,7 @@ static bool serve(struct lq_http_conn *conn, const struct lq_http_request *reque
     }
     if (!read_call(conn, request, &target, &call, ret_error) ||
         !bind_session(conn, &credentials, ret_error)) {
+        lq_free(call.items);
         return false;
     }
     submit(conn, &call);

@@ -6,6 +6,7 @@ ended with it.
 
 import json
 import os
+import pathlib
 import signal
 import struct
 import subprocess
@@ -261,3 +262,19 @@ class CliCase(unittest.TestCase):
         self.until(lambda: self.is_connected(run.pid), "it is connected")
         self.until(lambda: state_of(run.pid) == "S", "it sleeps")
         time.sleep(0.05)
+
+
+class ScriptCase(CliCase):
+    """Runs shell scripts from the manual in the scratch folder."""
+
+    def setUp(self):
+        super().setUp()
+        self.environment["PATH"] = os.path.dirname(program()) + ":" + os.environ["PATH"]
+
+    def script(self, name, text):
+        path = pathlib.Path(self.folder, name)
+        path.write_text("#!/bin/sh\n" + text)
+        path.chmod(0o755)
+
+    def shell(self, text):
+        return self.start("-ec", text, executable="/bin/sh", cwd=self.folder)

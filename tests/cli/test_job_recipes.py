@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from clicase import TERM, CliCase, children, program
+from clicase import TERM, ScriptCase, children
 from systemd_host import SERVICE, SystemdCase
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/jobs.md"
@@ -16,18 +16,9 @@ def blocks(language):
     return re.findall(r"^```%s\n(.*?)^```" % language, PAGE.read_text(), re.M | re.S)
 
 
-class Scripts(CliCase):
-    def setUp(self):
-        super().setUp()
-        self.environment["PATH"] = os.path.dirname(program()) + ":" + os.environ["PATH"]
-
-    def script(self, name, text):
-        path = pathlib.Path(self.folder, name)
-        path.write_text("#!/bin/sh\n" + text)
-        path.chmod(0o755)
-
+class Scripts(ScriptCase):
     def shell(self, text):
-        return self.start("-ec", text.replace("/srv/app", self.folder), executable="/bin/sh", cwd=self.folder)
+        return super().shell(text.replace("/srv/app", self.folder))
 
     def test_cron(self):
         (line,) = blocks("cron")

@@ -1,4 +1,4 @@
-"""Tests how the commands that inspect locks show values, which are hostile."""
+"""Tests how the commands that inspect locks show values, which are hostile, and slots."""
 
 import base64
 import re
@@ -35,6 +35,22 @@ class Values(CliCase):
             "10.0.0.7:8080", "", ESCAPED[:19] + "..." + ESCAPED[-18:], "(base64) /xs=", "'(base64) /xs='",
             "'<" + "v" * 17 + "..." + "v" * 16 + ">'",
         ])  # fmt: skip
+
+    def test_slots(self):
+        for key, size in ((b"k", 3), (b"largest", 65535)):
+            pool = {"limit": size, "pool": lqwire.pool_digest(size), "lease_ms": 200_000}
+            self.client.claim(key, 1, b"a" * 16, **pool)
+            self.client.share(key, 2, 0, 200_000, size)
+            self.client.claim(key, 3, b"b" * 16, **pool)
+        self.client.send(lqwire.claim_frame(b"k", 4, b"c" * 16, wait_ms=200_000, lease_ms=200_000, limit=3, pool=lqwire.pool_digest(3)))
+        self.request(b"plain", b"")
+        shown = self.output("show", "k")
+        self.assertRegex(shown, r"\nSLOT  HOLDER .*\n   0  127.0.0.1 .*\n   -  127.0.0.1 .*\n   1  127.0.0.1 ")
+        self.assertIn("pool of 3\n", shown)
+        self.assertIn("(of at most 65535)", self.output("show", "largest"))
+        self.assertNotIn("SLOT", self.output("show", "plain"))
+        self.assertRegex(self.output("locks"), r"\nk .* 127.0.0.1 in slot 0 and 2 more\n.*\nplain .* 127.0.0.1\n")
+        self.assertIn("in slot 0 and 2 more", self.output("top", "--count=1"))
 
     def test_show(self):
         self.request(b"k", HOSTILE.encode(), b"web-2:80", b"", b"\xff")

@@ -22,7 +22,7 @@ RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 TRANSPORT_COMMANDS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
 OTHERS = (
     ("acquire", "--wait", 60, "k"), ("run", "k", "true"), ("release", "k", 1), ("renew", "k", 1), ("who", "k"), ("bench",), ("locks",),
-    ("run", "--wait=forever", "k", "true"), ("leader", "k"), ("watch", "k"),
+    ("run", "--wait=forever", "k", "true"), ("leader", "k"), ("watch", "k"), ("check", "k", 1),
     ("why", "k"), ("top",), ("status",), ("member", "list"), ("member", "remove", 2), ("transfer",), ("cluster", "raise"),
     ("snapshot", "save", "backup"),
 )  # fmt: skip
@@ -101,6 +101,8 @@ class Commands(TlsCase):
         self.assertDenied(worker, "worker lacks the right 'see'", (("who", "k"), ("show", "k"), ("why", "k"), ("locks",)))
         self.assertIn("HELD\nrequires the 'see' permission on '*'", self.output("top", "--interval", 0.1, *worker))
         self.assertDenied(viewer, "viewer lacks the right 'lock'", (*OTHERS[:4], ("release", "jobs/a", token), ("bench",)))
+        self.assertDenied(viewer, "viewer lacks the right 'lock'", (("check", "jobs/a", token), ("run", "--pool", 2, "k", "true")))
+        self.assertEqual(self.ask("check", "jobs/a", token, *worker)["result"], "held")
         self.assertDenied(worker, "worker lacks the right 'admin'", (("force-release", "-y", "jobs/a"), ("transfer", 1), *OTHERS[-2:]))
         self.ask("release", "jobs/a", token, *worker)
 

@@ -1,4 +1,4 @@
-/* Tests the claims of the test double: frame by frame against a real loquetd, and through a client. */
+/* Tests the claims and pools of the test double: frame by frame against a real loquetd, and through a client. */
 #include "loquet_testing.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
@@ -45,7 +45,8 @@ struct side {
     uint8_t key[8];
     int responses[N_REQUESTS]; /* the opcode, or for FAILED the reason; 0 for none */
     uint64_t tokens[N_REQUESTS];
-    struct lq_frame state; /* the latest response to WHO */
+    uint16_t slots[N_REQUESTS]; /* from SLOT and CHECK responses */
+    struct lq_frame state;      /* the latest response to WHO */
 };
 
 static void dial(const struct side *side, struct peer *ret_peer)
@@ -99,12 +100,16 @@ static void drain(struct side *side, struct peer *peer)
     send_frame(side, peer, (struct lq_frame){.op = LQ_OP_WHO});
     while ((frame = receive(peer)).op != LQ_OP_WHO) {
         bool is_acquire =
-            frame.op == LQ_OP_ACQUIRE || frame.op == LQ_OP_TIMEOUT || frame.op == LQ_OP_FAILED;
+            lq_op_is_grant(frame.op) || frame.op == LQ_OP_TIMEOUT || frame.op == LQ_OP_FAILED;
         if (is_acquire) {
             ck_assert(frame.owner < N_REQUESTS && side->responses[frame.owner] == 0);
             side->responses[frame.owner] = frame.op == LQ_OP_FAILED ? frame.code : frame.op;
             side->tokens[frame.owner] = frame.token;
+            side->slots[frame.owner] = frame.slot;
             peer->n_waiting--;
+        } else if (frame.op == LQ_OP_CHECK) {
+            side->responses[frame.owner] = frame.is_held;
+            side->slots[frame.owner] = frame.slot;
         }
     }
     side->state = frame;
@@ -133,7 +138,7 @@ static void reconnect(struct side *side, struct peer *peer)
     }
 }
 
-static void operate(struct side *side, struct lq_rand rand, uint64_t owner)
+static void operate(struct side *side, struct lq_rand rand, uint64_t owner, bool has_pools)
 {
     struct peer *peer = &side->peers[lq_rand_below(&rand, N_PEERS)];
     uint64_t choice = lq_rand_below(&rand, 12);
@@ -147,6 +152,13 @@ static void operate(struct side *side, struct lq_rand rand, uint64_t owner)
     frame.token = side->tokens[lq_rand_below(&rand, owner + 1)];
     if (choice <= 3 && frame.token != 0) {
         frame.op = choice == 1 ? LQ_OP_EXTEND_ONLY : LQ_OP_RELEASE;
+    }
+    if (has_pools && lq_rand_below(&rand, 5) > 0) {
+        frame.limit = 3;
+        frame.pool = lq_rand_below(&rand, 6) == 0 ? 2 : 1;
+    }
+    if (has_pools && choice == 6) {
+        frame.op = LQ_OP_CHECK;
     }
     if (choice == 4 || choice == 5) {
         reconnect(side, peer);
@@ -169,13 +181,14 @@ static void compare_round(const char *endpoint, unsigned round)
     }
     for (uint64_t owner = 0; owner < N_REQUESTS; owner++) {
         struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)round * N_REQUESTS + owner);
-        operate(&sides[0], rand, owner);
-        operate(&sides[1], rand, owner);
+        operate(&sides[0], rand, owner, round % 2 == 1);
+        operate(&sides[1], rand, owner, round % 2 == 1);
         for (size_t i = 0; i <= owner; i++) {
             ck_assert_msg(
                 sides[0].responses[i] == sides[1].responses[i],
                 "round %u, step %u: request %zu got %d from the fake, and %d from loquetd", round,
                 (unsigned)owner, i, sides[0].responses[i], sides[1].responses[i]);
+            ck_assert_uint_eq(sides[0].slots[i], sides[1].slots[i]);
         }
         ck_assert_uint_eq(sides[0].state.holders, sides[1].state.holders);
         ck_assert_uint_eq(sides[0].state.waiters, sides[1].state.waiters);
@@ -185,12 +198,12 @@ static void compare_round(const char *endpoint, unsigned round)
     }
 }
 
-LQ_TEST(claims_behave_as_on_the_server)
+LQ_TEST(claims_and_pools_behave_as_on_the_server)
 {
     struct server server = {.is_bare = true};
 
     server_start(&server);
-    for (unsigned round = 0; round < 20; round++) {
+    for (unsigned round = 0; round < 40; round++) {
         compare_round(server.endpoint, round);
     }
     server_kill(&server);

@@ -57,13 +57,18 @@ static inline void check_claim(const struct lq_frame *frame)
     }
 }
 
-/* Turns some calls into the requests of feature level 3, campaigns or sets of keys. */
+/* Turns some calls into the requests of feature levels 3 and 4, campaigns or sets of keys. */
 static inline void vary(struct call *call, uint8_t variant)
 {
     static const struct lq_key_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
     struct lq_request_params *params = &call->params;
 
-    if (params->goal == LQ_GOAL_WHO && variant > 1) {
+    if (params->goal == LQ_GOAL_ACQUIRE && params->limit == 3 && variant != 3) {
+        params->pool = 1;
+    }
+    if (params->goal == LQ_GOAL_WHO && variant == 1) {
+        params->goal = LQ_GOAL_CHECK;
+    } else if (params->goal == LQ_GOAL_WHO && variant > 1) {
         params->goal = LQ_GOAL_WATCH;
         params->state = &call->state;
     } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 1) {
@@ -88,9 +93,10 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
     case LOQUET_RENEWED:
         return goal == LQ_GOAL_RENEW;
     case LOQUET_NOT_HELD:
-        return goal == LQ_GOAL_RELEASE || goal == LQ_GOAL_RENEW;
+        return goal == LQ_GOAL_RELEASE || goal == LQ_GOAL_RENEW || goal == LQ_GOAL_CHECK;
     case LOQUET_ALIVE:
-        return goal == LQ_GOAL_PING || goal == LQ_GOAL_WHO || goal == LQ_GOAL_WATCH;
+        return goal == LQ_GOAL_PING || goal == LQ_GOAL_WHO || goal == LQ_GOAL_WATCH ||
+               goal == LQ_GOAL_CHECK;
     case LOQUET_INVALID:
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
@@ -112,7 +118,9 @@ static inline void check_outcome(const struct call *call,
              outcome->why == LQ_WHY_CANCELED || outcome->why == LQ_WHY_CLIENT_CLOSING);
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
-        LQ_CHECK(call->responses[LQ_OP_ACQUIRE] > 0);
+        LQ_CHECK(call->responses[call->params.pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE] > 0);
+        LQ_CHECK(call->params.pool != 0 ? outcome->slot < call->params.limit
+                                        : outcome->slot == LQ_NO_SLOT);
         LQ_CHECK(now_ms < outcome->ends_ms && outcome->sent_ms <= now_ms);
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
@@ -133,9 +141,14 @@ static inline void check_outcome(const struct call *call,
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
     case LOQUET_NOT_HELD:
-        LQ_CHECK(call->responses[LQ_OP_NOT_HELD] > 0);
+        LQ_CHECK(
+            call->responses[call->params.goal == LQ_GOAL_CHECK ? LQ_OP_CHECK : LQ_OP_NOT_HELD] > 0);
         break;
     case LOQUET_ALIVE:
+        if (call->params.goal == LQ_GOAL_CHECK) {
+            LQ_CHECK(call->responses[LQ_OP_CHECK] > 0);
+            break;
+        }
         if (call->params.goal == LQ_GOAL_WATCH) {
             LQ_CHECK(call->state.holder.is_known);
             break;

@@ -4,6 +4,7 @@
 #include "lq_duration.h"
 #include "lq_mem.h"
 #include "lq_number.h"
+#include "lq_pool_option.h"
 #include "lq_safe_text.h"
 
 #include <string.h>
@@ -52,6 +53,17 @@ static void check_times(const char *text)
     LQ_CHECK(lq_duration_parse(again, ms, &read_ms));
 }
 
+static void check_pool(const char *text)
+{
+    struct lq_pool_option pool;
+
+    if (lq_pool_option_parse(text, &pool) == NULL) {
+        LQ_CHECK(pool.size >= 1 && pool.size <= UINT16_MAX && pool.digest != 0);
+        LQ_CHECK(lq_pool_option_item(&pool, (uint16_t)(pool.size - 1))[0] != '\0');
+        lq_free(pool.items);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     char odd[LQ_TEXT_HINT_MAX], *text = lq_malloc(len + 1);
@@ -62,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_shown(text, 1 + len / 2);
     check_numbers(text);
     check_times(text);
+    check_pool(text);
     lq_text_non_ascii_hint(odd, sizeof odd, text);
     lq_text_non_ascii_hint_for_line(odd, sizeof odd, text, 2);
     LQ_CHECK(memchr(odd, '\0', sizeof odd) != NULL);

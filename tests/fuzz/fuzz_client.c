@@ -225,6 +225,8 @@ static void fill_failed_frame(struct input *input, const struct call *call, stru
     frame->code = take(input);
     if (call->params.goal == LQ_GOAL_WHO || call->params.goal == LQ_GOAL_WATCH) {
         frame->owner = call->params.index;
+    } else if (call->params.goal == LQ_GOAL_CHECK) {
+        frame->owner = owner_of(call);
     } else if (call->params.goal != LQ_GOAL_ACQUIRE || frame->failed_op == LQ_OP_EXTEND ||
                frame->failed_op == LQ_OP_RENEW) {
         frame->owner = frame->token;
@@ -251,7 +253,7 @@ static bool is_also_for(const struct call *call, const struct lq_frame *frame)
     const struct lq_operation *request = call->request;
     uint8_t op = frame->op;
 
-    if (request == NULL || op == LQ_OP_ACQUIRE || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY) {
+    if (request == NULL || lq_op_is_grant(op) || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY) {
         return false;
     }
     return op == LQ_OP_PING || op == LQ_OP_WHO ||
@@ -272,6 +274,18 @@ static void respond_to_abandon(struct wire *wire, uint8_t reason)
 
     wire->abandon_owner = 0;
     receive(wire, bytes, lq_response_encode(&frame, bytes, sizeof bytes));
+}
+
+/* Turns a grant for a pool into SLOT, and a WHO for a check into CHECK. Either may be out of range. */
+static void adapt_to_level_4(const struct call *call, uint8_t which, struct lq_frame *frame)
+{
+    if (frame->op == LQ_OP_ACQUIRE && call->params.pool != 0) {
+        frame->op = LQ_OP_SLOT;
+        frame->slot = which / 64;
+    } else if (frame->op == LQ_OP_WHO && call->params.goal == LQ_GOAL_CHECK) {
+        frame->op = LQ_OP_CHECK;
+        frame->is_held = which % 3;
+    }
 }
 
 static void respond(struct input *input, struct wire *wire, bool is_corrupted)
@@ -309,6 +323,8 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
     } else if (op == LQ_OP_FAILED) {
         fill_failed_frame(input, call, &frame);
     }
+    adapt_to_level_4(call, which, &frame);
+    op = frame.op;
     len = lq_response_encode(&frame, bytes, sizeof bytes);
     if (is_corrupted) {
         uint8_t how = take(input);

@@ -28,8 +28,10 @@ static void check_command(const struct lq_command *command)
              again.owner == command->owner && again.target == command->target &&
              again.wait_ms == command->wait_ms && again.lease_ms == command->lease_ms &&
              again.limit == command->limit && again.index == command->index &&
-             again.name_len == command->name_len &&
+             again.pool == command->pool && again.name_len == command->name_len &&
              (again.name_len == 0 || memcmp(again.name, command->name, again.name_len) == 0));
+    LQ_CHECK(again.pool == 0 ||
+             (lq_claim_is_valid(&again.claim) && commands.level >= LQ_POOL_LEVEL));
     LQ_CHECK(again.value_len == command->value_len && again.value_len <= LQ_VALUE_MAX);
     LQ_CHECK(again.value_len == 0 || (again.type == LQ_COMMAND_ACQUIRE && commands.level >= 3 &&
                                       memcmp(again.value, command->value, again.value_len) == 0));

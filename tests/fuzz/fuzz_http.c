@@ -24,7 +24,7 @@ static struct lq_backend *backend;
 static struct lq_hub *hub;
 static struct lq_http *http;
 static struct lq_http_conn *conn;
-static uint64_t now_ms, n_grants_started;
+static uint64_t now_ms, n_grants_started, n_claims;
 static bool is_reading;
 
 static const char *get_date(void)
@@ -49,6 +49,14 @@ static void on_refused(void *context, const char *address, const char *why)
 {
     (void)context;
     LQ_CHECK(address != NULL && why != NULL);
+}
+
+static void fill_random(uint8_t *ret_bytes, size_t len)
+{
+    n_claims++;
+    for (size_t i = 0; i < len; i++) {
+        ret_bytes[i] = (uint8_t)(n_claims >> (i % sizeof n_claims * 8));
+    }
 }
 
 static enum lq_http_delivery delivery(void *link)
@@ -154,7 +162,7 @@ static void start(bool is_encrypted)
                                      .watches_per_connection_max = 1};
     struct lq_http_peer peer = {.address = "10.0.0.1", .is_encrypted = is_encrypted};
     now_ms = 1;
-    n_grants_started = 0;
+    n_grants_started = n_claims = 0;
     is_reading = true;
     backend = lq_local_new(&local, now_ms);
     hub = lq_hub_new(&options, backend);
@@ -164,6 +172,7 @@ static void start(bool is_encrypted)
                                                  .date = get_date,
                                                  .is_known_host = is_known_host,
                                                  .on_refused = on_refused,
+                                                 .random = fill_random,
                                                  .delivery = delivery},
                        hub, backend);
     conn = lq_http_conn_new(http, &conn, &peer, now_ms);

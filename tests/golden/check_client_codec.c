@@ -72,7 +72,9 @@ static struct lq_frame frame_of(const json_t *json)
         .mode = byte_of(json, "mode"),
         .revision = number_of(json, "revision"),
         .claim = claim_of(json),
-        .reserved = number_of(json, "reserved"),
+        .pool = number_of(json, "pool"),
+        .slot = (uint16_t)count_of(json, "slot"),
+        .is_held = byte_of(json, "is_held"),
         /* A frame has at most one of these four JSON fields, so OR yields the value that is
          * present. */
         .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |

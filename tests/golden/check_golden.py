@@ -27,8 +27,9 @@ REQUESTS = {
     "V": (">cIIHQ", ("wait_ms", "lease_ms", "limit", "owner"), "key"),
     "O": (">cBQ", ("mode", "id"), "key"),
     "U": (">cQ", ("id",), "key"),
-    "Q": (">cIIHQ16sIQ", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "reserved"), "key"),
+    "Q": (">cIIHQ16sIQ", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "pool"), "key"),
     "Z": (">cQ16sI", ("owner", "claim", "attempt"), "key"),
+    "H": (">cQQ", ("token", "owner"), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -46,11 +47,13 @@ ANSWERS = {
     "D": (">cQ", ("instance",), None),
     "O": (">cQQQH", ("id", "instance", "revision", "holders"), "key"),
     "Z": (">cQ", ("owner",), "key"),
+    "G": (">cQQH", ("token", "owner", "slot"), "key"),
+    "H": (">cQBIH", ("owner", "is_held", "left", "slot"), "key"),
 }
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far
-LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision", "reserved")
-MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535}  # u16; those of u32:
+LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision", "pool")
+MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535, "slot": 65535}  # u16; those of u32:
 MAXIMA.update(dict.fromkeys(("wait_ms", "lease_ms", "waiters", "left", "attempt"), (1 << 32) - 1))
 KEY_MAX = VALUE_MAX = 1024
 
@@ -122,6 +125,15 @@ def check_stream(vectors, stream):
     expect(len(ends) <= 1, "more than one end")
 
 
+def check_pool(_, pool):
+    expect(set(pool) == {"name", "limit", "items", "pool"}, "wants name, limit, items and pool")
+    expect(len(pool["items"]) in (0, number("limit", pool["limit"])), "the limit is not the number of items")
+    digest = 0xCBF29CE484222325
+    for byte in struct.pack(">H", pool["limit"]) + "".join(item + "\n" for item in pool["items"]).encode():
+        digest = (digest ^ byte) * 0x100000001B3 % 2**64
+    expect(number("pool", pool["pool"]) == (digest or 1), "FNV-1a gives another digest")
+
+
 def check_file(path):
     """Yields (name, what is wrong or None) for every vector and stream of the file."""
     with open(path, encoding="utf-8") as file:
@@ -134,6 +146,7 @@ def check_file(path):
     for name, item, check, context in (
         *((n, v, check_vector, table) for n, v in vectors.items()),
         *((s["name"], s, check_stream, vectors) for s in content["streams"]),
+        *((p["name"], p, check_pool, None) for p in content.get("pools", ())),
     ):
         try:
             check(context, item)

@@ -28,6 +28,7 @@ KINDS = {
     "DIGEST": (13, ("index", "digest"), ""),
     "CHUNK": (14, ("term", "index", "index_term", "total", "check", "offset"), "b"),
     "CHUNK_RESULT": (15, ("term", "index", "check", "next"), "f"),
+    "OUTCOMES_2": (16, ("term", "incarnation", "through"), "o"),
     "LAST_BOOT": (17, ("boot",), ""),
     "REPORT": (18, ("wall_us", "expected_sync_ms", "usual_sync_ms"), "f"),
 }
@@ -57,13 +58,21 @@ def pack_outcome(outcome):
     return struct.pack(">BBQQQ", outcome["kind"], outcome["lease"], *numbers)
 
 
+def pack_outcome_2(outcome):
+    members(outcome, ("kind", "lease_ms", "seq", "token", "stamp_ms", "slot"))
+    numbers = (long(outcome, field) for field in ("seq", "token", "stamp_ms"))
+    slot = struct.pack(">H", outcome["slot"]) if outcome["slot"] else b""
+    return struct.pack(">BIQQQ", outcome["kind"] | (0x80 if slot else 0), outcome["lease_ms"], *numbers) + slot
+
+
 def pack_tail(tail, message):
     if tail == "f":
         return bytes([message["flags"]])
     if tail == "e":
         return struct.pack(">I", len(message["entries"])) + b"".join(map(pack_entry, message["entries"]))
     if tail == "o":
-        return struct.pack(">I", len(message["outcomes"])) + b"".join(map(pack_outcome, message["outcomes"]))
+        pack = pack_outcome if message["kind"] == "OUTCOMES" else pack_outcome_2
+        return struct.pack(">I", len(message["outcomes"])) + b"".join(map(pack, message["outcomes"]))
     return bytes.fromhex(message["bytes"]) if tail == "b" else b""
 
 

@@ -38,6 +38,7 @@ static const char *const kinds[] = {
     [LQ_MESSAGE_DIGEST] = "DIGEST",
     [LQ_MESSAGE_CHUNK] = "CHUNK",
     [LQ_MESSAGE_CHUNK_RESULT] = "CHUNK_RESULT",
+    [LQ_MESSAGE_OUTCOMES_2] = "OUTCOMES_2",
     [LQ_MESSAGE_LAST_BOOT] = "LAST_BOOT",
     [LQ_MESSAGE_REPORT] = "REPORT",
 };
@@ -104,7 +105,9 @@ static void items_of(const json_t *json, struct expected *expected)
     {
         expected->outcomes[i] = (struct lq_message_outcome){
             .kind = (uint8_t)small_of(item, "kind"),
-            .lease_ms = 1000 * (uint32_t)small_of(item, "lease"),
+            .lease_ms =
+                1000 * (uint32_t)small_of(item, "lease") + (uint32_t)small_of(item, "lease_ms"),
+            .slot = (uint16_t)small_of(item, "slot"),
             .seq = number_of(item, "seq"),
             .token = number_of(item, "token"),
             .stamp_ms = number_of(item, "stamp_ms"),
@@ -282,7 +285,8 @@ static bool encodes(const struct expected *expected, const struct golden_bytes *
     bool is_encoded;
     lq_buffer_init(&out);
     lq_message_put(&out, &expected->message, kind == LQ_MESSAGE_APPEND ? expected->entries : NULL,
-                   kind == LQ_MESSAGE_OUTCOMES ? expected->outcomes : NULL);
+                   kind == LQ_MESSAGE_OUTCOMES || kind == LQ_MESSAGE_OUTCOMES_2 ? expected->outcomes
+                                                                                : NULL);
     is_encoded = is_same(&out, bytes);
     lq_buffer_done(&out);
     return is_encoded;

@@ -6,7 +6,7 @@ import struct
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
-MAX_WATCHES, SUPERSEDED, SILENT = 13, 14, 15  # more such reasons
+MAX_WATCHES, SUPERSEDED, SILENT, OTHER_POOL = 13, 14, 15, 16  # more such reasons
 EVERY_CHANGE, FORCED_RELEASES, ONCE = range(3)  # modes of a watch
 VALUE_MAX = 1024
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
@@ -17,7 +17,8 @@ HEADERS = {
     "A": (">BBQ", "wait lease number"), "S": (">IIHQ", "wait lease limit number"), "K": (">BQ", "lease number"),
     "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
     "X": (">IQ", "lease number"), "V": (">IIHQH", "wait lease limit number value_len"), "O": (">BQ", "mode number"), "U": (">Q", "number"),
-    "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt reserved value_len"), "Z": (">Q16sI", "number claim attempt"),
+    "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt pool value_len"), "Z": (">Q16sI", "number claim attempt"),
+    "H": (">QQ", "token number"),
 }
 
 
@@ -46,7 +47,8 @@ class Request:
     value: bytes = b""
     claim: bytes = b""
     attempt: int = 0
-    reserved: int = 0
+    pool: int = 0
+    token: int = 0  # of a check
     conn: object = None
     at: float = 0
 
@@ -97,7 +99,7 @@ def _check(request):
     need(request.lease or request.op not in "AK", f"{request.op} with the lease 0")
     need(request.mode <= ONCE, f"a watch with the mode {request.mode}")
     if request.op in "QZ":
-        need(any(request.claim) and request.attempt and not request.reserved, f"a field is out of range: {request}")
+        need(any(request.claim) and request.attempt, f"a field is out of range: {request}")
     if request.op != "I":
         try:
             request.key.decode()
@@ -105,7 +107,19 @@ def _check(request):
             raise Malformed(f"key is not valid UTF-8: {request}") from None
 
 
+def slot_grant(request, token, slot):
+    return struct.pack(">cQQH", b"G", token, request.number, slot) + request.key + b"\n"
+
+
+def verdict(request, left, slot=None, held=1):
+    """Encodes the response to a check. `left` is in seconds, or None if the token does not hold the key."""
+    fields = (0, 0) if left is None else (held, round(left * 1000))
+    return struct.pack(">cQBIH", b"H", request.number, *fields, 65535 if slot is None else slot) + request.key + b"\n"
+
+
 def grant(request, token):
+    if request.pool:
+        return slot_grant(request, token, 0)
     return struct.pack(">cQQ", b"A", token, request.number) + request.key + b"\n"
 
 

@@ -46,6 +46,9 @@ REASON_MAX_STATE_BYTES = 11
 REASON_MAX_WATCHES = 13
 REASON_SUPERSEDED = 14
 REASON_SILENT = 15
+REASON_OTHER_POOL = 16
+
+NO_SLOT = 65535  # in H: the holder has no slot, or there is no holder
 
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = 0, 1, 2  # the modes of O
 
@@ -114,9 +117,22 @@ def value_frame(key, owner, value, wait_ms=0, lease_ms=30000, limit=1):
     return b"V" + struct.pack(">IIHQH", wait_ms, lease_ms, limit, owner, len(value)) + value + key + b"\n"
 
 
-def claim_frame(key, owner, claim, attempt=1, wait_ms=0, lease_ms=30000, limit=1, value=b""):
-    """Q wait(u32) lease(u32) limit(u16) owner(u64) claim(16 bytes) attempt(u32) reserved(u64) value_len(u16) value key LF"""
-    return b"Q" + struct.pack(">IIHQ16sIQH", wait_ms, lease_ms, limit, owner, claim, attempt, 0, len(value)) + value + key + b"\n"
+def claim_frame(key, owner, claim, attempt=1, wait_ms=0, lease_ms=30000, limit=1, value=b"", pool=0):
+    """Q wait(u32) lease(u32) limit(u16) owner(u64) claim(16 bytes) attempt(u32) pool(u64) value_len(u16) value key LF"""
+    return b"Q" + struct.pack(">IIHQ16sIQH", wait_ms, lease_ms, limit, owner, claim, attempt, pool, len(value)) + value + key + b"\n"
+
+
+def pool_digest(limit, items=()):
+    """The `pool` of a Q: FNV-1a of the limit and of the items, which are bytes."""
+    digest = 0xCBF29CE484222325
+    for byte in limit.to_bytes(2, "big") + b"".join(item + b"\n" for item in items):
+        digest = (digest ^ byte) * 0x100000001B3 % 2**64
+    return digest or 1
+
+
+def check_frame(key, token, owner):
+    """H token(u64) owner(u64) key LF"""
+    return b"H" + struct.pack(">QQ", token, owner) + key + b"\n"
 
 
 def abandon_frame(key, owner, claim, attempt=1):
@@ -154,6 +170,7 @@ class Answer(NamedTuple):
     I: level, ready, text    F: failed (the op of the request), code, owner, token or index, key
     W: index, holders, limit, waiters, held, left (ms), name, key
     O: owner (the ID of the watch), instance, revision, holders, name, value, key
+    G: token, owner, slot, key    H: owner, held (0 or 1), left (ms), slot, key
     """
 
     op: str
@@ -176,6 +193,7 @@ class Answer(NamedTuple):
     instance: Optional[int] = None
     revision: Optional[int] = None
     value: Optional[bytes] = None
+    slot: Optional[int] = None
 
 
 def granted(key, owner, token):
@@ -208,7 +226,7 @@ def pong(nonce):
 
 def not_done(op, reason, number, key):
     """F: `number` is the owner of an acquire, the ID of a watch, the index of a question, the token of anything else."""
-    if op in "ASVQZO":
+    if op in "ASVQZOH":
         return Answer("F", failed=op, code=reason, owner=number, key=key)
     if op == "W":
         return Answer("F", failed=op, code=reason, index=number, key=key)
@@ -220,7 +238,7 @@ class AnswerParser:
 
     # op byte -> size of the binary header with it; a byte of the header may be 0A, so it is consumed by its size
     HEADER_BYTES = {0x41: 17, 0x54: 9, 0x42: 9, 0x52: 9, 0x4E: 9, 0x4B: 9, 0x50: 9, 0x45: 2, 0x49: 3, 0x46: 11,
-                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9}  # fmt: skip
+                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9, 0x47: 19, 0x48: 16}  # fmt: skip
 
     def __init__(self):
         self._buffer = bytearray()
@@ -279,6 +297,12 @@ class AnswerParser:
             raise ProtocolViolation("%s with a key of %d bytes" % (op, len(tail)))
         if op == "A":
             return Answer("A", token=number, owner=int.from_bytes(header[9:17], "big"), key=tail)
+        if op == "G":
+            owner, slot = struct.unpack(">QH", header[9:])
+            return Answer("G", token=number, owner=owner, slot=slot, key=tail)
+        if op == "H":
+            held, left, slot = struct.unpack(">BIH", header[9:])
+            return Answer("H", owner=number, held=held, left=left, slot=slot, key=tail)
         if op == "F":
             return not_done(chr(header[1]), header[2], int.from_bytes(header[3:11], "big"), tail)
         if op in "TBZ":
@@ -511,6 +535,15 @@ class Connection:
     def look(self, key, index=0):
         self.send(look_frame(key, index))
         return self.match(lambda a: a.op in "WFE" and (a.op == "E" or (a.index, a.key) == (index, key)))
+
+    def claim(self, key, owner, claim, **fields):
+        """An attempt of a claim, with the fields of claim_frame()."""
+        self.send(claim_frame(key, owner, claim, **fields))
+        return self.match(lambda a: a.op in "AGTBFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
+
+    def check(self, key, token, owner=0x636865636B):
+        self.send(check_frame(key, token, owner))
+        return self.match(lambda a: a.op in "HFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
 
     def watch(self, key, watch_id, mode=WATCH_CHANGES):
         """Starts a watch; returns its first event, or F."""

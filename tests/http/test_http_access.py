@@ -70,6 +70,17 @@ class Access(Clients, SecureCase):
         self.assertLogged(self.server, DENIED, "", name="viewer")
         self.assertNotIn("secret", "".join(self.server.lines))
 
+    def test_a_pool_and_a_check_need_the_permission_to_lock(self):
+        self.start()
+        worker, viewer = self.as_bearer("worker"), self.as_bearer("viewer")
+        grant = worker.acquire("jobs/gpus", pool=["a", "b"]).body
+        self.assertEqual(worker.post("check", **grant).body["slot"], 0)
+        for response in (viewer.post("check", **grant), viewer.post("check", key="jobs/gpus", token="1"),
+                         viewer.acquire("jobs/gpus", pool=["b", "a"]), worker.post("check", key="payroll", token=grant["token"])):
+            self.assertEqual(response.error, (403, "denied"))
+            self.assertIn("'lock'", response.body["message"])
+        self.assertEqual(self.http(tls=self.anonymous).post("check", **grant).error, (401, "unauthenticated"))
+
     def test_a_malformed_token_does_not_get_the_permissions_of_the_certificate(self):
         self.start()
         c = self.http(tls=self.ops.context())

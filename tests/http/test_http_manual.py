@@ -9,7 +9,8 @@ import threading
 
 from httpcase import ROOT, HttpCase, http_address
 
-START, LOCKS, CLAIMS, _, READS = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text()))
+BLOCKS = re.findall(r"\n\n((?:    .*\n)+)", (ROOT / "docs/http-api.md").read_text())
+START, LOCKS, POOL, CHECK, CLAIMS, _, READS = map(textwrap.dedent, BLOCKS)
 README = re.search(r"curl .*/v1/acquire.*", (ROOT / "README.md").read_text())[0]
 EXAMPLES = {"locks": LOCKS, "curl -d": LOCKS.replace("--json", "-d"), "claims": CLAIMS}
 SHELLS = (["bash", "-c"], ["bash", "-ec"], ["bash", "-euo", "pipefail", "-c"])
@@ -63,6 +64,23 @@ class Manual(HttpCase):
         self.assertEqual(self.shell(READS, self.node).stdout.count('"value":"other"'), 2)
         self.assertEqual(c.post("release", key="job", token=token).status, 200)
         self.assertEqual([self.shell(README, self.node).returncode for _ in range(2)], [0, 22])
+
+    def test_a_pool(self):
+        c = self.http()
+        for item in ("gpu0", "gpu1"):
+            for done in self.runs(self.node, {"pool": POOL}):
+                self.assertEqual((done.returncode, done.stdout.splitlines()[0]), (0, f"working on {item}"), done)
+            c.hold("gpus", pool=["gpu0", "gpu1"], lease_ms=600000)
+        self.assertStopped(self.runs(self.node, {"pool": POOL}), '"error":"held"')
+
+    def test_a_check(self):
+        token = self.http().hold("job", lease_ms=600000)
+        held = {"check": f"token={token}\n{CHECK}"}
+        for done in self.runs(self.node, held):
+            self.assertRegex(done.stdout, r"^working for at most \d{6} ms\n$")
+        self.assertStopped(self.runs(self.bad_gateway, held), "not confirmed")
+        self.http().post("release", key="job", token=token)
+        self.assertStopped(self.runs(self.node, held), '"error":"not_held"')
 
     def test_no_node_responds(self):
         for node in (self.down, self.bad_gateway):

@@ -48,7 +48,7 @@ class Description(Clients, SecureCase):
             cwd=self.folder, env={"HOME": str(self.folder), "LANG": "C.UTF-8", **HOOKS}, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn("Tested: %d" % len(description["paths"]), done.stdout)
-        self.assertIn("API Links:    2 covered", done.stdout)
+        self.assertIn("API Links:    3 covered", done.stdout)
         responses = self.server.status()["http"]["responses"]
         self.assertFalse([code for code in ("ok", "invalid", "method", "held", "not_held") if responses[code] < 3], responses)
         return responses

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZ", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZH", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZ", lq_response_decode,
+const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZGH", lq_response_decode,
                                           lq_response_encode};
 
 /* ---- Generating random frames. */
@@ -74,7 +74,17 @@ static void draw_claim(struct lq_rand *rand, struct lq_frame *frame)
         frame->claim.id[i] = draw_u8(rand, 0);
     }
     frame->claim.attempt = (uint32_t)draw_u64(rand);
-    frame->reserved = frame->op == 'Q' ? draw_u64(rand) : 0;
+    frame->pool = frame->op == 'Q' ? draw_u64(rand) : 0;
+}
+
+/* Sets the fields of a response that has a slot: SLOT or CHECK. */
+static void draw_slot(struct lq_rand *rand, struct lq_frame *frame)
+{
+    frame->slot = (uint16_t)draw_u64(rand);
+    if (frame->op == 'H') {
+        frame->is_held = (uint8_t)lq_rand_below(rand, 2);
+        frame->lease_ms = (uint32_t)draw_u64(rand);
+    }
 }
 
 /* Sets the fields of a response that describes a holder: WHO or WATCH. */
@@ -140,10 +150,13 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
     if (op == 'Q' || (op == 'Z' && is_request)) {
         draw_claim(rand, &frame);
     }
-    if (strchr("ACPTBFSDVOUQZ", op) != NULL) {
+    if (op == 'G' || (op == 'H' && !is_request)) {
+        draw_slot(rand, &frame);
+    }
+    if (strchr("ACPTBFSDVOUQZGH", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
-    if (strchr("RKNLX", op) != NULL || (op == 'A' && !is_request)) {
+    if (strchr("RKNLXG", op) != NULL || op == (is_request ? 'H' : 'A')) {
         frame.token = draw_u64(rand);
     }
     if (op != 'P' && op != 'D') {
@@ -160,7 +173,8 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b)
            a->limit == b->limit && a->index == b->index && a->holders == b->holders &&
            a->waiters == b->waiters && a->wait_ms == b->wait_ms && a->lease_ms == b->lease_ms &&
            a->held_ms == b->held_ms && a->name_len == b->name_len && a->mode == b->mode &&
-           a->instance == b->instance && a->revision == b->revision && a->reserved == b->reserved &&
+           a->instance == b->instance && a->revision == b->revision && a->pool == b->pool &&
+           a->slot == b->slot && a->is_held == b->is_held &&
            lq_claim_matches(&a->claim, &b->claim) && a->claim.attempt == b->claim.attempt &&
            a->value_len == b->value_len &&
            (a->value_len == 0 || memcmp(a->value, b->value, a->value_len) == 0) &&

@@ -125,6 +125,24 @@ class Locks(SingleCase):
         self.click("#holders button")
         self.see("#grant", tokens[20], "20 other holders")
 
+    def test_a_pool_shows_who_has_which_slot(self):
+        pool = {"limit": 3, "pool": lqwire.pool_digest(3), "lease_ms": 250_000}
+        self.holder.claim(b"gpus", self.owner(), b"a" * 16, **pool)
+        self.hold(self.holder, "gpus", limit=3)
+        self.holder.claim(b"gpus", self.owner(), b"b" * 16, **pool)
+        self.waiter.send(lqwire.claim_frame(b"gpus", self.owner(), b"c" * 16, wait_ms=250_000, **pool))
+        self.open(self.node)
+        self.see("#locks tr:last-child", "in slot 0", "and 2 others")
+        self.click("#locks tr:last-child a")
+        self.see_all("#holders td[data-title=Slot]", ["0", "none", "1"])
+        self.see("#summary", "a pool of 3 slots")
+        self.see("#queue", "a pool of 3 slots")
+        self.click("#holders button")
+        self.see("#grant", "Slot\n0")
+        self.open(self.node, "#key=nightly")
+        self.see("#summary", "an exclusive lock")
+        self.assertEqual(self.texts("#holders td[data-title=Slot]"), [])
+
     def test_keys_and_names_stay_text(self):
         key = "\ufeff<img src=x>&amp;\"'\0\r\x1b\u202e+%41#?=é🔒 "
         shown = "U+FEFF<img src=x>&amp;\"'U+0000U+000DU+001BU+202E+%41#?=é🔒U+0020"

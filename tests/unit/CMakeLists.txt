@@ -81,4 +81,5 @@ foreach(file ${files})
     loquet_unit_test(${file})
 endforeach()
 target_sources(test_client_random PRIVATE support/client_fake_servers.c support/client_model_renewals.c
-    support/client_model_watches.c support/client_model_claims.c support/client_invariants.c support/client_network.c)
+    support/client_model_watches.c support/client_model_claims.c support/client_model_pools.c
+    support/client_invariants.c support/client_network.c)

@@ -29,6 +29,8 @@ class Claims:
         c.send(lqwire.claim_frame(key, 1, claim, 1) + lqwire.abandon_frame(key, 2, claim, 1))
         refusals = {lqwire.not_done("Q", lqwire.REASON_LEVEL, 1, key), lqwire.not_done("Z", lqwire.REASON_LEVEL, 2, key)}
         self.assertEqual(set(c.receive_many(2)), refusals)
+        self.assertEqual(c.claim(key, 3, claim, limit=2, pool=1), lqwire.not_done("Q", lqwire.REASON_LEVEL, 3, key))
+        self.assertEqual(c.check(key, 7, 4), lqwire.not_done("H", lqwire.REASON_LEVEL, 4, key))
         self.assertFree(c, key)
 
     def test_claims_start_with_the_raise_and_leave_no_trace_before(self):

@@ -6,6 +6,7 @@
 #include "lq_key.h"
 #include "lq_key_set.h"
 #include "lq_limits.h"
+#include "lq_pool_items.h"
 #include "lq_tls_backoff.h"
 
 #include <string.h>
@@ -20,7 +21,8 @@
 #define ENDS_WITH(type, field)                                                                     \
     _Static_assert(offsetof(type, field) + sizeof((type *)NULL)->field == sizeof(type),            \
                    "tail padding")
-ENDS_WITH(struct loquet_lock_request, max_hold_ms);
+ENDS_WITH(struct loquet_lock_request, pool_size);
+ENDS_WITH(struct loquet_token_info, slot);
 ENDS_WITH(struct loquet_election, max_hold_ms);
 ENDS_WITH(struct loquet_keys, failed);
 ENDS_WITH(struct loquet_state, value_len);
@@ -95,6 +97,24 @@ const char *lq_api_args_read_request(const struct loquet_request *request, uint6
     return problem;
 }
 
+static const char *read_pool(const struct loquet_lock_request *request,
+                             struct lq_request_params *params)
+{
+    struct lq_pool_error error;
+
+    if (request->pool_items == NULL && request->pool_size == 0) {
+        return NULL;
+    }
+    if (!lq_pool_items_digest(request->pool_items, request->pool_size, &params->pool, &error)) {
+        return lq_pool_fault_text(error.fault);
+    }
+    if (request->limit != 0 && request->limit != request->pool_size) {
+        return "a pool sets the limit, and cannot be combined with another limit or a read lock";
+    }
+    params->limit = (uint16_t)request->pool_size;
+    return NULL;
+}
+
 const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
                                   struct loquet_lock_request *ret_request,
                                   struct lq_request_params *ret_params)
@@ -121,7 +141,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         .value_len = ret_request->value_len,
         .max_hold_ms = ret_request->max_hold_ms,
         .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
-    return problem;
+    return problem != NULL ? problem : read_pool(ret_request, ret_params);
 }
 
 const char *lq_api_args_read_keys(const struct loquet_keys *keys, struct lq_request_params *params,
@@ -136,6 +156,9 @@ const char *lq_api_args_read_keys(const struct loquet_keys *keys, struct lq_requ
     }
     if (params->key != NULL) {
         return "the request for several keys must not have a key of its own";
+    }
+    if (params->pool != 0) {
+        return "a pool cannot be combined with several keys";
     }
     if (known.keys == NULL || known.count < 1 || known.count > LOQUET_KEYS_MAX) {
         return "the number of keys must be 1 to 64";
@@ -191,6 +214,16 @@ struct lq_request_params lq_api_args_watch(const char *key, size_t key_len,
 
     params.goal = LQ_GOAL_WATCH;
     params.state = state;
+    return params;
+}
+
+struct lq_request_params lq_api_args_token_check(const char *key, size_t key_len, uint64_t token,
+                                                 uint64_t now_ms)
+{
+    struct lq_request_params params = lq_api_args_who(key, key_len, 0, NULL, now_ms);
+
+    params.goal = LQ_GOAL_CHECK;
+    params.token = token;
     return params;
 }
 

@@ -34,6 +34,8 @@ enum loquet_error lq_error_class_of(const struct lq_operation_outcome *outcome)
         return LOQUET_ERROR_CLOSED;
     case LQ_WHY_CANCELED:
         return LOQUET_ERROR_CANCELED;
+    case LQ_WHY_POOL_MISMATCH:
+        return LOQUET_ERROR_POOL_MISMATCH;
     default:
         return outcome->result == LOQUET_INVALID ? LOQUET_ERROR_INVALID : LOQUET_ERROR_UNAVAILABLE;
     }

@@ -74,6 +74,10 @@ static const struct wording {
                            " reports that the request was duplicated or superseded"},
     [LQ_WHY_SILENT] = {OUTAGE, 100, "",
                        " removed this client from the queue because it was silent"},
+    [LQ_WHY_POOL_MISMATCH] = {DECISION, 0,
+                              "pool mismatch: other clients of this key use a different list of "
+                              "items or a different size; the order of the items counts",
+                              ""},
 };
 _Static_assert(sizeof wordings / sizeof *wordings == LQ_WHY_COUNT, "an error has no message");
 

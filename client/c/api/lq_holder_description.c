@@ -113,6 +113,20 @@ void lq_holder_export_state(const struct lq_key_state *state, struct loquet_stat
     copy_out(ret_state, all.size, &all, sizeof all);
 }
 
+_Static_assert(LOQUET_NO_SLOT == LQ_NO_SLOT, "slots reach the application unconverted");
+
+void lq_holder_export_check(const struct lq_operation_outcome *outcome, uint64_t now_ms,
+                            struct loquet_token_info *ret_info)
+{
+    struct loquet_token_info all = {.size = ret_info->size, .slot = LOQUET_NO_SLOT};
+
+    if (outcome->result == LOQUET_ALIVE) {
+        all.left_ms = (uint32_t)(outcome->ends_ms > now_ms ? outcome->ends_ms - now_ms : 0);
+        all.slot = outcome->slot;
+    }
+    copy_out(ret_info, all.size, &all, sizeof all);
+}
+
 void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,
                       struct loquet_holder *ret_holder, struct loquet_why *why)
 {

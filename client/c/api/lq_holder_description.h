@@ -26,6 +26,10 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
 /* Like lq_holder_export, for the state of a key. */
 void lq_holder_export_state(const struct lq_key_state *state, struct loquet_state *ret_state);
 
+/* Like lq_holder_export, for the outcome of a token check. */
+void lq_holder_export_check(const struct lq_operation_outcome *outcome, uint64_t now_ms,
+                            struct loquet_token_info *ret_info);
+
 /* Copies `holder` to `ret_holder` with lq_holder_export. If the holder is known, also overwrites
  * the message in `why`. The new message says who holds the key `params->key`. */
 void lq_holder_report(const struct lq_holder *holder, const struct lq_request_params *params,

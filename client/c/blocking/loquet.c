@@ -288,10 +288,11 @@ enum loquet_result loquet_lock(struct loquet_client *client,
     if (lq_client_base_refuses(&client->base, problem, ret_why)) {
         return LOQUET_INVALID;
     }
-    return lq_client_acquire(
-        client, params,
-        &(struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder}, ret_ticket,
-        ret_why);
+    return lq_client_acquire(client, params,
+                             &(struct lq_call_context){.cancel = known.cancel,
+                                                       .ret_holder = known.holder,
+                                                       .items = known.pool_items},
+                             ret_ticket, ret_why);
 }
 
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,
@@ -305,6 +306,28 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
 
     if (result == LOQUET_ALIVE) {
         lq_holder_export(&holder, ret_holder);
+    }
+    return result;
+}
+
+enum loquet_result loquet_check(struct loquet_client *client, const char *key, size_t key_len,
+                                uint64_t token, struct loquet_token_info *ret_info,
+                                struct loquet_why *ret_why)
+{
+    struct lq_request_params params =
+        lq_api_args_token_check(key, key_len, token, lq_time_now_ms());
+    const char *problem = ret_info == NULL ? NULL : lq_api_args_check_size(ret_info->size);
+    struct lq_operation_outcome outcome;
+    enum loquet_result result;
+
+    if (lq_client_base_refuses(&client->base, problem, ret_why)) {
+        return LOQUET_INVALID;
+    }
+    lq_client_lock(client);
+    result = lq_client_run(client, &params, NULL, &outcome, ret_why);
+    lq_client_unlock(client);
+    if (ret_info != NULL && (result == LOQUET_ALIVE || result == LOQUET_NOT_HELD)) {
+        lq_holder_export_check(&outcome, lq_time_now_ms(), ret_info);
     }
     return result;
 }

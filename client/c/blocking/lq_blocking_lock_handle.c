@@ -221,6 +221,16 @@ uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket)
     return ticket->lock_state.owner;
 }
 
+uint32_t loquet_ticket_slot(const struct loquet_ticket *ticket)
+{
+    return ticket->lock_state.slot;
+}
+
+const char *loquet_ticket_item(const struct loquet_ticket *ticket)
+{
+    return ticket->lock_state.item;
+}
+
 const char *loquet_ticket_key(const struct loquet_ticket *ticket, size_t *ret_len)
 {
     if (ret_len != NULL) {

@@ -158,8 +158,8 @@ void lq_channel_make_placeholder(struct lq_operation *request)
  * opcode that is never matched to a request.
  *
  * A response matches a request only if both have the same common opcode and the same ID. The ID is
- * the owner for acquires and abandons, the token for releases and renewals, the nonce for pings, the index
- * for holder queries, and the watch's own ID for watches. */
+ * the owner for acquires, abandons and checks, the token for releases and renewals, the nonce for
+ * pings, the index for holder queries, and the watch's own ID for watches. */
 static uint8_t kind_of(uint8_t op)
 {
     switch ((enum lq_op)op) {
@@ -167,6 +167,7 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_SLOT:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
         return LQ_OP_ACQUIRE;
@@ -184,6 +185,8 @@ static uint8_t kind_of(uint8_t op)
         return LQ_OP_WHO;
     case LQ_OP_WATCH:
         return LQ_OP_WATCH;
+    case LQ_OP_CHECK:
+        return LQ_OP_CHECK;
     case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
@@ -211,6 +214,13 @@ static bool is_valid_response(const struct lq_operation *request, const struct l
 {
     if (frame->op == LQ_OP_FAILED) {
         return frame->failed_op == request->op;
+    }
+    if (lq_op_is_grant(frame->op)) {
+        return request->pool == 0 ? frame->op == LQ_OP_ACQUIRE
+                                  : frame->op == LQ_OP_SLOT && frame->slot < request->limit;
+    }
+    if (frame->op == LQ_OP_CHECK) {
+        return frame->is_held <= 1;
     }
     if (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW) {
         return (frame->op == LQ_OP_RELEASE) == (request->op == LQ_OP_RELEASE);

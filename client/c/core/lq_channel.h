@@ -93,7 +93,7 @@ enum lq_server_level {
     LQ_SERVER_LEVEL_1 = 1, /* responds with FAILED to SHARE, EXTEND and WHO */
     LQ_SERVER_LEVEL_2 = 2, /* executes them */
     LQ_SERVER_LEVEL_3 = 3, /* EXTEND_ONLY, VALUE and WATCH */
-    LQ_SERVER_LEVEL_4 = LQ_CLAIM_LEVEL, /* CLAIM and ABANDON */
+    LQ_SERVER_LEVEL_4 = LQ_CLAIM_LEVEL, /* CLAIM, ABANDON and CHECK */
 };
 
 /* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are

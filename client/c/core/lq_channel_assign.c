@@ -26,8 +26,10 @@ static enum lq_channel_kind kind_of(const struct lq_operation *request)
 
 static bool supports(const struct lq_channel *channel, const struct lq_operation *request)
 {
-    if (lq_operation_needs_level_3(request)) {
-        return channel->level >= LQ_SERVER_LEVEL_3;
+    unsigned level = lq_operation_required_level(request);
+
+    if (level > 0) {
+        return channel->level >= level;
     }
     return channel->level != LQ_SERVER_NO_INFO || !lq_operation_needs_extensions(request) ||
            LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL);
@@ -37,9 +39,7 @@ static bool supports(const struct lq_channel *channel, const struct lq_operation
 static bool is_barred(struct lq_core *core, const struct lq_channel *channel,
                       struct lq_operation *request)
 {
-    if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
-        /* The servers may belong to two different clusters, which could both grant the lock. Leave
-         * acquires in the queue for now. */
+    if (core->has_conflict && lq_operation_needs_one_instance(request)) {
         return true;
     }
     if (request->step == LQ_OP_ABANDON) {

@@ -139,6 +139,9 @@ static enum lq_why why_failed(const struct lq_operation *request, uint8_t reason
     if (request->op == LQ_OP_CLAIM && reason == LQ_REASON_SILENT) {
         return LQ_WHY_SILENT;
     }
+    if (request->op == LQ_OP_CLAIM && request->pool != 0 && reason == LQ_REASON_OTHER_POOL) {
+        return LQ_WHY_POOL_MISMATCH;
+    }
     return reason == LQ_REASON_MAX_WATCHES && request->step != LQ_OP_WATCH ? LQ_WHY_REFUSED
                                                                            : why_not_done(reason);
 }
@@ -262,7 +265,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         return true;
     }
     lq_attempts_answered(request);
-    if (frame->op == LQ_OP_ACQUIRE || request->goal == LQ_GOAL_RENEW) {
+    if (lq_op_is_grant(frame->op) || request->goal == LQ_GOAL_RENEW) {
         request->outcome.instance = channel->instance;
     }
     request->outcome.may_lack_leader = channel->level == LQ_SERVER_NO_INFO;

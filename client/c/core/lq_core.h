@@ -5,13 +5,14 @@
  *
  * A request has a goal and reaches it in steps. Each step is one frame and its response. An acquire
  * takes an ACQUIRE step and, after a long wait, a RENEW step that confirms the lease. A release,
- * renewal, ping or holder query takes a single step. If ACQUIRE and RENEW frames cannot express the
+ * renewal, ping, holder query or token check takes a single step. If ACQUIRE and RENEW frames cannot express the
  * parameters, SHARE and EXTEND frames replace them (lq_operation_encode.c). Those are sent only to
  * servers that support them. VALUE replaces SHARE if the acquire has a value. It and WATCH need
  * feature level 3, and fail without being sent if the server has a lower level.
  *
  * At feature level 4, the ACQUIRE step is sent as CLAIM, and a waiting acquire repeats it after the
  * loss of its channel (lq_attempts.h). Attempts that stay unknown are abandoned (lq_abandon.h).
+ * Pools and token checks need that level. A pool is granted with SLOT instead of ACQUIRE.
  *
  * Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) are acquires that start again until they
  * have a final outcome. Watches (lq_client_watch.h) have a stream of events instead of an outcome.
@@ -66,6 +67,7 @@
 #include "loquet.h"
 #include "lq_claim.h"
 #include "lq_client_limits.h"
+#include "lq_slot.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -84,6 +86,7 @@ enum lq_goal {
     LQ_GOAL_PING,
     LQ_GOAL_WHO,
     LQ_GOAL_WATCH, /* as a caller's request: reads the key's state once */
+    LQ_GOAL_CHECK, /* ALIVE if the token holds the key, and NOT_HELD if it does not */
 };
 
 /* The most recent error of a request. lq_error_text.h turns it into a message. */
@@ -127,6 +130,7 @@ enum lq_why {
     LQ_WHY_CONNECTION_QUOTA, /* the server allows this identity no further connection */
     LQ_WHY_SUPERSEDED,       /* the claim already had this attempt, which is therefore unknown */
     LQ_WHY_SILENT,           /* the server removed the waiter, because this client sent no pings */
+    LQ_WHY_POOL_MISMATCH,    /* a holder or waiter of the key uses another pool */
     LQ_WHY_COUNT,
 };
 
@@ -157,7 +161,7 @@ struct lq_request_params {
     enum lq_goal goal;
     const void *key; /* must satisfy lq_key_is_valid; unused for PING */
     size_t key_len;
-    uint64_t token;    /* RELEASE, RENEW: the lock's fencing token */
+    uint64_t token;    /* RELEASE, RENEW, CHECK: the lock's fencing token */
     uint64_t instance; /* RELEASE: the cluster instance that granted the lock; 0 if unknown */
     /* RELEASE: without a definite response, continue in the background. `lease_ms` is then the longest
      * lease that the lock may have, or 0 if that is unknown. */
@@ -170,6 +174,7 @@ struct lq_request_params {
     bool extends_only;
     uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
     uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
+    uint64_t pool;     /* ACQUIRE: the digest of a pool of `limit` slots, or 0 (lq_pool_digest.h) */
     uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
     const void *value; /* ACQUIRE: up to LOQUET_VALUE_MAX bytes that watches report */
     size_t value_len;
@@ -219,13 +224,14 @@ struct lq_operation_outcome {
     uint64_t token;         /* the request's token or, for ACQUIRED, the granted token */
     uint64_t owner;         /* ACQUIRE: the owner ID last sent; each attempt uses a new ID */
     uint64_t sent_ms;       /* when the client sent the frame that started the lease */
-    uint64_t ends_ms;       /* ACQUIRED, RENEWED: conservative expiry of the lease; otherwise 0 */
+    uint64_t ends_ms;       /* ACQUIRED, RENEWED, a held token: conservative expiry; otherwise 0 */
     uint64_t deadline_ms;   /* ACQUIRE: the deadline of the last attempt */
     uint64_t hold_until_ms; /* ACQUIRED: when the maximum hold time is reached; 0 without one */
     uint64_t instance;      /* the cluster instance that the token belongs to; 0 if unknown */
     uint16_t limit;         /* ACQUIRE: the request's limit, at least 1 */
+    uint16_t slot;          /* ACQUIRED, a held token: the holder's slot, or LQ_NO_SLOT */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
-    bool maybe_sent; /* a server may have received part of the request; always false for WHO */
+    bool maybe_sent; /* a server may have received part of the request; never set by a query */
     /* ACQUIRE: an attempt stayed unknown, and the core abandons it in the background. The result is
      * INDETERMINATE, unless the caller canceled. */
     bool is_abandoned;

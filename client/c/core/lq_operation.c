@@ -41,7 +41,7 @@ void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
 bool lq_why_is_refusal(enum lq_why why)
 {
     return why == LQ_WHY_RANGE || why == LQ_WHY_FEATURE_LEVEL || why == LQ_WHY_SERVER_TOO_OLD ||
-           why == LQ_WHY_NO_PERMISSION || why == LQ_WHY_MAX_WATCHES;
+           why == LQ_WHY_NO_PERMISSION || why == LQ_WHY_MAX_WATCHES || why == LQ_WHY_POOL_MISMATCH;
 }
 
 static void append_done(struct lq_core *core, struct lq_operation *request, enum lq_phase phase)
@@ -134,7 +134,7 @@ void lq_operation_renumber(struct lq_core *core, struct lq_operation *request)
 {
     if (request->step == LQ_OP_WATCH) {
         request->nonce = ++core->nonce;
-    } else if (request->step == LQ_OP_ABANDON ||
+    } else if (request->step == LQ_OP_ABANDON || request->step == LQ_OP_CHECK ||
                (request->step == LQ_OP_ACQUIRE && !LQ_PLANTED(LQ_PLANT_CLIENT_SAME_OWNER))) {
         request->outcome.owner = ++core->owner;
     }
@@ -152,8 +152,8 @@ uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t n
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
-    bool is_query =
-        request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO || request->step == LQ_OP_WATCH;
+    bool is_query = request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO ||
+                    request->step == LQ_OP_WATCH || request->step == LQ_OP_CHECK;
 
     if (request->op == LQ_OP_CLAIM) {
         lq_attempts_sent(&request->attempts);

@@ -57,8 +57,8 @@ struct lq_operation {
     enum lq_operation_role role;
     enum lq_goal goal;
     /* The type of frame that the request is sending, or whose response it awaits: ACQUIRE, RELEASE,
-     * RENEW, PING, WHO, WATCH, ABANDON or EXTEND. An EXTEND step renews nothing. It only asks whether the servers
-     * allow a long lease. */
+     * RENEW, PING, WHO, WATCH, CHECK, ABANDON or EXTEND. An EXTEND step renews nothing. It only asks
+     * whether the servers allow a long lease. */
     enum lq_op step;
     /* The opcode on the wire. SHARE, VALUE or CLAIM may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
      * RENEW. */
@@ -103,6 +103,7 @@ struct lq_operation {
     bool is_plain; /* needs only the basic ACQUIRE and RENEW frames, which every server supports */
     uint32_t wait_ms, lease_ms;
     uint64_t max_hold_ms;
+    uint64_t pool;         /* the digest, or 0 */
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder;   /* receives the lock's holder; NULL if not wanted */
@@ -182,8 +183,12 @@ uint64_t lq_operation_match_id(const struct lq_operation *request);
  * that is, one that sends INFO in the handshake. */
 bool lq_operation_needs_extensions(const struct lq_operation *request);
 
-/* Returns whether the request's current frame needs feature level 3. */
-bool lq_operation_needs_level_3(const struct lq_operation *request);
+/* Returns the feature level that the request's current frame needs, or 0 if that is below 3. */
+unsigned lq_operation_required_level(const struct lq_operation *request);
+
+/* Returns whether the request must not be sent while servers report different cluster instances.
+ * Both could grant a lock, and only one of them knows a token. */
+bool lq_operation_needs_one_instance(const struct lq_operation *request);
 
 /* Returns whether a request that is on a channel is to be sent as CLAIM. */
 bool lq_operation_is_claimed(const struct lq_operation *request);

@@ -10,6 +10,7 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     switch (request->step) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_ABANDON:
+    case LQ_OP_CHECK:
         return request->outcome.owner;
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
@@ -32,6 +33,7 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_SLOT:
     case LQ_OP_UNWATCH:
         LQ_BUG("this opcode is not a request step");
     }
@@ -43,17 +45,28 @@ bool lq_operation_needs_extensions(const struct lq_operation *request)
     return !request->is_plain || request->is_capped || request->step == LQ_OP_WHO;
 }
 
-bool lq_operation_needs_level_3(const struct lq_operation *request)
+unsigned lq_operation_required_level(const struct lq_operation *request)
 {
-    return request->step == LQ_OP_WATCH ||
-           (request->value_len > 0 &&
-            (request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND));
+    bool is_acquiring = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
+
+    if (request->step == LQ_OP_CHECK || (is_acquiring && request->pool != 0)) {
+        return LQ_POOL_LEVEL;
+    }
+    return request->step == LQ_OP_WATCH || (is_acquiring && request->value_len > 0) ? 3 : 0;
+}
+
+bool lq_operation_needs_one_instance(const struct lq_operation *request)
+{
+    return request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_CHECK;
 }
 
 bool lq_operation_is_claimed(const struct lq_operation *request)
 {
-    return request->step == LQ_OP_ACQUIRE && request->channel->level >= LQ_SERVER_LEVEL_4 &&
-           !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
+    bool has_claims =
+        request->channel->level >= LQ_SERVER_LEVEL_4 && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
+
+    /* A pool never becomes a semaphore, whatever the server has reported since it was queued. */
+    return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != 0);
 }
 
 bool lq_operation_can_shorten(const struct lq_operation *request)
@@ -137,6 +150,7 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .lease_s = request->is_plain ? (uint8_t)(request->requested_ms / 1000) : 0,
         .lease_ms = request->requested_ms,
         .limit = request->limit,
+        .pool = request->pool,
         .index = request->index,
         .mode = (uint8_t)request->mode,
         .value = request->value,

@@ -16,7 +16,7 @@ void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms)
 {
     request->outcome.result = result;
-    if (result != LOQUET_ACQUIRED && result != LOQUET_RENEWED) {
+    if (result != LOQUET_ACQUIRED && result != LOQUET_RENEWED && result != LOQUET_ALIVE) {
         request->outcome.ends_ms = 0;
     }
     switch (request->role) {
@@ -93,8 +93,8 @@ static void renew_grant(struct lq_core *core, struct lq_operation *request, uint
     lq_channel_pool_borrow(core, request);
 }
 
-static void granted(struct lq_core *core, struct lq_operation *request, uint64_t token,
-                    uint64_t now_ms)
+static void granted(struct lq_core *core, struct lq_operation *request,
+                    const struct lq_frame *grant, uint64_t now_ms)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
     bool canceling = request->phase == LQ_PHASE_CANCELING;
@@ -102,7 +102,8 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
     if (LQ_PLANTED(LQ_PLANT_CLIENT_LEASE_FROM_ANSWER)) {
         request->encoded_ms = now_ms;
     }
-    outcome->token = token;
+    outcome->token = grant->token;
+    outcome->slot = grant->op == LQ_OP_SLOT ? grant->slot : LQ_NO_SLOT;
     outcome->sent_ms = request->encoded_ms;
     outcome->ends_ms = lease_end(request);
     if (canceling || now_ms >= request->deadline_ms) {
@@ -276,11 +277,23 @@ static void succeed(struct lq_core *core, struct lq_operation *request, enum loq
     lq_operation_finish(core, request, result, now_ms);
 }
 
+static void checked(struct lq_core *core, struct lq_operation *request,
+                    const struct lq_frame *frame, uint64_t now_ms)
+{
+    if (frame->is_held == 0) {
+        not_held(core, request, now_ms);
+        return;
+    }
+    request->outcome.slot = frame->slot;
+    request->outcome.ends_ms = request->encoded_ms + lq_renewal_plan_safe_ms(frame->lease_ms);
+    succeed(core, request, LOQUET_ALIVE, now_ms);
+}
+
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
                                   const struct lq_frame *frame, uint64_t now_ms)
 {
     if (request->role == LQ_OPERATION_PLACEHOLDER) {
-        if (frame->op == LQ_OP_ACQUIRE) {
+        if (lq_op_is_grant(frame->op)) {
             release_grant(core, request, frame->token, now_ms);
         }
         lq_operation_free(core, request);
@@ -292,7 +305,8 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     }
     switch ((enum lq_op)frame->op) {
     case LQ_OP_ACQUIRE:
-        granted(core, request, frame->token, now_ms);
+    case LQ_OP_SLOT:
+        granted(core, request, frame, now_ms);
         break;
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
@@ -321,6 +335,9 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_WATCH:
         lq_key_state_read(request->state, frame);
         succeed(core, request, LOQUET_ALIVE, now_ms);
+        break;
+    case LQ_OP_CHECK:
+        checked(core, request, frame, now_ms);
         break;
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:

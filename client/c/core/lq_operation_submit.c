@@ -26,6 +26,8 @@ static enum lq_op first_step(const struct lq_request_params *params)
         return LQ_OP_WHO;
     case LQ_GOAL_WATCH:
         return LQ_OP_WATCH;
+    case LQ_GOAL_CHECK:
+        return LQ_OP_CHECK;
     }
     LQ_BUG("invalid request goal");
 }
@@ -37,7 +39,7 @@ static bool is_plain(const struct lq_request_params *params)
 {
     bool fits = params->lease_ms % 1000 == 0 && params->lease_ms <= LQ_SECONDS_MAX * 1000 &&
                 (params->wait_ms <= LQ_SECONDS_MAX * 1000 || params->is_campaign) &&
-                params->limit <= 1 && params->value_len == 0;
+                params->limit <= 1 && params->value_len == 0 && params->pool == 0;
 
     return fits && (params->goal != LQ_GOAL_RENEW || params->lease_ms > 0);
 }
@@ -74,6 +76,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .wait_ms = acquire ? params->wait_ms : 0,
         .lease_ms = params->lease_ms,
         .limit = params->limit > 0 ? params->limit : 1,
+        .pool = params->pool,
         .index = params->index,
         .is_plain = is_plain(params),
         .is_campaign = params->is_campaign,
@@ -90,7 +93,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .outcome = {.user = params->user,
                     .token = acquire ? 0 : params->token,
                     .instance = params->instance,
-                    .owner = acquire ? ++core->owner : 0,
+                    .owner = acquire || params->goal == LQ_GOAL_CHECK ? ++core->owner : 0,
+                    .slot = LQ_NO_SLOT,
                     .address = SIZE_MAX,
                     .interruption = {.address = SIZE_MAX}},
     };
@@ -119,6 +123,7 @@ struct lq_operation *lq_operation_new(struct lq_core *core, const struct lq_requ
 
     LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
     LQ_CHECK(params->lease_ms <= LQ_LEASE_MAX_MS && params->value_len <= LQ_VALUE_MAX);
+    LQ_CHECK(params->pool == 0 || params->key_set == NULL);
     core->now_ms = now_ms;
     init(core, request, params, role);
     if (params->value_len > 0) {
@@ -155,6 +160,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
                                              .lease_ms = request->lease_ms,
                                              .wait_ms = wait_ms,
                                              .limit = request->limit,
+                                             .pool = request->pool,
                                              .max_hold_ms = request->max_hold_ms,
                                              .value_len = request->value_len,
                                              .is_campaign = request->is_campaign,

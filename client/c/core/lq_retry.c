@@ -158,7 +158,9 @@ bool lq_operation_is_single_attempt(const struct lq_operation *request)
 
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why)
 {
-    return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && is_read(request));
+    bool is_query = is_read(request) || request->step == LQ_OP_CHECK;
+
+    return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && is_query);
 }
 
 /* Returns whether a request that got a FAILED response must not be retried. The main cases are that
@@ -197,9 +199,10 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
 
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    const struct lq_fault fault = {
-        .why = lq_operation_needs_level_3(request) ? LQ_WHY_FEATURE_LEVEL : LQ_WHY_SERVER_TOO_OLD,
-        .address = core->dial.at};
+    const struct lq_fault fault = {.why = lq_operation_required_level(request) > 0
+                                              ? LQ_WHY_FEATURE_LEVEL
+                                              : LQ_WHY_SERVER_TOO_OLD,
+                                   .address = core->dial.at};
 
     if (request->attempts.n_unknown == 0) { /* otherwise the loss of the attempt explains more */
         record_fault(request, &fault);

@@ -42,13 +42,13 @@ void lq_split_brain_guard_record(struct lq_core *core, struct lq_channel *channe
     core->has_conflict |= find_conflict(core, LQ_NEVER, &unused);
 }
 
-static struct lq_operation *first_queued_acquire(struct lq_core *core)
+static struct lq_operation *first_barred(struct lq_core *core)
 {
     for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
         struct lq_list *queue = &core->queues[kind];
         for (struct lq_list *at = queue->next; at != queue; at = at->next) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-            if (request->step == LQ_OP_ACQUIRE) {
+            if (lq_operation_needs_one_instance(request)) {
                 return request;
             }
         }
@@ -56,13 +56,13 @@ static struct lq_operation *first_queued_acquire(struct lq_core *core)
     return NULL;
 }
 
-/* Puts unsent acquires back in the queue. They were assigned to a channel before the client noticed
- * that it is connected to two different clusters. */
-static void recall_acquires(struct lq_core *core, uint64_t now_ms)
+/* Puts unsent acquires and checks back in the queue. They were assigned to a channel before the
+ * client noticed that it is connected to two different clusters. */
+static void recall_barred(struct lq_core *core, uint64_t now_ms)
 {
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
-        if (request->step == LQ_OP_ACQUIRE && request->phase == LQ_PHASE_QUEUED &&
+        if (lq_operation_needs_one_instance(request) && request->phase == LQ_PHASE_QUEUED &&
             request->channel != NULL) {
             lq_channel_pool_withdraw(core, request, now_ms);
             lq_channel_pool_enqueue(core, request);
@@ -83,12 +83,11 @@ static void ping_all(struct lq_core *core, uint64_t now_ms)
     }
 }
 
-static void refuse_acquires(struct lq_core *core, const struct lq_conflict *conflict,
-                            uint64_t now_ms)
+static void refuse_barred(struct lq_core *core, const struct lq_conflict *conflict, uint64_t now_ms)
 {
     struct lq_operation *request;
 
-    while ((request = first_queued_acquire(core)) != NULL) {
+    while ((request = first_barred(core)) != NULL) {
         request->outcome.why = LQ_WHY_TWO_INSTANCES;
         request->outcome.address = conflict->addresses[0];
         request->outcome.conflict = *conflict;
@@ -106,12 +105,12 @@ void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms)
     if (!core->has_conflict) {
         return;
     }
-    recall_acquires(core, now_ms);
+    recall_barred(core, now_ms);
     if (!find_conflict(core, LQ_NEVER, &conflict)) {
         core->has_conflict = core->is_checking = false;
         lq_list_splice(&core->news, &core->withheld);
         lq_channel_pool_assign(core);
-    } else if (first_queued_acquire(core) == NULL) {
+    } else if (first_barred(core) == NULL) {
         core->is_checking = false;
         if (wants_check) {
             ping_all(core, now_ms);
@@ -121,6 +120,6 @@ void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms)
         ping_all(core, now_ms);
     } else if (find_conflict(core, 0, &conflict)) {
         core->is_checking = false;
-        refuse_acquires(core, &conflict, now_ms);
+        refuse_barred(core, &conflict, now_ms);
     }
 }

@@ -10,8 +10,8 @@
  *     a connection stays silent     it is closed after LQ_INSTANCE_CHECK_MS; if the remaining IDs
  *                                   agree, the acquires are sent
  *
- * Observers withhold the states of a new instance for as long as the IDs differ. Other requests are
- * not affected. */
+ * Observers withhold the states of a new instance for as long as the IDs differ. Token checks are
+ * treated like acquires. Other requests are not affected. */
 #ifndef LQ_SPLIT_BRAIN_GUARD_H
 #define LQ_SPLIT_BRAIN_GUARD_H
 

@@ -12,6 +12,7 @@ struct lq_held_acquire {
     const struct lq_operation_outcome *outcome;
     struct lq_client_base *base;
     struct loquet_holder *ret_holder; /* the caller's, or NULL */
+    const char *const *items;         /* of the pool, or NULL */
 };
 
 /* Returns the number of distinct keys. */

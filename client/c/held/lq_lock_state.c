@@ -20,6 +20,7 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     state->known.stray_ms = state->unanswered_ms = UINT32_MAX;
     state->cap_ms = state->hold_until_ms = LQ_NEVER;
     state->limit = LOQUET_READER;
+    state->slot = LQ_NO_SLOT;
     lq_list_init(&state->in_client);
     lq_list_init(&state->by_key);
     lq_list_init(&state->in_set);
@@ -33,7 +34,8 @@ void lq_lock_state_done(struct lq_lock_state *state)
 {
     lq_list_remove(&state->in_set);
     lq_free(state->key);
-    state->key = NULL;
+    lq_free(state->item);
+    state->key = state->item = NULL;
 }
 
 struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
@@ -74,6 +76,7 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
     state->token = outcome->token;
     state->owner = outcome->owner;
     state->limit = outcome->limit;
+    state->slot = outcome->slot;
     state->instance = outcome->instance;
     state->lease_ms = state->longest_ms = lease_ms;
     state->known.sent_ms = outcome->sent_ms;

@@ -20,6 +20,8 @@ struct lq_lock_state {
     uint64_t instance;      /* the cluster instance that granted the lock; 0 if unknown */
     uint64_t hold_until_ms; /* the maximum hold time, or LQ_NEVER */
     uint16_t limit;         /* LOQUET_READER if unknown */
+    uint16_t slot;          /* LQ_NO_SLOT without a pool */
+    char *item;             /* the name of the slot, or NULL */
     /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
      * none.
      *

@@ -56,7 +56,7 @@ extern "C" {
 #endif
 
 #define LOQUET_VERSION_MAJOR 0
-#define LOQUET_VERSION_MINOR 3
+#define LOQUET_VERSION_MINOR 4
 #define LOQUET_VERSION_PATCH 0
 
 #define LOQUET_KEY_MAX   1024   /* bytes of UTF-8; a key must not contain a newline */
@@ -84,11 +84,11 @@ enum loquet_result {
     LOQUET_RENEWED = 7,
     /* This token does not hold the key, or no longer holds it. */
     LOQUET_NOT_HELD = 8,
-    /* A server responded to a ping or a query. */
+    /* A server responded to a ping or a query. From loquet_check: the token holds the key. */
     LOQUET_ALIVE = 9,
     /* Definitely not executed: permission was denied, or a certificate was rejected. Only
-     * loquet_lock, loquet_renew_ms and loquet_who return this result. The other functions return
-     * INVALID for a missing permission and CLOSED for a rejected certificate. */
+     * loquet_lock, loquet_renew_ms, loquet_who and loquet_check return this result. The other
+     * functions return INVALID for a missing permission and CLOSED for a rejected certificate. */
     LOQUET_DENIED = 10,
 };
 
@@ -275,6 +275,7 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 #define LOQUET_VALUE_MAX    1024     /* bytes */
 #define LOQUET_KEYS_MAX     64       /* the most keys for loquet_lock_all */
 #define LOQUET_READER       65535    /* the `limit` for a read lock: any number of readers */
+#define LOQUET_NO_SLOT      65535    /* the slot of a lock without a pool */
 #define LOQUET_UNKNOWN_MS   UINT64_MAX
 
 /* The `ca` that enables TLS with the system trust store, and so without any file. */
@@ -369,15 +370,24 @@ struct loquet_lock_request {
      * longer counts as held, and loquet_keep reports a loss and stops renewing. The library does not
      * release the lock. */
     uint64_t max_hold_ms;
+    /* A pool of `pool_size` slots, at most 65535; 0 for none. It sets the limit, so leave that 0.
+     * `pool_items` is NULL, or has a distinct name for each slot: 1 to 255 bytes of UTF-8 without
+     * control characters. A pool needs feature level 4. */
+    const char *const *pool_items;
+    size_t pool_size;
 };
 
 /* Acquires an exclusive lock, a semaphore or a read-write lock. The results and the ticket are the
  * same as for loquet_acquire, but the wait and the lease are in milliseconds and may last up to a
  * day.
  *
- * For a semaphore, set `limit` to the number of slots. For a read-write lock, readers use the limit
+ * For a semaphore, set `limit` to the number of holders. For a read-write lock, readers use the limit
  * LOQUET_READER and writers use 1. Requests are granted strictly in order, so readers that arrive
  * after a waiting writer queue behind it.
+ *
+ * With a pool, each holder gets the lowest free slot (loquet_ticket_slot, loquet_ticket_item). All
+ * holders and waiters of a key must use the same size, or the same items in the same order. If they
+ * do not, the result is INVALID, with the class LOQUET_ERROR_POOL_MISMATCH.
  *
  * Setting `holder` adds up to 0.25 s to a failed acquire and does not change the result. A lease
  * longer than 255 s is first acquired for one minute, then extended before the call returns, so
@@ -426,21 +436,47 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
                               uint32_t index, struct loquet_holder *ret_holder,
                               struct loquet_why *ret_why);
 
+/* What loquet_check reports about a token that holds its key. */
+struct loquet_token_info {
+    size_t size; /* set to sizeof(struct loquet_token_info) before the call */
+    /* The remaining lease, less 2% and the duration of the call. It may be 0. A release can end the
+     * lock sooner. */
+    uint32_t left_ms;
+    uint32_t slot; /* the holder's slot, or LOQUET_NO_SLOT */
+};
+
+/* Asks the cluster whether a token holds a key, and changes nothing. The check is linearizable, and
+ * needs feature level 4. The lock may end right after it, so prefer fencing where that is possible.
+ *
+ * ALIVE means that the token holds the key, and NOT_HELD that it does not. Both fill in `ret_info`,
+ * which may be NULL. Any other result says nothing about the token. CLOSED means that no server
+ * could decide within 5 s, as in a quarantine. INVALID means that an argument is invalid or the
+ * servers do not support checks. DENIED means that a certificate was rejected, or that the client
+ * lacks the "lock" permission on the key.
+ *
+ *     if (loquet_check(client, "nightly", 0, token, NULL, &why) != LOQUET_ALIVE) {
+ *         reject(request, why.text);
+ *     } */
+enum loquet_result loquet_check(struct loquet_client *client, const char *key, size_t key_len,
+                                uint64_t token, struct loquet_token_info *ret_info,
+                                struct loquet_why *ret_why);
+
 /* ---- Error classes and events. */
 
 /* The class of an error. The classes are the same in all of Loquet's clients. */
 enum loquet_error {
-    LOQUET_ERROR_NONE = 0,        /* The call succeeded. */
-    LOQUET_ERROR_HELD = 1,        /* The lock stayed held. */
-    LOQUET_ERROR_BUSY = 2,        /* A server is at a limit or quota. */
-    LOQUET_ERROR_UNAVAILABLE = 3, /* No server was reachable and ready. */
-    LOQUET_ERROR_UNKNOWN = 4,     /* The request may or may not have been executed. */
-    LOQUET_ERROR_LOST = 5,        /* The token does not hold the lock, or may not. */
-    LOQUET_ERROR_DENIED = 6,      /* The ACL denies the request. */
-    LOQUET_ERROR_TLS = 7,         /* A certificate was rejected, or only one side uses TLS. */
-    LOQUET_ERROR_INVALID = 8,     /* An argument is invalid, or the servers do not allow it. */
-    LOQUET_ERROR_CLOSED = 9,      /* The client is closing. */
-    LOQUET_ERROR_CANCELED = 10,   /* The caller canceled the acquire. */
+    LOQUET_ERROR_NONE = 0,           /* The call succeeded. */
+    LOQUET_ERROR_HELD = 1,           /* The lock stayed held. */
+    LOQUET_ERROR_BUSY = 2,           /* A server is at a limit or quota. */
+    LOQUET_ERROR_UNAVAILABLE = 3,    /* No server was reachable and ready. */
+    LOQUET_ERROR_UNKNOWN = 4,        /* The request may or may not have been executed. */
+    LOQUET_ERROR_LOST = 5,           /* The token does not hold the lock, or may not. */
+    LOQUET_ERROR_DENIED = 6,         /* The ACL denies the request. */
+    LOQUET_ERROR_TLS = 7,            /* A certificate was rejected, or only one side uses TLS. */
+    LOQUET_ERROR_INVALID = 8,        /* An argument is invalid, or the servers do not allow it. */
+    LOQUET_ERROR_CLOSED = 9,         /* The client is closing. */
+    LOQUET_ERROR_CANCELED = 10,      /* The caller canceled the acquire. */
+    LOQUET_ERROR_POOL_MISMATCH = 11, /* Other clients of the key use a different pool. */
 };
 
 /* Returns the class of the error that a call has reported. It tells apart the causes that share a
@@ -522,6 +558,14 @@ uint64_t loquet_ticket_token(const struct loquet_ticket *ticket);
 /* Returns the ID of the attempt that acquired the lock, or 0 if it is unknown. The ID is useful
  * only for correlating logs. */
 uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket);
+
+/* Returns the lock's slot in its pool, from 0. Returns LOQUET_NO_SLOT if it has no pool, or if the
+ * ticket is from loquet_ticket_make. */
+uint32_t loquet_ticket_slot(const struct loquet_ticket *ticket);
+
+/* Returns the item of the lock's slot, or NULL unless it was acquired with `pool_items`. The string
+ * is valid until the ticket is freed. */
+const char *loquet_ticket_item(const struct loquet_ticket *ticket);
 
 /* Returns the key as a NUL-terminated string. The string is valid until the ticket is freed.
  * `ret_len`, which may be NULL, receives its length in bytes. */

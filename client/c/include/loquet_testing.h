@@ -10,8 +10,8 @@
  *
  * The clients are those of loquet.h and loquet_uv.h, so the code under test needs no change. They
  * reach the fake through socket pairs, without a port, a file or loquetd. The fake has the queues,
- * limits, tokens, leases, values, claims and watches of a real server with default settings, and runs in real
- * time. It has no TLS, ACL or quotas.
+ * limits, pools, tokens, leases, values, claims, watches and token checks of a real server with
+ * default settings, and runs in real time. It has no TLS, ACL or quotas.
  *
  * All functions are thread-safe, but must not be called from a client's callback. If the fake has
  * libuv clients, call loquet_fake_expire only in their loop's thread. Keys are NUL-terminated.

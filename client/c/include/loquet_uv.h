@@ -127,8 +127,8 @@ struct loquet_uv *loquet_uv_open_with(uv_loop_t *loop, const struct loquet_optio
                                       struct loquet_why *ret_why);
 
 /* Starts acquiring an exclusive lock, a semaphore or a read-write lock. See loquet_lock.
- * `request->cancel` must be NULL. The request and its key are copied. If `request->holder` is not
- * NULL, it is filled in just before the callback and must stay valid until then. The returned
+ * `request->cancel` must be NULL. The request, its key and its pool are copied. If
+ * `request->holder` is not NULL, it is filled in just before the callback and must stay valid until then. The returned
  * handle may be passed to loquet_uv_give_up until the callback runs.
  *
  *     struct loquet_lock_request index = {.size = sizeof index,
@@ -156,6 +156,16 @@ typedef void loquet_uv_told_fn(void *context, enum loquet_result result,
 void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
                    loquet_uv_told_fn *on_done, void *context);
 
+/* The callback of a token check. `info` is meaningful only if `result` is ALIVE. Both `info` and
+ * `why` are valid only during the callback. */
+typedef void loquet_uv_checked_fn(void *context, enum loquet_result result,
+                                  const struct loquet_token_info *info,
+                                  const struct loquet_why *why);
+
+/* Asks the cluster whether a token holds a key. See loquet_check. The key is copied. */
+void loquet_uv_check(struct loquet_uv *client, const char *key, size_t key_len, uint64_t token,
+                     loquet_uv_checked_fn *on_done, void *context);
+
 /* Frees a ticket without releasing its lock. This is allowed before or after the client is closed,
  * and requests in progress for the ticket continue. `ticket` may be NULL. See loquet_ticket_free.
  */
@@ -166,6 +176,12 @@ uint64_t loquet_uv_ticket_token(const struct loquet_uv_ticket *ticket);
 
 /* Returns the ID of the attempt that acquired the lock. See loquet_ticket_owner. */
 uint64_t loquet_uv_ticket_owner(const struct loquet_uv_ticket *ticket);
+
+/* Returns the lock's slot in its pool. See loquet_ticket_slot. */
+uint32_t loquet_uv_ticket_slot(const struct loquet_uv_ticket *ticket);
+
+/* Returns the item of the lock's slot. See loquet_ticket_item. */
+const char *loquet_uv_ticket_item(const struct loquet_uv_ticket *ticket);
 
 /* Returns the key as a NUL-terminated string. See loquet_ticket_key. */
 const char *loquet_uv_ticket_key(const struct loquet_uv_ticket *ticket, size_t *ret_len);

@@ -102,6 +102,18 @@ static void describe(const struct lq_fake_table *table, struct lq_fake_session *
     lq_fake_session_respond(session, &response, LQ_OP_WHO);
 }
 
+static void check_token(const struct lq_fake_table *table, struct lq_fake_session *session,
+                        const struct lq_frame *request)
+{
+    const struct lq_fake_entry *holder = find(table, session, request);
+    struct lq_frame response = *request;
+
+    response.is_held = holder != NULL;
+    response.lease_ms = holder != NULL ? (uint32_t)(holder->ends_ms - table->now_ms) : 0;
+    response.slot = holder != NULL ? holder->slot : LQ_NO_SLOT;
+    lq_fake_session_send(session, &response);
+}
+
 static void ping(struct lq_fake_session *session, const struct lq_frame *request)
 {
     const struct lq_frame info = {.op = LQ_OP_INFO,
@@ -154,6 +166,8 @@ void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *
         lq_fake_watches_remove(&table->watches, session, request);
     } else if (request->op == LQ_OP_WHO) {
         describe(table, session, request);
+    } else if (request->op == LQ_OP_CHECK) {
+        check_token(table, session, request);
     } else if (request->op == LQ_OP_PING) {
         ping(session, request);
     } else if (request->op == LQ_OP_INFO) {

@@ -68,6 +68,7 @@ static struct lq_frame frame_of(const struct lq_fake_entry *entry)
                              .claim = entry->claim,
                              .owner = entry->owner,
                              .token = entry->token,
+                             .slot = entry->slot,
                              .key = entry->key,
                              .key_len = entry->key_len};
 }
@@ -108,6 +109,25 @@ struct lq_fake_entry *lq_fake_table_entry(const struct lq_fake_table *table,
     return NULL;
 }
 
+/* Returns the lowest slot that none of the key's `n_holders` holders has. */
+static uint16_t free_slot(const struct lq_fake_table *table, const struct lq_frame *request,
+                          size_t n_holders)
+{
+    bool *is_taken = lq_calloc(n_holders + 1, sizeof *is_taken);
+    uint16_t slot = 0;
+
+    for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
+        if (lq_fake_entry_has_key(entry_at(at), request) && entry_at(at)->slot < n_holders) {
+            is_taken[entry_at(at)->slot] = true;
+        }
+    }
+    while (is_taken[slot]) {
+        slot++;
+    }
+    lq_free(is_taken);
+    return slot;
+}
+
 /* Grants the lock to the waiters at the head of the key's queue, as far as the limits allow. */
 static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *request)
 {
@@ -120,10 +140,12 @@ static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *re
             return;
         }
         next->token = ++table->last_token;
+        next->slot = next->pool != 0 ? free_slot(table, request, lock.n_holders) : LQ_NO_SLOT;
         next->granted_ms = table->now_ms;
         next->ends_ms = table->now_ms + next->lease_ms;
         grant = frame_of(next);
-        lq_fake_session_respond(next->session, &grant, LQ_OP_ACQUIRE);
+        lq_fake_session_respond(next->session, &grant,
+                                next->pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE);
         next->session = NULL;
         lq_fake_watches_mark(&table->watches, request, LQ_WATCH_CHANGES);
     }
@@ -264,7 +286,8 @@ static bool supersede(struct lq_fake_table *table, const struct lq_frame *reques
     if (state.latest >= request->claim.attempt) {
         return false;
     }
-    if (state.entry != NULL && state.entry->token != 0 && state.entry->limit == request->limit) {
+    if (state.entry != NULL && state.entry->token != 0 && state.entry->limit == request->limit &&
+        state.entry->pool == request->pool) {
         next->arrival = 0; /* ahead of all waiters, so it takes the place of that grant */
     } else if (state.arrival != 0) {
         next->arrival = state.arrival;
@@ -303,6 +326,8 @@ static struct lq_fake_entry *new_waiter(struct lq_fake_table *table,
     entry->ends_ms = table->now_ms + (is_plain ? request->wait_s * 1000U : request->wait_ms);
     entry->lease_ms = is_plain ? request->lease_s * 1000U : request->lease_ms;
     entry->limit = is_plain ? 1 : request->limit;
+    entry->pool = request->pool;
+    entry->slot = LQ_NO_SLOT;
     entry->key_len = request->key_len;
     memcpy(entry->name, session->name, sizeof entry->name);
     entry->value_len = request->value_len;
@@ -327,6 +352,18 @@ static void enqueue(struct lq_fake_table *table, const struct lq_frame *request,
     lq_list_append(at, &waiter->link); /* the list is a ring, so this inserts before `at` */
 }
 
+static bool has_other_pool(const struct lq_fake_table *table, const struct lq_frame *request)
+{
+    for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
+        const struct lq_fake_entry *entry = entry_at(at);
+        if (entry->pool != 0 && entry->pool != request->pool &&
+            lq_fake_entry_has_key(entry, request)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *session,
                            const struct lq_frame *request)
 {
@@ -335,6 +372,12 @@ void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *
     if (request->op == LQ_OP_CLAIM && !supersede(table, request, entry)) {
         lq_fake_session_refuse(session, request, LQ_REASON_SUPERSEDED);
         lq_free(entry);
+        return;
+    }
+    if (request->pool != 0 && has_other_pool(table, request)) {
+        lq_fake_session_refuse(session, request, LQ_REASON_OTHER_POOL);
+        lq_free(entry);
+        grant_waiters(table, request); /* an earlier attempt may have made room */
         return;
     }
     enqueue(table, request, entry);

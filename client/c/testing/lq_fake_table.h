@@ -30,6 +30,8 @@ struct lq_fake_entry {
     uint64_t arrival;                /* orders the waiters; from 1 */
     struct lq_claim claim;
     bool is_renewed; /* its claim can no longer end it */
+    uint64_t pool;   /* the digest, or 0 */
+    uint16_t slot;   /* LQ_NO_SLOT for a waiter, or without a pool */
     uint32_t lease_ms;
     uint16_t limit, key_len, value_len;
     char name[LQ_NAME_MAX + 1];

@@ -74,6 +74,7 @@ struct loquet_uv_wait {
     struct lq_key_state *state; /* where the core stores the result of loquet_uv_leader */
     struct lq_key_set *key_set; /* the keys of loquet_uv_lock_all */
     size_t *ret_failed;
+    const char **items; /* a copy of the pool's items, or NULL */
     bool is_campaign;
     loquet_uv_acquired_fn *on_acquired;
     loquet_uv_lost_fn *on_lost;
@@ -82,6 +83,7 @@ struct loquet_uv_wait {
     loquet_uv_done_fn *on_done;
     loquet_uv_alive_fn *on_alive;
     loquet_uv_told_fn *on_holder;
+    loquet_uv_checked_fn *on_checked;
     void *context;
 };
 

@@ -4,6 +4,7 @@
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
+#include "lq_pool_items.h"
 #include "lq_time.h"
 #include "lq_uv.h"
 
@@ -76,6 +77,9 @@ static const char *read_lock(struct loquet_uv_wait *wait, const struct loquet_lo
     if (problem == NULL && known.holder != NULL) {
         wait->ret_holder = known.holder;
         ret_params->holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
+    }
+    if (problem == NULL) {
+        wait->items = lq_pool_items_copy(known.pool_items, known.pool_size);
     }
     LQ_CHECK(problem != NULL || known.cancel == NULL);
     return problem;
@@ -205,6 +209,16 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
     submit(wait, &params, NULL);
 }
 
+void loquet_uv_check(struct loquet_uv *client, const char *key, size_t key_len, uint64_t token,
+                     loquet_uv_checked_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_CHECK, context);
+    struct lq_request_params params = lq_api_args_token_check(key, key_len, token, wait->began_ms);
+
+    wait->on_checked = on_done;
+    submit(wait, &params, NULL);
+}
+
 void loquet_uv_leader(struct loquet_uv *client, const char *key, size_t key_len,
                       loquet_uv_state_fn *on_done, void *context)
 {
@@ -248,6 +262,14 @@ static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result
 
     lq_holder_export(wait->holder, &holder);
     wait->on_holder(wait->context, result, &holder, &wait->why);
+}
+
+static void end_check(const struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
+{
+    struct loquet_token_info info = {.size = sizeof info};
+
+    lq_holder_export_check(outcome, lq_time_now_ms(), &info);
+    wait->on_checked(wait->context, result_of(wait, outcome), &info, &wait->why);
 }
 
 static void end_leader(const struct loquet_uv_wait *wait, enum loquet_result result)
@@ -335,8 +357,8 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
 {
     struct lq_request_params failed,
         params = {.lease_ms = wait->lease_ms, .key_set = wait->key_set, .holder = wait->holder};
-    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base,
-                                            wait->ret_holder};
+    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base, wait->ret_holder,
+                                            wait->items};
 
     if (wait->ticket != NULL) {
         params.key = wait->ticket->lock_state.key;
@@ -410,6 +432,9 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     case LQ_GOAL_WATCH:
         end_leader(wait, result_of(wait, outcome));
         break;
+    case LQ_GOAL_CHECK:
+        end_check(wait, outcome);
+        break;
     case LQ_GOAL_PING:
         wait->on_alive(wait->context, outcome->result, lq_time_now_us() - wait->began_us,
                        &wait->why);
@@ -421,5 +446,6 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     lq_free(wait->key);
     lq_free(wait->holder);
     lq_free(wait->state);
+    lq_free(wait->items);
     lq_free(wait);
 }

@@ -110,12 +110,20 @@ static struct lq_locks_json_value value_of(bool *ok, const json_t *object)
     return value;
 }
 
+/* Servers before release 0.4.0 do not send the field. */
+static uint64_t slot_of(bool *ok, const json_t *object)
+{
+    return json_object_get(object, "slot") == NULL ? LQ_LOCKS_JSON_NONE
+                                                   : number_or_none(ok, object, "slot");
+}
+
 static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
 {
     return (struct lq_locks_json_holder){.name = text_or_none(ok, object, "name"),
                                          .address = remote_address_of(object),
                                          .value = value_of(ok, object),
                                          .token = token_of(ok, object),
+                                         .slot = slot_of(ok, object),
                                          .lease_ms = number_or_none(ok, object, "lease_ms"),
                                          .left_ms = number(ok, object, "left_ms"),
                                          .node = number_or_none(ok, object, "node"),
@@ -126,16 +134,17 @@ static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
 
 static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
 {
-    return (struct lq_locks_json_waiter){.name = text_or_none(ok, object, "name"),
-                                         .address = remote_address_of(object),
-                                         .value = value_of(ok, object),
-                                         .position = number(ok, object, "position"),
-                                         .node = number_or_none(ok, object, "node"),
-                                         .lease_ms = number_or_none(ok, object, "lease_ms"),
-                                         .limit = number_or_none(ok, object, "limit"),
-                                         .waited_ms = number_or_none(ok, object, "waited_ms"),
-                                         .wait_left_ms =
-                                             number_or_none(ok, object, "wait_left_ms")};
+    return (struct lq_locks_json_waiter){
+        .name = text_or_none(ok, object, "name"),
+        .address = remote_address_of(object),
+        .value = value_of(ok, object),
+        .position = number(ok, object, "position"),
+        .wants_slot = json_is_true(json_object_get(object, "wants_slot")),
+        .node = number_or_none(ok, object, "node"),
+        .lease_ms = number_or_none(ok, object, "lease_ms"),
+        .limit = number_or_none(ok, object, "limit"),
+        .waited_ms = number_or_none(ok, object, "waited_ms"),
+        .wait_left_ms = number_or_none(ok, object, "wait_left_ms")};
 }
 
 bool lq_locks_json_rows(const json_t *locks, struct lq_locks_json_page *ret_page)
@@ -222,6 +231,16 @@ bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
         ret_lock->queue[i] = waiter_of(&ok, json_array_get(queue, i));
     }
     return ok && ret_lock->n_holding <= ret_lock->holders && ret_lock->n_queue <= ret_lock->waiters;
+}
+
+bool lq_locks_json_has_slots(const struct lq_locks_json_holder *holders, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (holders[i].slot != LQ_LOCKS_JSON_NONE) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks_json_lock *lock,

@@ -52,12 +52,17 @@ struct lq_locks_json_holder {
     struct lq_locks_json_value value;
     uint64_t token, left_ms;
     uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
+    uint64_t slot;                                    /* LQ_LOCKS_JSON_NONE without a pool */
 };
+
+/* Returns true if any of the `n` holders has a slot. */
+bool lq_locks_json_has_slots(const struct lq_locks_json_holder *holders, size_t n);
 
 struct lq_locks_json_waiter {
     const char *name, *address; /* `address` is "" unless the client has a certificate */
     struct lq_locks_json_value value;
     uint64_t position;
+    bool wants_slot;
     /* each is LQ_LOCKS_JSON_NONE if unknown or not applicable */
     uint64_t node, lease_ms, limit, waited_ms, wait_left_ms;
 };

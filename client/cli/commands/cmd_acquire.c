@@ -14,13 +14,16 @@ static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
         json_t *object = lq_out_object(cli, "acquired");
         lq_json_set_text(object, "key", held->key);
         lq_out_set_token(object, held->token);
+        lq_out_set_slot(object, cli, held->slot);
         lq_out_set_lease(object, held->lease_ms);
         lq_out_set_end(object, held->ends_ms);
         return lq_out_print(stdout, object);
     }
     lq_out_lease_text(held->lease_ms, held->ends_ms, lease, sizeof lease);
-    /* Standard output gets only the token, so that token=$(loquet acquire KEY) works. */
-    (void)printf("%llu\n", (unsigned long long)held->token);
+    /* Standard output gets only the token, so that token=$(loquet acquire KEY) works. A pool's
+     * item follows it on the same line, for `read -r token item`. */
+    (void)printf("%llu%s%s\n", (unsigned long long)held->token, cli->pool != NULL ? " " : "",
+                 cli->pool != NULL ? lq_pool_option_item(cli->pool, held->slot) : "");
     if (fflush(stdout) != 0) {
         return false;
     }

@@ -37,7 +37,8 @@ static void print_title(const struct view *view)
     struct lq_format key = lq_format_key(view->cli->arguments[0]), limit = {""};
     char title[3 * sizeof key.text] = "";
 
-    if (lock->limit == LQ_LOCKS_JSON_SHARED) {
+    if (lock->limit == LQ_LOCKS_JSON_SHARED &&
+        !lq_locks_json_has_slots(lock->holding, lock->n_holding)) {
         lq_format_append(limit.text, sizeof limit.text, " (shared)");
     } else if (lock->limit > 1 && lock->limit != LQ_LOCKS_JSON_NONE) {
         lq_format_append(limit.text, sizeof limit.text, " (of at most %" PRIu64 ")", lock->limit);

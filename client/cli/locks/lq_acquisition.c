@@ -72,6 +72,7 @@ static void store_locks(struct lq_held_locks *ret_locks, const struct lq_key_set
                                                     .sent_ms = member->grant.sent_ms,
                                                     .ends_ms = member->grant.ends_ms,
                                                     .lease_ms = lease_ms,
+                                                    .slot = member->grant.slot,
                                                     .has_stray = member->grant.n_stray > 0,
                                                     .key_len = (uint32_t)member->key_len};
         memcpy(ret_locks->items[i].key, member->key, member->key_len);
@@ -92,6 +93,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
                                        .wait_ms = wait_ms,
                                        .redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms,
                                        .limit = lq_cli_limit(cli),
+                                       .pool = cli->pool != NULL ? cli->pool->digest : 0,
                                        .value = cli->value,
                                        .value_len = strlen(cli->value),
                                        .holder = &acquisition->holder};

@@ -88,6 +88,9 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     }
     (void)snprintf(what, sizeof what, "%s was not performed",
                    cli->command->run == lq_cmd_leader ? "the query" : name);
+    if (cli->command->run == lq_cmd_check) {
+        (void)snprintf(what, sizeof what, "the token could not be checked");
+    }
     if (result == LOQUET_INVALID || response->outcome.why == LQ_WHY_MAX_WATCHES) {
         return lq_error_exit_unsupported(cli, driver, &response->outcome, what);
     }

@@ -144,15 +144,15 @@ static bool reject_key(struct lq_cli *cli, const char *key)
 
 /* ---- Parsing. */
 
-/* Returns true if the word after --also, --value or --command is "--" or an option, as when a shell variable is
- * unset. Accepting it would run without the intended key, value or command. Other options accept
- * any word, because scripts may rely on that. */
+/* Returns true if the word after --also, --pool, --value or --command is "--" or an option, as when
+ * a shell variable is unset. Accepting it would run without the intended key, pool, value or
+ * command. Other options accept any word, because scripts may rely on that. */
 static bool is_value_missing(const struct lq_cli_option *option, const char *word)
 {
     const char *unused;
 
     return (strcmp(option->name, "also") == 0 || strcmp(option->name, "value") == 0 ||
-            strcmp(option->name, "command") == 0) &&
+            strcmp(option->name, "pool") == 0 || strcmp(option->name, "command") == 0) &&
            strncmp(word, "--", 2) == 0 && (word[2] == '\0' || option_of(word, &unused) != NULL);
 }
 
@@ -222,6 +222,24 @@ static bool check_bulk(struct lq_cli *cli)
     }
     return !cli->is_all_keys || (cli->prefix == NULL && cli->holder == NULL) ||
            usage_error(cli, "--all-keys cannot be combined with --prefix or --holder");
+}
+
+/* Validates the options that decide how many may hold the lock. */
+static bool check_sharing(struct lq_cli *cli)
+{
+    if (cli->is_shared && cli->limit != 0) {
+        return usage_error(
+            cli,
+            "--shared and --limit are mutually exclusive: --shared allows any number of holders");
+    }
+    if (cli->pool != NULL && (cli->is_shared || cli->limit != 0)) {
+        return usage_error(
+            cli,
+            "--pool cannot be combined with --limit or --shared: it allows one holder per item");
+    }
+    return cli->pool == NULL || cli->n_also == 0 ||
+           usage_error(cli, "--pool cannot be combined with --also: nest one loquet run in "
+                            "another, and pass --pool to the inner one");
 }
 
 /* Validates the positional arguments. */
@@ -314,15 +332,15 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     }
     argv[cli->n_arguments] = NULL;
     if (cli->help) {
-        return true;
+        /* The token of a check comes from someone else, and exit code 0 would mean "held". */
+        return cli->n_arguments == 0 || cli->command->run != lq_cmd_check ||
+               usage_error(cli, "a request for help is not a token");
     }
     if (cli->command == NULL) {
         return usage_error(cli, "no command given");
     }
-    if (cli->is_shared && cli->limit != 0) {
-        return usage_error(
-            cli,
-            "--shared and --limit are mutually exclusive: --shared allows any number of holders");
+    if (!check_sharing(cli)) {
+        return false;
     }
     if (cli->is_wait_endless && (cli->command->options & LQ_CLI_VALUE) == 0) {
         return usage_error(cli, "only acquire and run support --wait forever");

@@ -126,6 +126,17 @@ static const char *parse_also(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
+static const char *parse_pool(struct lq_cli *cli, const char *value)
+{
+    static struct lq_pool_option pool;
+
+    if (cli->pool != NULL) {
+        return "only one is allowed; separate its items with commas";
+    }
+    cli->pool = &pool;
+    return lq_pool_option_parse(value, &pool);
+}
+
 static const char *parse_seconds(struct lq_cli *cli, const char *value)
 {
     uint64_t time_ms;
@@ -243,6 +254,10 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_SHARED, SWITCH(is_shared)},
     {"limit", "N", "use the lock as a semaphore with at most N holders (default 1)",
      LQ_CLI_LIMIT_QUIET, COUNT(limit, 1, UINT16_MAX)},
+    {"pool", "ITEMS",
+     "take one of these comma-separated items, such as gpu0,gpu1,gpu2; a single number is a size, "
+     "and gives a slot from 0",
+     LQ_CLI_LIMIT_QUIET, OWN(parse_pool)},
     {"value", "TEXT", "publish up to 1024 bytes with the lock, such as the leader's address",
      LQ_CLI_VALUE, OWN(parse_value)},
     {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,

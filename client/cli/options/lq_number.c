@@ -45,6 +45,10 @@ static const char *explain_token(const char *at)
     if (strpbrk(at, DIGITS) == at && is_end(at + strspn(at, DIGITS "+-.eE"))) {
         return "it looks like a floating-point number, which may be rounded; store tokens as text";
     }
+    /* Up to three digits before a space are more likely a group of thousands. */
+    if (strspn(at, DIGITS) > 3 && at[strspn(at, DIGITS)] == ' ') {
+        return "pass only the number that acquire printed, without the item of a pool after it";
+    }
     return "a token is the decimal number that acquire printed";
 }
 

@@ -99,6 +99,9 @@ enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq
     if (outcome->why == LQ_WHY_NO_PERMISSION) {
         return lq_cli_tls_deny(cli, what, why.text);
     }
+    if (outcome->why == LQ_WHY_POOL_MISMATCH) {
+        return lq_out_fail(cli, "pool_mismatch", LQ_EXIT_REFUSED, "%s: %s", what, why.text);
+    }
     if (outcome->why == LQ_WHY_MAX_WATCHES) {
         return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", what, why.text);
     }
@@ -244,13 +247,14 @@ static bool fits_original_protocol(uint32_t time_ms)
  * option that the servers cannot honor. */
 static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
-    if (why == LQ_WHY_NO_PERMISSION) {
+    if (why == LQ_WHY_NO_PERMISSION || why == LQ_WHY_POOL_MISMATCH) {
         return "";
     }
     if (why == LQ_WHY_RANGE) {
         return cli->keep_ms > cli->lease_ms ? " with this --keep-at-least" : " with this --lease";
     }
-    return cli->value[0] != '\0'                    ? " with --value"
+    return cli->pool != NULL                        ? " with --pool"
+           : cli->value[0] != '\0'                  ? " with --value"
            : cli->is_shared                         ? " with --shared"
            : cli->limit > 1                         ? " with --limit"
            : !fits_original_protocol(cli->keep_ms)  ? " with this --keep-at-least"

@@ -28,6 +28,9 @@ static void set(char ret_cell[LQ_CELL_MAX], struct lq_format formatted)
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
 {
     set(ret_cell, lq_format_client_at(lock->holder.name, lock->holder.address, "?"));
+    if (lock->holder.slot != LQ_LOCKS_JSON_NONE) {
+        lq_format_append(ret_cell, LQ_CELL_MAX, " in slot %" PRIu64, lock->holder.slot);
+    }
     if (lock->holder.value.len > 0) {
         lq_format_append(ret_cell, LQ_CELL_MAX, " with value %s",
                          lq_format_value(&lock->holder.value, LISTED_VALUE_COLUMNS).text);
@@ -104,31 +107,40 @@ static void set_renewal(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_h
 void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *holders, size_t n)
 {
     static const struct lq_column columns[] = {
-        {"HOLDER", false}, {"TOKEN", false},  {"HELD FOR", true}, {"LEASE", true},
-        {"LEFT", true},    {"RENEWED", true}, {"NODE", true}};
+        {"SLOT", true},  {"HOLDER", false}, {"TOKEN", false},  {"HELD FOR", true},
+        {"LEASE", true}, {"LEFT", true},    {"RENEWED", true}, {"NODE", true}};
     struct lq_locks_json_value values[LQ_LOCKS_JSON_ROWS_MAX];
-    bool has_nodes = false;
+    bool has_nodes = false, has_slots = lq_locks_json_has_slots(holders, n);
 
     for (size_t i = 0; i < n; i++) {
-        set(rows[i].cells[0], lq_format_client_at(holders[i].name, holders[i].address, "?"));
-        lq_columns_set(rows[i].cells[1], "%" PRIu64, holders[i].token);
-        set(rows[i].cells[2], lq_format_duration(holders[i].held_ms));
-        set(rows[i].cells[3], lq_format_lease(holders[i].lease_ms));
-        set(rows[i].cells[4], lq_format_left(holders[i].left_ms));
-        set_renewal(rows[i].cells[5], &holders[i]);
-        set(rows[i].cells[6], lq_format_number(holders[i].node));
+        char(*cells)[LQ_CELL_MAX] = rows[i].cells;
+        if (has_slots) {
+            set(*cells++, lq_format_number(holders[i].slot));
+        }
+        set(cells[0], lq_format_client_at(holders[i].name, holders[i].address, "?"));
+        lq_columns_set(cells[1], "%" PRIu64, holders[i].token);
+        set(cells[2], lq_format_duration(holders[i].held_ms));
+        set(cells[3], lq_format_lease(holders[i].lease_ms));
+        set(cells[4], lq_format_left(holders[i].left_ms));
+        set_renewal(cells[5], &holders[i]);
+        set(cells[6], lq_format_number(holders[i].node));
         values[i] = holders[i].value;
         has_nodes = has_nodes || holders[i].node != LQ_LOCKS_JSON_NONE;
     }
     if (n > 0) {
-        struct lq_columns_layout layout = {columns, COUNT(columns) - !has_nodes, {"holder: "}};
+        struct lq_columns_layout layout = {.columns = columns + !has_slots,
+                                           .n = COUNT(columns) - !has_slots - !has_nodes};
+        layout.labels[has_slots] = "holder: ";
         print_with_values(stream, layout, values, n);
     }
 }
 
-static void set_limit(char ret_cell[LQ_CELL_MAX], uint64_t limit)
+static void set_limit(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_waiter *waiter)
 {
-    if (limit == 1 || limit == LQ_LOCKS_JSON_SHARED) {
+    uint64_t limit = waiter->limit;
+    if (waiter->wants_slot) {
+        lq_columns_set(ret_cell, "pool of %s", lq_format_number(limit).text);
+    } else if (limit == 1 || limit == LQ_LOCKS_JSON_SHARED) {
         lq_columns_set(ret_cell, "%s", limit == 1 ? "alone" : "shared");
     } else {
         lq_columns_set(ret_cell, "limit %s", lq_format_number(limit).text);
@@ -150,7 +162,7 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
         set(rows[i].cells[2], lq_format_duration(waiter->waited_ms));
         set(rows[i].cells[3], lq_format_duration(waiter->wait_left_ms));
         set(rows[i].cells[4], lq_format_lease(waiter->lease_ms));
-        set_limit(rows[i].cells[5], waiter->limit);
+        set_limit(rows[i].cells[5], waiter);
         set(rows[i].cells[6], lq_format_number(waiter->node));
         values[i] = waiter->value;
     }

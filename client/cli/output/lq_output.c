@@ -53,6 +53,16 @@ void lq_out_set_token(json_t *object, uint64_t token)
     }
 }
 
+void lq_out_set_slot(json_t *object, const struct lq_cli *cli, uint16_t slot)
+{
+    if (cli->pool != NULL) {
+        lq_json_set_number(object, "slot", slot);
+    }
+    if (cli->pool != NULL && cli->pool->items != NULL) {
+        lq_json_set_text(object, "item", cli->pool->items[slot]);
+    }
+}
+
 void lq_out_set_lease(json_t *object, uint32_t lease_ms)
 {
     lq_json_set(object, "lease_s",

@@ -46,6 +46,17 @@ static bool may_list_keys(const struct lq_run *run)
     return false;
 }
 
+/* Guesses why a word that is not a command stands in the place of one. */
+static const char *not_found_hint(const struct lq_run *run)
+{
+    const struct lq_pool_option *pool = run->cli->pool;
+
+    if (pool != NULL && pool->items != NULL && (pool->size == 1 || may_list_keys(run))) {
+        return ". --pool takes its items as one argument, as in --pool gpu0,gpu1";
+    }
+    return may_list_keys(run) ? ". To hold several keys, use --also KEY" : "";
+}
+
 /* Formats the message for an abnormal end of the run, or "" if the command ran normally. */
 static void describe_end(const struct lq_run *run, const struct lq_run_report *report,
                          char *ret_text, size_t cap)
@@ -64,7 +75,7 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     switch (report->end) {
     case LQ_RUN_NOT_FOUND:
         (void)snprintf(ret_text, cap, "'%s' was not found: check its name and PATH%s", command,
-                       may_list_keys(run) ? ". To hold several keys, use --also KEY" : "");
+                       not_found_hint(run));
         break;
     case LQ_RUN_EXEC_FAILED:
         (void)snprintf(ret_text, cap, "'%s' cannot be executed: %s", command,
@@ -291,6 +302,7 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
     json_t *object = lq_out_object(run->cli, result_code(report));
 
     set_grant(object, &run->locks.items[report->subject]);
+    lq_out_set_slot(object, run->cli, run->locks.items[report->subject].slot);
     if (report->end == LQ_RUN_EXITED) {
         lq_json_set_number(object, "status", (uint64_t)report->number);
     } else if (report->end == LQ_RUN_KILLED || report->end == LQ_RUN_INTERRUPTED) {

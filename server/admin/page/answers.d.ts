@@ -28,8 +28,10 @@ interface Client { name: string | null; node: number | null; remote_address?: st
 interface Valued { value?: string; value_base64?: string }
 interface Holder extends Client, Valued {
   token: string; held_ms: number | null; lease_ms: number | null; left_ms: number; renewed_ago_ms: number | null;
+  slot: number | null; limit: number;
 }
 interface Waiter extends Client, Valued {
+  wants_slot: boolean;
   position: number; lease_ms: number; limit: number; waited_ms: number | null; wait_left_ms: number | null;
 }
 interface Counts { key: string; holders: number; limit: number | null; waiters: number }

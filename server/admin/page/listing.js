@@ -5,7 +5,7 @@ import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
 import { count, duration, foreign, number } from "./text.js";
-import { asOf, client, failure, keyLink, leaseLeft, pager, table, valueOf } from "./widgets.js";
+import { asOf, client, failure, hasSlot, keyLink, leaseLeft, pager, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
 const PAGE = 20;
@@ -30,8 +30,8 @@ let typing = 0;
 function cellsOf(lock) {
   return [
     keyLink(lock.key),
-    [...client(lock.holder), valueOf(lock.holder, VALUE_CHARACTERS),
-      lock.holders > 1 && el("small", `and ${count(lock.holders - 1, "other")}`)],
+    [...client(lock.holder), hasSlot(lock.holder) && el("small", `in slot ${lock.holder.slot}`),
+      valueOf(lock.holder, VALUE_CHARACTERS), lock.holders > 1 && el("small", `and ${count(lock.holders - 1, "other")}`)],
     lock.waiters ? el("span.state.warn", number(lock.waiters)) : el("span.quiet", "0"),
     duration(lock.holder.held_ms),
   ];

@@ -6,7 +6,7 @@ import { byId, el, field, render, replace } from "./dom.js";
 import { historyOf } from "./history.js";
 import { releaseButton } from "./release.js";
 import { count, duration, foreign, number } from "./text.js";
-import { asOf, client, failure, leaseLeft, pager, table, valueOf } from "./widgets.js";
+import { asOf, client, failure, hasSlot, leaseLeft, pager, table, valueOf } from "./widgets.js";
 
 const PAGE = 20;
 const HISTORY_REST_MS = 2000;
@@ -28,8 +28,11 @@ const historyFeed = new Feed("history", past => render("history", historyOf(past
 let key = "";
 let pages = { holders: 0, queue: 0 };
 
-/** @param {number | null} limit */
-function kindOf(limit) {
+/** @param {number | null} limit @param {boolean} isPool */
+function kindOf(limit, isPool) {
+  if (isPool) {
+    return `a pool of ${count(limit || 0, "slot")}`;
+  }
   if (limit === READER_LIMIT) {
     return "a shared lock";
   }
@@ -47,14 +50,19 @@ function showPager(list, length) {
 
 /** @param {OneLock} lock */
 function showHolders(lock) {
-  const columns = { Holder: "lead", Token: "", "Held for": "time", "Lease left": "time", Renewed: "time", Action: "action" };
+  const hasSlots = lock.holding.some(hasSlot);
+  const columns = {
+    ...hasSlots && { Slot: "count" },
+    Holder: "lead", Token: "", "Held for": "time", "Lease left": "time", Renewed: "time", Action: "action",
+  };
   const rows = lock.holding.map(holder => {
     const without = holder.held_ms === null ? "unknown" : "never";
     const renewed = holder.renewed_ago_ms === null ? without : `${duration(holder.renewed_ago_ms)} ago`;
     const left = [leaseLeft(holder), holder.lease_ms !== null && el("small", `of ${duration(holder.lease_ms)}`)];
+    const slot = hasSlots ? [hasSlot(holder) ? String(holder.slot) : el("span.quiet", "none")] : [];
     return {
       id: holder.token,
-      cells: [[...client(holder), valueOf(holder)], el("code", holder.token), duration(holder.held_ms), left, renewed,
+      cells: [...slot, [...client(holder), valueOf(holder)], el("code", holder.token), duration(holder.held_ms), left, renewed,
         releaseButton(lock, holder)],
     };
   });
@@ -68,7 +76,8 @@ function showQueue(lock) {
   const rows = lock.queue.map(waiter => ({
     id: String(waiter.position),
     cells: [number(waiter.position), [...client(waiter), valueOf(waiter)],
-      `${kindOf(waiter.limit)}, lease ${duration(waiter.lease_ms)}`, duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
+      `${kindOf(waiter.limit, waiter.wants_slot)}, lease ${duration(waiter.lease_ms)}`,
+      duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
   }));
   render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."));
   showPager("queue", lock.waiters);
@@ -76,7 +85,9 @@ function showQueue(lock) {
 
 /** @param {OneLock} lock */
 function showLock(lock) {
-  const held = `Held as ${kindOf(lock.limit)} by ${count(lock.holders, "client")}, with ${number(lock.waiters)} waiting. `;
+  const pooled = lock.holding.find(hasSlot);
+  const kind = kindOf((pooled || lock).limit, !!pooled);
+  const held = `Held as ${kind} by ${count(lock.holders, "client")}, with ${number(lock.waiters)} waiting. `;
   render("summary", lock.holders ? held : "This key is free. ", el("span.quiet", asOf(lock.as_of)));
   showHolders(lock);
   if (pages.queue === pages.holders) {

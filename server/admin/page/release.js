@@ -8,7 +8,7 @@ import { mayRelease } from "./access.js";
 import { complaint, post } from "./api.js";
 import { announce, byId, el, field, replace, set } from "./dom.js";
 import { count, duration, foreign } from "./text.js";
-import { button, client } from "./widgets.js";
+import { button, client, hasSlot } from "./widgets.js";
 
 /** @typedef {{text: string, tone: string, state: "settled" | "refused" | "unknown"}} Outcome */
 
@@ -91,6 +91,7 @@ function ask(lock, holder) {
     Key: el("code", foreign(lock.key)),
     Holder: client(holder),
     Token: el("code", holder.token),
+    Slot: hasSlot(holder) && String(holder.slot),
     "Held for": duration(holder.held_ms),
     Waiting: count(lock.waiters, "request"),
     "Not affected": lock.holders > 1 && count(lock.holders - 1, "other holder"),

@@ -31,6 +31,9 @@ export function valueOf({ value, value_base64: encoded }, max = Infinity) {
 }
 
 /** @param {Holder} holder */
+export const hasSlot = holder => holder.slot !== null;
+
+/** @param {Holder} holder */
 export const leaseLeft = holder => holder.left_ms === 0 ? "expired" : duration(holder.left_ms);
 
 /** @param {AsOf} moment */

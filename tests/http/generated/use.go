@@ -56,5 +56,13 @@ func main() {
 	abandon.SetAttempt(math.MaxUint32)
 	must(api.Abandon(ctx).Abandon(*abandon).Execute())
 	check(must(api.Holders(ctx).Key(key).Execute()).Holder.Get() == nil)
+
+	pooled := loquet.NewAcquire("gpus", 30000)
+	pooled.SetPool(loquet.Pool{ArrayOfString: &[]string{"a", "b"}})
+	grant = must(api.Acquire(ctx).Acquire(*pooled).Execute())
+	check(grant.HasSlot() && grant.GetItem() == "a")
+	check(must(api.Check(ctx).Check(*loquet.NewCheck("gpus", grant.Token)).Execute()).Held)
+	pooled.SetPool(loquet.Pool{Int32: loquet.PtrInt32(2)})
+	check(errorOf(api.Acquire(ctx).Acquire(*pooled).Execute()).(loquet.Acquire409Response).Error == "pool_mismatch")
 	fmt.Println("done")
 }

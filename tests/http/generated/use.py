@@ -2,7 +2,7 @@
 import sys
 import uuid
 
-from openapi_client import Abandon, Acquire, ApiClient, ApiException, Configuration, DefaultApi, Release, Renew
+from openapi_client import Abandon, Acquire, ApiClient, ApiException, Check, Configuration, DefaultApi, Pool, Release, Renew
 
 
 def error_of(call, *arguments):
@@ -29,6 +29,12 @@ claim = str(uuid.uuid4())
 api.acquire(Acquire(key=key, lease_ms=30000, claim=claim))
 api.abandon(Abandon(key=key, claim=claim, attempt=2**32 - 1))
 assert api.holders(key).holder is None
+
+grant = api.acquire(Acquire(key="gpus", lease_ms=30000, pool=Pool(["a", "b"])))
+assert (grant.slot, grant.item, api.check(Check.from_dict(grant.to_dict())).slot) == (0, "a", 0)
+assert error_of(api.acquire, Acquire(key="gpus", lease_ms=30000, pool=Pool(2))).error == "pool_mismatch"
+api.release(Release.from_dict(grant.to_dict()))
+assert error_of(api.check, Check(key="gpus", token=grant.token)).error == "not_held"
 
 anonymous = DefaultApi(ApiClient(Configuration(host=url, ssl_ca_cert=ca_file)))
 assert error_of(anonymous.holders, key).error == "unauthenticated"

@@ -417,7 +417,7 @@ LQ_TEST(undecodable_responses)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
-    receive_bytes(channel, (const uint8_t *)"HTTP/1.1 400\r\n", 14, 1001);
+    receive_bytes(channel, (const uint8_t *)"SSH-2.0-sshd\r\n", 14, 1001);
     expect(LOQUET_INDETERMINATE, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_GARBAGE);
 }

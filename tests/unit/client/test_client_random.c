@@ -23,6 +23,7 @@
  * - Each request uses the oldest frame that can express it, and no server gets a frame that it does
  *   not support. A long lease is first acquired for a minute, and is extended before it is
  *   delivered.
+ * - A lock has the slot of its grant. A check reports only what a server responded to it.
  * - An observer never goes backwards, and converges. A forced release is noticed early.
  * - The client's name is sent once per connection, before any request.
  *
@@ -179,6 +180,10 @@ static void begin_acquire(void)
             (uint32_t[]){1000, 1500, 2999, 300000, MODEL_LEASE_MAX + 1}[below(5)];
         call->params.wait_ms = chance(10) ? 300000 : call->params.wait_ms;
     }
+    if (chance(model.level < 4 ? 30 : 3)) {
+        call->params.pool = chance(6) ? 1 : 3; /* the size serves as the digest */
+        call->params.limit = (uint16_t)call->params.pool;
+    }
     if (chance(8)) {
         call->value = (uint8_t)model.n_calls;
         call->params.value = &call->value;
@@ -232,6 +237,9 @@ static void act(void)
         struct call *call = &model.calls[i];
         if (call->params.goal == LQ_GOAL_ACQUIRE && !call->done && chance(400)) {
             give_up(call);
+        }
+        if (call->told && model.n_calls < MODEL_CALLS && chance(model.level < 4 ? 5000 : 500)) {
+            begin_other(LQ_GOAL_CHECK, call);
         }
         if (call->told && call->next_ms <= model.now_ms && model.n_calls < MODEL_CALLS) {
             bool release = chance(model.is_renewing ? 12 : 2);
@@ -379,6 +387,8 @@ LQ_TEST(rounds)
     for (size_t i = 0; i < sizeof seen / sizeof *seen; i++) {
         MUST(seen[i] > 0, "a result was never seen, so this proves nothing");
     }
+    MUST(model.n_slots > 0 && model.n_mismatches > 0, "no pool was shared, or none was refused");
+    MUST(model.n_checks[0] > 0 && model.n_checks[1] > 0, "all checks had the same result");
     MUST(model.n_states > 0, "no observer reported a state");
     MUST(model.n_superseded > 0 && model.n_abandoned > 0, "no attempt was superseded or abandoned");
 }

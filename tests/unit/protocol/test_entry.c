@@ -392,7 +392,7 @@ LQ_LOOP_TEST(a_value_is_limited_and_needs_level_3, 0, 4)
 
 /* ---- Claims. */
 
-LQ_LOOP_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 0, 4)
+LQ_LOOP_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 0, 5)
 {
 #define CLAIM       "0123456789abcdef\0\0\0\2"
 #define BYTES(text) (text), sizeof(text) - 1
@@ -401,6 +401,8 @@ LQ_LOOP_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 
         const char *bytes;
         size_t len;
     } rows[] = {
+        {LQ_COMMAND_ACQUIRE,
+         BYTES("\xb1\0\0\0\0\0\0\x03\xe8\0\1\0\0\0\0\0\0\0\x09" CLAIM "pooldgst\0\0\1k")},
         {LQ_COMMAND_ACQUIRE,
          BYTES("\xa1\0\0\0\0\0\0\x03\xe8\0\1\0\0\0\0\0\0\0\x09" CLAIM "\0\0\1k")},
         {LQ_COMMAND_ABANDON, BYTES("\x0d" CLAIM "\0\0\1k")},
@@ -413,6 +415,7 @@ LQ_LOOP_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 
                                  .owner = 9,
                                  .token = 5,
                                  .target = 7,
+                                 .pool = _i == 0 ? UINT64_C(0x706f6f6c64677374) : 0,
                                  .claim.attempt = 2,
                                  .key = (const uint8_t *)"k",
                                  .key_len = 1};
@@ -435,4 +438,35 @@ LQ_LOOP_TEST(the_commands_of_claims_are_encoded_as_documented_and_need_level_4, 
     lq_buffer_done(&out);
 #undef BYTES
 #undef CLAIM
+}
+
+LQ_TEST(a_pool_needs_a_claim_and_a_digest)
+{
+    struct lq_command command = {.type = LQ_COMMAND_ACQUIRE,
+                                 .limit = 1,
+                                 .lease_ms = 1000,
+                                 .pool = 0x7e,
+                                 .claim = {{1}, 1},
+                                 .value = (const uint8_t *)"v",
+                                 .value_len = 1,
+                                 .key = (const uint8_t *)"k",
+                                 .key_len = 1};
+    struct lq_buffer out = {0};
+    struct lq_segment_writer at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, 1);
+    uint8_t *type, *digest;
+    lq_segment_add(&out, &at, &command);
+    type = out.bytes + LQ_SEGMENT_HEADER;
+    digest = memchr(type, 0x7e, out.len - LQ_SEGMENT_HEADER);
+    ck_assert_uint_eq(*type, 0xf1);
+    ck_assert_uint_eq(level_of(&out), 4);
+    *digest = 0;
+    ck_assert_uint_eq(level_of(&out), 0);
+    /* Remove the claim, which precedes the digest. */
+    *digest = 0x7e;
+    *type = 0xd1;
+    memmove(digest - 7 - LQ_CLAIM_LEN, digest - 7, out.len - (size_t)(digest - 7 - out.bytes));
+    out.len -= LQ_CLAIM_LEN;
+    type[-1] -= LQ_CLAIM_LEN; /* the low byte of the segment's length */
+    ck_assert_uint_eq(level_of(&out), 0);
+    lq_buffer_done(&out);
 }

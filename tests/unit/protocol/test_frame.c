@@ -59,6 +59,15 @@ static const struct example examples[] = {
      BYTES("Z\1\2\3\4\5\6\7\10\n\1\2\3\0\0\0\0\0\0\0\0\0\0\0\17\0\0\1\0key\n"),
      {.op = 'Z', .owner = NUMBER, .claim = {{CLAIM_ID}, 256}, KEY("key")}},
     {&lq_responses, BYTES("Z\1\2\3\4\5\6\7\10key\n"), {.op = 'Z', .owner = NUMBER, KEY("key")}},
+    {&lq_requests,
+     BYTES("H\1\2\3\4\5\6\7\10\0\0\0\0\0\0\0\7key\n"),
+     {.op = 'H', .token = NUMBER, .owner = 7, KEY("key")}},
+    {&lq_responses,
+     BYTES("H\1\2\3\4\5\6\7\10\1\0\0\1\2\3\4key\n"),
+     {.op = 'H', .owner = NUMBER, .is_held = 1, .lease_ms = 0x0102, .slot = 0x0304, KEY("key")}},
+    {&lq_responses,
+     BYTES("G\1\2\3\4\5\6\7\10\0\0\0\0\0\0\0\7\3\4key\n"),
+     {.op = 'G', .token = NUMBER, .owner = 7, .slot = 0x0304, KEY("key")}},
     {&lq_requests, BYTES("I\n"), {.op = 'I', KEY("")}},
     {&lq_responses,
      BYTES("A\1\2\3\4\5\6\7\10\x11\x12\x13\x14\x15\x16\x17\x18key\n"),
@@ -202,6 +211,15 @@ LQ_TEST(every_op_has_an_example)
 }
 
 /* ---- Invalid frames. */
+
+LQ_TEST(an_http_status_line_is_not_the_result_of_a_check)
+{
+    static const uint8_t line[] = "HTTP/1.1 400 Bad Request\r\n";
+    struct lq_frame frame;
+    size_t used;
+    ck_assert_int_eq(lq_response_decode(line, sizeof line - 1, &frame, &used), LQ_DECODED_BAD);
+    ck_assert_ptr_null(lq_props_check_stream(&lq_responses, line, sizeof line - 1));
+}
 
 struct fault {
     const struct lq_direction *direction;

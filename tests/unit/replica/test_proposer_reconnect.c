@@ -6,6 +6,8 @@
 #include "lq_test.h"
 #include "support/replica_fixture.h"
 
+#include <string.h>
+
 static uint64_t n_renewed, n_not_held;
 
 static void on_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
@@ -79,6 +81,22 @@ LQ_TEST(a_stale_grant_is_delivered_after_a_renewal_confirms_it)
     ck_assert_uint_eq(n_renewed, 1);
     lq_nodes_advance(&nodes, 29200); /* the lease runs from the renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
+}
+
+LQ_TEST(a_confirmed_grant_keeps_its_slot)
+{
+    struct lq_rig_client *first = lq_nodes_connect(&nodes, 1),
+                         *client = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(first, "Q 0 30000 2 6 a1 #5 key");
+    lq_nodes_advance(&nodes, 20);
+    lq_rig_send_text(client, "Q 20000 30000 2 7 b1 #5 key");
+    lq_nodes_advance(&nodes, 1);
+    nodes.nodes[2].is_paused = true;
+    lq_nodes_advance(&nodes, 1000);
+    nodes.nodes[2].is_paused = false;
+    lq_nodes_advance(&nodes, 500);
+    LQ_RECEIVES(client, "G 2 7 1 key");
+    ck_assert_uint_eq(n_renewed, 1);
 }
 
 LQ_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
@@ -390,6 +408,28 @@ LQ_TEST(an_installed_snapshot_resolves_pending_requests)
     lq_rig_send_text(idle, "A 0 60 9 another");
     lq_nodes_advance(&nodes, 100);
     ck_assert_uint_eq(lq_rig_recv_count(idle, LQ_OP_ACQUIRE), 1);
+}
+
+LQ_TEST(an_installed_snapshot_has_the_slots_and_the_pools_of_waiters)
+{
+    struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
+                         *client = lq_nodes_connect(&nodes, 2);
+    struct lq_rig_client *resource = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(holder,
+                     "Q 0 90000 3 1 a1 #5 key; Q 0 90000 3 2 b1 #5 key; Q 0 90000 3 3 c1 #5 key");
+    lq_nodes_advance(&nodes, 50);
+    cut_inbound(true);
+    lq_rig_send_text(client, "Q 90000 90000 3 4 d1 #5 key; Q 90000 90000 3 5 e1 #5 key");
+    lq_rig_send_text(resource, "H 3 6 key");
+    lq_nodes_advance(&nodes, 20);
+    lq_rig_send_text(holder, "R 3 key");
+    log_much(holder);
+    heal_with_a_snapshot();
+    LQ_RECEIVES(client, "G 4 4 2 key");
+    LQ_RECEIVES(resource, "F H 4 6 key");
+    lq_rig_send_text(holder, "R 2 key");
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_ptr_nonnull(strstr(lq_rig_recv_text(client), " 5 1 key"));
 }
 
 /* A submitted command that never reached the leader is resent and applied. */

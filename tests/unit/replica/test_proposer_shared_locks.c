@@ -67,6 +67,35 @@ LQ_TEST(queries_are_served_from_the_local_table)
     LQ_RECEIVES(querier, "");
 }
 
+/* The slot and the refusal are in the leader's outcomes, but a check needs the follower's own table. */
+LQ_TEST(a_lagging_follower_grants_slots_but_delays_checks)
+{
+    struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
+                         *client = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(holder, "Q 0 60000 3 1 a1 #5 key; Q 0 60000 3 2 b1 #5 key");
+    lq_nodes_advance(&nodes, 20);
+    nodes.filter = no_entries_to_two;
+    lq_rig_send_text(holder, "R 2 key");
+    lq_nodes_advance(&nodes, 20);
+    lq_rig_send_text(client, "H 2 3 key; Q 0 60000 3 4 c1 #5 key; Q 0 60000 3 5 d1 #6 key");
+    lq_nodes_advance(&nodes, 20);
+    LQ_RECEIVES(client, "G 3 4 1 key; F Q 16 5 key");
+    nodes.filter = NULL;
+    lq_nodes_advance(&nodes, 300);
+    LQ_RECEIVES(client, "H 3 0 0 65535 key");
+}
+
+LQ_TEST(an_isolated_leader_confirms_no_token)
+{
+    struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
+    lq_rig_send_text(client, "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 20);
+    lq_nodes_partition(&nodes, 1, true);
+    lq_rig_send_text(client, "H 1 8 key");
+    lq_nodes_advance(&nodes, 5100);
+    LQ_RECEIVES(client, "A 1 7 key; F H 4 8 key");
+}
+
 /* A query never reports a holder whose lease has ended, regardless of when it is sent. */
 LQ_TEST(a_query_omits_expired_holders)
 {

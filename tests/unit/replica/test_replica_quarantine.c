@@ -118,6 +118,9 @@ LQ_TEST(only_releases_succeed_while_another_cluster_responds)
     other_answers(1000);
     LQ_RECEIVES(client, "F S 4 2 key");
     LQ_RECEIVES(plain, "B 3 key");
+    lq_rig_send_text(client, "H 1 9 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_RECEIVES(client, "F H 6 9 key");
     lq_rig_send_text(client,
                      "S 0 5000 1 4 free; W 0 key; L 0 1 key; X 5000 1 key; K 5 1 key; R 1 key");
     lq_nodes_advance(&nodes, 100);

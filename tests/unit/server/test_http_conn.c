@@ -14,6 +14,7 @@
 #define HEADERS   " HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\n"
 #define LOCK      "{\"key\":\"k\",\"lease_ms\":600000}"
 #define WAIT      "{\"key\":\"k\",\"lease_ms\":600000,\"wait_ms\":900000}"
+#define POOL      "{\"key\":\"k\",\"lease_ms\":600000,\"pool\":[\"x\"]}"
 #define WATCH     "GET /v1/watch?key=k" HEADERS "\r\n"
 
 /* The SHA-256 digests of "a" and "b". */
@@ -50,6 +51,12 @@ static void on_refused(void *context, const char *address, const char *why)
     ck_assert(address != NULL && why != NULL);
 }
 
+static void fill_random(uint8_t *ret_bytes, size_t len)
+{
+    static uint8_t n_calls;
+    memset(ret_bytes, ++n_calls, len);
+}
+
 static enum lq_http_delivery get_delivery(void *link)
 {
     ck_assert_ptr_nonnull(link);
@@ -81,6 +88,7 @@ static void setup(void)
                                                  .is_ready = is_ready,
                                                  .date = get_date,
                                                  .on_refused = on_refused,
+                                                 .random = fill_random,
                                                  .delivery = get_delivery},
                        hub, backend);
     for (struct client *client = a; client <= b; client++) {
@@ -165,23 +173,32 @@ static uint64_t n_keys(void)
     return lq_table_counts(lq_local_table(backend)).keys;
 }
 
-/* ---- Grants. */
+/* ---- Grants. Each loop has its cases first with a lock, and then with a pool. */
 
-LQ_LOOP_TEST(a_grant_is_released_unless_a_byte_of_its_response_was_written, 0, 2)
+/* Passes an acquire to the connection without running the hub. */
+static void input_acquire(const char *headers, const char *body)
 {
-    post(a, "acquire", LOCK);
+    char text[512];
+    int len =
+        snprintf(text, sizeof text, "POST /v1/acquire" HEADERS "%sContent-Length: %zu\r\n\r\n%s",
+                 headers, strlen(body), body);
+    lq_http_conn_input(a->conn, (const uint8_t *)text, (size_t)len, now_ms);
+}
+
+LQ_LOOP_TEST(a_grant_is_released_unless_a_byte_of_its_response_was_written, 0, 4)
+{
+    post(a, "acquire", _i < 2 ? LOCK : POOL);
     ck_assert_uint_gt(lq_http_conn_output(a->conn).len, 1);
-    lq_http_conn_wrote(a->conn, (size_t)_i);
+    lq_http_conn_wrote(a->conn, (size_t)_i % 2);
     disconnect(a);
-    ck_assert_uint_eq(n_keys(), _i == 0 ? 0 : 1);
+    ck_assert_uint_eq(n_keys(), (size_t)_i % 2);
 }
 
 /* The hub runs only after the hangup, as when a commit is slow. */
-LQ_LOOP_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0, 2)
+LQ_LOOP_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0, 4)
 {
-    static const char text[] = "POST /v1/acquire" HEADERS "Content-Length: 29\r\n\r\n" LOCK;
-    bool is_late = _i == 1;
-    lq_http_conn_input(a->conn, (const uint8_t *)text, strlen(text), now_ms);
+    bool is_late = _i % 2 == 1;
+    input_acquire("", _i < 2 ? LOCK : POOL);
     now_ms += LQ_HTTP_HALF_CLOSE_MS - 1 + is_late;
     lq_http_conn_hangup(a->conn, now_ms);
     now_ms += 1000;
@@ -194,20 +211,19 @@ LQ_LOOP_TEST(a_grant_follows_a_half_close_but_is_released_after_a_later_close, 0
     ck_assert_uint_eq(n_keys(), !is_late);
 }
 
-LQ_LOOP_TEST(a_grant_after_the_end_of_input_waits_for_an_acknowledgment, 0, LQ_HTTP_RESET + 1)
+LQ_LOOP_TEST(a_grant_after_the_end_of_input_waits_for_an_acknowledgment, 0, 2 * (LQ_HTTP_RESET + 1))
 {
-    static const char text[] =
-        "POST /v1/acquire" HEADERS "Connection: close\r\nContent-Length: 29\r\n\r\n" LOCK;
-    bool is_reading = _i == LQ_HTTP_ACKNOWLEDGED;
+    enum lq_http_delivery outcome = (enum lq_http_delivery)(_i % (LQ_HTTP_RESET + 1));
+    bool is_reading = outcome == LQ_HTTP_ACKNOWLEDGED;
     delivery = LQ_HTTP_IN_FLIGHT;
-    lq_http_conn_input(a->conn, (const uint8_t *)text, strlen(text), now_ms);
+    input_acquire("Connection: close\r\n", _i <= LQ_HTTP_RESET ? LOCK : POOL);
     lq_http_conn_eof(a->conn, now_ms);
     run_for(0);
     ck_assert_str_eq(receive(a), "HTTP/1.1 ");
     run_for(100);
     ck_assert_str_eq(receive(a), "");
     ck_assert_int_eq(lq_http_conn_action(a->conn), LQ_SESSION_ACTION_SERVE);
-    delivery = (enum lq_http_delivery)_i;
+    delivery = outcome;
     run_for(100);
     ck_assert_int_eq(strstr(receive(a), "200 OK") != NULL, is_reading);
     for (unsigned ms = 0; delivery == LQ_HTTP_IN_FLIGHT && ms < UNREAD_MS + 5000; ms += 100) {
@@ -239,6 +255,18 @@ LQ_TEST(a_request_may_arrive_byte_by_byte)
         send_text(a, (char[]){*text, '\0'});
     }
     assert_has(receive(a), "{\"token\":\"1\",\"key\":\"k\",\"lease_ms\":600000}\n");
+}
+
+LQ_TEST(level_3_has_neither_pools_nor_checks)
+{
+    backend->level = 3;
+    post(a, "acquire", POOL);
+    assert_has(receive(a), "feature level 3");
+    ck_assert_uint_eq(n_keys(), 0);
+    post(a, "check", "{\"key\":\"k\",\"token\":\"1\"}");
+    assert_has(receive(a), "501 Not Implemented");
+    post(a, "acquire", LOCK);
+    assert_has(receive(a), "\"lease_ms\":600000}");
 }
 
 LQ_TEST(level_2_serves_all_but_values_and_watches)

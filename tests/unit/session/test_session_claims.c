@@ -28,21 +28,6 @@ LQ_TEST(a_claim_or_attempt_of_0_is_out_of_range)
         "F Q 2 1 k; F Q 2 2 k; F Q 2 3 k; F Z 2 4 k; F Z 2 5 k");
 }
 
-LQ_TEST(the_reserved_field_must_be_0)
-{
-    struct lq_frame frame = {.op = LQ_OP_CLAIM,
-                             .lease_ms = 5000,
-                             .limit = 1,
-                             .owner = 7,
-                             .claim = {{1}, 1},
-                             .reserved = 1,
-                             .key = (const uint8_t *)"k",
-                             .key_len = 1};
-    uint8_t bytes[LQ_FRAME_MAX];
-    lq_rig_send(a, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
-    ask(a, "", "F Q 2 7 k");
-}
-
 /* A broken connection (0) and a half-close (1) keep the position; a cancel (2) and a timeout (3) do not. */
 LQ_LOOP_TEST(only_an_involuntary_departure_keeps_the_position, 0, 4)
 {

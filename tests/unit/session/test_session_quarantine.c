@@ -54,6 +54,17 @@ LQ_TEST(quarantine_grants_nothing)
     LQ_RECEIVES(b, "A 3 4 k");
 }
 
+/* A token of the previous run may still hold its key, so "not held" would be a guess. */
+LQ_TEST(quarantine_fails_checks_and_delays_pools)
+{
+    lq_rig_send_text(
+        a, "H 1 1 k; Q 9000 20000 2 2 a1 #5 k; Q 9000 20000 2 3 b1 #6 k; Q 9000 20000 2 4 c1 #5 k");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "F H 6 1 k");
+    lq_rig_advance(rig, 3001);
+    LQ_RECEIVES(a, "G 1 2 0 k; F Q 16 3 k; G 2 4 1 k");
+}
+
 /* An acquire that waits through the quarantine and then joins a wait queue keeps its original
  * deadline. */
 LQ_TEST(quarantine_does_not_lengthen_waits)

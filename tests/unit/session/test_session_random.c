@@ -145,7 +145,7 @@ static uint64_t draw_token(struct run *run, const char *key)
 static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
-    struct lq_frame frame = {.op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZ"[below(run, 24)],
+    struct lq_frame frame = {.op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZH"[below(run, 25)],
                              .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
                              .value = (const uint8_t *)"value",
                              .value_len = (uint16_t)below(run, 6),
@@ -162,6 +162,7 @@ static struct lq_frame draw_request(struct run *run)
                              .key_len = (uint16_t)strlen(key)};
     frame.claim.id[0] = (uint8_t)(run->last_owner / 8 - below(run, 3)); /* a recent claim */
     frame.claim.attempt = (uint32_t)PICK(run, 0, 1, 1, 1, 2, 2, 3);
+    frame.pool = PICK(run, 0, 0, 0, 1, 1, 1, 2);
     if (frame.op == LQ_OP_CANCEL && chance(run, 90)) {
         frame.owner -= frame.owner > 4 ? below(run, 4) : 0;
     }

@@ -76,6 +76,7 @@ void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint
     struct lq_frame frame = {.op = op,
                              .owner = request->owner,
                              .token = token,
+                             .slot = request->slot,
                              .key = request->key,
                              .key_len = request->key_len};
     send_frame(conn, frame, ordered ? &conn->ordered_ms : NULL);
@@ -139,6 +140,7 @@ static void respond_to_call(struct call *call, uint8_t op)
     struct lq_frame frame = about(call);
     struct conn *conn = call->conn == NO_CONN ? NULL : &model.conns[call->conn];
     if (conn != NULL && conn->channel != NULL && !conn->broken) {
+        frame.slot = call->slot;
         respond(conn, op, &frame, call->token);
     }
 }
@@ -149,6 +151,7 @@ void grant(struct call *call)
 {
     MUST(!call->done || call->result == LOQUET_INDETERMINATE || call->owes_abandon,
          "an acquire was granted after a definite failure was reported");
+    call->slot = free_slot(call);
     if (call->token != 0) { /* a superseded grant */
         model.by_token[call->token - MODEL_TOKENS] = NULL;
         call->released = false;
@@ -158,7 +161,7 @@ void grant(struct call *call)
     model.by_token[model.tokens] = call;
     call->granted_ms = model.now_ms;
     call->ends_ms = model.now_ms + call->length_ms;
-    respond_to_call(call, LQ_OP_ACQUIRE);
+    respond_to_call(call, call->pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE);
 }
 
 /* Returns the number of holders of a key, and their smallest limit in `ret_limit`. */
@@ -230,7 +233,8 @@ static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
 {
     bool is_level_3 = frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_VALUE ||
                       frame->op == LQ_OP_WATCH || frame->op == LQ_OP_UNWATCH;
-    bool is_level_4 = frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON;
+    bool is_level_4 =
+        frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK;
     bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
                   is_level_3;
     uint8_t reason = model.level < 2 ? LQ_REASON_LEVEL : LQ_REASON_RANGE;
@@ -268,7 +272,13 @@ void execute_acquire(int index, const struct lq_frame *frame)
     call->served_owner = frame->owner;
     call->limit = frame->op != LQ_OP_ACQUIRE ? frame->limit : 1;
     call->length_ms = frame->op != LQ_OP_ACQUIRE ? frame->lease_ms : frame->lease_s * 1000U;
-    if (fits(call) && !is_awaited(call->key)) {
+    call->pool = frame->pool;
+    if (has_other_pool(call)) {
+        call->was_mismatched = true;
+        if (index != NO_CONN) {
+            send_failed(&model.conns[index], frame->op, frame, LQ_REASON_OTHER_POOL);
+        }
+    } else if (fits(call) && !is_awaited(call->key)) {
         grant(call);
     } else if (index == NO_CONN || (frame->wait_s == 0 && frame->wait_ms == 0)) {
         respond_to_call(call, LQ_OP_TIMEOUT);
@@ -321,7 +331,8 @@ void serve(int index, const struct lq_frame *frame)
         return;
     }
     if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO ||
-         frame->op == LQ_OP_WATCH || frame->op == LQ_OP_ABANDON || is_acquire(frame->op)) &&
+         frame->op == LQ_OP_WATCH || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK ||
+         is_acquire(frame->op)) &&
         conn->probed && (is_unready(conn) || refuses_randomly())) {
         send_not_executed(conn, frame->op, frame);
         return;
@@ -371,6 +382,10 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_WHO:
         send_holder(conn, frame);
         break;
+    case LQ_OP_CHECK:
+        serve_check(conn, frame);
+        break;
+    case LQ_OP_SLOT:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:

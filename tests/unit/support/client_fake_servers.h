@@ -74,7 +74,11 @@ struct call {
     uint64_t served_owner; /* of the attempt that was executed last */
     uint32_t recorded;     /* the latest attempt that was executed or abandoned */
     bool abandon_seen;
+    bool was_mismatched;      /* an attempt was refused because of its pool */
+    uint64_t checked_ends_ms; /* of a check: the lease's latest end that a server has reported */
     uint16_t limit;
+    uint64_t pool;
+    uint16_t slot;      /* of the grant, or LQ_NO_SLOT */
     uint32_t length_ms; /* length of the current lease */
     bool waiting;
     uint64_t wait_until_ms, turn;
@@ -180,6 +184,7 @@ struct model {
     uint64_t tokens, revision;
     uint64_t n_states;                  /* reported by observers */
     uint64_t n_superseded, n_abandoned; /* calls with an unknown attempt, by how they ended */
+    uint64_t n_slots, n_mismatches, n_checks[2]; /* outcomes; checks by whether the token held */
     struct observed observed[MODEL_KEYS];
     struct call *by_token[MODEL_ATTEMPTS];
     struct call *by_owner[MODEL_ATTEMPTS];
@@ -273,6 +278,20 @@ void check_waiting_claims(void);
 
 /* Checks at the end of a round that the promised abandons have arrived. */
 void check_abandoned(void);
+
+/* ---- Pools and token checks (client_model_pools.c). */
+
+/* Returns the slot for a call that is about to be granted. */
+uint16_t free_slot(const struct call *call);
+
+/* Returns whether a holder or waiter of the call's key has another pool. */
+bool has_other_pool(const struct call *call);
+
+void serve_check(struct conn *conn, const struct lq_frame *frame);
+
+/* These check the outcomes of an acquire and of a token check. */
+void check_pool_outcome(const struct call *call, const struct lq_operation_outcome *outcome);
+void check_token_outcome(const struct call *call, const struct lq_operation_outcome *outcome);
 
 /* ---- Watches (client_model_watches.c). */
 

@@ -29,7 +29,7 @@ static struct call *take_owner(uint64_t owner)
 static bool is_plain(const struct lq_request_params *params)
 {
     return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
-           params->wait_ms <= 255000 && params->value_len == 0;
+           params->wait_ms <= 255000 && params->value_len == 0 && params->pool == 0;
 }
 
 void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
@@ -59,6 +59,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
              "a wrong lease");
         MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
     }
+    MUST(frame->pool == call->params.pool, "a wrong pool");
     MUST(frame->value_len == call->params.value_len &&
              (frame->value_len == 0 || frame->value[0] == call->value),
          "a wrong value");
@@ -137,12 +138,15 @@ static void check_unasked(const struct call *call)
 /* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(const struct call *call, enum lq_why why)
 {
+    bool needs_4 = call->params.pool != 0 || call->params.goal == LQ_GOAL_CHECK;
+    int level = needs_4 ? 4 : call->params.value_len > 0 ? 3 : 0;
     bool has_old = false;
 
     for (size_t i = 0; i < model.n_addresses; i++) {
         has_old |= model.is_old[i];
     }
-    if (call->params.value_len > 0 && why == LQ_WHY_FEATURE_LEVEL && model.level < 3) {
+    if ((why == LQ_WHY_FEATURE_LEVEL && model.level < level) ||
+        (why == LQ_WHY_POOL_MISMATCH && call->was_mismatched)) {
         return;
     }
     MUST((why == LQ_WHY_FEATURE_LEVEL && model.level < 2) ||
@@ -159,6 +163,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
              (call->params.wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : call->params.wait_ms),
          "a wrong deadline");
     check_claim_outcome(call, outcome);
+    check_pool_outcome(call, outcome);
     LQ_FAST_ASSERT(call->may_resend || is_unknown(call) || outcome->owner == call->owner);
     LQ_FAST_ASSERT(outcome->maybe_sent == (call->begun || call->was_unknown));
     if (call->begun && call->params.wait_ms > 0 && outcome->why != LQ_WHY_PING_TIMEOUT &&
@@ -198,6 +203,8 @@ void check_other_outcome(const struct call *call, const struct lq_operation_outc
 {
     if (call->params.goal == LQ_GOAL_RENEW) {
         check_renewal(call, outcome);
+    } else if (call->params.goal == LQ_GOAL_CHECK) {
+        check_token_outcome(call, outcome);
     }
     switch (outcome->result) {
     case LOQUET_RELEASED:

@@ -108,7 +108,7 @@ bool is_unknown(const struct call *call)
 void check_attempt(struct call *call, const struct lq_frame *frame)
 {
     MUST(frame->op == LQ_OP_CLAIM, "an acquire at level 4 has no claim");
-    MUST(lq_claim_is_valid(&frame->claim) && frame->reserved == 0, "an invalid claim");
+    MUST(lq_claim_is_valid(&frame->claim), "an invalid claim");
     MUST(call_of_claim(&frame->claim) == (lq_claim_is_set(&call->claim) ? call : NULL),
          "a claim must belong to exactly one call");
     MUST(frame->claim.attempt == call->claim.attempt + 1, "a wrong attempt number");

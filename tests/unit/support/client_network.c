@@ -112,7 +112,7 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
     } else if (frame->op == LQ_OP_ERROR) {
         note_stop(conn);
     }
-    if (frame->op != LQ_OP_ACQUIRE && frame->op != LQ_OP_TIMEOUT && frame->op != LQ_OP_BUSY &&
+    if (!lq_op_is_grant(frame->op) && frame->op != LQ_OP_TIMEOUT && frame->op != LQ_OP_BUSY &&
         !undone) {
         return;
     }
@@ -132,7 +132,7 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
     if (undone) {
         record_not_executed(conn, call);
     }
-    if (frame->op == LQ_OP_ACQUIRE) {
+    if (lq_op_is_grant(frame->op)) {
         call->delivered_ms = model.now_ms;
         call->delivered_faults = model.n_faults;
     }

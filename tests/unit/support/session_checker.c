@@ -134,6 +134,7 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     uint64_t now_ms = watch->rig->now_ms;
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
+    case LQ_OP_SLOT:
         return check_grant(watch, watched, request, answer);
     case LQ_OP_RELEASE:
         lq_grants_released(&watch->grants, answer->token);
@@ -159,6 +160,7 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
     case LQ_OP_ABANDON:
+    case LQ_OP_CHECK:
     case LQ_OP_EXTEND:
     case LQ_OP_INSTANCE:
     case LQ_OP_WATCH:
@@ -244,7 +246,7 @@ static void record_lost(struct lq_session_checker *watch, const struct watched *
     for (size_t at = 0; at < client->answers.len; at += used) {
         LQ_CHECK(lq_response_decode(client->answers.at + at, client->answers.len - at, &answer,
                                     &used) == LQ_DECODED_FRAME);
-        if (answer.op == LQ_OP_ACQUIRE && at >= client->delivered) {
+        if (lq_op_is_grant(answer.op) && at >= client->delivered) {
             lq_grants_lost(&watch->grants, answer.token);
         }
     }

@@ -39,6 +39,7 @@ static void share(const char **at, struct lq_frame *frame)
     frame->owner = lq_words_number(at);
     if (frame->op == LQ_OP_CLAIM) {
         frame->claim = lq_words_claim(at);
+        frame->pool = lq_words_pool(at);
     }
     if (frame->op == LQ_OP_VALUE) {
         frame->value = (const uint8_t *)lq_words_next(at);
@@ -106,6 +107,12 @@ static struct lq_frame request_of(const char **at)
         frame.index = (uint16_t)lq_words_number(at);
         key(at, &frame);
         break;
+    case LQ_OP_CHECK:
+        frame.token = lq_words_number(at);
+        frame.owner = lq_words_number(at);
+        key(at, &frame);
+        break;
+    case LQ_OP_SLOT:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
@@ -150,7 +157,7 @@ static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {
     bool is_about_token = answer->op == LQ_OP_FAILED && !lq_op_is_acquire(answer->failed_op) &&
                           answer->failed_op != LQ_OP_WHO && answer->failed_op != LQ_OP_WATCH &&
-                          answer->failed_op != LQ_OP_ABANDON;
+                          answer->failed_op != LQ_OP_ABANDON && answer->failed_op != LQ_OP_CHECK;
     if (answer->token > token_base) {
         answer->token -= token_base;
     }
@@ -197,6 +204,14 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_ACQUIRE:
         append_text(text, "A %" PRIu64 " %" PRIu64 " %.*s", answer->token, answer->owner, len,
                     start);
+        break;
+    case LQ_OP_SLOT:
+        append_text(text, "G %" PRIu64 " %" PRIu64 " %u %.*s", answer->token, answer->owner,
+                    answer->slot, len, start);
+        break;
+    case LQ_OP_CHECK:
+        append_text(text, "H %" PRIu64 " %u %u %u %.*s", answer->owner, answer->is_held,
+                    answer->lease_ms, answer->slot, len, start);
         break;
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:

@@ -18,6 +18,8 @@
  * An acquire with a value is "V wait_ms lease_ms limit owner value key".
  * An attempt of a claim is "Q wait_ms lease_ms limit owner claim key", and an abandon "Z owner claim
  * key" with the response "Z owner key". See lq_words_claim.
+ * With a pool, the claim is followed by "#digest", and the grant is "G token owner slot key".
+ * A check is "H token owner key", and its response "H owner held left_ms slot key".
  * A watch is "O mode id key", its end "U id key", and an event "O id holders 'name' 'value' key".
  * "P probe" is the ping that enables INFO and FAILED responses. */
 #ifndef LQ_SESSION_FRAME_NOTATION_H

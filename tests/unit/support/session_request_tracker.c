@@ -89,7 +89,7 @@ static bool is_share(uint8_t op)
 static bool needs_level_2(uint8_t op)
 {
     return is_share(op) || is_extend(op) || op == LQ_OP_WHO || op == LQ_OP_WATCH ||
-           op == LQ_OP_ABANDON;
+           op == LQ_OP_ABANDON || op == LQ_OP_CHECK;
 }
 
 /* Returns the number that identifies the request in a FAILED frame. */
@@ -98,7 +98,8 @@ static uint64_t request_id(const struct lq_frame *frame)
     if (frame->op == LQ_OP_WHO) {
         return frame->index;
     }
-    return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_ABANDON || is_share(frame->op)
+    return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK ||
+                   is_share(frame->op)
                ? frame->owner
                : frame->token;
 }
@@ -108,7 +109,7 @@ static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;
     if ((frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON) &&
-        (!lq_claim_is_valid(&frame->claim) || frame->reserved != 0)) {
+        !lq_claim_is_valid(&frame->claim)) {
         return true;
     }
     if (is_share(frame->op)) {
@@ -206,6 +207,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     uint8_t kind = request->kind;
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
+    case LQ_OP_SLOT:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
         return kind == LQ_OP_ACQUIRE && request->frame.owner == answer->owner &&
@@ -217,7 +219,8 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
         return (kind == LQ_OP_RELEASE || kind == LQ_OP_RENEW) &&
                request->frame.token == answer->token && has_key(pending, request, answer);
     case LQ_OP_ABANDON:
-        return kind == LQ_OP_ABANDON && request->frame.owner == answer->owner &&
+    case LQ_OP_CHECK:
+        return kind == answer->op && request->frame.owner == answer->owner &&
                has_key(pending, request, answer) && !request->is_invalid;
     case LQ_OP_PING:
         return kind == LQ_OP_PING && request->frame.owner == answer->owner;

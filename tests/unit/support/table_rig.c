@@ -1,6 +1,7 @@
 #include "table_rig.h"
 
 #include "lq_check.h"
+#include "lq_frame.h"
 #include "word_parser.h"
 
 #include <inttypes.h>
@@ -78,6 +79,7 @@ static void numbers(const char **at, char letter, struct lq_command *command)
     if (letter == 'T') {
         command->wait_ms = 1000 * (uint32_t)lq_words_number(at);
         command->limit = (uint16_t)lq_words_number(at);
+        command->pool = lq_words_pool(at);
         command->lease_ms = 30000;
         return;
     }
@@ -177,6 +179,12 @@ static void write_outcome(struct lq_table_rig *rig, const struct lq_outcome *out
     append_text(rig, "%s", name_of(outcome->kind));
     if (outcome->kind == LQ_OUTCOME_GRANTED) {
         append_text(rig, " %" PRIu64, outcome->token);
+    }
+    if (outcome->slot != 0) {
+        append_text(rig, " slot %u", outcome->slot);
+    }
+    if (outcome->kind == LQ_OUTCOME_BUSY && outcome->cause == LQ_REASON_OTHER_POOL) {
+        append_text(rig, " with another pool");
     }
 }
 

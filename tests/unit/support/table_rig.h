@@ -28,6 +28,7 @@
  * These commands need feature level 4. A claim is written as a letter and the attempt, such as "c2".
  *
  *     T origin claim wait limit key               acquire for 30 s, as an attempt of a claim
+ *     T origin claim wait limit #digest key       the same in a pool
  *     Z origin claim key                          abandon
  *     U origin target                             suspend the acquire with the seq `target`
  *     M origin lease_ms token key                 confirm
@@ -35,7 +36,7 @@
  * An origin is the node incarnation that submits a command. It can submit only while it is open. It
  * is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence number to
  * the next unused one of that node. Each outcome is printed after the origin/seq of the command
- * that it responds to, and "granted" is followed by the token. */
+ * that it responds to, and "granted" is followed by the token, and by "slot N" unless the slot is 0. */
 #ifndef LQ_TABLE_RIG_H
 #define LQ_TABLE_RIG_H
 

@@ -27,3 +27,12 @@ struct lq_claim lq_words_claim(const char **at)
     return (struct lq_claim){.id = {*word == '_' ? 0 : (uint8_t)*word},
                              .attempt = (uint32_t)strtoul(word + 1, NULL, 10)};
 }
+
+uint64_t lq_words_pool(const char **at)
+{
+    if (strncmp(*at, " #", 2) != 0) {
+        return 0;
+    }
+    *at += 2;
+    return lq_words_number(at);
+}

@@ -17,4 +17,7 @@ uint64_t lq_words_number(const char **at);
  * for an id of 0. */
 struct lq_claim lq_words_claim(const char **at);
 
+/* Parses the digest of a pool, such as "#7". Returns 0 if another word comes next. */
+uint64_t lq_words_pool(const char **at);
+
 #endif

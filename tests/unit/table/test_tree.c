@@ -100,3 +100,17 @@ LQ_TEST(the_tree_matches_a_sorted_array)
     }
     ck_assert_ptr_null(tree.root);
 }
+
+LQ_TEST(the_first_gap_is_the_lowest_unused_key)
+{
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
+    for (int i = 0; i < 20000; i++) {
+        size_t n_dense = 0, at;
+        while (n_dense < n_sorted && sorted[n_dense]->key == n_dense + 1) {
+            n_dense++;
+        }
+        LQ_FAST_ASSERT(lq_tree_first_gap(&tree) == n_dense + 1);
+        at = n_dense < NODES && lq_rand_below(&rand, 3) > 0 ? n_dense : lq_rand_below(&rand, NODES);
+        toggle(&nodes[at], at + 1, 1);
+    }
+}

@@ -1,0 +1,127 @@
+#include "lq_pool_digest.h"
+
+#include "lq_key.h"
+#include "lq_limits.h"
+#include "lq_mem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define FNV_OFFSET UINT64_C(0xcbf29ce484222325)
+#define FNV_PRIME  UINT64_C(0x100000001b3)
+
+static bool fail(enum lq_pool_fault fault, size_t index, struct lq_pool_error *ret_error)
+{
+    *ret_error = (struct lq_pool_error){fault, index};
+    return false;
+}
+
+/* `bytes` is valid UTF-8, in which U+0080 to U+009F are C2 80 to C2 9F. */
+static bool has_control_character(const uint8_t *bytes, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (bytes[i] < 0x20 || bytes[i] == 0x7f || (bytes[i] == 0xc2 && bytes[i + 1] < 0xa0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool check_item(struct lq_pool_item item, size_t index, struct lq_pool_error *ret_error)
+{
+    const uint8_t *bytes = (const uint8_t *)item.text;
+    if (item.len == 0 || item.len > LQ_POOL_ITEM_MAX) {
+        return fail(item.len == 0 ? LQ_POOL_EMPTY_ITEM : LQ_POOL_LONG_ITEM, index, ret_error);
+    }
+    if (!lq_key_is_utf8(bytes, item.len)) {
+        return fail(LQ_POOL_NOT_UTF8, index, ret_error);
+    }
+    return !has_control_character(bytes, item.len) ||
+           fail(LQ_POOL_CONTROL_CHARACTER, index, ret_error);
+}
+
+struct numbered_item {
+    struct lq_pool_item item;
+    size_t index;
+};
+
+static int compare_items(struct lq_pool_item a, struct lq_pool_item b)
+{
+    return a.len != b.len ? (a.len < b.len ? -1 : 1) : memcmp(a.text, b.text, a.len);
+}
+
+static int compare_numbered(const void *left, const void *right)
+{
+    const struct numbered_item *a = left, *b = right;
+    int order = compare_items(a->item, b->item);
+    return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
+}
+
+/* Returns `size` if all items are distinct. Sorting bounds the work for any input. */
+static size_t first_repetition(const struct lq_pool_item *items, size_t size)
+{
+    struct numbered_item *sorted = lq_calloc(size, sizeof *sorted);
+    size_t first = size;
+    for (size_t i = 0; i < size; i++) {
+        sorted[i] = (struct numbered_item){items[i], i};
+    }
+    qsort(sorted, size, sizeof *sorted, compare_numbered);
+    for (size_t i = 1; i < size; i++) {
+        if (sorted[i].index < first && compare_items(sorted[i - 1].item, sorted[i].item) == 0) {
+            first = sorted[i].index;
+        }
+    }
+    lq_free(sorted);
+    return first;
+}
+
+static bool check_items(const struct lq_pool_item *items, size_t size,
+                        struct lq_pool_error *ret_error)
+{
+    size_t repeated;
+    for (size_t i = 0; i < size; i++) {
+        if (!check_item(items[i], i, ret_error)) {
+            return false;
+        }
+    }
+    repeated = first_repetition(items, size);
+    return repeated == size || fail(LQ_POOL_DUPLICATE_ITEM, repeated, ret_error);
+}
+
+static uint64_t add_byte(uint64_t hash, uint8_t byte)
+{
+    return (hash ^ byte) * FNV_PRIME;
+}
+
+bool lq_pool_digest(const struct lq_pool_item *items, size_t size, uint64_t *ret_digest,
+                    struct lq_pool_error *ret_error)
+{
+    uint64_t hash = add_byte(add_byte(FNV_OFFSET, (uint8_t)(size >> 8)), (uint8_t)size);
+    if (size == 0 || size > LQ_POOL_SIZE_MAX) {
+        return fail(LQ_POOL_BAD_SIZE, 0, ret_error);
+    }
+    if (items != NULL && !check_items(items, size, ret_error)) {
+        return false;
+    }
+    for (size_t i = 0; items != NULL && i < size; i++) {
+        for (size_t at = 0; at < items[i].len; at++) {
+            hash = add_byte(hash, (uint8_t)items[i].text[at]);
+        }
+        hash = add_byte(hash, '\n');
+    }
+    *ret_digest = hash != 0 ? hash : 1;
+    return true;
+}
+
+const char *lq_pool_fault_text(enum lq_pool_fault fault)
+{
+    static const char *const texts[] = {
+        [LQ_POOL_BAD_SIZE] = "a pool must have 1 to 65535 slots",
+        [LQ_POOL_EMPTY_ITEM] = "an item of a pool must not be empty",
+        [LQ_POOL_LONG_ITEM] = "an item of a pool must have at most 255 bytes",
+        [LQ_POOL_NOT_UTF8] = "an item of a pool must be UTF-8",
+        [LQ_POOL_CONTROL_CHARACTER] = "an item of a pool must not contain control characters",
+        [LQ_POOL_DUPLICATE_ITEM] = "an item must not occur twice in a pool",
+    };
+    return texts[fault];
+}

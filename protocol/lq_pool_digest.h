@@ -1,0 +1,38 @@
+/* Validates a pool as its user describes it, and computes the digest by which the lock table
+ * compares pools (docs/protocol.md, "Pools" and rule 32). */
+#ifndef LQ_POOL_DIGEST_H
+#define LQ_POOL_DIGEST_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The name of a slot. `text` needs no NUL, and may be NULL if `len` is 0. */
+struct lq_pool_item {
+    const char *text;
+    size_t len;
+};
+
+enum lq_pool_fault {
+    LQ_POOL_BAD_SIZE,
+    LQ_POOL_EMPTY_ITEM,
+    LQ_POOL_LONG_ITEM,
+    LQ_POOL_NOT_UTF8,
+    LQ_POOL_CONTROL_CHARACTER,
+    LQ_POOL_DUPLICATE_ITEM,
+};
+
+struct lq_pool_error {
+    enum lq_pool_fault fault;
+    size_t index; /* the item, unless the fault is the size; of duplicates, the first repetition */
+};
+
+/* Computes the digest, which is never 0, of a pool of `size` slots. `items` has `size` elements, or
+ * is NULL if the pool is only a size. Returns false if the pool is invalid. */
+bool lq_pool_digest(const struct lq_pool_item *items, size_t size, uint64_t *ret_digest,
+                    struct lq_pool_error *ret_error);
+
+/* Returns a static sentence without a period that states the violated rule. */
+const char *lq_pool_fault_text(enum lq_pool_fault fault);
+
+#endif

@@ -1,0 +1,136 @@
+"""Tests --pool and `loquet check`. tests/unit/cli/test_cli_pool_option.c has the syntax of a pool."""
+
+import json
+
+from clicase import CliCase, program
+from lqcluster import Cluster
+from lqscripted import FakeServer, well_behaved
+
+GPUS = ("--pool", "gpu0,gpu1,gpu2", "gpus")
+SHOW = ("sh", "-c", 'echo "${LOQUET_SLOT-unset} ${LOQUET_ITEM-unset}"')
+
+
+class Pools(CliCase):
+    def test_acquire_prints_the_token_and_the_item(self):
+        self.assertRegex(self.output("acquire", *GPUS), r"^\d+ gpu0\n$")
+        answer = self.ask("acquire", *GPUS)
+        self.assertEqual((answer["slot"], answer["item"]), (1, "gpu1"))
+        self.assertRegex(self.output("acquire", "--pool", "1024", "ids"), r"^\d+ 0\n$")
+        answer = self.ask("acquire", "--pool", "1024", "ids")
+        self.assertEqual((answer["slot"], "item" in answer), (1, False))
+        self.assertFalse({"slot", "item"} & set(self.ask("acquire", "--limit", 3, "plain")))
+
+    def test_waiters_get_the_freed_item_in_order(self):
+        tokens = [self.ask("acquire", *GPUS)["token"] for _ in range(3)]
+        self.assertSays(self.loquet("run", *GPUS, "true"), 75, "is held by")
+        client, runs = self.connect(), []
+        for wait in ("forever", "1m"):
+            runs.append(self.start("run", "--json", "--wait", wait, *GPUS, *SHOW))
+            self.until(lambda: client.look(b"gpus").waiters == len(runs), "it waits")
+        self.output("release", "gpus", tokens[1])
+        ends = [run.end() for run in runs]
+        self.assertEqual([end[:2] for end in ends], [(0, "1 gpu1\n")] * 2)
+        first, second = (json.loads(end[2]) for end in ends)
+        self.assertEqual((first["slot"], first["item"]), (1, "gpu1"))
+        self.assertLess(first["token"], second["token"])
+
+    def test_a_nested_run_has_only_its_own_slot(self):
+        self.output("acquire", *GPUS)
+        for inner, shown in (((), "unset unset\n"), (("--limit", 2), "unset unset\n"), (("--pool", 5), "0 0\n")):
+            self.assertEqual(self.output("run", *GPUS, program(), "run", *inner, "inner", *SHOW), shown)
+
+    def test_every_spelling_of_a_list_is_the_pool_of_the_libraries(self):
+        self.assertEqual(self.connect().claim(b"gpus", 1, b"c" * 16, limit=3, pool=0x9bde52d414ebf979).op, "G")
+        for text in ("gpu0,gpu1,gpu2", " gpu0, gpu1 ,gpu2, ", "gpu0\r\ngpu1\r\ngpu2\r"):
+            self.assertEqual(self.output("run", "--pool", text, "gpus", *SHOW), "1 gpu1\n")
+
+    def test_another_pool_is_refused_at_once(self):
+        self.output("acquire", *GPUS)
+        for other in ("gpu1,gpu0,gpu2", "3"):
+            self.assertSays(self.loquet("run", "-E", 0, "--quiet", "--wait", "forever", "--pool", other, "gpus", "true"), 78,
+                            "'gpus' was not acquired: pool mismatch", "order")
+        self.assertEqual(self.ask("acquire", "--pool", "gpu0", "gpus", code=78)["result"], "pool_mismatch")
+
+    def test_a_list_that_the_shell_split_is_explained(self):
+        for words in (("gpu0,", "gpu1,", "no-gpu2", "gpus", "--"), ("gpu0", "gpu1", "no-gpus"), ("a,b,", "c", "no-gpus", "--")):
+            outcome = self.loquet("run", "--pool", *words, "true")
+            self.assertSays(outcome, 127, "--pool takes its items as one argument")
+            self.assertNotIn("--also", outcome[2])
+        self.assertNotIn("--pool", self.loquet("run", *GPUS, "--", "no-such-command")[2])
+
+    def test_a_minimum_hold_keeps_the_item(self):
+        self.assertEqual([self.output("run", "--keep-at-least", "10m", *GPUS, *SHOW) for _ in range(2)], ["0 gpu0\n", "1 gpu1\n"])
+
+
+class Usage(CliCase):
+    serverless = True
+
+    def test_mistakes_are_explained(self):
+        for options, words in ((("--pool", "0"), "from 1 to 65535"), (("--pool", "1,024"), "thousands separator"),
+                               (("--pool", "a,b,a"), "item 3, 'a'"), (("--pool", "a,\x1b[2J"), r"\x1b[2J"),
+                               (("--pool=",), "expected a size"),
+                               (("--pool", "--wait", "5"), "requires a value"), (("--pool", "a", "--pool", "b"), "only one"),
+                               (("--pool", "a,b", "--limit", "2"), "--limit"), (("--shared", "--pool", "2"), "--shared"),
+                               (("--pool", "a,b", "--also", "x"), "--pool to the inner")):
+            with self.subTest(options):
+                self.assertSays(self.loquet("run", *options, "gpus", "true"), 64, "--pool", words)
+        self.assertSays(self.loquet("check", "gpus", "1.7e15"), 64, "floating-point")
+        self.assertSays(self.loquet("release", "gpus", "1798459336655528 gpu0"), 64, "only the number")
+
+    def test_a_token_that_asks_for_help_is_not_held(self):
+        for token in ("--help", "-h"):
+            self.assertSays(self.loquet("check", "gpus", token), 64, "not a token")
+
+    def test_both_need_feature_level_4(self):
+        with FakeServer(well_behaved, level=3) as server:
+            self.environment["LOQUET_ENDPOINTS"] = server.endpoint
+            self.assertSays(self.loquet("run", "--wait", "forever", *GPUS, "true"), 69, "with --pool", "feature level")
+            self.assertEqual(self.ask("check", "gpus", 7, code=69)["result"], "unsupported")
+            self.assertEqual(server.ops(), "")
+
+
+class Checks(CliCase):
+    def test_held_not_held_and_unknown(self):
+        token = self.ask("acquire", "--lease", "10m", "job")["token"]
+        self.assertRegex(self.output("check", "job", " %d\r\n" % token), r"^this token holds 'job', lease left \d+ min\n$")
+        answer = self.ask("check", "job", token)
+        self.assertEqual((answer["result"], answer["token"], "slot" in answer), ("held", token, False))
+        self.assertTrue(500_000 < answer["ends_in_ms"] <= 600_000, answer)
+        for key, other in (("job", token + 1), ("job", 0), ("other", token)):
+            self.assertSays(self.loquet("check", key, other), 76, "does not hold")
+        self.output("release", "job", token)
+        self.assertEqual(self.ask("check", "job", token, code=76)["result"], "not_held")
+        self.server.kill()
+        self.assertSays(self.loquet("check", "job", token), 69, "the token could not be checked")
+
+    def test_it_reports_the_slot(self):
+        token = [self.ask("acquire", *GPUS)["token"] for _ in range(2)][1]
+        self.assertIn("holds slot 1 of 'gpus'", self.output("check", "gpus", token))
+        self.assertEqual(self.ask("check", "gpus", token)["slot"], 1)
+
+    def test_it_does_not_renew(self):
+        token = self.ask("acquire", "--lease", 1, "job")["token"]
+        self.until(lambda: self.loquet("check", "job", token)[0] == 76, "the lease expires")
+
+
+class Replicated(CliCase):
+    serverless = True
+
+    def test_through_a_follower_until_the_quorum_is_lost(self):
+        cluster = Cluster(3)
+        self.addCleanup(cluster.kill)
+        cluster.start()
+        leader, (entry, other) = cluster.wait_for_leader(), cluster.followers()
+        self.environment["LOQUET_ENDPOINTS"] = "%s:%d" % entry.client
+        tokens = [self.ask("acquire", "--lease", "10m", *GPUS)["token"] for _ in range(3)]
+        self.assertSays(self.loquet("run", "--pool", 3, "gpus", "true"), 78, "pool mismatch")
+        run = self.start("run", "--wait", "forever", *GPUS, *SHOW)
+        self.until(lambda: entry.status()["table"]["waiters"] == 1, "it waits")
+        leader.kill()
+        cluster.wait_for_leader()
+        self.output("release", "gpus", tokens[1])
+        self.assertEqual(run.end()[:2], (0, "1 gpu1\n"))
+        self.assertSays(self.loquet("check", "gpus", tokens[1]), 76)
+        self.assertEqual(self.ask("check", "gpus", tokens[2])["slot"], 2)
+        other.kill()
+        self.assertSays(self.loquet("check", "gpus", tokens[2]), 69, "the token could not be checked")
