@@ -32,6 +32,8 @@ MINIMUMS = {
     "httplong": {"renewals": 5},
     "worker": {"grants": 10},
     "fickle": {"grants": 10, "later attempts": 3, "abandons": 3},
+    "pooler": {"slots": 10, "later attempts": 1},
+    "resource": {"tokens held": 3, "tokens not held": 10},
     "httpobserver": {"first events": 3, "events": 20},
 }
 
@@ -148,6 +150,9 @@ def achievements(history):
     counts.update((workload_of(each.conn), {"K": "renewals", "R": "releases"}.get(each.outcome)) for each in history.touches)
     counts.update((workload_of(each.conn), "later attempts") for each in history.acquires if each.attempt > 1)
     counts.update((workload_of(each.conn), "abandons") for each in history.abandons if each.outcome == "Z")
+    counts.update((workload_of(each.conn), "slots") for each in history.acquires if each.slot is not None)
+    counts.update((workload_of(each.conn), "tokens held" if each.answer["held"] else "tokens not held")
+                  for each in history.checks if each.outcome == "H")
     counts.update((workload_of(watch.conn), "events") for watch in history.watches for _ in watch.events[1:])
     counts.update((workload_of(watch.conn), "first events") for watch in history.watches if watch.events)
     # A grant to one protocol that was requested before the previous holder, of the other protocol, began to release.

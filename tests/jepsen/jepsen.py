@@ -45,7 +45,7 @@ import timeline
 HERE = os.path.dirname(os.path.abspath(__file__))
 MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
        "candidate=6,incumbent=2,observer=3,resident=%(nodes)d,"
-       "worker=6,sharedworker=3,fickle=4,hotclaimant=3,"
+       "worker=6,sharedworker=3,fickle=4,hotclaimant=3,pooler=6,resource=%(nodes)d,"
        "httphot=4,httplong=2,httpcandidate=4,httpobserver=3,httpresident=%(nodes)d")
 # In half of the runs the log is short, so that they see many segments and snapshots; in the others a node that was away
 # goes through all of the log.

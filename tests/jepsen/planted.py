@@ -49,6 +49,8 @@ FAULTS = {
     35: ("the installation of a snapshot causes no event", "transfer"),
     36: ("a node that is not ready keeps its watches", "isolate-follower,one-way"),
     37: ("the first event does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
+    53: ("the number of holders is taken as the free slot", PROCESSES),
+    55: ("a check does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
 }
 
 

@@ -12,6 +12,7 @@ histories are judged together.
 """
 
 import argparse
+import collections
 import heapq
 import random
 import selectors
@@ -216,6 +217,7 @@ class Wire:
         self.level = max([self.level] + [a.level for a in news])
         if news and self.is_ready != bool(news[-1].ready):
             self.is_ready, self.ready_changed_at = not self.is_ready, time.monotonic()
+        answers = [a._replace(op="A") if a.op == "G" else a for a in answers]
         answers = [a for a in answers if a.op not in "ID" and a.nonce not in (lqwire.PROBE, PROBE_3)]
         for answer in answers:
             self._record(answer, now)
@@ -286,7 +288,9 @@ def encode(op, key, fields):
     if op == "Q":
         claim, value = bytes.fromhex(fields["claim"]), fields.get("value", "").encode("latin-1")
         terms = {name: fields[name] for name in ("attempt", "wait_ms", "lease_ms", "limit")}
-        return lqwire.claim_frame(raw, fields["owner"], claim, value=value, **terms)
+        return lqwire.claim_frame(raw, fields["owner"], claim, value=value, pool=fields.get("pool", 0), **terms)
+    if op == "H":
+        return lqwire.check_frame(raw, fields["token"], fields["owner"])
     if op == "Z":
         return lqwire.abandon_frame(raw, fields["owner"], bytes.fromhex(fields["claim"]), fields["attempt"])
     if op == "O":
@@ -350,6 +354,7 @@ class Driver:
         self.owner_base = random.Random("%s-%s" % (seed, self.name)).getrandbits(40) << 20
         self.next_slot = 0
         self.doubted_at = {}  # node -> when a client last left it because it did not work
+        self.tokens_to_check = collections.deque(maxlen=6)  # (key, token) of the latest grants in pools
         self.ending = False
 
     def count(self):

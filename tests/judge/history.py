@@ -7,10 +7,10 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
     send      conn, op A: key owner wait lease / R: key token / K: key token lease / C: key owner / P: nonce / I: name
               S: key owner wait_ms lease_ms limit / L: key token lease_ms / W: key index
               V: as S, and value; campaign, if a client repeats it until it is granted / O: key watch mode / U: key watch
-              Q: as S or V, and claim attempt / Z: key owner claim attempt
+              Q: as S or V, and claim attempt; pool, if it has one / Z: key owner claim attempt / H: key owner token
               persistent, in an acquire: its client survives all faults, so nothing excuses a grant that it does not receive
     recv      conn, op and fields of an answer         E: code; A, K: until, if the client says how long it is certain
-              O: key watch instance revision holders name value
+              O: key watch instance revision holders name value / H: key owner held left slot / G is recorded as A with slot
     shut      conn                                     the client says that it will send nothing more
     stall     conn                                     the client does not read for a while
     close     conn, why                                own: the client closed it; else eof, reset, refused, ...
@@ -39,11 +39,12 @@ import json
 import os
 import time
 
-from operations import MS, NS, Abandon, Acquire, Claim, Connection, Fault, Look, Touch, Watch  # noqa: F401
+from operations import MS, NS, Abandon, Acquire, Check, Claim, Connection, Fault, Look, Touch, Watch  # noqa: F401
 
 ANY_NODE = 0  # of clients that go where they like
 LEVEL = 3  # reason of F: the cluster does not know that request yet
-SUPERSEDED, SILENT = 14, 15  # reasons of F for an attempt of a claim
+SUPERSEDED, SILENT, OTHER_POOL = 14, 15, 16  # reasons of F for an attempt of a claim
+NO_SLOT = 65535  # in the result of a check
 EVERY_CHANGE, ONCE = 0, 2  # modes of a watch
 TORN_NS = NS  # so long a thread may take from the time in a line to its writing
 
@@ -121,13 +122,13 @@ class History:
         self.faults, self.stores, self.leads = [], [], []
         self.watches, self.snapshots = [], []
         self.claims = {}  # (key, claim) -> Claim
-        self.abandons = []
+        self.abandons, self.checks = [], []
         self.complaints = []
         self.calm = None  # event
         self.torn = []  # events
         self.begin = events[0]["t"] if events else 0
         self.end = events[-1]["t"] if events else 0
-        self._owners = {}  # owner -> Acquire or Abandon
+        self._owners = {}  # owner -> Acquire, Abandon or Check
         self._open_touches = {}  # (conn, token, key) -> [Touch]
         self._open_looks = {}  # (conn, index, key) -> [Look]
         self._watches = {}  # (conn, ID, key) -> Watch
@@ -158,6 +159,8 @@ class History:
             self.acquires.append(self._add_owner(Acquire(event, conn)))
         elif op == "Z":
             self.abandons.append(self._add_owner(Abandon(event, conn)))
+        elif op == "H":
+            self.checks.append(self._add_owner(Check(event, conn)))
         elif op in "RKL":
             touch = Touch(event, conn)
             self.touches.append(touch)
@@ -207,8 +210,8 @@ class History:
             conn.error = event
         elif "watch" in event:
             self._watch_answered(event)
-        elif op == "Z" or (op == "F" and event.get("failed") == "Z"):
-            self._abandon_answered(event, conn)
+        elif (asked := event.get("failed", op)) in "ZH":
+            self._owner_answered(event, conn, Abandon if asked == "Z" else Check)
         elif op in "ATB":
             self._acquire_answered(event, conn)
         elif op in "RKN":
@@ -234,12 +237,12 @@ class History:
             acquire.answer, acquire.answered, acquire.outcome = event, event["t"], event["op"]
             acquire.token = event.get("token")
 
-    def _abandon_answered(self, event, conn):
-        abandon = self._owners.get(event["owner"])
-        if not isinstance(abandon, Abandon) or abandon.conn is not conn or abandon.key != event["key"] or abandon.outcome:
-            self._complain("a response to an abandon that was never sent on this connection, or that had its response", event)
+    def _owner_answered(self, event, conn, kind):
+        request = self._owners.get(event["owner"])
+        if not isinstance(request, kind) or request.conn is not conn or request.key != event["key"] or request.outcome:
+            self._complain("a response to an abandon or check that was never sent on this connection, or that had its response", event)
         else:
-            abandon.answer, abandon.answered, abandon.outcome = event, event["t"], event["op"]
+            request.answer, request.answered, request.outcome = event, event["t"], event["op"]
 
     def _touch_answered(self, event, conn):
         """R and K with the same token on one connection are answered in their order, so an answer belongs to the

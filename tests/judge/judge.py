@@ -13,7 +13,8 @@ smallest limit among them, and no lease is cut short), certain leases (no more c
 over, or refused while there was room), B, late, fresh (a grant that is told is news), W (it tells what was so), levels (what
 a cluster can do it does not unlearn), in time, connections, leaders, progress, key progress (a grant that nobody received
 does not block its key), disk progress (slow disks pause grants only for some syncs). For claims: superseded, silent, kept
-position. For watches: observed leader, first event, revisions, equal revisions, grant order, convergence.
+position. For watches: observed leader, first event, revisions, equal revisions, grant order, convergence. For pools and
+token checks: slots (one holder each, and one pool), other pool, checks (they are linearizable).
 """
 
 import argparse
@@ -24,6 +25,7 @@ import rules_claims
 import rules_disks
 import rules_holds
 import rules_look
+import rules_pools
 import rules_progress
 import rules_queue
 import rules_service
@@ -52,6 +54,7 @@ def judge(events, limits=None):
     rules_queue.check_fresh(case)
     rules_shared.check_shared(case, positions)
     rules_claims.check_claims(case, positions)
+    rules_pools.check_pools(case)
     rules_progress.check_key_progress(case)
     rules_disks.check_disk_progress(case)
     rules_look.check_looks(case)

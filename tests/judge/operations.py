@@ -64,6 +64,16 @@ class Acquire:
         return self.answer and self.answer.get("code")
 
     @property
+    def pool(self):
+        """The digest of its pool, or 0."""
+        return self.event.get("pool", 0)
+
+    @property
+    def slot(self):
+        """Of its grant, or None."""
+        return self.answer and self.answer.get("slot")
+
+    @property
     def successors(self):
         """The later attempts and the abandons that end it, in the order sent."""
         return self.claim.successors(self) if self.claim else []
@@ -75,6 +85,15 @@ class Abandon:
     def __init__(self, event, conn):
         self.event, self.conn, self.answer = event, conn, None
         self.key, self.owner, self.claim, self.attempt = event["key"], event["owner"], None, event["attempt"]
+        self.sent, self.answered, self.outcome = event["t"], None, None
+
+
+class Check:
+    """An H: outcome H, F or None."""
+
+    def __init__(self, event, conn):
+        self.event, self.conn, self.answer = event, conn, None
+        self.key, self.owner, self.token = event["key"], event["owner"], event["token"]
         self.sent, self.answered, self.outcome = event["t"], None, None
 
 

@@ -12,8 +12,8 @@ UNKNOWN_AGE = (1 << 64) - 1
 SWEEP = 6 * NS  # simple mode: a lock may lie there for so long after its lease
 TRIES = 1000  # holds that are compared with one answer
 ROUNDING = 50_000_000
-LEVELS = {"S": 2, "W": 2, "V": 3, "Q": 4, "Z": 4}  # that requests need
-SERVED = ("A", "T", "W", "Z")
+LEVELS = {"S": 2, "W": 2, "V": 3, "Q": 4, "Z": 4, "H": 4}  # that requests need
+SERVED = ("A", "T", "W", "Z", "H")
 
 
 def check_looks(case):
@@ -78,7 +78,7 @@ class View:
 
 
 def check_levels(case):
-    requests = case.history.acquires + case.history.looks + case.history.abandons
+    requests = case.history.acquires + case.history.looks + case.history.abandons + case.history.checks
     known = {}  # level -> the time from which every node knows that the cluster has it
     for level in set(LEVELS.values()):
         served = [each.answered for each in requests if LEVELS.get(each.event["op"], 1) >= level and each.outcome in SERVED]

@@ -4,7 +4,7 @@ import bisect
 import itertools
 
 from case import FOREVER, was_ended
-from history import ANY_NODE, LEVEL, NS, SILENT, SUPERSEDED, Acquire
+from history import ANY_NODE, LEVEL, NS, OTHER_POOL, SILENT, SUPERSEDED, Acquire
 from rules_holds import crossed_from, possible_holders, untold_spans
 
 SHORTEST_SILENCE = 3 * NS
@@ -188,7 +188,7 @@ def check_busy(case):
     for acquire in case.history.acquires:
         if acquire.outcome == "B":
             case.checked["B"] += 1
-            has_own_rule = acquire.reason == LEVEL or (acquire.claim and acquire.reason in (SUPERSEDED, SILENT))
+            has_own_rule = acquire.reason == LEVEL or (acquire.claim and acquire.reason in (SUPERSEDED, SILENT, OTHER_POOL))
             if not case.limits.busy and not has_own_rule and not case.in_fault(acquire.sent, acquire.answered):
                 case.report("B", "B, though no cap was near and no fault", acquire.event, acquire.answer)
 

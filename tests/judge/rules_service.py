@@ -45,7 +45,7 @@ def check_answered(case):
         if operation.given_up is not None:
             wait_end = min(wait_end, operation.given_up)
         _check_due(case, operation, wait_end)
-    for operation in case.history.touches + case.history.abandons:
+    for operation in case.history.touches + case.history.abandons + case.history.checks:
         _check_due(case, operation, operation.sent)
 
 

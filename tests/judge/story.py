@@ -12,6 +12,8 @@
     0.1 a  > V k 1 0 10 1 x like S, with a value; ... campaign=1
     0.1 a  > Q k 1 9 30 1 c 2   like S, with a claim and an attempt; ... persistent=1
     0.2 a  > Z k 3 c 2      key, owner, claim, attempt     < Z k 3     < FS k 1 14: an acquire failed for that reason
+    0.1 a  > Q ... pool=7   < A k 1 5 slot=0
+    0.3 a  > H k 4 5        key, owner, token     < H k 4 1 9800 0: key, owner, held, left, slot     < FH k 4 6
     0.4 a  > O k 1 0        key, ID, mode     > U k 1     < FO k 1 4: key, ID, reason
     0.5 a  < O k 1 9 1 b x  key, ID, revision, holders, the holder's own name and its value (- is empty); ... instance=7
     1.0 a  shut             half-close
@@ -34,10 +36,12 @@ SENDS = {"A": ("key", "owner", "wait", "lease"), "R": ("key", "token"), "K": ("k
          "C": ("key", "owner"), "P": ("nonce",), "S": ("key", "owner", "wait", "lease", "limit"),
          "L": ("key", "token", "lease"), "W": ("key", "index"), "I": ("name",),
          "V": ("key", "owner", "wait", "lease", "limit", "value"), "O": ("key", "watch", "mode"), "U": ("key", "watch"),
-         "Q": ("key", "owner", "wait", "lease", "limit", "claim", "attempt"), "Z": ("key", "owner", "claim", "attempt")}  # fmt: skip
+         "Q": ("key", "owner", "wait", "lease", "limit", "claim", "attempt"), "Z": ("key", "owner", "claim", "attempt"),
+         "H": ("key", "owner", "token")}  # fmt: skip
 ANSWERS = {"A": ("key", "owner", "token"), "T": ("key", "owner"), "B": ("key", "owner"), "R": ("key", "token"),
            "N": ("key", "token"), "K": ("key", "token"), "E": ("code",), "P": ("nonce",),
            "F": ("key", "owner"), "FR": ("key", "token"), "FS": ("key", "owner", "code"), "Z": ("key", "owner"),
+           "H": ("key", "owner", "held", "left", "slot"), "FH": ("key", "owner", "code"),
            "O": ("key", "watch", "revision", "holders", "name", "value"), "FO": ("key", "watch", "code"),
            "W": ("key", "index", "holders", "limit", "waiters", "held", "left", "name")}  # fmt: skip
 
@@ -45,7 +49,7 @@ ANSWERS = {"A": ("key", "owner", "token"), "T": ("key", "owner"), "B": ("key", "
 def _fields(names, words):
     if words and words[-1].startswith("until="):
         return {"until": round(float(words[-1][6:]) * NS), **_fields(names, words[:-1])}
-    if words and words[-1].startswith(("instance=", "campaign=", "persistent=")):
+    if words and words[-1].startswith(("instance=", "campaign=", "persistent=", "pool=", "slot=")):
         name, _, number = words[-1].partition("=")
         return {**_fields(names, words[:-1]), name: int(number)}
     fields = {name: word if name in ("key", "name", "value", "claim") else int(word) for name, word in zip(names, words, strict=True)}
@@ -87,6 +91,8 @@ def events_of(text):
             names = (SENDS if what == ">" else ANSWERS)[words[0]]
             kind = "send" if what == ">" else "recv"
             events.append({"t": t, "e": kind, "conn": conn, "op": words[0][0], **_fields(names, words[1:])})
+            if words[0] == "FH":
+                events[-1]["failed"] = "H"
         elif what == "closes":
             events.append({"t": t, "e": "close", "conn": conn, "why": words[0]})
         elif what in ("shut", "stall"):

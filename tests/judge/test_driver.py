@@ -95,11 +95,11 @@ class DriverTest(unittest.TestCase):
 
     def test_claims(self):
         """Clients give up attempts without any fault. A single grant that outlived its claim would block its key."""
-        self.finish(self.drive(self.server.address, more=("--mix", "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2")))
+        self.finish(self.drive(self.server.address, more=("--mix", "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2,pooler=8,resource=2")))
         self.server.stop()
         case = self.judged("driver-")
         self.assertEqual(case.violations, [])
-        self.assertLessEqual({"superseded", "kept position", "key progress"}, set(+case.checked))
+        self.assertLessEqual({"superseded", "kept position", "key progress", "slots", "checks"}, set(+case.checked))
         self.assertTrue(any(each.outcome == "Z" for each in case.history.abandons))
         self.assertTrue(any(each.outcome == "A" and each.attempt > 1 for each in case.history.acquires))
 

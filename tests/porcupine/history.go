@@ -35,6 +35,8 @@ type event struct {
 	Limit    int
 	Claim    string
 	Attempt  int
+	Slot     *int
+	Held     uint64
 	Campaign any // true or 1
 }
 
@@ -43,17 +45,19 @@ type connection struct {
 	shut      int64 // when the client half-closed it
 }
 
-// request is an acquire, abandon, renewal or release with its response, if it has one.
+// request is an acquire, abandon, renewal, release or check with its response, if it has one.
 type request struct {
-	op             string // A, Z, K or R, whichever frame was used
+	op             string // A, Z, K, R or H, whichever frame was used
 	conn           *connection
 	sent, answered int64
 	outcome        string // the response's opcode; empty if it is unknown
-	token          uint64 // of a renewal, a release or a grant
+	token          uint64 // of a renewal, a release, a check or a grant
 	wait, lease    int64
 	limit          int
 	claim          string
 	attempt        int
+	slot           *int // of a grant in a pool
+	isHeld         bool // the result of a check
 	isCampaign     bool
 	isCanceled     bool
 }
@@ -71,7 +75,7 @@ type pairing struct {
 	byKey map[string][]*request
 }
 
-var kinds = map[string]string{"A": "A", "S": "A", "V": "A", "Q": "A", "Z": "Z", "K": "K", "L": "K", "R": "R"}
+var kinds = map[string]string{"A": "A", "S": "A", "V": "A", "Q": "A", "Z": "Z", "K": "K", "L": "K", "R": "R", "H": "H"}
 
 // readRequests reads events in any order, and returns the requests of each key in the order sent.
 func readRequests(input io.Reader) (map[string][]*request, error) {
@@ -137,8 +141,8 @@ func (p *pairing) send(e *event, conn *connection, id match) {
 		op: kinds[e.Op], conn: conn, sent: e.T, answered: never, limit: max(e.Limit, 1), claim: e.Claim, attempt: e.Attempt,
 		wait: duration(e.Wait, e.WaitMs), lease: duration(e.Lease, e.LeaseMs), isCampaign: e.Campaign != nil && e.Campaign != false,
 	}
-	if id.isToken {
-		sent.token = id.number
+	if e.Token != nil {
+		sent.token = *e.Token
 	}
 	p.open[id] = append(p.open[id], sent)
 	p.byKey[e.Key] = append(p.byKey[e.Key], sent)
@@ -152,6 +156,7 @@ func (p *pairing) receive(e *event, id match) error {
 	}
 	at := max(0, slices.IndexFunc(open, func(each *request) bool { return each.op == kinds[e.Failed] }))
 	open[at].answered, open[at].outcome = e.T, e.Op
+	open[at].slot, open[at].isHeld = e.Slot, e.Held != 0
 	if e.Token != nil {
 		open[at].token = *e.Token
 	}

@@ -107,8 +107,10 @@ type grant struct {
 	token   uint64
 	rank    int // among the key's grants, by token; -1 if the token was granted before
 	limit   int
+	slot    *int // nil without a pool
 	lease   int64
 	attempt attempt
+	heldAt  int64 // A check shows that the grant had not ended by then.
 
 	// A request without a response may take effect at any time after it was sent. These fields describe such requests.
 	mayEndFrom      int64 // the first release, or the first successor of a grant that was never renewed
@@ -129,7 +131,11 @@ func (g *grant) expiry(now, lease int64) int64 {
 	for _, r := range g.unknownRenewals {
 		end = min(end, max(now, r.sent)+shortened(r.lease))
 	}
-	return end
+	return max(end, g.heldAt)
+}
+
+func (g *grant) hasSlotOf(h holder) bool {
+	return g.slot != nil && h.slot != nil && *g.slot == *h.slot
 }
 
 func (g *grant) apply(s *state) bool {
@@ -138,6 +144,9 @@ func (g *grant) apply(s *state) bool {
 	}
 	s.granted++
 	s.end(g.attempt)
+	if at := slices.IndexFunc(s.holders, g.hasSlotOf); at >= 0 {
+		s.expire(at)
+	}
 	for !s.hasRoom(g.limit) {
 		first := 0
 		for at, h := range s.holders {
@@ -152,6 +161,9 @@ func (g *grant) apply(s *state) bool {
 }
 
 func (g *grant) String() string {
+	if g.slot != nil {
+		return fmt.Sprintf("acquire with limit %d: G, token %d, slot %d", g.limit, g.token, *g.slot)
+	}
 	return fmt.Sprintf("acquire with limit %d: A, token %d", g.limit, g.token)
 }
 
@@ -215,7 +227,13 @@ func (token release) apply(s *state) bool {
 
 func (token release) String() string { return fmt.Sprintf("release token %d: R", uint64(token)) }
 
-// miss is a renewal or release of this token that received N.
+// held is a check that found this token held.
+type held uint64
+
+func (token held) apply(s *state) bool { return s.find(uint64(token)) >= 0 }
+func (token held) String() string      { return fmt.Sprintf("check token %d: held", uint64(token)) }
+
+// miss is a renewal, release or check that found this token not held.
 type miss uint64
 
 func (token miss) apply(s *state) bool {
@@ -225,13 +243,15 @@ func (token miss) apply(s *state) bool {
 	return true
 }
 
-func (token miss) String() string { return fmt.Sprintf("renew or release token %d: N", uint64(token)) }
+func (token miss) String() string {
+	return fmt.Sprintf("renew, release or check token %d: not held", uint64(token))
+}
 
-// guess is a renewal or release that succeeded with a token that no client received.
+// guess is a renewal, release or check that succeeded with a token that no client received.
 type guess uint64
 
 func (guess) apply(s *state) bool { return len(s.unseen) > 0 }
 
 func (token guess) String() string {
-	return fmt.Sprintf("renew or release token %d, which no client received: K or R", uint64(token))
+	return fmt.Sprintf("renew, release or check token %d, which no client received: held", uint64(token))
 }

@@ -17,6 +17,7 @@ type translation struct {
 	touches    map[uint64][]*request // renewals and releases that may have had an effect, by token
 	ranks      map[uint64]int        // by token
 	ranked     map[uint64]bool
+	heldAt     map[uint64]int64 // by token: when the last check was sent that found it held
 }
 
 func operationsOf(requests []*request) []porcupine.Operation {
@@ -27,6 +28,8 @@ func operationsOf(requests []*request) []porcupine.Operation {
 			t.addAcquire(r)
 		case r.op == "Z" && r.outcome == "Z":
 			t.add(settle(t.attemptOf(r)), r.sent, r.answered)
+		case r.op == "H":
+			t.addCheck(r)
 		case r.op != "Z":
 			t.addTouch(r)
 		}
@@ -41,7 +44,7 @@ func operationsOf(requests []*request) []porcupine.Operation {
 func index(requests []*request) *translation {
 	t := &translation{
 		claims: map[string][]*request{}, numbers: map[*request]int{}, touches: map[uint64][]*request{},
-		ranks: map[uint64]int{}, ranked: map[uint64]bool{},
+		ranks: map[uint64]int{}, ranked: map[uint64]bool{}, heldAt: map[uint64]int64{},
 	}
 	var tokens []uint64
 	for _, r := range requests {
@@ -52,6 +55,8 @@ func index(requests []*request) *translation {
 			tokens = append(tokens, r.token)
 		} else if (r.op == "K" || r.op == "R") && r.outcome != "F" {
 			t.touches[r.token] = append(t.touches[r.token], r)
+		} else if r.op == "H" && r.isHeld {
+			t.heldAt[r.token] = r.sent
 		}
 	}
 	slices.Sort(tokens)
@@ -104,7 +109,8 @@ func (t *translation) addAcquire(r *request) {
 }
 
 func (t *translation) addGrant(r *request) {
-	g := &grant{token: r.token, rank: t.ranks[r.token], limit: r.limit, lease: r.lease, mayEndFrom: never}
+	g := &grant{token: r.token, rank: t.ranks[r.token], limit: r.limit, slot: r.slot, lease: r.lease, mayEndFrom: never}
+	g.heldAt = t.heldAt[r.token]
 	if t.ranked[r.token] {
 		g.rank = -1
 	}
@@ -160,6 +166,18 @@ func (t *translation) addTouch(r *request) {
 	case isGranted && r.outcome == "R":
 		t.add(release(r.token), r.sent, r.answered)
 	case isGranted && r.outcome == "N":
+		t.add(miss(r.token), r.sent, r.answered)
+	}
+}
+
+func (t *translation) addCheck(r *request) {
+	_, isGranted := t.ranks[r.token]
+	switch {
+	case r.isHeld && isGranted:
+		t.add(held(r.token), r.sent, r.answered)
+	case r.isHeld:
+		t.add(guess(r.token), r.sent, r.answered)
+	case r.outcome == "H" && isGranted:
 		t.add(miss(r.token), r.sent, r.answered)
 	}
 }

@@ -8,6 +8,7 @@ from unittest import mock
 import porcupine
 import simclaims
 import simhistory
+import test_slots
 from lqseed import SEED
 from porcupine import LINEARIZABLE, NO_VERDICT, VIOLATED
 from story import events_of
@@ -36,6 +37,14 @@ class Case(unittest.TestCase):
 
     def bad(self, script):
         return self.expect(VIOLATED, events_of(script))
+
+
+class Pools(Case):
+    def test_slots_and_checks(self):
+        for expect, scripts in (self.good, test_slots.LINEARIZABLE), (self.bad, test_slots.BAD_SLOTS | test_slots.BAD_CHECKS):
+            for name, script in scripts.items():
+                with self.subTest(name):
+                    expect(script)
 
 
 class Locks(Case):

@@ -1,7 +1,7 @@
 /* Checks responses to WHO, the query for a key's holders. Each response must describe the key's
  * state at some time between request and response. Every WHO query passes through the log as a
  * command. When that command is applied, the checker records the key's state in the reference
- * model, and later compares the response with that record. */
+ * model, and later compares the response with that record. A token check uses the same command. */
 #include "lq_frame.h"
 #include "lq_heap.h"
 #include "sim_checks_impl.h"
@@ -12,12 +12,37 @@
  * the response is sent. */
 #define LATE_MS 5000
 
+/* The command does not tell whose query it is, so it counts for every outstanding check of the key. */
+static void record_for_checks(struct sim_checks *checks, uint32_t key)
+{
+    for (size_t i = 0; i < checks->n_open; i++) {
+        struct sim_request *request = sim_requests_at(checks, checks->open[i]);
+        const struct sim_model_holder *holder;
+        uint64_t left_ms;
+        if (request->op != LQ_OP_CHECK || request->key != key) {
+            continue;
+        }
+        holder = sim_model_find(&checks->model.locks[key], request->token);
+        if (holder == NULL || holder->end_ms <= checks->model.time_ms) {
+            request->was_not_held = true;
+            continue;
+        }
+        /* A lease ends 1 ms after its length, but 0 is never reported for it. */
+        left_ms = lq_later(holder->end_ms - checks->model.time_ms - 1, 1);
+        request->least_left_ms =
+            request->was_held ? lq_earlier(request->least_left_ms, left_ms) : left_ms;
+        request->most_left_ms = lq_later(request->most_left_ms, left_ms);
+        request->was_held = true;
+    }
+}
+
 void sim_who_applied(struct sim_checks *checks, const struct lq_command *command)
 {
     const struct sim_model *model = &checks->model;
     uint32_t key = sim_key_of(command->key, command->key_len);
     const struct sim_model_lock *lock = &model->locks[key];
     struct sim_who_query *query;
+    record_for_checks(checks, key);
     if (checks->n_queries == checks->cap_queries) {
         checks->cap_queries = 2 * checks->cap_queries + 64;
         checks->queries = lq_realloc(checks->queries, checks->cap_queries, sizeof *checks->queries);
@@ -75,4 +100,33 @@ void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
              "holder %u %" PRIu64 " ms old with %u ms left, which matches no committed state",
              request->node, request->key, response->holders, response->limit, response->waiters,
              response->index, response->held_ms, response->lease_ms);
+}
+
+static bool matches_check(struct sim_checks *checks, const struct sim_request *request,
+                          const struct lq_frame *response)
+{
+    const struct sim_request *acquire;
+    if (response->is_held == 0) {
+        return request->was_not_held && response->lease_ms == 0 && response->slot == LQ_NO_SLOT;
+    }
+    if (response->is_held != 1 || !request->was_held) {
+        return false;
+    }
+    acquire = sim_requests_at(checks, sim_requests_grant(checks, request->token)->acquire);
+    return response->slot == sim_requests_acquire(checks, acquire)->slot &&
+           response->lease_ms >= request->least_left_ms &&
+           response->lease_ms <= request->most_left_ms;
+}
+
+void sim_checks_check_response(struct sim_checks *checks, uint64_t id,
+                               const struct lq_frame *response)
+{
+    const struct sim_request *request = sim_requests_at(checks, id);
+    if (!matches_check(checks, request, response)) {
+        sim_fail(checks->sim,
+                 "checks: node %u reports that token %" PRIu64 " %s key %u (slot %u, %u ms left), "
+                 "which matches no state committed during the request",
+                 request->node, request->token, response->is_held ? "holds" : "does not hold",
+                 request->key, response->slot, response->lease_ms);
+    }
 }

@@ -1,5 +1,5 @@
 /* Checks that a key never has more holders than the smallest limit that those holders requested,
- * and that waiters are granted in FIFO order. The reference model's rules should guarantee both;
+ * that no slot has two holders, and that waiters are granted in FIFO order. The reference model's rules should guarantee this;
  * this file checks the properties directly. */
 #include "sim_checks_impl.h"
 
@@ -48,12 +48,28 @@ static void check_holder_limits(struct sim_checks *checks, const struct sim_fact
     }
 }
 
+static void check_slot(struct sim_checks *checks, const struct sim_fact *fact)
+{
+    const struct sim_id_list *holders = &checks->holders[fact->key];
+    if (fact->slot >= fact->limit) {
+        sim_fail(checks->sim, "slots: token %" PRIu64 " gets slot %u in a pool of %u", fact->token,
+                 fact->slot, fact->limit);
+    }
+    for (size_t i = 0; i < holders->n; i++) {
+        if (holders->items[i].slot == fact->slot) {
+            sim_fail(checks->sim,
+                     "slots: tokens %" PRIu64 " and %" PRIu64 " both hold slot %u of key %u",
+                     holders->items[i].number, fact->token, fact->slot, fact->key);
+        }
+    }
+}
+
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
 {
     struct sim_id_list *queue = &checks->queues[fact->key];
     switch (fact->kind) {
     case SIM_FACT_QUEUED:
-        add(queue, (struct sim_id_item){fact->owner, fact->limit, fact->arrival});
+        add(queue, (struct sim_id_item){fact->owner, fact->limit, fact->arrival, LQ_NO_SLOT});
         break;
     case SIM_FACT_GRANTED:
         take(queue, fact->owner);
@@ -61,7 +77,12 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
             sim_fail(checks->sim, "fifo: owner %" PRIu64 " overtakes owner %" PRIu64 " at key %u",
                      fact->owner, queue->items[0].number, fact->key);
         }
-        add(&checks->holders[fact->key], (struct sim_id_item){fact->token, fact->limit, 0});
+        if (fact->has_slot) {
+            check_slot(checks, fact);
+        }
+        add(&checks->holders[fact->key],
+            (struct sim_id_item){fact->token, fact->limit, 0,
+                                 fact->has_slot ? fact->slot : LQ_NO_SLOT});
         check_holder_limits(checks, fact);
         break;
     case SIM_FACT_CANCELLED:

@@ -78,6 +78,7 @@ static void write_item(struct lq_buffer *out, const struct lq_stamp *stamp,
                           command->index,
                           command->name_len,
                           command->claim.attempt,
+                          command->pool,
                           n_outcomes};
     out->len = 0;
     put(out, numbers, sizeof numbers);
@@ -88,7 +89,7 @@ static void write_item(struct lq_buffer *out, const struct lq_stamp *stamp,
         uint64_t outcome[] = {outcomes[i].kind,        outcomes[i].lease_ms,
                               outcomes[i].origin.node, outcomes[i].origin.incarnation,
                               outcomes[i].seq,         outcomes[i].token,
-                              outcomes[i].stamp_ms};
+                              outcomes[i].stamp_ms,    outcomes[i].slot};
         put(out, outcome, sizeof outcome);
     }
 }
@@ -99,7 +100,7 @@ static bool is_equal(const struct lq_outcome *a, const struct lq_outcome *b)
 {
     return a->kind == b->kind && a->lease_ms == b->lease_ms && a->origin.node == b->origin.node &&
            a->origin.incarnation == b->origin.incarnation && a->seq == b->seq &&
-           a->token == b->token && a->stamp_ms == b->stamp_ms;
+           a->token == b->token && a->slot == b->slot && a->stamp_ms == b->stamp_ms;
 }
 
 static void format_outcome(char *text, size_t size, const struct lq_outcome *outcomes, size_t n,
@@ -111,9 +112,9 @@ static void format_outcome(char *text, size_t size, const struct lq_outcome *out
     }
     const struct lq_outcome *outcome = &outcomes[at];
     (void)snprintf(text, size,
-                   "%s for %u.%" PRIu64 " #%" PRIu64 " token %" PRIu64 " at %" PRIu64 " ms",
+                   "%s for %u.%" PRIu64 " #%" PRIu64 " token %" PRIu64 " slot %u at %" PRIu64 " ms",
                    outcome_name(outcome->kind), outcome->origin.node, outcome->origin.incarnation,
-                   outcome->seq, outcome->token, outcome->stamp_ms);
+                   outcome->seq, outcome->token, outcome->slot, outcome->stamp_ms);
 }
 
 static void compare_model(struct sim_checks *checks, uint64_t index,

@@ -103,7 +103,8 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
                  " received response '%c' before its acquire was committed",
                  command->owner, request->response);
     } else if (request->key != sim_key_of(command->key, command->key_len) ||
-               request->lease_ms != command->lease_ms || !sim_claims_match(request, command) ||
+               request->lease_ms != command->lease_ms || request->pool != command->pool ||
+               !sim_claims_match(request, command) ||
                !has_value(request, command->value, command->value_len)) {
         sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " differs from the request",
                  command->owner);
@@ -152,6 +153,8 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     }
     acquire->fact = fact->kind;
     acquire->token = fact->token;
+    acquire->is_other_pool = fact->is_other_pool;
+    acquire->slot = fact->has_slot ? fact->slot : LQ_NO_SLOT;
     if (fact->kind == SIM_FACT_GRANTED) {
         struct sim_grant *grant = sim_requests_grant(checks, fact->token);
         if (grant->acquire != 0) {

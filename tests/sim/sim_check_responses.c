@@ -104,6 +104,18 @@ static void check_granted(struct sim_checks *checks, const struct sim_request *r
     grant->is_delivered = true;
 }
 
+void sim_checks_grant_slot(struct sim_checks *checks, uint64_t id, const struct lq_frame *response)
+{
+    const struct sim_request *request = sim_requests_at(checks, id);
+    const struct sim_acquire *acquire = sim_requests_acquire(checks, request);
+    if ((response->op == LQ_OP_SLOT) != (request->pool != 0)) {
+        fail_response(checks, request, response->op, "exactly the grants in a pool have a slot");
+    } else if (request->pool != 0 && acquire->fact == SIM_FACT_GRANTED &&
+               response->slot != acquire->slot) {
+        fail_response(checks, request, response->op, "the slot differs from the committed one");
+    }
+}
+
 static void check_denied(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
 {
     enum sim_fact_kind fact = sim_requests_acquire(checks, request)->fact;
@@ -117,7 +129,8 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
         fail_response(checks, request, op, "the acquire is still queued");
     } else if (is_busy && fact != 0 && fact != SIM_FACT_BUSY && fact != SIM_FACT_CANCELLED) {
         fail_response(checks, request, op, "the log has a different outcome");
-    } else if (!is_busy && fact == SIM_FACT_BUSY) {
+    } else if (fact == SIM_FACT_BUSY &&
+               (!is_busy || sim_requests_acquire(checks, request)->is_other_pool)) {
         fail_response(checks, request, op, "the log has a different outcome");
     } else if (!is_busy && request->wait_ms > 0 && !request->is_cancelled &&
                sim_now(checks->sim) < request->sent_us + SIM_SHORTEST_US(request->wait_ms)) {
@@ -170,7 +183,7 @@ static void check_renewed(struct sim_checks *checks, const struct sim_request *r
     }
 }
 
-/* Checks the two reasons that only an attempt of a claim can get. */
+/* Checks the reasons that only an attempt of a claim can get. */
 static void check_claim_reason(struct sim_checks *checks, const struct sim_request *request,
                                uint8_t reason, uint64_t silent_us)
 {
@@ -183,6 +196,9 @@ static void check_claim_reason(struct sim_checks *checks, const struct sim_reque
     } else if (reason == LQ_REASON_SUPERSEDED && fact != SIM_FACT_SUPERSEDED &&
                !sim_requests_was_withdrawn(checks, request)) {
         fail_response(checks, request, LQ_OP_FAILED, "the attempt was not superseded");
+    } else if (reason == LQ_REASON_OTHER_POOL &&
+               !sim_requests_acquire(checks, request)->is_other_pool) {
+        fail_response(checks, request, LQ_OP_FAILED, "the key had no other pool");
     } else if (reason == LQ_REASON_SILENT && !was_silent) {
         fail_response(checks, request, LQ_OP_FAILED, "the client was not silent for long enough");
     }
@@ -193,14 +209,16 @@ void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t re
 {
     const struct sim_request *request = sim_requests_at(checks, id);
     const struct sim_observed_node *node = &checks->nodes[request->node];
-    if (reason == LQ_REASON_SUPERSEDED || reason == LQ_REASON_SILENT) {
+    if (reason == LQ_REASON_SUPERSEDED || reason == LQ_REASON_SILENT ||
+        reason == LQ_REASON_OTHER_POOL) {
         check_claim_reason(checks, request, reason, silent_us);
     } else if (reason == LQ_REASON_RANGE && !request->is_invalid &&
                !request->may_exceed_max_lease) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "a valid request was rejected as out of range");
     } else if (reason == LQ_REASON_LEVEL &&
-               (request->frame_op == LQ_OP_CLAIM || request->op == LQ_OP_ABANDON)) {
+               (request->frame_op == LQ_OP_CLAIM || request->op == LQ_OP_ABANDON ||
+                request->op == LQ_OP_CHECK)) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "the node had already reported feature level 4");
     } else if (reason == LQ_REASON_LEVEL &&
@@ -243,7 +261,7 @@ void sim_checks_response(struct sim_checks *checks, uint64_t id, uint8_t op, uin
     } else if (request->op == LQ_OP_ACQUIRE) {
         is_possible = op == LQ_OP_ACQUIRE || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY;
     } else if (request->op == LQ_OP_PING || request->op == LQ_OP_WHO ||
-               request->op == LQ_OP_ABANDON) {
+               request->op == LQ_OP_CHECK || request->op == LQ_OP_ABANDON) {
         is_possible = op == request->op;
     } else {
         is_possible = op == request->op || op == LQ_OP_NOT_HELD ||

@@ -8,7 +8,7 @@
  *   requests   sim_check_requests.c     committed commands were requested and take effect once
  *              sim_check_responses.c    responses match what was committed during the request
  *   claims     sim_check_claims.c       only clients abandon, renew, or give up a position
- *   holders    sim_check_holders.c      holder limits are respected; queues are FIFO
+ *   holders    sim_check_holders.c      limits hold; a slot has one holder; queues are FIFO
  *   watches    sim_check_watches.c      events match the model; watches catch up or end
  *   store      sim_check_fencing.c      fencing tokens and leases protect a shared store
  *   service    sim_check_availability.c healthy nodes keep serving their clients
@@ -82,7 +82,7 @@ void sim_checks_end(struct sim_checks *checks);
  * checker". */
 struct sim_request {
     uint64_t id;
-    uint8_t op; /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, ABANDON or PING */
+    uint8_t op; /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, CHECK, ABANDON or PING */
     /* opcode on the wire: `op` itself, or a newer variant such as LQ_OP_SHARE or LQ_OP_EXTEND */
     uint8_t frame_op;
     bool is_invalid;           /* a field is out of range, so the request must be rejected */
@@ -92,7 +92,8 @@ struct sim_request {
     uint32_t node; /* the node that the request was sent to */
     uint32_t key;
     uint64_t owner;        /* acquire: an id unique in the run; ping: the nonce */
-    uint64_t token;        /* for a release or renewal */
+    uint64_t token;        /* for a release, renewal or check */
+    uint64_t pool;         /* CLAIM */
     uint64_t connected_us; /* when the request's connection was opened */
     uint64_t sent_us;      /* set by the checker */
     bool is_cancelled;     /* the client sent a cancel or is closing the connection */
@@ -106,6 +107,10 @@ struct sim_request {
     uint8_t response;         /* opcode of the response; 0 if none yet */
     bool is_unanswered;
     uint64_t responded_us;
+    /* check: whether queries of its key, applied while it was outstanding, found that its token held
+     * the key or did not, and the least and the most lease that they found. */
+    bool was_held, was_not_held;
+    uint64_t least_left_ms, most_left_ms;
 };
 
 /* Records that a request is being sent now. Returns its id. */
@@ -126,6 +131,12 @@ void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t inst
 /* Checks the contents of a WHO response. Call before sim_checks_response. */
 void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
                              const struct lq_frame *response);
+
+/* These functions check the contents of a CHECK response, and the slot of a grant. Call them before
+ * sim_checks_response, to which a grant with a slot is LQ_OP_ACQUIRE. */
+void sim_checks_check_response(struct sim_checks *checks, uint64_t id,
+                               const struct lq_frame *response);
+void sim_checks_grant_slot(struct sim_checks *checks, uint64_t id, const struct lq_frame *response);
 
 /* Records that the client's connection ended before this request got a response. */
 void sim_checks_unanswered(struct sim_checks *checks, uint64_t id);

@@ -87,6 +87,7 @@ struct sim_id_list {
         uint64_t number;
         uint16_t limit;
         uint64_t arrival; /* of a waiter; see struct sim_fact */
+        uint16_t slot;    /* of a holder, or LQ_NO_SLOT */
     } * items;
     size_t n, cap;
 };
@@ -94,6 +95,8 @@ struct sim_id_list {
 /* What the committed log says about an acquire request. An abandon is WITHDRAWN once committed. */
 struct sim_acquire {
     enum sim_fact_kind fact; /* the latest committed event of this acquire; 0 if none */
+    bool is_other_pool;      /* see struct sim_fact */
+    uint16_t slot;           /* of its grant, or LQ_NO_SLOT */
     uint64_t token;
 };
 
@@ -271,7 +274,7 @@ void sim_claims_command(struct sim_checks *checks, const struct lq_command *comm
 bool sim_claims_match(const struct sim_request *request, const struct lq_command *command);
 
 /* Updates a key's holders and waiters after a grant, release or similar event, and checks holder
- * limits and FIFO order. */
+ * limits, slots and FIFO order. */
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_holders_done(struct sim_checks *checks);
 

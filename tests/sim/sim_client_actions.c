@@ -203,6 +203,11 @@ static void query_who(struct sim_client *client)
     sim_client_query_who(client, chance(client, 70) ? hot_key(client) : cold_key(client));
 }
 
+static void check_token(struct sim_client *client)
+{
+    sim_client_check(client, hot_key(client));
+}
+
 static void ping(struct sim_client *client)
 {
     sim_link_request(client->link, &(struct sim_pending){.op = LQ_OP_PING,
@@ -270,6 +275,7 @@ static const struct {
     {60, acquire_briefly}, {20, burst},         {60, cancel},         {40, ping},
     {40, query_who},       {40, use_old_token}, {30, close_hard},     {15, half_close},
     {15, stop_reading},    {4, send_garbage},   {8, outwait_readers}, {250, call},
+    {40, check_token},
 };
 
 static unsigned total_weight(void)

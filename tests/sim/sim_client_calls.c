@@ -82,7 +82,8 @@ static void on_failed(struct sim_call *call, uint8_t reason)
 {
     if (reason == LQ_REASON_SUPERSEDED) {
         give_up(call);
-    } else if (reason == LQ_REASON_RANGE || lq_reason_is_limit(reason)) {
+    } else if (reason == LQ_REASON_RANGE || reason == LQ_REASON_OTHER_POOL ||
+               lq_reason_is_limit(reason)) {
         conclude(call);
     } else {
         try_again(call);
@@ -301,6 +302,7 @@ void sim_client_call(struct sim_client *client, const struct sim_pending *reques
         call->will_freeze = request->wait_ms > 0 && chance(call, FREEZE_PERCENT);
         call->request.is_recoverable = !call->will_freeze;
         call->request.frame_op = sends_claims(call) ? LQ_OP_CLAIM : LQ_OP_VALUE;
+        call->request.pool = sends_claims(call) ? request->pool : 0;
         call->request.claim = sim_claim_of(request->owner, 0);
         step_at(call, now_of(call));
         return;

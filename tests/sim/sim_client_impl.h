@@ -189,6 +189,10 @@ bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct s
  * true. */
 void sim_client_query_who(struct sim_client *client, uint32_t key);
 
+/* Queues a check of a token that some client holds or held last, or of a token that `key` never had.
+ * Does nothing unless the connection has reported a feature level with checks. */
+void sim_client_check(struct sim_client *client, uint32_t key);
+
 /* ---- sim_client_hold.c: management of held locks. */
 
 /* Handles a grant. */

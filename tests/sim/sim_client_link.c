@@ -99,6 +99,7 @@ static struct lq_frame frame_of(const struct sim_pending *request, uint8_t name[
                              .lease_ms = request->keeps_lease ? 0 : request->lease_ms,
                              .owner = request->owner,
                              .token = request->token,
+                             .pool = request->pool,
                              .claim = request->claim};
     if (frame.op == LQ_OP_VALUE || frame.op == LQ_OP_CLAIM) {
         frame.value = sim_value_of(request->owner, &frame.value_len);
@@ -131,6 +132,7 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
                                             .limit = request->limit,
                                             .wait_ms = request->wait_ms,
                                             .lease_ms = request->lease_ms,
+                                            .pool = request->pool,
                                             .node = link->node,
                                             .connected_us = link->since_us,
                                             .key = request->key,

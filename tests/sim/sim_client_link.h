@@ -12,7 +12,7 @@
 /* An outstanding request. */
 struct sim_pending {
     uint64_t id; /* assigned by the checker */
-    uint8_t op;  /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, ABANDON or PING */
+    uint8_t op;  /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, CHECK, ABANDON or PING */
     /* opcode sent instead of `op`: SHARE, VALUE, CLAIM, EXTEND or EXTEND_ONLY; 0 if none */
     uint8_t frame_op;
     /* Renewal: send a lease of 0, which tells the server to reuse the current lease length. The
@@ -31,6 +31,7 @@ struct sim_pending {
     uint64_t owner, token;
     uint64_t acquire; /* release, renewal: id of the acquire request that obtained the lock, or 0 */
     struct lq_claim claim; /* CLAIM and ABANDON */
+    uint64_t pool;         /* CLAIM */
     bool is_recoverable;   /* see struct sim_request */
     uint8_t reason;        /* of a FAILED response */
     uint64_t sent_us;
@@ -45,7 +46,7 @@ static inline uint8_t sim_pending_frame_op(const struct sim_pending *request)
 struct sim_link;
 
 struct sim_link_user {
-    /* Called for each response. `token` is the token of a grant. */
+    /* Called for each response. `token` is the token of a grant, whose `op` is always LQ_OP_ACQUIRE. */
     void (*on_response)(struct sim_link *link, const struct sim_pending *request, uint8_t op,
                         uint64_t token);
     /* Called when the node ends the connection. The link is freed after this returns. */

@@ -2,7 +2,8 @@
  * clients use only ACQUIRE, RENEW and RELEASE. The other clients also use SHARE, EXTEND and WHO, if
  * the cluster supports them. Those requests provide shared locks, long leases in milliseconds, and
  * holder queries. At feature level 3, some of their acquires have a value. At level 4, some
- * are the only attempt of a claim, for which the client neither pings nor sends an abandon. */
+ * are the only attempt of a claim, for which the client neither pings nor sends an abandon. Some claims
+ * have a pool. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "sim_client_impl.h"
@@ -49,6 +50,12 @@ static uint16_t draw_limit(struct sim_client *client, uint32_t key)
     default:
         return (uint16_t)(chance(client, 20) ? UINT16_MAX : 1 + below(client, 4));
     }
+}
+
+/* Picks the digest of a pool, or 0. Mostly semaphores are pools, and few clients disagree on one. */
+static uint64_t draw_pool(struct sim_client *client, uint32_t key)
+{
+    return !chance(client, key % 4 >= 2 ? 80 : 20) ? 0 : chance(client, 92) ? 1 : UINT64_MAX;
 }
 
 static bool may_exceed_max_lease(const struct sim_client *client, uint32_t lease_ms)
@@ -98,6 +105,7 @@ static void draw_share_op(struct sim_client *client, struct sim_pending *request
     if (client->link->level >= LQ_CLAIM_LEVEL && chance(client, 40)) {
         request->frame_op = LQ_OP_CLAIM;
         request->claim = sim_claim_of(request->owner, 1);
+        request->pool = draw_pool(client, request->key);
     } else {
         request->frame_op =
             client->link->level >= 3 && chance(client, 40) ? LQ_OP_VALUE : LQ_OP_SHARE;
@@ -133,6 +141,7 @@ void sim_client_acquire_claimed(struct sim_client *client, uint32_t key, uint64_
     if (client->link->level >= LQ_CLAIM_LEVEL) {
         request.owner = ++client->clients->last_owner;
         request.limit = draw_limit(client, key);
+        request.pool = draw_pool(client, key);
         request.lease_ms = 1000 + (uint32_t)below(client, 19000);
         sim_client_call(client, &request);
     }
@@ -260,4 +269,23 @@ void sim_client_query_who(struct sim_client *client, uint32_t key)
                                                         : below(client, 4));
         sim_link_request(client->link, &request);
     }
+}
+
+void sim_client_check(struct sim_client *client, uint32_t key)
+{
+    const struct sim_client *other = &client->clients->items[below(client, client->clients->n)];
+    struct sim_pending request = {.op = LQ_OP_CHECK, .key = key};
+    if (client->link->level < LQ_POOL_LEVEL) {
+        return;
+    }
+    if (other->n_holds > 0 && chance(client, 60)) {
+        const struct sim_hold *hold = &other->holds[below(client, other->n_holds)];
+        request.token = hold->token;
+        request.key = chance(client, 95) ? hold->key : key;
+    } else if (other->n_old > 0) {
+        request.token = other->old_tokens[(other->n_old - 1) % 4];
+        request.key = other->old_keys[(other->n_old - 1) % 4];
+    }
+    request.owner = ++client->clients->last_owner;
+    sim_link_request(client->link, &request);
 }

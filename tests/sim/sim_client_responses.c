@@ -18,13 +18,14 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
     }
     switch (request->op) {
     case LQ_OP_ACQUIRE:
-        return (frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_TIMEOUT ||
+        return (lq_op_is_grant(frame->op) || frame->op == LQ_OP_TIMEOUT ||
                 frame->op == LQ_OP_BUSY) &&
                request->owner == frame->owner && request->key == key;
     case LQ_OP_PING:
         return frame->op == LQ_OP_PING && request->owner == frame->owner;
     case LQ_OP_ABANDON:
-        return frame->op == LQ_OP_ABANDON && request->owner == frame->owner && request->key == key;
+    case LQ_OP_CHECK:
+        return frame->op == request->op && request->owner == frame->owner && request->key == key;
     case LQ_OP_WHO:
         return frame->op == LQ_OP_WHO && request->index == frame->index && request->key == key;
     default: /* releases and renewals of the same token get their responses in order */
@@ -118,11 +119,16 @@ static bool handle_notification(struct sim_link *link, const struct lq_frame *fr
            (frame->owner == LQ_PROBE_NONCE || frame->owner == LQ_PROBE_3_NONCE);
 }
 
+static uint8_t op_of(const struct lq_frame *frame)
+{
+    return lq_op_is_grant(frame->op) ? LQ_OP_ACQUIRE : frame->op;
+}
+
 /* Returns the opcode of a response, or BUSY for a FAILED frame that names a limit. */
 static uint8_t meaning_of(const struct sim_link *link, const struct lq_frame *frame)
 {
     if (frame->op != LQ_OP_FAILED || !lq_reason_is_limit(frame->code)) {
-        return frame->op;
+        return op_of(frame);
     }
     if (!link->has_probed_3) {
         sim_fail(link->sim, "frames: node %u named a limit to a client without the level 3 probe",
@@ -166,10 +172,14 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
                                      sim_link_silence_us(link, &request));
         } else if (frame->op == LQ_OP_WHO) {
             sim_checks_who_response(link->checks, request.id, frame);
+        } else if (frame->op == LQ_OP_CHECK) {
+            sim_checks_check_response(link->checks, request.id, frame);
+        } else if (lq_op_is_grant(frame->op)) {
+            sim_checks_grant_slot(link->checks, request.id, frame);
         }
         sim_checks_response(link->checks, request.id, meaning_of(link, frame), frame->token);
         if (!sim_has_failed(link->sim)) {
-            link->user->on_response(link, &request, frame->op, frame->token);
+            link->user->on_response(link, &request, op_of(frame), frame->token);
         }
         return;
     }

@@ -15,7 +15,7 @@ enum sim_fact_kind {
     SIM_FACT_QUEUED = 1, /* QUEUED, GRANTED, TIMEOUT and BUSY are results of an acquire */
     SIM_FACT_GRANTED,
     SIM_FACT_TIMEOUT,
-    SIM_FACT_BUSY,      /* a table limit, such as the maximum lease, was exceeded */
+    SIM_FACT_BUSY,      /* a table limit was exceeded, or the key has another pool */
     SIM_FACT_CANCELLED, /* a waiter was canceled */
     /* a waiter was removed because the node incarnation that submitted it ended */
     SIM_FACT_DROPPED,
@@ -36,7 +36,10 @@ enum sim_fact_kind {
 /* The effect of a command on an acquire or a grant. */
 struct sim_fact {
     enum sim_fact_kind kind;
-    bool is_imposed;   /* RELEASED, RENEWED: another identity has ended or shortened the grant */
+    bool is_imposed;    /* RELEASED, RENEWED: another identity has ended or shortened the grant */
+    bool is_other_pool; /* BUSY: the key has another pool */
+    bool has_slot;      /* GRANTED */
+    uint16_t slot;
     uint16_t limit;    /* the acquire's limit on the number of simultaneous holders */
     uint32_t lease_ms; /* for GRANTED and RENEWED, the length of the new lease */
     uint32_t key;
@@ -49,7 +52,7 @@ struct sim_fact {
 
 struct sim_model_waiter {
     struct lq_origin_id origin;
-    uint64_t seq, owner;
+    uint64_t seq, owner, pool;
     uint32_t lease_ms;
     uint16_t limit;
     size_t name; /* index into sim_model.names; 0 if there is neither a name nor a value */
@@ -58,11 +61,12 @@ struct sim_model_waiter {
 };
 
 struct sim_model_holder {
-    uint64_t token, owner;
+    uint64_t token, owner, pool;
     uint64_t granted_ms; /* cluster time of the grant; LQ_NEVER if granted at feature level 1 */
     uint64_t end_ms;
     uint32_t lease_ms;
     uint16_t limit;
+    uint16_t slot; /* LQ_NO_SLOT without a pool */
     size_t name;
     struct lq_claim claim;
     bool is_immune; /* a client has renewed it */
@@ -93,7 +97,8 @@ struct sim_model_lock {
     /* holders whose lease has ended, but which count toward the state size until they are removed */
     struct sim_model_holder *ended;
     size_t n_ended, cap_ended;
-    bool is_shared; /* the first holder since the lock was last empty had a limit above 1 */
+    bool
+        is_shared; /* the first holder since the lock was last empty had a pool or a limit above 1 */
     struct sim_model_waiter *waiters;
     size_t n_waiters, cap_waiters;
     struct sim_model_record *records;
@@ -109,6 +114,7 @@ enum sim_model_limit {
     SIM_LIMIT_KEY_BYTES,
     SIM_LIMIT_SHARER_BYTES,
     SIM_LIMIT_WAITER_BYTES,
+    SIM_LIMIT_POOL, /* the key has another pool */
     SIM_N_LIMITS,
 };
 

@@ -87,6 +87,7 @@ static const enum lq_wire_reason causes[SIM_N_LIMITS] = {
     [SIM_LIMIT_KEY_BYTES] = LQ_REASON_MAX_STATE_BYTES,
     [SIM_LIMIT_SHARER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
     [SIM_LIMIT_WAITER_BYTES] = LQ_REASON_MAX_STATE_BYTES,
+    [SIM_LIMIT_POOL] = LQ_REASON_OTHER_POOL,
 };
 
 static void report(struct sim_model *model, const struct sim_model_lock *lock,
@@ -95,18 +96,36 @@ static void report(struct sim_model *model, const struct sim_model_lock *lock,
     sim_model_outcome(model, outcome, waiter->origin, waiter->seq)->cause =
         model->is_level_3 ? causes[model->busy] : LQ_REASON_NONE;
     sim_model_fact(model, (struct sim_fact){.kind = fact,
+                                            .is_other_pool = model->busy == SIM_LIMIT_POOL,
                                             .limit = waiter->limit,
                                             .key = sim_model_key(model, lock),
                                             .owner = waiter->owner,
                                             .arrival = waiter->arrival});
 }
 
-/* Grants, queues or refuses an acquire that has its position. Returns false if it is busy. */
+static bool has_other_pool(const struct sim_model_lock *lock, uint64_t pool)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        is_found |= lock->holders[i].pool != 0 && lock->holders[i].pool != pool;
+    }
+    for (size_t i = 0; i < lock->n_waiters; i++) {
+        is_found |= lock->waiters[i].pool != 0 && lock->waiters[i].pool != pool;
+    }
+    return is_found;
+}
+
+/* Grants, queues or refuses an acquire that has its position. Returns false if a limit refused it. */
 static bool decide(struct sim_model *model, struct sim_model_lock *lock,
                    const struct sim_model_waiter *waiter, const struct lq_command *command,
                    const struct lq_table_limits *limits)
 {
     bool is_first = lock->n_waiters == 0 || waiter->arrival < lock->waiters[0].arrival;
+    if (waiter->pool != 0 && has_other_pool(lock, waiter->pool)) {
+        model->busy = SIM_LIMIT_POOL;
+        report(model, lock, waiter, LQ_OUTCOME_BUSY, SIM_FACT_BUSY);
+        return true;
+    }
     if (is_first && sim_model_has_room(lock, waiter->limit)) {
         if (get_at_once(model, lock, waiter, command->key_len, limits)) {
             return true;
@@ -134,7 +153,7 @@ static bool may_replace(const struct sim_model *model, const struct sim_model_ho
                            sim_model_identity_locks(model, waiter->name) < quota;
     bool has_bytes =
         model->bytes + sim_model_name_bytes(model, waiter->name) <= limits->state_bytes;
-    return holder->limit == waiter->limit &&
+    return holder->limit == waiter->limit && holder->pool == waiter->pool &&
            (holder->name == waiter->name || (is_within_quota && has_bytes));
 }
 
@@ -144,6 +163,7 @@ void sim_model_acquire(struct sim_model *model, struct sim_model_lock *lock,
     struct sim_model_waiter waiter = {.origin = command->origin,
                                       .seq = command->seq,
                                       .owner = command->owner,
+                                      .pool = command->pool,
                                       .lease_ms = sim_model_rounded(command->lease_ms),
                                       .limit = command->limit,
                                       .name = sim_model_name_of(model, command),

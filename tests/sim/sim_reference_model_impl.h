@@ -39,7 +39,7 @@ bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to);
 
-/* Ends the grant of `holder` and gives its place to `to`, which has the same holder limit. */
+/* Ends the grant of `holder` and gives its place to `to`, which has the same holder limit and pool. */
 void sim_model_replace(struct sim_model *model, struct sim_model_lock *lock,
                        const struct sim_model_holder *holder, const struct sim_model_waiter *to);
 

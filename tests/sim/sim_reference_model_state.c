@@ -188,20 +188,21 @@ uint16_t sim_model_limit(const struct sim_model_lock *lock)
     return limit;
 }
 
-static bool will_be_shared(const struct sim_model_lock *lock, uint16_t limit)
+static bool will_be_shared(const struct sim_model_lock *lock, const struct sim_model_waiter *to)
 {
-    return lock->n_holders + lock->n_ended == 0 ? limit > 1 : lock->is_shared;
+    return lock->n_holders + lock->n_ended == 0 ? to->limit > 1 || to->pool != 0 : lock->is_shared;
 }
 
-static uint64_t grant_bytes(bool is_shared, const struct lq_claim *claim)
+static uint64_t grant_bytes(bool is_shared, const struct lq_claim *claim, uint64_t pool)
 {
-    return (is_shared ? LQ_SHARER_BYTES : 0U) + (claim->attempt != 0 ? LQ_HOLDER_CLAIM_BYTES : 0U);
+    return (pool != 0 ? LQ_SLOT_BYTES : 0U) + (is_shared ? LQ_SHARER_BYTES : 0U) +
+           (claim->attempt != 0 ? LQ_HOLDER_CLAIM_BYTES : 0U);
 }
 
 uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock,
                                 const struct sim_model_waiter *to)
 {
-    return grant_bytes(will_be_shared(lock, to->limit), &to->claim);
+    return grant_bytes(will_be_shared(lock, to), &to->claim, to->pool);
 }
 
 bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
@@ -209,10 +210,23 @@ bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
     return lock->n_holders < limit && lock->n_holders < sim_model_limit(lock);
 }
 
+static bool is_taken(const struct sim_model_lock *lock, uint16_t slot)
+{
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        if (lock->holders[i].slot == slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
                        const struct sim_model_waiter *to)
 {
     struct lq_outcome *outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
+    while (to->pool != 0 && is_taken(lock, outcome->slot)) {
+        outcome->slot++;
+    }
     if (lock->n_holders == lock->cap_holders) {
         lock->cap_holders = 2 * lock->cap_holders + 4;
         lock->holders = lq_realloc(lock->holders, lock->cap_holders, sizeof *lock->holders);
@@ -224,14 +238,18 @@ static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
                                   .end_ms = model->time_ms + to->lease_ms + 1,
                                   .lease_ms = to->lease_ms,
                                   .limit = to->limit,
+                                  .pool = to->pool,
+                                  .slot = to->pool != 0 ? outcome->slot : LQ_NO_SLOT,
                                   .name = to->name,
                                   .claim = to->claim};
-    model->bytes += grant_bytes(lock->is_shared, &to->claim);
+    model->bytes += grant_bytes(lock->is_shared, &to->claim, to->pool);
     take_name(model, to->name);
     outcome->token = model->last_token;
     outcome->lease_ms = to->lease_ms;
     outcome->stamp_ms = model->time_ms;
     sim_model_fact(model, (struct sim_fact){.kind = SIM_FACT_GRANTED,
+                                            .has_slot = to->pool != 0,
+                                            .slot = outcome->slot,
                                             .limit = to->limit,
                                             .lease_ms = to->lease_ms,
                                             .key = sim_model_key(model, lock),
@@ -243,7 +261,7 @@ static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *to)
 {
-    lock->is_shared = will_be_shared(lock, to->limit);
+    lock->is_shared = will_be_shared(lock, to);
     add_holder(model, lock, to);
 }
 
@@ -318,7 +336,7 @@ static void take_holder(struct sim_model *model, struct sim_model_lock *lock,
 static void drop_bytes(struct sim_model *model, const struct sim_model_lock *lock,
                        const struct sim_model_holder *holder)
 {
-    model->bytes -= grant_bytes(lock->is_shared, &holder->claim);
+    model->bytes -= grant_bytes(lock->is_shared, &holder->claim, holder->pool);
     drop_name(model, holder->name);
 }
 

@@ -249,6 +249,7 @@ static void draw_claim(struct table_gen *gen, struct lq_command *command,
         const struct sim_model_holder *holder = &lock->holders[below(gen, lock->n_holders)];
         command->claim = holder->claim;
         command->limit = table_gen_chance(gen, 80) ? holder->limit : command->limit;
+        command->pool = table_gen_chance(gen, 80) ? holder->pool : command->pool;
     } else if (what < 25 && lock->n_ended > 0) {
         command->claim = lock->ended[below(gen, lock->n_ended)].claim;
     } else if (what < 40 && lock->n_waiters > 0) {
@@ -284,7 +285,9 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
     if (command->type == LQ_COMMAND_ABANDON ||
         (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_4 &&
          table_gen_chance(gen, 75))) {
+        command->pool = table_gen_chance(gen, 40) ? 0 : table_gen_chance(gen, 90) ? 1 : UINT64_MAX;
         draw_claim(gen, command, lock);
+        command->pool = command->type == LQ_COMMAND_ACQUIRE ? command->pool : 0;
     }
 }
 

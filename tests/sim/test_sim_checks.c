@@ -551,6 +551,39 @@ LQ_TEST(detects_too_many_holders)
     fails("holders: key 3 has 4");
 }
 
+LQ_TEST(detects_two_holders_of_a_slot)
+{
+    struct sim_fact grant = {
+        .kind = SIM_FACT_GRANTED, .has_slot = true, .slot = 1, .limit = 3, .key = 3, .token = 1};
+    sim_holders_fact(checks, &grant);
+    fact(SIM_FACT_EXPIRED, 1, 3);
+    grant.token++;
+    sim_holders_fact(checks, &grant);
+    passes();
+    grant.token++;
+    sim_holders_fact(checks, &grant);
+    fails("slots: tokens 2 and 3");
+}
+
+/* The token was released before the check (0), or still holds its key (1). */
+LQ_LOOP_TEST(detects_wrong_check_result, 0, 2)
+{
+    const struct lq_frame results[] = {{.is_held = 0, .slot = LQ_NO_SLOT},
+                                       {.is_held = 1, .lease_ms = 10000, .slot = LQ_NO_SLOT}};
+    uint64_t id;
+    (void)hold(1);
+    if (_i == 0) {
+        (void)send(LQ_OP_RELEASE, 0, 1);
+        apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
+    }
+    id = send(LQ_OP_CHECK, 2, 1);
+    apply(command_of(LQ_COMMAND_WHO, 0, 0));
+    sim_checks_check_response(checks, id, &results[_i]);
+    passes();
+    sim_checks_check_response(checks, id, &results[1 - _i]);
+    fails("checks: node 2");
+}
+
 LQ_TEST(detects_close_by_healthy_node)
 {
     uint64_t since_us = sim.now_us;

@@ -41,10 +41,10 @@
 #define CONTINUE  5
 
 /* The values of enum sim_model_limit, after SIM_LIMIT_NONE. */
-static const char *const limit_names[] = {"the lock quota",   "keys",
-                                          "waiters of a key", "waiters",
-                                          "bytes of a key",   "bytes of a shared holder",
-                                          "bytes of a waiter"};
+static const char *const limit_names[] = {"the lock quota",    "keys",
+                                          "waiters of a key",  "waiters",
+                                          "bytes of a key",    "bytes of a shared holder",
+                                          "bytes of a waiter", "pools"};
 #define N_LIMITS (sizeof limit_names / sizeof *limit_names)
 _Static_assert(N_LIMITS == SIM_N_LIMITS - 1, "every limit has a name");
 
@@ -56,6 +56,7 @@ struct run {
     uint64_t limits_hit[N_LIMITS];
     uint64_t n_shared; /* commands that left their key with more than one holder */
     uint64_t n_ended;  /* commands that left their key with ended holders */
+    uint64_t n_reused; /* grants of the slot of an ended holder that was not yet removed */
     /* waiters that returned ahead of another: all, and those while a snapshot was being written */
     uint64_t n_returned, n_returned_in_snapshot;
     /* a snapshot of the first table that is being written, and the bytes that it must have */
@@ -76,6 +77,7 @@ static void check_outcomes(const struct run *run, const struct lq_outcomes *outc
         LQ_FAST_ASSERT(actual->origin.incarnation == expected->origin.incarnation);
         LQ_FAST_ASSERT(actual->seq == expected->seq);
         LQ_FAST_ASSERT(actual->token == expected->token);
+        LQ_FAST_ASSERT(actual->slot == expected->slot);
         LQ_FAST_ASSERT(actual->lease_ms == expected->lease_ms);
         LQ_FAST_ASSERT(actual->stamp_ms == expected->stamp_ms);
     }
@@ -240,6 +242,7 @@ static void check_holders(const struct run *run, const struct lq_table *table, s
         LQ_FAST_ASSERT(
             lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key], i, &actual));
         LQ_FAST_ASSERT(actual.limit == sim_model_limit(lock) && actual.token == expected->token);
+        LQ_FAST_ASSERT(actual.slot == expected->slot);
         LQ_FAST_ASSERT(actual.granted_ms == expected->granted_ms &&
                        actual.end_ms == expected->end_ms);
         LQ_FAST_ASSERT(is_same(actual.name, actual.name_len, name->text, name->len));
@@ -304,6 +307,9 @@ static void count_seen(struct run *run, size_t key)
             model->facts[i].arrival < lock->waiters[lock->n_waiters - 1].arrival) {
             run->n_returned++;
             run->n_returned_in_snapshot += run->snapshot != NULL;
+        }
+        for (size_t at = 0; at < lock->n_ended && model->facts[i].has_slot; at++) {
+            run->n_reused += lock->ended[at].slot == model->facts[i].slot;
         }
     }
     if (model->busy != SIM_LIMIT_NONE) {
@@ -423,6 +429,7 @@ static void print_coverage(const struct run *run, uint64_t n_ops)
     for (size_t i = 0; i < N_LIMITS; i++) {
         printf("; busy for %s: %llu", limit_names[i], (unsigned long long)run->limits_hit[i]);
     }
+    printf("; %llu slots of ended holders reused", (unsigned long long)run->n_reused);
     printf("; %llu waiters returned, %llu during a snapshot\n", (unsigned long long)run->n_returned,
            (unsigned long long)run->n_returned_in_snapshot);
 }
@@ -450,6 +457,7 @@ LQ_TEST(table_matches_reference_model)
         ck_assert_msg(run.limits_hit[i] > 0, "the limit on %s was never reached", limit_names[i]);
     }
     ck_assert(run.n_returned_in_snapshot > 0 || n_ops < OPS_DEFAULT / 2);
+    ck_assert(run.n_reused > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_ended > 0 || n_ops < OPS_DEFAULT / 10);
     lq_buffer_done(&run.written);
     lq_buffer_done(&run.expected);
