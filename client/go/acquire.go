@@ -116,7 +116,7 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	}
 	r := a.sendAttempts(ctx)
 	switch a.server = r.server(); {
-	case r.response.op == opAcquire:
+	case r.response.isGrant():
 		return a.accept(ctx, r)
 	case a.claim.unknown != nil:
 		return nil, withContextErr(ctx, a.abandon(ctx, r))
@@ -190,7 +190,7 @@ func (a *acquisition) shouldRetry(r *request) bool {
 		return false
 	case r.err == nil:
 		return a.endless && !a.isCampaign && r.response.op == opTimeout
-	case a.endless && a.wait > maxBasic && a.value == "" && errors.Is(r.err, errors.ErrUnsupported):
+	case a.endless && a.wait > maxBasic && a.value == "" && a.slots == nil && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true
 	}
@@ -253,7 +253,8 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	t, why := a.confirm(ctx, r)
 	if why == nil {
 		if !a.isOver(ctx) {
-			if lock := a.hold(ctx, &a.acquireParams, r.response.token, t, r.origin); lock.checkGrant() == nil {
+			g := grant{r.response.token, a.slots.assign(r.response.slot), r.origin}
+			if lock := a.hold(ctx, &a.acquireParams, g, t); lock.checkGrant() == nil {
 				return lock, nil
 			}
 		}

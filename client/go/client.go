@@ -160,7 +160,7 @@ func (c *Client) Ping(ctx context.Context) error {
 }
 
 // Do acquires key, runs work, and releases the lock, even if work panics. The context passed to work is canceled when
-// ctx is done or the lock is lost.
+// ctx is done or the lock is lost. With a pool, work gets its slot and item from [SlotFromContext].
 //
 // If the lock cannot be acquired, Do returns that error. Otherwise it returns the error from work. If the lock was lost
 // before work returned, [ErrLost] is joined to the result. A release that reaches no server is not an error, because
@@ -175,7 +175,7 @@ func (c *Client) Do(ctx context.Context, key string, work func(ctx context.Conte
 			err = errors.Join(loss, err)
 		}
 	}()
-	ctx, cancel := context.WithCancelCause(lock.mark(ctx))
+	ctx, cancel := context.WithCancelCause(lock.assignment.addTo(lock.mark(ctx)))
 	defer cancel(ErrReleased)
 	lock.cancelOnEnd(cancel)
 	return work(ctx, lock.Token())

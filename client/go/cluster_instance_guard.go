@@ -1,5 +1,5 @@
-// Refuses acquires while the client is connected to two cluster instances, such as a cluster and a restored backup of
-// it. The two would grant the same keys independently.
+// Refuses acquires and token checks while the client is connected to two cluster instances, such as a cluster and a
+// restored backup of it. The two would grant the same keys independently.
 
 package loquet
 
@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// errInstanceConflict is the error for an acquire that was not sent because the client is connected to two cluster
+// errInstanceConflict is the error for a request that was not sent because the client is connected to two cluster
 // instances (such as a cluster and its restored backup), which would grant the same keys independently.
 var errInstanceConflict = fail(ErrUnavailable, "connected to two different cluster instances")
 

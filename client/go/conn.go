@@ -68,10 +68,10 @@ type tag struct {
 }
 
 func (c *conn) enqueue(r *request) {
-	if c.level < 3 && r.needsLevel3() {
+	if level, _ := r.needs(); c.level < level {
 		c.pool.setLevel(c.level)
 		r.retry = r.watch != nil && r.watch.isHint
-		r.finish(c.belowLevel3())
+		r.finish(c.belowLevel(&r.requestFrame))
 		return
 	}
 	if !c.hasInfo && !r.isBasic() {
@@ -206,15 +206,17 @@ func (c *conn) prepare(r *request) *Error {
 	switch {
 	case !r.origin.admits(c):
 		return c.otherInstanceError()
-	case r.acquires() && c.pool.hasConflict():
+	case (r.acquires() || r.op == opCheck) && c.pool.hasConflict():
 		return errInstanceConflict
 	case r.acquires() && c.level >= 4:
 		r.claim.nextAttempt(&r.requestFrame)
+	case r.digest != 0: // Any other frame would acquire a plain semaphore.
+		return c.belowLevel(&r.requestFrame)
 	case r.extend > 0 && c.level >= 3:
 		r.op, r.lease = opExtendOnly, r.extend
-	case r.op == opWatch: // A fresh ID keeps late events from matching another watch.
-		c.pool.lastWatchID++
-		r.number = c.pool.lastWatchID
+	case r.op == opWatch || r.op == opCheck: // A fresh ID keeps late responses from matching another request.
+		c.pool.lastID++
+		r.number = c.pool.lastID
 		if r.watch != nil {
 			r.watch.evictions = c.pool.notice.evictions
 		}

@@ -40,6 +40,7 @@ func TestDocumentationExamples(t *testing.T) {
 	u.client = open(t, Config{Endpoints: u.endpoint})
 	programs := map[string]func(*testing.T){
 		"report": u.report, "worker": u.worker, "election": u.election, "follower": u.follower, "testing": u.testing,
+		"train": u.train,
 	}
 	page, err := os.ReadFile("../../docs/go.md")
 	ok(t, err)
@@ -72,6 +73,11 @@ func TestDocumentationExamples(t *testing.T) {
 
 func (u *user) report(t *testing.T) {
 	u.run(t, "bin/report; bin/report", `^(writing the report with token \d+\n){2}$`)
+}
+
+func (u *user) train(t *testing.T) {
+	acquire(t, u.client, "gpus", Pool("gpu0", "gpu1", "gpu2"))
+	u.run(t, "bin/train", `^training on gpu1\nstill held: true\n$`)
 }
 
 func (u *user) testing(t *testing.T) {

@@ -24,6 +24,9 @@ type Election struct {
 // return [ErrInvalid].
 func (c *Client) Election(key string, options ...Option) *Election {
 	o, err := newAcquireParams(key, options)
+	if o.slots != nil {
+		err = fail(ErrInvalid, "an election has one leader, so it cannot have a pool")
+	}
 	return &Election{client: c, key: key, lease: o.lease, maxHold: o.maxHold, invalid: err}
 }
 

@@ -30,6 +30,8 @@ var (
 	ErrTLS = errors.New("loquet: TLS failed")
 	// ErrInvalid means that an argument or setting is invalid, or that the servers do not allow or support it.
 	ErrInvalid = errors.New("loquet: invalid")
+	// ErrPoolMismatch means that the lock was not acquired because a holder or waiter uses another [Pool] or [PoolSize].
+	ErrPoolMismatch = errors.New("loquet: pool mismatch")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("loquet: the client is closed")
 	// ErrReleased is what [context.Cause] returns for a lock's context after [Lock.Release].

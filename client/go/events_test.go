@@ -236,7 +236,7 @@ func TestErrorsCarryTheKey(t *testing.T) {
 }
 
 func TestJSONAndLogForms(t *testing.T) {
-	lock := &Lock{&lockState{key: "k\x1b", token: 1<<64 - 1, ctx: background, holdUntil: century, validity: validity{lostAt: century}}}
+	lock := &Lock{&lockState{key: "k\x1b", grant: grant{token: 1<<64 - 1}, ctx: background, holdUntil: century, validity: validity{lostAt: century}}}
 	lock.client = &Client{pool: &pool{leaseClock: leaseClock}}
 	held := lock.client.heldError("k", &Holder{Name: "web", Held: -1, Left: time.Second, Holders: 1, Limit: 1}).withKey("k")
 	text, err := json.Marshal([]any{lock, held, lock.notHeldError(), lock.lost("why")})

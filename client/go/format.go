@@ -12,13 +12,19 @@ import (
 )
 
 // MarshalJSON returns {"key": "job", "token": "42", "held": true}, from which another process can [Client.Adopt] the
-// lock. The token is a string, because many JSON parsers round numbers of 64 bits.
+// lock. The token is a string, because many JSON parsers round numbers of 64 bits. A pool adds "slot" and "item".
 func (l *Lock) MarshalJSON() ([]byte, error) {
+	var slot *int
+	if number, ok := l.Slot(); ok {
+		slot = &number
+	}
 	return json.Marshal(struct {
 		Key   string `json:"key"`
 		Token uint64 `json:"token,string"`
 		Held  bool   `json:"held"`
-	}{l.key, l.token, l.Err() == nil})
+		Slot  *int   `json:"slot,omitempty"`
+		Item  string `json:"item,omitempty"`
+	}{l.key, l.token, l.Err() == nil, slot, l.Item()})
 }
 
 // LogValue returns the key and state of the lock for log/slog, without the token.
@@ -45,7 +51,7 @@ func (l *Lock) state() string {
 var kindNames = map[error]string{
 	ErrHeld: "held", ErrBusy: "busy", ErrUnavailable: "unavailable", ErrUnknown: "unknown", ErrLost: "lost",
 	ErrDenied: "denied", ErrTLS: "tls", ErrInvalid: "invalid", ErrClosed: "closed", context.Canceled: "canceled",
-	context.DeadlineExceeded: "deadline_exceeded",
+	context.DeadlineExceeded: "deadline_exceeded", ErrPoolMismatch: "pool_mismatch",
 }
 
 // MarshalJSON returns an object with "kind" (such as "held" or "lost") and "message". Where they apply, it also has

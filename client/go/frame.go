@@ -19,6 +19,8 @@ const (
 	opInstance   = 'D'
 	opError      = 'E'
 	opFailed     = 'F'
+	opSlot       = 'G'
+	opCheck      = 'H'
 	opInfo       = 'I'
 	opRenew      = 'K'
 	opExtend     = 'L'
@@ -46,6 +48,9 @@ const (
 // The readiness in an INFO frame once the connection's certificate has expired.
 const readyExpired = 2
 
+// The slot in the response to a check if the holder has none.
+const noSlot = 65535
+
 // Reasons in a FAILED frame.
 const (
 	reasonNoRight    = 1
@@ -57,6 +62,7 @@ const (
 	reasonWatches    = 13
 	reasonSuperseded = 14
 	reasonSilent     = 15
+	reasonOtherPool  = 16
 )
 
 // A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
@@ -103,6 +109,8 @@ type requestFrame struct {
 	value       string    // opValue and opClaim
 	claimID     *[16]byte // opClaim and opAbandon
 	attempt     uint32    // opClaim and opAbandon
+	digest      uint64    // the pool of an acquire, or 0
+	token       uint64    // opCheck
 	// extend applies only to renewals. If it is nonzero and the server is at feature level 3, the renewal is sent as
 	// opExtendOnly, with extend as its lease.
 	extend time.Duration
@@ -111,15 +119,19 @@ type requestFrame struct {
 // A response is a frame from server to client.
 type response struct {
 	op     byte
-	number uint64  // the number of the request; for opInstance, the instance ID
-	key    string  // the key; for opError and opInfo, the text
-	token  uint64  // opAcquire: the fencing token
-	failed byte    // opFailed: the opcode of the request that failed
-	code   byte    // opError: the code; opFailed: the reason; opInfo: nonzero if the server is ready
-	level  byte    // opInfo: the feature level
-	holder *Holder // opWho: the holder
-	state  *State  // opWatch: the event
+	number uint64        // the number of the request; for opInstance, the instance ID
+	key    string        // the key; for opError and opInfo, the text
+	token  uint64        // opAcquire and opSlot: the fencing token
+	slot   uint16        // opSlot and opCheck
+	left   time.Duration // opCheck: the remaining lease
+	failed byte          // opFailed: the opcode of the request that failed
+	code   byte          // opError: the code; opFailed: the reason; opInfo: nonzero if ready; opCheck: 1 if held
+	level  byte          // opInfo: the feature level
+	holder *Holder       // opWho: the holder
+	state  *State        // opWatch: the event
 }
+
+func (a *response) isGrant() bool { return a.op == opAcquire || a.op == opSlot }
 
 // units returns d as a whole number of units, rounded up.
 func units(d, unit time.Duration) uint32 {
@@ -135,6 +147,8 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		b = append(b, byte(units(q.lease, time.Second)))
 	case opWatch:
 		b = append(b, q.mode)
+	case opCheck:
+		b = wire.AppendUint64(b, q.token)
 	case opShare, opValue, opClaim:
 		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
 		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
@@ -151,7 +165,7 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 		b = wire.AppendUint32(append(b, q.claimID[:]...), q.attempt)
 	}
 	if q.op == opClaim {
-		b = wire.AppendUint64(b, 0) // reserved
+		b = wire.AppendUint64(b, q.digest)
 	}
 	if q.op == opValue || q.op == opClaim {
 		b = append(wire.AppendUint16(b, uint16(len(q.value))), q.value...)
@@ -166,11 +180,23 @@ func (q *requestFrame) acquires() bool {
 // reads reports whether the request asks for the state of a key, which needs the permission 'see'.
 func (q *requestFrame) reads() bool { return q.op == opWho || q.op == opWatch }
 
-func (q *requestFrame) needsLevel3() bool { return q.op == opValue || q.op == opWatch }
+// needs returns the feature level that the request needs and, for messages, the features of that level. The level is 0 if
+// it is below 3; see isBasic.
+func (q *requestFrame) needs() (level byte, features string) {
+	switch {
+	case q.digest != 0 || q.op == opCheck:
+		return 4, "pools and token checks"
+	case q.op == opValue || q.op == opWatch:
+		return 3, "values and watches"
+	}
+	return 0, ""
+}
 
 // changes reports whether the request can modify a lock. A request with token 0 cannot, because no holder has that
 // token.
-func (q *requestFrame) changes() bool { return !q.reads() && q.op != opPing && q.number != 0 }
+func (q *requestFrame) changes() bool {
+	return !q.reads() && q.op != opPing && q.op != opCheck && q.number != 0
+}
 
 // canShorten reports whether the request could shorten a lease if it were executed late.
 func (q *requestFrame) canShorten() bool {
@@ -179,7 +205,8 @@ func (q *requestFrame) canShorten() bool {
 
 // isBasic reports whether every server version supports the request.
 func (q *requestFrame) isBasic() bool {
-	return q.op != opShare && q.op != opExtend && q.op != opWho && !q.needsLevel3()
+	level, _ := q.needs()
+	return q.op != opShare && q.op != opExtend && q.op != opWho && level == 0
 }
 
 // matches reports whether a can be the response to q. The caller has already compared their numbers and keys.
@@ -187,8 +214,10 @@ func (q *requestFrame) matches(a *response) bool {
 	switch {
 	case a.op == opFailed:
 		return a.failed == q.op
+	case a.op == opSlot:
+		return q.digest != 0 && a.slot < q.limit
 	case q.acquires():
-		return a.op == opAcquire || a.op == opTimeout || a.op == opBusy
+		return a.op == opAcquire && q.digest == 0 || a.op == opTimeout || a.op == opBusy
 	case q.op == opRenew || q.op == opExtend:
 		return a.op == opRenew || a.op == opNotHeld
 	case q.op == opExtendOnly:
@@ -202,7 +231,7 @@ func (q *requestFrame) matches(a *response) bool {
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9, opWatch: 30,
-	opAbandon: 9,
+	opAbandon: 9, opSlot: 19, opCheck: 16,
 }
 
 // keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
@@ -242,6 +271,9 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	if !whole {
 		return 0, nil, nil
 	}
+	if op == opCheck && b[9] > 1 { // "HTTP/1.1 400 Bad Request" would otherwise pass for the result of a check.
+		return 0, nil, errProtocol
+	}
 	return offset + len(key) + 1, b[:offset+len(key)], nil
 }
 
@@ -252,6 +284,11 @@ func parseResponse(b []byte) response {
 	switch a.op {
 	case opAcquire:
 		a.token, a.number = wire.Uint64(b[1:]), wire.Uint64(b[9:])
+	case opSlot:
+		a.token, a.number, a.slot = wire.Uint64(b[1:]), wire.Uint64(b[9:]), wire.Uint16(b[17:])
+	case opCheck:
+		a.number, a.code, a.slot = wire.Uint64(b[1:]), b[9], wire.Uint16(b[14:])
+		a.left = time.Duration(wire.Uint32(b[10:])) * time.Millisecond
 	case opError:
 		a.code = b[1]
 	case opInfo:

@@ -27,10 +27,12 @@ type vector struct {
 
 type goldenFrame struct {
 	Op, Failed, Owner, Token, Nonce, Number, Instance, Held, Name, Key, Text string
-	ID, Revision, Value, Claim                                               string
+	ID, Revision, Value, Claim, Pool                                         string
 
 	Code, Level, Ready, Reason, Mode byte
 	Limit, Index, Holders, Waiters   int
+	Slot                             uint16
+	IsHeld                           byte `json:"is_held"`
 	Attempt                          uint32
 	Wait, Lease, Left                time.Duration
 	FineWait                         time.Duration `json:"wait_ms"`
@@ -64,17 +66,19 @@ func (f *goldenFrame) value() string {
 }
 
 func (f *goldenFrame) number() uint64 {
-	if f.ID != "" {
-		return u64(f.ID)
+	if f.ID+f.Owner != "" {
+		return u64(f.ID + f.Owner)
 	}
-	return u64(f.Owner+f.Token+f.Nonce+f.Number+f.Instance) + uint64(f.Index)
+	return u64(f.Token+f.Nonce+f.Number+f.Instance) + uint64(f.Index)
 }
 
 func (f *goldenFrame) response() response {
 	a := response{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason, level: f.Level}
 	switch a.op {
-	case 'A':
-		a.number, a.token = u64(f.Owner), u64(f.Token)
+	case 'A', 'G':
+		a.token, a.slot = u64(f.Token), f.Slot
+	case 'H':
+		a.code, a.left, a.slot = f.IsHeld, f.Left*time.Millisecond, f.Slot
 	case 'F':
 		a.failed = f.Failed[0]
 	case 'O':
@@ -109,7 +113,7 @@ func TestGoldenRequests(t *testing.T) {
 				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit), mode: f.Mode, value: f.value(),
 				wait: f.Wait*time.Second + f.FineWait*time.Millisecond, lease: f.Lease*time.Second + f.FineLease*time.Millisecond,
 			}
-			q.claimID, q.attempt = new([16]byte), f.Attempt
+			q.claimID, q.attempt, q.digest, q.token = new([16]byte), f.Attempt, u64(f.Pool), u64(f.Token)
 			_, err := hex.Decode(q.claimID[:], []byte(f.Claim))
 			ok(t, err)
 			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
@@ -135,9 +139,16 @@ func TestGoldenResponses(t *testing.T) {
 	}
 }
 
+func TestAnHTTPResponseIsNoCheck(t *testing.T) {
+	if got, err := decode(strings.NewReader("HTTP/1.1 400 Bad Request\r\n")); got != nil || err != errProtocol {
+		t.Fatal(got, err)
+	}
+}
+
 func FuzzResponses(f *testing.F) {
 	f.Add([]byte("I\x02\x01node\nPloquet?2\nA1234567812345678key\nFA\x0412345678k\nW1212121234123456781234\x03a bk\nE\x06bye\n"))
 	f.Add([]byte("O123456781234567812345678\x00\x01\x03\x00\x02a b\nvkey\n"))
+	f.Add([]byte("G123456781234567812key\nH12345678\x01123412key\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		whole, wholeErr := decode(bytes.NewReader(b))
 		pieces, piecesErr := decode(iotest.OneByteReader(bytes.NewReader(b)))

@@ -1,4 +1,4 @@
-// Sends and retries idempotent requests: releases, renewals and queries.
+// Sends and retries idempotent requests: releases, renewals, queries and token checks.
 
 package loquet
 
@@ -56,6 +56,12 @@ func (p *pool) retryIdempotent(ctx context.Context, q *request) outcome {
 		if r.err == nil {
 			got.origin = r.origin
 			return got
+		}
+		if r.err == errInstanceConflict {
+			if got.err = p.checkInstances(func() bool { return ctx.Err() != nil || !p.hasTimeLeft(&r) }); got.err != nil {
+				break
+			}
+			continue
 		}
 		got.unanswered = got.unanswered || r.sent && q.changes()
 		got.mayShorten = got.mayShorten || r.sent && r.canShorten()

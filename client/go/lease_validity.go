@@ -11,11 +11,13 @@ type validity struct {
 	lostAt     time.Duration
 }
 
-// reliable returns how long a holder may rely on a lease, counted from when the holder sent its request. It subtracts
-// two margins from the lease. The first is 10%, because NTP may slow the clock by that much. The second is another 10%,
-// but at most one second, to give the protected work time to stop.
+// lessDrift subtracts 10% from a lease, because NTP may slow the clock by that much.
+func lessDrift(lease time.Duration) time.Duration { return lease - lease/10 }
+
+// reliable returns how long a holder may rely on a lease, counted from when the holder sent its request. Besides the
+// drift, it subtracts another 10%, but at most one second, to give the protected work time to stop.
 func reliable(lease time.Duration) time.Duration {
-	return lease - lease/10 - min(lease/10, time.Second)
+	return lessDrift(lease) - min(lease/10, time.Second)
 }
 
 func newValidity(lease, sentAt time.Duration) validity {

@@ -6,6 +6,7 @@ import "time"
 const (
 	maxText    = 1024 // maximum length of a key or name, in bytes
 	maxValue   = 1024 // maximum length of a value, in bytes
+	maxItem    = 255  // maximum length of an item of a pool, in bytes
 	maxHolders = 65535
 	maxListed  = 1000 // a holder query can return only the oldest 1000 holders
 	minLease   = time.Second

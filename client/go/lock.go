@@ -15,13 +15,19 @@ import (
 // A Lock is one grant of a key. Once it is released or lost, it is never held again. Any goroutine may use it.
 type Lock struct{ *lockState }
 
+// A grant is what a server has given to one holder.
+type grant struct {
+	token      uint64
+	assignment *assignment // nil without a pool
+	origin     origin
+}
+
 // A lockState is the part of a [Lock] to which the client refers. Only the application refers to the Lock itself, so the
 // garbage collector can tell when the application has dropped it.
 type lockState struct {
+	grant
 	client      *Client
 	key         string
-	token       uint64
-	origin      origin
 	exclusive   bool
 	acquiredAt  time.Duration   // read from leaseClock, like the other times
 	values      context.Context // has the values of the acquiring call's context, and is never canceled
@@ -61,10 +67,10 @@ type lockState struct {
 
 // hold creates a Lock for a grant. The lock is lost immediately if its validity period t has already ended or the
 // client is closed.
-func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t validity, from origin) *Lock {
+func (c *Client) hold(ctx context.Context, o *acquireParams, g grant, t validity) *Lock {
 	now := c.pool.leaseClock()
 	l := &lockState{
-		client: c, key: o.key, token: token, origin: from, manual: o.manual, exclusive: o.limit == 1, acquiredAt: now,
+		client: c, key: o.key, grant: g, manual: o.manual, exclusive: o.limit == 1, acquiredAt: now,
 		values: context.WithoutCancel(ctx), renewalSlot: make(chan struct{}, 1), validity: t,
 		longestLease: o.lease, stalledBefore: c.scheduler.stalledUntil(now),
 	}
@@ -73,14 +79,14 @@ func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t val
 	if o.provisional {
 		l.provisional.Store(true)
 	}
-	l.ctx, l.cancel = context.WithCancelCause(l.mark(l.values))
+	l.ctx, l.cancel = context.WithCancelCause(l.assignment.addTo(l.mark(l.values)))
 	l.mu.Lock()
 	if !c.locks.add(l) {
 		l.end(l.lost("the client was closed").because(ErrClosed))
 	}
 	l.schedule(now)
 	l.mu.Unlock()
-	if c.fake != nil && !c.fake.Holds(l.key, token) { // A test revoked the grant while it was on its way.
+	if c.fake != nil && !c.fake.Holds(l.key, l.token) { // A test revoked the grant while it was on its way.
 		l.end(l.notHeldError())
 	}
 	return l.newHandle()
@@ -133,7 +139,7 @@ func (c *Client) adopt(ctx context.Context, o *acquireParams, token uint64, got 
 		return nil, unansweredRenewalError(o.key)
 	}
 	o.limit = maxHolders // The token may be a reader's, which must not be renewed whenever another reader comes or goes.
-	l := c.hold(ctx, o, token, newValidity(o.lease, got.sentAt), got.origin)
+	l := c.hold(ctx, o, grant{token: token, origin: got.origin}, newValidity(o.lease, got.sentAt))
 	if err := l.checkGrant(); err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ type LockSet struct {
 
 // LockAll acquires 1 to 64 distinct keys. All clients acquire them in the same order, so callers of LockAll cannot
 // deadlock each other. The options apply to each key, except that one wait covers them all, and that [MaxHold] counts
-// from the last grant.
+// from the last grant. A [Pool] is refused.
 //
 // On failure, LockAll releases the keys that it has acquired, and [Error.Key] names the key that failed. The error is
 // one of those of [Client.Acquire], or [ErrLost] if a key was lost during the wait for another.
@@ -40,6 +40,9 @@ func (c *Client) LockAll(ctx context.Context, keys []string, options ...Option) 
 		if o, err = newAcquireParams(key, options); err != nil {
 			return nil, err.withKey(key)
 		}
+	}
+	if o.slots != nil {
+		return nil, fail(ErrInvalid, "a pool cannot be combined with several keys: acquire it separately")
 	}
 	s := &LockSet{}
 	s.ctx, s.cancel = context.WithCancelCause(context.WithoutCancel(ctx))

@@ -24,7 +24,7 @@ func Lease(d time.Duration) Option { return func(o *acquireParams) { o.lease = d
 
 // Limit makes the lock a semaphore with up to n concurrent holders. If holders give different limits, the smallest
 // applies. The default is 1.
-func Limit(n int) Option { return func(o *acquireParams) { o.limit = n } }
+func Limit(n int) Option { return func(o *acquireParams) { o.limit, o.hasLimit = n, true } }
 
 // Shared acquires a read lock, which admits other readers but no writer. A writer acquires the key without this option.
 func Shared() Option { return Limit(maxHolders) }
@@ -50,6 +50,8 @@ type acquireParams struct {
 	wait, lease     time.Duration
 	maxHold         time.Duration
 	limit           int
+	hasLimit        bool      // an option has set the limit
+	slots           *slotPool // nil without a pool
 	endless, manual bool
 	provisional     bool // see Lock.provisional
 }
@@ -61,6 +63,9 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 	}
 	if o.wait < 0 || o.wait > maxTime {
 		return o, fail(ErrInvalid, "wait must be from 0 to 24h, not %v", o.wait)
+	}
+	if err := o.limitToPool(); err != nil {
+		return o, err
 	}
 	if o.limit < 1 || o.limit > maxHolders {
 		return o, fail(ErrInvalid, "limit must be from 1 to %d, not %d", maxHolders, o.limit)
@@ -115,6 +120,9 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	}
 	if o.value != "" {
 		q.op, q.value = opValue, o.value
+	}
+	if o.slots != nil { // Only opClaim has room for it, so the request is never sent below feature level 4.
+		q.digest = o.slots.digest
 	}
 	return q
 }

@@ -60,11 +60,11 @@ type pool struct {
 	releases      map[origin]*releaseQueue
 	contact       firstContact
 
-	watches     map[*watch]struct{} // all watches that have not ended
-	parked      map[*watch]struct{} // those that wait for feature level 3
-	level       byte                // the feature level that a ready server reported last
-	lastWatchID uint64
-	notice      earlyNotice
+	watches map[*watch]struct{} // all watches that have not ended
+	parked  map[*watch]struct{} // those that wait for feature level 3
+	level   byte                // the feature level that a ready server reported last
+	lastID  uint64              // of a watch or token check
+	notice  earlyNotice
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials, events *reporter) *pool {

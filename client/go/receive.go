@@ -108,7 +108,7 @@ func (c *conn) handleResponse(a *response) {
 	case r == nil:
 		c.closeFailed(c.mismatchError())
 	case r.givenUp && r.acquires():
-		if a.op == opAcquire {
+		if a.isGrant() {
 			c.pool.releaseInBackground(r.key, a.token, r.lease, c.origin())
 		}
 		c.pool.ended()
@@ -189,8 +189,8 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 		}
 		return fail(ErrInvalid, "the servers do not allow a lease of %v (see max_lease)", q.lease)
 	case reasonLevel:
-		if q.needsLevel3() {
-			return c.belowLevel3()
+		if level, _ := q.needs(); level > 0 {
+			return c.belowLevel(q)
 		}
 		return fail(ErrInvalid, "the cluster's feature level is too low for %s: upgrade all servers, then raise the level", features).because(errors.ErrUnsupported)
 	case reasonNoLeader:
@@ -203,6 +203,9 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 		return fail(ErrBusy, "%s has reached its limit on watches", c.server)
 	case reasonSuperseded:
 		return fail(ErrUnavailable, "%s reported that the attempt was superseded", c.server)
+	case reasonOtherPool:
+		return fail(ErrPoolMismatch, "pool mismatch: other clients of %s use a different list of items or a different size; "+
+			"the order of the items counts", quote(q.key))
 	case reasonSilent:
 		return fail(ErrUnavailable, "%s removed the waiter from the queue, because this process was blocked or cut off", c.server)
 	}
@@ -215,9 +218,10 @@ func (c *conn) tooOld() *Error {
 	return fail(ErrInvalid, "%s is too old: %s require Loquet 0.2.0", c.server, features).because(errors.ErrUnsupported)
 }
 
-func (c *conn) belowLevel3() *Error {
-	return fail(ErrInvalid, "values and watches require feature level 3, which %s lacks: upgrade all servers, then raise the level",
-		c.server).because(errors.ErrUnsupported)
+func (c *conn) belowLevel(q *requestFrame) *Error {
+	level, what := q.needs()
+	return fail(ErrInvalid, "%s require feature level %d, which %s lacks: upgrade all servers, then raise the level",
+		what, level, c.server).because(errors.ErrUnsupported)
 }
 
 func (c *conn) otherInstanceError() *Error {

@@ -54,8 +54,9 @@ type scenario struct {
 	random  *rand.Rand
 	key     string
 	clients []*loquet.Client
-	locks   []*loquet.Lock // all grants, including those that have ended
-	waits   []wait         // oldest first
+	pools   []loquet.Option // what an acquire may pass in place of a limit
+	locks   []*loquet.Lock  // all grants, including those that have ended
+	waits   []wait          // oldest first
 	trace   []string
 
 	observer *loquet.Observer
@@ -109,6 +110,7 @@ func (s *scenario) settle() {
 			if n := len(s.locks); n > 0 && got.lock.Token() <= s.locks[n-1].Token() {
 				s.t.Fatal("the tokens do not grow")
 			}
+			s.record(fmt.Sprint(got.lock.Slot())+got.lock.Item(), nil)
 			s.locks = append(s.locks, got.lock)
 		}
 		w.cancel()
@@ -118,6 +120,11 @@ func (s *scenario) settle() {
 	for i := 0; i < h.Holders; i++ {
 		h := s.who(i)
 		s.record(fmt.Sprint(h.Name, " limit ", h.Limit, " lease ", h.Left.Round(20*time.Minute)), nil)
+	}
+	for _, lock := range s.locks[max(len(s.locks)-3, 0):] {
+		check, err := s.clients[1].Check(background, s.key, lock.Token())
+		check.Left = check.Left.Round(18 * time.Minute) // 20 minutes less the drift
+		s.record(fmt.Sprint("check ", check), err)
 	}
 	s.recordLeader()
 }
@@ -150,7 +157,7 @@ func (s *scenario) step() {
 		limit, patience := pick(s.random, 1, 2, 3, 65535), pick(s.random, 0, time.Hour, time.Hour)
 		value := pick(s.random, "", fmt.Sprint("\xff\n", len(s.trace)))
 		done := begin(ctx, client, s.key,
-			loquet.Limit(limit), loquet.Wait(patience), loquet.Lease(lease), loquet.Value(value), loquet.NoRenewal())
+			pick(s.random, append(s.pools, loquet.Limit(limit))...), loquet.Wait(patience), loquet.Lease(lease), loquet.Value(value), loquet.NoRenewal())
 		s.waits = append(s.waits, wait{done, cancel})
 	case choice == 4 && len(s.waits) > 0:
 		i := s.random.Intn(len(s.waits))
@@ -180,6 +187,9 @@ func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client
 		client := newClient(loquet.Config{Name: name})
 		defer client.Close()
 		s.clients = append(s.clients, client)
+	}
+	if gpus := loquet.Pool("gpu0", "gpu1", "gpu2"); seed%2 == 0 {
+		s.pools = []loquet.Option{gpus, gpus, gpus, gpus, loquet.PoolSize(3)}
 	}
 	s.observer = s.clients[1].Election(s.key).Observe(background)
 	for i := 0; i < 40; i++ {

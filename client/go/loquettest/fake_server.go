@@ -4,8 +4,9 @@
 //	server.Hold("nightly")
 //	err := runReport(ctx, server.Client()) // errors.Is(err, loquet.ErrHeld)
 //
-// Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, fencing
-// tokens, leases, values, watches and claims of a real server with the default settings, but no ACLs or quotas.
+// Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, pools,
+// fencing tokens, token checks, leases, values, watches and claims of a real server with the default settings, but no
+// ACLs or quotas.
 //
 // Inside a testing/synctest bubble, waits and leases follow the bubble's fake clock. Create the server in the bubble.
 package loquettest
@@ -111,15 +112,16 @@ func (s *FakeServer) Hold(key string) (release func()) {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var token uint64
-	s.table.acquire(key, &waiter{name: "another client", limit: 1, respond: func(granted uint64) { token = granted }}, 0)
-	if token == 0 {
+	var held *holder
+	s.table.acquire(key, &waiter{name: "another client", limit: 1, respond: func(h *holder) { held = h }}, 0)
+	if held == nil {
 		s.t.Fatalf("loquettest: cannot hold %q: it is already held", key)
+		return func() {}
 	}
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.table.release(key, token)
+		s.table.release(key, held.token)
 	}
 }
 

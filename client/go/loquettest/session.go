@@ -14,6 +14,7 @@ import (
 
 const (
 	maxHolders   = 65535
+	noSlot       = 65535
 	maxLease     = time.Hour // the default of max_lease
 	maxName      = 200       // bytes, including the address
 	address      = "loquettest"
@@ -26,6 +27,7 @@ const (
 	reasonRange      = 2
 	reasonNoLeader   = 4
 	reasonSuperseded = 14
+	reasonOtherPool  = 16
 )
 
 // A request is a decoded frame from a client.
@@ -37,6 +39,8 @@ type request struct {
 	wait, lease time.Duration
 	limit       int
 	attempt     attempt
+	pool        uint64 // the digest, or 0
+	token       uint64 // of a check
 }
 
 // parseRequest decodes the frame at the start of b, and returns the bytes after it. The frames come from package loquet,
@@ -63,7 +67,7 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
 		if q.op == 'Q' {
 			takeAttempt()
-			take(8) // reserved
+			q.pool = take(8)
 		}
 		if q.op != 'S' {
 			size := take(2)
@@ -72,6 +76,8 @@ func parseRequest(b []byte) (q request, rest []byte) {
 	case 'Z':
 		q.number = take(8)
 		takeAttempt()
+	case 'H':
+		q.token, q.number = take(8), take(8)
 	case 'O':
 		q.mode, q.number = byte(take(1)), take(8)
 	case 'K':
@@ -142,6 +148,8 @@ func (c *conn) execute(q request) {
 		c.watch(q)
 	case q.op == 'W':
 		c.describe(q)
+	case q.op == 'H':
+		c.check(q)
 	case q.op != 'R':
 		c.send(c.renew(q), q.key, q.number)
 	case t.release(q.key, q.number):
@@ -156,21 +164,25 @@ func (c *conn) acquire(q request) {
 		c.send('B', q.key, q.number)
 		return
 	}
-	w := &waiter{name: c.name, value: q.value, limit: q.limit, lease: q.lease, conn: c, owner: q.number, attempt: q.attempt}
+	w := &waiter{
+		name: c.name, value: q.value, limit: q.limit, pool: q.pool, lease: q.lease, conn: c, owner: q.number, attempt: q.attempt,
+	}
 	isLost := c.server.lostResponses > 0
 	if isLost {
 		c.server.lostResponses--
 	}
 	w.refuse = func(reason byte) { c.fail(q, reason) }
-	w.respond = func(token uint64) {
+	w.respond = func(h *holder) {
 		switch {
 		case isLost:
 			c.broken = true
 			c.readable.Broadcast()
-		case token == 0:
+		case h == nil:
 			c.send('T', q.key, q.number)
+		case q.pool != 0:
+			c.send('G', q.key, h.token, q.number, h.slot)
 		default:
-			c.send('A', q.key, token, q.number)
+			c.send('A', q.key, h.token, q.number)
 		}
 	}
 	c.server.table.acquire(q.key, w, q.wait)
@@ -190,6 +202,14 @@ func (c *conn) renew(q request) byte {
 	}
 	c.server.table.startLease(q.key, h, q.lease)
 	return 'K'
+}
+
+func (c *conn) check(q request) {
+	if h := c.server.table.find(q.key, q.token); h != nil {
+		c.send('H', q.key, q.number, true, uint32(max(h.left().Milliseconds(), 1)), h.slot)
+	} else {
+		c.send('H', q.key, q.number, false, uint32(0), uint16(noSlot))
+	}
 }
 
 func (c *conn) watch(q request) {

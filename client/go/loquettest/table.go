@@ -31,6 +31,7 @@ type entry struct {
 type waiter struct {
 	name, value string
 	limit       int
+	pool        uint64        // the digest, or 0
 	lease       time.Duration // 0 if the lease never ends
 	conn        *conn
 	owner       uint64
@@ -38,13 +39,15 @@ type waiter struct {
 	arrival     uint64      // orders the queue
 	timer       *time.Timer // ends the wait
 
-	respond func(token uint64) // reports a grant, or a timeout if token is 0
-	refuse  func(reason byte)  // reports that the request has failed
+	respond func(h *holder)   // reports a grant, or a timeout if h is nil
+	refuse  func(reason byte) // reports that the request has failed
 }
 
 type holder struct {
 	name, value       string
 	limit             int
+	pool              uint64
+	slot              uint16 // noSlot without a pool
 	token             uint64
 	attempt           attempt
 	isRenewed         bool          // its claim can no longer end it
@@ -70,6 +73,24 @@ func (e *entry) limit() int {
 }
 
 func (e *entry) admits(w *waiter) bool { return len(e.holders) < min(e.limit(), w.limit) }
+
+// hasOtherPool reports whether a holder or waiter has a pool that differs from that of w.
+func (e *entry) hasOtherPool(w *waiter) bool {
+	differs := func(pool uint64) bool { return w.pool != 0 && pool != 0 && pool != w.pool }
+	return slices.ContainsFunc(e.holders, func(h *holder) bool { return differs(h.pool) }) ||
+		slices.ContainsFunc(e.waiters, func(other *waiter) bool { return differs(other.pool) })
+}
+
+// lowestFreeSlot returns a slot that is at most the number of holders.
+func (e *entry) lowestFreeSlot() uint16 {
+	isTaken := make([]bool, len(e.holders)+1)
+	for _, h := range e.holders {
+		if int(h.slot) < len(isTaken) {
+			isTaken[h.slot] = true
+		}
+	}
+	return uint16(slices.Index(isTaken, false))
+}
 
 func (e *entry) remove(matches func(*holder) bool) {
 	before := len(e.holders)
@@ -118,9 +139,12 @@ func (t *table) lookUp(key string) *entry {
 func (t *table) grant(key string, e *entry, w *waiter) {
 	t.lastToken++
 	h := &holder{name: w.name, value: w.value, limit: w.limit, token: t.lastToken, attempt: w.attempt, grantedAt: time.Now()}
+	if h.pool, h.slot = w.pool, noSlot; w.pool != 0 {
+		h.slot = e.lowestFreeSlot()
+	}
 	e.holders, e.changed, t.keys[key] = append(e.holders, h), true, e
 	t.startLease(key, h, w.lease)
-	w.respond(h.token)
+	w.respond(h)
 }
 
 func (t *table) startLease(key string, h *holder, lease time.Duration) {
@@ -131,7 +155,10 @@ func (t *table) startLease(key string, h *holder, lease time.Duration) {
 }
 
 func (t *table) acquire(key string, w *waiter, wait time.Duration) {
-	if e := t.lookUp(key); w.attempt.number == 0 || t.supersede(key, e, w) {
+	switch e := t.lookUp(key); {
+	case e.hasOtherPool(w):
+		w.refuse(reasonOtherPool)
+	case w.attempt.number == 0 || t.supersede(key, e, w):
 		t.grantOrQueue(key, e, w, wait)
 	}
 }
@@ -150,7 +177,7 @@ func (t *table) grantOrQueue(key string, e *entry, w *waiter, wait time.Duration
 	case position == 0 && e.admits(w):
 		t.grant(key, e, w)
 	case wait == 0:
-		w.respond(0)
+		w.respond(nil)
 	default:
 		e.waiters = slices.Insert(e.waiters, position, w)
 		w.timer = t.after(wait, func() { t.cancel(key, func(other *waiter) bool { return other == w }) })
@@ -166,7 +193,7 @@ func (t *table) cancel(key string, matches func(*waiter) bool) {
 	}
 	if i := slices.IndexFunc(e.waiters, matches); i >= 0 {
 		stop(e.waiters[i].timer)
-		e.waiters[i].respond(0)
+		e.waiters[i].respond(nil)
 		e.waiters = slices.Delete(e.waiters, i, i+1)
 		t.lookUp(key)
 	}
