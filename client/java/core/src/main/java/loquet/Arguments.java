@@ -4,8 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import loquet.internal.core.Limits;
+import loquet.internal.core.Slots;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -23,10 +26,7 @@ final class Arguments {
     }
 
     static String key(String key) {
-        byte[] bytes = key.getBytes(UTF_8);
-        // An unpaired surrogate is encoded as '?', which would turn different keys into the same one.
-        boolean isUnicode = key.equals(new String(bytes, UTF_8));
-        if (bytes.length == 0 || bytes.length > Protocol.KEY_MAX || key.indexOf('\n') >= 0 || !isUnicode) {
+        if (!isUtf8(key, Protocol.KEY_MAX) || key.indexOf('\n') >= 0) {
             throw new InvalidRequestException("a key must be 1 to 1024 bytes of UTF-8 without a line feed, not " + Text.quoted(key), key);
         }
         return key;
@@ -36,6 +36,29 @@ final class Arguments {
         List<String> distinct = keys.stream().map(Arguments::key).distinct().toList();
         inRange("the number of keys", distinct.size(), 1, Limits.KEYS_MAX);
         return distinct;
+    }
+
+    static long token(long token, String key) {
+        if (token == 0) {
+            throw new InvalidRequestException("a token must not be 0", key);
+        }
+        return token;
+    }
+
+    /** Follows the "validate a pool" rule. */
+    static Slots pool(List<String> items) {
+        inRange("the number of items in a pool", items.size(), 1, Protocol.LIMIT_MAX);
+        Set<String> seen = new HashSet<>();
+        for (String item : items) {
+            if (item == null || !isUtf8(item, Protocol.ITEM_MAX) || item.chars().anyMatch(Character::isISOControl)) {
+                throw invalid("the pool's item at index " + seen.size() + " must be 1 to 255 bytes of UTF-8 without control characters, "
+                        + "not " + (item == null ? "null" : Text.quoted(item)));
+            }
+            if (!seen.add(item)) {
+                throw invalid("the pool has the item " + Text.quoted(item) + " twice");
+            }
+        }
+        return Slots.of(items.size(), List.copyOf(items));
     }
 
     static long waitMs(Duration wait) {
@@ -73,6 +96,13 @@ final class Arguments {
             throw invalid(what + " must be from " + least + " to " + most + ", not " + number);
         }
         return number;
+    }
+
+    /** Returns whether the text is 1 to {@code most} bytes of UTF-8. */
+    private static boolean isUtf8(String text, int most) {
+        byte[] bytes = text.getBytes(UTF_8);
+        // An unpaired surrogate is encoded as '?', which would turn different texts into the same one.
+        return bytes.length > 0 && bytes.length <= most && text.equals(new String(bytes, UTF_8));
     }
 
     private static long roundUp(Duration time) {

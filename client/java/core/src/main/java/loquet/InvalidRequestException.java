@@ -1,7 +1,7 @@
 package loquet;
 
 /** The request had no effect because an argument or setting is invalid, or the servers do not support it. */
-public final class InvalidRequestException extends LoquetException {
+public sealed class InvalidRequestException extends LoquetException permits PoolMismatchException {
     private static final long serialVersionUID = 1;
 
     /** Creates the exception. {@code key} may be null. */

@@ -3,6 +3,8 @@ package loquet;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
+import java.util.List;
+import loquet.internal.core.Slots;
 import loquet.internal.core.Terms;
 import loquet.internal.wire.Protocol;
 
@@ -11,14 +13,17 @@ public final class LockOptions {
     /** The limit of a read lock, which admits any number of readers but no exclusive holder. */
     public static final int SHARED = Protocol.LIMIT_MAX;
 
-    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, 1, true, new byte[0], false, 0));
+    private static final int UNSET = 0;
+    private static final LockOptions DEFAULTS = new LockOptions(new Terms(0, 30_000, UNSET, true, new byte[0], false, 0, Slots.NONE));
 
     private final long waitMs;
     private final long leaseMs;
+    /** The argument of withLimit, or UNSET. */
     private final int limit;
     private final boolean autoRenew;
     private final byte[] value;
     private final long maxHoldMs;
+    private final Slots slots;
 
     private LockOptions(Terms terms) {
         waitMs = terms.waitMs();
@@ -27,6 +32,10 @@ public final class LockOptions {
         autoRenew = terms.renews();
         value = terms.value();
         maxHoldMs = terms.maxHoldMs();
+        slots = terms.slots();
+        if (slots.isPool() && limit != UNSET && limit != slots.size()) {
+            throw Arguments.invalid("a pool sets the limit to its size, " + slots.size() + ": remove withLimit(" + limit + ")");
+        }
     }
 
     /** Returns the options for one attempt at an exclusive lock, with a lease of 30 s that is renewed automatically. */
@@ -36,23 +45,38 @@ public final class LockOptions {
 
     /** Sets how long to wait, up to a day. A call overruns this by at most 1.5 s. Zero makes one attempt, which may take 5 s. */
     public LockOptions withWait(Duration wait) {
-        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs));
+        return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, slots));
     }
 
     /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
     public LockOptions withLease(Duration lease) {
-        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs));
+        return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, slots));
     }
 
     /** Sets the number of holders. Above 1, the key is a semaphore. For a read-write lock, readers pass {@link #SHARED} and writers 1. */
     public LockOptions withLimit(int holders) {
         int valid = Arguments.inRange("the limit", holders, 1, SHARED);
-        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs));
+        return new LockOptions(new Terms(waitMs, leaseMs, valid, autoRenew, value, false, maxHoldMs, slots));
+    }
+
+    /**
+     * Gives the lock one of 1 to 65,535 distinct items, which {@link LoquetLock#item} returns. An item is 1 to 255 bytes of UTF-8 without
+     * control characters. All holders and waiters of the key must list the same items in the same order, or else the acquire throws
+     * {@link PoolMismatchException}. A pool sets the limit, and requires feature level 4.
+     */
+    public LockOptions withPool(List<String> items) {
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, Arguments.pool(items)));
+    }
+
+    /** Like {@link #withPool(List)}, for slots without items, such as worker IDs. {@link LoquetLock#slot} is then below {@code size}. */
+    public LockOptions withPool(int size) {
+        Slots pool = Slots.of(Arguments.inRange("the size of a pool", size, 1, Protocol.LIMIT_MAX), List.of());
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
     }
 
     /** Sets whether the lock is renewed in the background until it is released. */
     public LockOptions withAutoRenew(boolean enabled) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, enabled, value, false, maxHoldMs, slots));
     }
 
     /**
@@ -60,12 +84,12 @@ public final class LockOptions {
      * reached, the lock is lost and no longer renewed. The key is not released, because the work may still be stopping.
      */
     public LockOptions withMaxHold(Duration time) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time)));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, Arguments.maxHoldMs(time), slots));
     }
 
     /** Attaches up to 1024 bytes to the grant, which an {@link Election} on the key reports. Requires feature level 3. */
     public LockOptions withValue(byte[] bytes) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, Arguments.value(bytes), false, maxHoldMs, slots));
     }
 
     /** Attaches text to the grant, as UTF-8. */
@@ -75,12 +99,17 @@ public final class LockOptions {
 
     @Override
     public String toString() {
-        return "LockOptions[wait=" + Duration.ofMillis(waitMs) + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + limit
+        return "LockOptions[wait=" + Duration.ofMillis(waitMs) + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + holders()
+                + (slots.isPool() ? ", pool=" + slots.size() + (slots.items().isEmpty() ? " slots" : " items") : "")
                 + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"
                 + (maxHoldMs == 0 ? "" : ", maxHold=" + Duration.ofMillis(maxHoldMs)) + "]";
     }
 
     Terms terms(boolean namesHolder) {
-        return new Terms(waitMs, leaseMs, limit, autoRenew, value, namesHolder, maxHoldMs);
+        return new Terms(waitMs, leaseMs, holders(), autoRenew, value, namesHolder, maxHoldMs, slots);
+    }
+
+    private int holders() {
+        return slots.isPool() ? slots.size() : limit == UNSET ? 1 : limit;
     }
 }

@@ -77,6 +77,7 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
      * @throws UnknownOutcomeException if an attempt got no response and no later one was granted. At feature level 4, the client
      *     abandons the attempt in the background. Below it, a grant ends with its lease
      * @throws DeniedException if a permission is missing or TLS failed
+     * @throws PoolMismatchException if a holder or waiter of the key uses another pool
      * @throws InvalidRequestException if the key is invalid, or the servers do not allow the options
      * @throws ClientClosedException if the client is closed
      */
@@ -125,7 +126,8 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     /**
      * Acquires 1 to 64 keys within one wait, or none of them. All clients use the same order, so such calls cannot deadlock. It throws like
-     * {@link #lock(String, LockOptions)}, and {@link LockLostException} if it loses one key while it waits for another.
+     * {@link #lock(String, LockOptions)}, and {@link LockLostException} if it loses one key while it waits for another. The options
+     * must not have a pool.
      */
     public LockSet lockAll(Collection<String> keys, LockOptions options) throws InterruptedException {
         return acquireAll(keys, options).await();
@@ -138,7 +140,7 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     /**
      * Takes over a token that was acquired elsewhere, and renews it for the lease in {@code options}. Only one process may renew a token.
-     * The wait, limit and value do not apply. Interrupting the call does not release the token.
+     * The wait, limit, pool and value do not apply. Interrupting the call does not release the token.
      *
      * @throws LockLostException if the token does not hold the key
      */
@@ -151,6 +153,23 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
         return adoption(key, token, options).start();
     }
 
+    /**
+     * Asks the cluster whether a token holds a key. This is linearizable, changes nothing, and may take 5 s. It requires feature level 4
+     * and the permission to lock the key. An exception says nothing about the token.
+     *
+     * <p>The lock may end right after the check, so a resource that can store tokens should compare them instead.
+     */
+    public TokenCheck check(String key, long token) throws InterruptedException {
+        Driver driver = supervisor.driver();
+        return await(driver, tokenQuery(driver, key, token));
+    }
+
+    /** Like {@link #check}. */
+    public CompletableFuture<TokenCheck> checkAsync(String key, long token) {
+        Driver driver = supervisor.driver();
+        return OperationFuture.start(driver, tokenQuery(driver, key, token));
+    }
+
     /** Returns the oldest holder of a key, or nothing if the key is free. */
     public Optional<Holder> who(String key) throws InterruptedException {
         return status(key, 0).holder();
@@ -159,9 +178,7 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
     /** Returns the numbers of holders and waiters, and the holder at {@code index}, from 0 (the oldest) to 999. It may take 5 s. */
     public KeyStatus status(String key, int index) throws InterruptedException {
         Driver driver = supervisor.driver();
-        Query<KeyStatus> query = query(driver, key, index);
-        driver.await(query);
-        return OperationFuture.outcome(query);
+        return await(driver, query(driver, key, index));
     }
 
     /** Like {@link #status}. */
@@ -215,15 +232,25 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
 
     private Acquisition<LeaseSet, LockSet> acquireAll(Collection<String> keys, LockOptions options) {
         List<String> valid = Arguments.keys(keys);
-        return new Acquisition<>(supervisor, (core, onLoss) -> new AcquireAll(core, valid, options.terms(true), onLoss), LockSet::new);
+        Terms terms = options.terms(true);
+        if (terms.slots().isPool()) {
+            throw Arguments.invalid("a pool cannot be combined with several keys: acquire it separately");
+        }
+        return new Acquisition<>(supervisor, (core, onLoss) -> new AcquireAll(core, valid, terms, onLoss), LockSet::new);
     }
 
     private Acquisition<Lease, LoquetLock> adoption(String key, long token, LockOptions options) {
-        Arguments.key(key);
-        if (token == 0) {
-            throw new InvalidRequestException("a token must not be 0", key);
-        }
+        Arguments.token(token, Arguments.key(key));
         return new Acquisition<>(supervisor, (core, onLoss) -> new Adopt(core, key, token, options.terms(false), onLoss), LoquetLock::new);
+    }
+
+    private static <T> T await(Driver driver, Query<T> query) throws InterruptedException {
+        driver.await(query);
+        return OperationFuture.outcome(query);
+    }
+
+    private static Query<TokenCheck> tokenQuery(Driver driver, String key, long token) {
+        return Query.check(driver.core(), Arguments.key(key), Arguments.token(token, key));
     }
 
     private static Query<KeyStatus> query(Driver driver, String key, int index) {

@@ -2,7 +2,10 @@ package loquet;
 
 import java.util.Optional;
 
-/** The base class of all failures. No subclass includes another, except that {@link DeniedException} includes {@link TlsException}. */
+/**
+ * The base class of all failures. No subclass includes another, except that {@link DeniedException} includes {@link TlsException}, and
+ * {@link InvalidRequestException} includes {@link PoolMismatchException}.
+ */
 public abstract sealed class LoquetException extends RuntimeException permits LockHeldException, ServerBusyException, UnavailableException,
         UnknownOutcomeException, LockLostException, DeniedException, InvalidRequestException, ClientClosedException {
     private static final long serialVersionUID = 1;

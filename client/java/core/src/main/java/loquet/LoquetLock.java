@@ -2,6 +2,7 @@ package loquet;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import loquet.internal.core.Drain;
@@ -10,7 +11,7 @@ import loquet.internal.core.Operation;
 import loquet.internal.core.Renewal;
 import loquet.internal.io.Clock;
 
-/** An acquired lock on one key, or one slot of a semaphore. */
+/** An acquired lock on one key, which may be one of the holders of a semaphore or pool. */
 public sealed class LoquetLock extends LockHandle permits Leadership {
     private final Lease lease;
 
@@ -30,6 +31,19 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
      */
     public final long token() {
         return lease.token();
+    }
+
+    /**
+     * Returns the lock's slot in its {@linkplain LockOptions#withPool(int) pool}, counted from 0, or nothing if it was acquired without a
+     * pool or adopted. Like the token, the slot can still be read after the lock has ended.
+     */
+    public final OptionalInt slot() {
+        return lease.slot();
+    }
+
+    /** Returns the item of the lock's slot, or nothing unless its pool has {@linkplain LockOptions#withPool(java.util.List) items}. */
+    public final Optional<String> item() {
+        return Optional.ofNullable(lease.item());
     }
 
     /** Restarts the lease with its current length. See {@link #renew(Duration)}. */

@@ -20,7 +20,7 @@ class ManualIT {
     private static final String REPOSITORY = System.getProperty("loquet.repository");
     private static final String JAR = REPOSITORY + "/loquet/loquet-client/" + VERSION + "/loquet-client-" + VERSION;
     private static final List<String> OUTPUT = List.of("working with token \\d+", "locked [accounts/a, accounts/b]",
-            "reporting with token \\d+", "exported with token \\d+",
+            "reporting with token \\d+", "exported with token \\d+", "training on gpu0", "still held: true",
             "leading with token \\d+", "the leader is at db-1.example:5432", "acquired: false", "held: false");
     private static final String POM = """
             <project>

@@ -25,7 +25,7 @@ import loquet.internal.wire.Text;
 
 /**
  * A lock server inside the JVM, for the tests of applications. It serves real clients on a free loopback port, with the queues, limits,
- * tokens, leases, claims, values and watches of a real server. It is thread-safe, and its threads are daemon threads.
+ * pools, tokens, token checks, leases, claims, values and watches of a real server. It is thread-safe, and its threads are daemon threads.
  *
  * <pre>{@code
  * try (FakeServer server = FakeServer.start()) {
@@ -139,7 +139,7 @@ public final class FakeServer implements AutoCloseable {
      * @throws LockHeldException if the key is held
      */
     public Hold hold(String key, String name, int limit, String value) {
-        Attempt attempt = new Attempt(name, limit, Double.POSITIVE_INFINITY, value.getBytes(UTF_8), token -> { });
+        Attempt attempt = new Attempt(name, limit, Double.POSITIVE_INFINITY, value.getBytes(UTF_8), granted -> { });
         if (limit < 1 || limit > Protocol.LIMIT_MAX || attempt.value.length > Protocol.VALUE_MAX) {
             throw new InvalidRequestException("the limit must be from 1 to 65535, and the value at most 1024 bytes", key);
         }

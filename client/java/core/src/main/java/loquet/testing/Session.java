@@ -114,6 +114,7 @@ final class Session {
             }
             case 'R' -> release(request);
             case 'W' -> describe(request.key(), (int) request.field(0));
+            case 'H' -> check(id, table.holder(id.key, request.field(0)));
             case 'O' -> {
                 watches.put(id, (int) request.field(0));
                 watches.remove(id, Protocol.WATCH_ONCE);
@@ -141,9 +142,10 @@ final class Session {
             if (fault == FakeServer.Fault.LOST_RESPONSE) {
                 doomed.add(id);
             }
-            enter(request, new Attempt(name, limit, leaseMs / 1000.0, request.value(), token -> {
+            enter(request, new Attempt(name, limit, leaseMs / 1000.0, request.value(), granted -> {
                 waits.remove(id);
-                conclude(id, Frame.of('A', id.key, token, id.number));
+                conclude(id, granted.pool == 0 ? Frame.of('A', id.key, granted.token, id.number)
+                        : Frame.of('G', id.key, granted.token, id.number, granted.slot));
             }), waitMs);
         }
     }
@@ -153,12 +155,17 @@ final class Session {
         if (request.op() == 'Q') {
             attempt.claim = claimOf(request);
             attempt.number = request.field(6);
+            attempt.pool = request.field(7);
             attempt.onSuperseded = () -> {
                 waits.remove(id);
                 refuse(request, Protocol.F_SUPERSEDED);
             };
             if (service.claims.hasHad(attempt.claim, attempt.number)) {
                 refuse(request, Protocol.F_SUPERSEDED);
+                return;
+            }
+            if (table.entry(id.key).hasOtherPool(attempt.pool)) {
+                refuse(request, Protocol.F_OTHER_POOL);
                 return;
             }
         }
@@ -218,9 +225,17 @@ final class Session {
         }
         Attempt attempt = entry.holders().get(index);
         long heldMs = (long) ((table.now() - attempt.grantedAt) * 1000);
-        long leftMs = Math.min((long) ((attempt.expiresAt - table.now()) * 1000), service.maxLeaseMs);
-        Frame response = Frame.of('W', key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs);
+        Frame response = Frame.of('W', key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs(attempt));
         output.accept(response.with(nameOf(attempt), new byte[0]));
+    }
+
+    private void check(Id id, Attempt holder) {
+        output.accept(holder == null ? Frame.of('H', id.key, id.number, 0, 0, Protocol.NO_SLOT)
+                : Frame.of('H', id.key, id.number, 1, leftMs(holder), holder.slot));
+    }
+
+    private long leftMs(Attempt holder) {
+        return Math.min((long) ((holder.expiresAt - table.now()) * 1000), service.maxLeaseMs);
     }
 
     private void sendEvent(Id id) {

@@ -1,11 +1,13 @@
 package loquet.testing;
 
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** The lock table of the fake server: the rules of docs/protocol.md, without any I/O. */
 final class Table {
@@ -17,6 +19,17 @@ final class Table {
 
         boolean admits(Attempt attempt) {
             return holders.size() < Math.min(limit(), attempt.limit);
+        }
+
+        /** Returns whether a holder or waiter has a pool that differs from this one. */
+        boolean hasOtherPool(long pool) {
+            return pool != 0 && Stream.concat(holders.stream(), waiters.stream()).anyMatch(each -> each.pool != 0 && each.pool != pool);
+        }
+
+        int lowestFreeSlot() {
+            BitSet taken = new BitSet();
+            holders.forEach(each -> taken.set(each.slot));
+            return taken.nextClearBit(0);
         }
     }
 
@@ -97,7 +110,10 @@ final class Table {
         attempt.token = ++lastToken;
         attempt.grantedAt = now;
         attempt.expiresAt = now + attempt.lease;
+        if (attempt.pool != 0) {
+            attempt.slot = entry.lowestFreeSlot();
+        }
         entry.holders.add(attempt);
-        attempt.onGrant.accept(attempt.token);
+        attempt.onGrant.accept(attempt);
     }
 }

@@ -22,6 +22,7 @@ import loquet.LoquetException;
 import loquet.LoquetLock;
 import loquet.RealServer;
 import loquet.Support;
+import loquet.TokenCheck;
 import org.junit.jupiter.api.Test;
 
 /** Runs the same random steps against the test double and a real server, and compares everything that a client can see. */
@@ -66,10 +67,16 @@ class DifferentialIT {
             }
         }
 
+        /** Most acquires of the second key use a pool. */
+        private static LockOptions anyLimitOrPool(Random random, String key) {
+            LockOptions limited = LockOptions.defaults().withLimit(List.of(1, 2, 3, LockOptions.SHARED).get(random.nextInt(4)));
+            return key.equals(KEYS.get(0)) || random.nextInt(4) == 0 ? limited : LockOptions.defaults().withPool(List.of("x", "y", "z"));
+        }
+
         private String act(Random random) throws Exception {
             String key = KEYS.get(random.nextInt(KEYS.size()));
             Duration lease = Duration.ofSeconds(List.of(200, 400, 1000, 4000).get(random.nextInt(4)));
-            LockOptions options = LockOptions.defaults().withLimit(List.of(1, 2, 3, LockOptions.SHARED).get(random.nextInt(4)))
+            LockOptions options = anyLimitOrPool(random, key)
                     .withValue("v".repeat(random.nextInt(3))).withLease(Duration.ofSeconds(200)).withAutoRenew(false);
             int action = random.nextInt(7);
             if (action == 0) {
@@ -97,6 +104,10 @@ class DifferentialIT {
                 KeyStatus status = client.status(key, index);
                 view.add(List.of(status.holders(), status.waiters(), status.holder().map(holder -> List.of(holder.name(), holder.identity(),
                         holder.limit(), Math.round(holder.remaining().toSeconds() / 200.0)))));
+            }
+            for (LoquetLock lock : locks) {
+                TokenCheck check = client.check(key, lock.token());
+                view.add(List.of(lock.slot(), lock.item(), check.held(), check.slot(), Math.round(check.remaining().toSeconds() / 180.0)));
             }
             return view;
         }

@@ -88,6 +88,7 @@ public final class Acquire extends Operation<Lease> {
         request.retry = retry;
         request.leaseMs = lease.leaseMs;
         request.limit = terms.limit();
+        request.slots = terms.slots();
         request.value = terms.value();
         request.waits = waits;
         core.pool.submit(request);

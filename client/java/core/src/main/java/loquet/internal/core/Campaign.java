@@ -18,7 +18,7 @@ public final class Campaign extends Operation<Lease> {
 
     /** Returns the terms of a campaign. Its wait is the longest possible, because a new acquire joins the end of the queue. */
     public static Terms terms(long leaseMs, long maxHoldMs, byte[] value) {
-        return new Terms(Protocol.DAY_MS, leaseMs, 1, true, value, false, maxHoldMs);
+        return new Terms(Protocol.DAY_MS, leaseMs, 1, true, value, false, maxHoldMs, Slots.NONE);
     }
 
     @Override

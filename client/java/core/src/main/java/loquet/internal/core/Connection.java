@@ -421,7 +421,7 @@ public final class Connection {
         }
         forget(request);
         request.complete(frame);
-        if (request.unwanted && frame.op() == 'A') {
+        if (request.unwanted && request.isGranted()) {
             core.releases.add(Grant.of(request.key, frame.field(0), instance, request.leaseMs, scheduler.now));
         }
     }

@@ -7,6 +7,7 @@ import loquet.InvalidRequestException;
 import loquet.LockHeldException;
 import loquet.LockLostException;
 import loquet.LoquetException;
+import loquet.PoolMismatchException;
 import loquet.ServerBusyException;
 import loquet.TlsException;
 import loquet.UnavailableException;
@@ -34,7 +35,7 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
      * After any kind but UNKNOWN and STOPPED, a request was definitely not executed. LOST is certain, and MAYBE_LOST is not. STOPPED means
      * that an unexpected error has ended the core, and that its successor accepts the call.
      */
-    public enum Kind { HELD, BUSY, UNAVAILABLE, UNKNOWN, LOST, MAYBE_LOST, DENIED, TLS, INVALID, CLOSED, STOPPED }
+    public enum Kind { HELD, BUSY, UNAVAILABLE, UNKNOWN, LOST, MAYBE_LOST, DENIED, TLS, INVALID, POOL_MISMATCH, CLOSED, STOPPED }
 
     static Failure of(Kind kind, String text) {
         return new Failure(kind, text, false, null, null);
@@ -54,7 +55,8 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
 
     /** Returns whether repeating the request cannot help. */
     boolean isFinal() {
-        return kind == Kind.DENIED || kind == Kind.TLS || kind == Kind.INVALID || kind == Kind.CLOSED || kind == Kind.STOPPED;
+        return kind == Kind.DENIED || kind == Kind.TLS || kind == Kind.INVALID || kind == Kind.POOL_MISMATCH || kind == Kind.CLOSED
+                || kind == Kind.STOPPED;
     }
 
     public boolean isLoss() {
@@ -71,6 +73,7 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
             case DENIED -> new DeniedException(text, key);
             case TLS -> new TlsException(text, key);
             case INVALID -> new InvalidRequestException(text, key);
+            case POOL_MISMATCH -> new PoolMismatchException(text, key);
             case CLOSED -> new ClientClosedException(text, key);
         };
     }

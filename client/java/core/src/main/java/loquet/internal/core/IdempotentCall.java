@@ -18,6 +18,8 @@ final class IdempotentCall extends Operation<Request> {
     /** If X leaves a longer lease than requested, whether to follow it with one L, which is not retried. */
     boolean mustShorten;
     Claim claim;
+    /** See {@link Request#token}. */
+    long token;
     /** See {@link Request#instance}. */
     long instance;
 
@@ -69,12 +71,13 @@ final class IdempotentCall extends Operation<Request> {
     }
 
     private void attempt() {
-        request = new Request(this, op, op == 'O' || op == 'Z' ? core.nextId() : number, realDeadline());
+        request = new Request(this, op, op == 'O' || op == 'Z' || op == 'H' ? core.nextId() : number, realDeadline());
         request.retry = retry;
         request.leaseMs = leaseMs;
         request.extendMs = extendMs;
         request.leaseEnds = leaseEnds;
         request.claim = claim;
+        request.token = token;
         request.instance = instance;
         request.mode = Protocol.WATCH_ONCE;
         core.pool.submit(request);
@@ -102,7 +105,9 @@ final class IdempotentCall extends Operation<Request> {
     }
 
     private void conclude() {
-        if (request.response == null) {
+        if (request.failure == Failure.INSTANCE_CONFLICT) {
+            attemptAfter(new InstanceCheck(core, key, realDeadline()));
+        } else if (request.response == null) {
             boolean timedOut = request.isOpen() && request.connection != null;
             settle();
             retryOrFail(timedOut ? blameServer() : request.failure);
@@ -116,6 +121,16 @@ final class IdempotentCall extends Operation<Request> {
         } else {
             succeed(request);
         }
+    }
+
+    private void attemptAfter(InstanceCheck check) {
+        call(check, () -> {
+            if (check.failure() != null) {
+                fail(check.failure());
+            } else {
+                attempt();
+            }
+        });
     }
 
     /** Stops waiting for the current attempt, and records whether it may still take effect. */

@@ -3,6 +3,7 @@ package loquet.internal.core;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Consumer;
 import loquet.Event;
@@ -60,6 +61,8 @@ public final class Lease implements Holding {
     private final Scheduler scheduler;
     private final Consumer<Failure> onLoss;
     private final Timer timer = new Timer(this::review);
+    private OptionalInt slot = OptionalInt.empty();
+    private String item;
     private boolean renews;
     private boolean defersLoss;
     private boolean ignoresLoss;
@@ -110,6 +113,15 @@ public final class Lease implements Holding {
         return token;
     }
 
+    public OptionalInt slot() {
+        return slot;
+    }
+
+    /** Returns the item of the slot, or null. */
+    public String item() {
+        return item;
+    }
+
     /** Returns the server that last confirmed the lease. Any thread may call this. */
     public Endpoint server() {
         return server;
@@ -132,7 +144,7 @@ public final class Lease implements Holding {
 
     @Override
     public Lease copyTo(Core other) {
-        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0), unused -> { });
+        Lease copy = new Lease(other, key, new Terms(0, leaseMs, 1, false, new byte[0], false, 0, Slots.NONE), unused -> { });
         copy.token = token;
         copy.instance = instance;
         copy.longestMs = longestMs;
@@ -222,6 +234,10 @@ public final class Lease implements Holding {
     void grantedBy(Request acquire) {
         token = acquire.response.field(0);
         instance = acquire.connection.instance;
+        if (acquire.slots.isPool()) {
+            slot = OptionalInt.of((int) acquire.response.field(2));
+            item = acquire.slots.item(slot.getAsInt());
+        }
     }
 
     /** Has the lock lost this long from now, or never for 0. */

@@ -37,9 +37,13 @@ final class PendingRequests {
     /** Returns the oldest request that the response can belong to, or null. */
     Request match(Frame response) {
         char op = response.op();
-        long number = op == 'W' || op == 'O' ? response.field(0) : response.lastField();
+        long number = switch (op) {
+            case 'W', 'O', 'H' -> response.field(0);
+            case 'G' -> response.field(1);
+            default -> response.lastField();
+        };
         for (Request request : slots.getOrDefault(new Slot(number, response.key()), List.of())) {
-            if (op == 'F' ? request.op == response.field(0) : request.accepts(op)) {
+            if (op == 'F' ? request.op == response.field(0) : request.accepts(response)) {
                 return request;
             }
         }

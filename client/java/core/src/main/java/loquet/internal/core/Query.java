@@ -2,12 +2,15 @@ package loquet.internal.core;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.Function;
 import loquet.Holder;
 import loquet.KeyState;
 import loquet.KeyStatus;
 import loquet.Leader;
+import loquet.TokenCheck;
 import loquet.internal.wire.Frame;
+import loquet.internal.wire.Protocol;
 
 /**
  * A linearizable read of a key.
@@ -16,7 +19,7 @@ import loquet.internal.wire.Frame;
  */
 public final class Query<T> extends Operation<T> {
     private final IdempotentCall call;
-    private final Function<Frame, T> parser;
+    private final Function<Request, T> parser;
 
     /** The parts of a client name: "IDENTITY TEXT", and with mTLS two spaces and the address. */
     private record Name(String identity, String text, String address) {
@@ -27,18 +30,34 @@ public final class Query<T> extends Operation<T> {
         }
     }
 
-    private Query(Core core, char op, int index, String key, Function<Frame, T> parser) {
+    private Query(Core core, char op, int index, String key, Function<Request, T> parser) {
         super(core, key);
         this.call = new IdempotentCall(core, op, index, key, Limits.REQUEST_TIMEOUT);
         this.parser = parser;
     }
 
     public static Query<KeyStatus> status(Core core, String key, int index) {
-        return new Query<>(core, 'W', index, key, Query::parseStatus);
+        return new Query<>(core, 'W', index, key, request -> parseStatus(request.response));
     }
 
     public static Query<KeyState> state(Core core, String key) {
-        return new Query<>(core, 'O', 0, key, event -> parseState(event, false));
+        return new Query<>(core, 'O', 0, key, request -> parseState(request.response, false));
+    }
+
+    /** Follows the "never guess a check" rule. */
+    public static Query<TokenCheck> check(Core core, String key, long token) {
+        Query<TokenCheck> query = new Query<>(core, 'H', 0, key, each -> parseCheck(each.response, core.scheduler.now - each.sentAt));
+        query.call.token = token;
+        return query;
+    }
+
+    private static TokenCheck parseCheck(Frame response, double secondsSinceSent) {
+        if (response.field(1) == 0) {
+            return new TokenCheck(false, Duration.ZERO, OptionalInt.empty());
+        }
+        double leftMs = response.field(2) * Limits.TRUSTED_FRACTION - secondsSinceSent * 1000;
+        OptionalInt slot = response.field(3) == Protocol.NO_SLOT ? OptionalInt.empty() : OptionalInt.of((int) response.field(3));
+        return new TokenCheck(true, Duration.ofMillis((long) Math.max(leftMs, 0)), slot);
     }
 
     static KeyStatus parseStatus(Frame response) {
@@ -67,7 +86,7 @@ public final class Query<T> extends Operation<T> {
             if (call.failure() != null) {
                 fail(call.failure());
             } else {
-                succeed(parser.apply(call.result().response));
+                succeed(parser.apply(call.result()));
             }
         });
     }

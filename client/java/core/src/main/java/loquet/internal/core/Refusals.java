@@ -24,6 +24,8 @@ final class Refusals {
             case Protocol.F_RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == 'O' ? "does not support this kind of watch"
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
             case Protocol.F_LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
+            case Protocol.F_OTHER_POOL -> Failure.of(Kind.POOL_MISMATCH, "pool mismatch: other clients of " + Text.quoted(request.key)
+                    + " use a different list of items or a different size; the order of the items counts");
             case Protocol.F_MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe("has reached its limit on watches (max_watches)"));
             default -> Failure.reported(Kind.UNAVAILABLE, connection.describe(outage(reason)));
         };

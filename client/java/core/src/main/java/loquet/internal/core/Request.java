@@ -41,6 +41,9 @@ final class Request {
     /** If finite, the lease of a renewal is cut to end at this time, however late it is sent. */
     double leaseEnds = Limits.NEVER;
     int limit = 1;
+    Slots slots = Slots.NONE;
+    /** The token of a check. */
+    long token;
     byte[] value;
     boolean waits;
     /** Whether an S is sent as A, with a shorter wait, to a server that does not support it. */
@@ -84,20 +87,22 @@ final class Request {
     }
 
     boolean isGranted() {
-        return response != null && response.op() == 'A';
+        return response != null && (response.op() == 'A' || response.op() == 'G');
     }
 
     boolean isWatch() {
         return onEvent != null;
     }
 
-    /** Returns whether a response with this opcode, other than F, can belong to this request. */
-    boolean accepts(char responseOp) {
-        return switch (responseOp) {
-            case 'A', 'T', 'B' -> isAcquire();
+    /** Returns whether a response other than F can belong to this request. */
+    boolean accepts(Frame frame) {
+        return switch (frame.op()) {
+            case 'A' -> isAcquire() && !slots.isPool();
+            case 'G' -> frame.field(2) < slots.size();
+            case 'T', 'B' -> isAcquire();
             case 'K' -> op == 'K' || op == 'L' || op == 'X';
             case 'N' -> op == 'K' || op == 'L' || op == 'X' || op == 'R';
-            default -> op == responseOp;
+            default -> op == frame.op();
         };
     }
 
@@ -127,6 +132,10 @@ final class Request {
         if (!mayUse(target)) {
             return claim != null ? Claim.OUT_OF_REACH : Failure.OTHER_INSTANCE;
         }
+        if (target.level < Protocol.LEVEL_CLAIMS && (slots.isPool() || op == 'H')) {
+            return Failure.of(Kind.INVALID, target.describe("does not support pools and token checks, which require feature level 4: "
+                    + "upgrade all servers, then raise the level"));
+        }
         if (target.level < 3 && (op == 'V' || op == 'O')) {
             return Failure.of(Kind.INVALID, target.describe("does not support values and watches, which require feature level 3: "
                     + "upgrade all servers, then raise the level"));
@@ -135,7 +144,7 @@ final class Request {
             return Failure.of(Kind.INVALID, target.describe("is too old: shared locks, holder queries, fractional leases "
                     + "and times above 255 s require Loquet 0.2.0"));
         }
-        return isAcquire() && pool.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
+        return (isAcquire() || op == 'H') && pool.hasInstanceConflict() ? Failure.INSTANCE_CONFLICT : null;
     }
 
     Frame frame() {
@@ -144,8 +153,10 @@ final class Request {
         return switch (op) {
             case 'A' -> Frame.of(op, key, (Math.min(waitMs, Protocol.BASIC_MAX_MS) + 999) / 1000, leaseMs / 1000, number);
             case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
-            case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, 0).with("", value);
+            case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, slots.digest())
+                    .with("", value);
             case 'Z' -> Frame.of(op, key, number, claim.high, claim.low, claim.attempt);
+            case 'H' -> Frame.of(op, key, token, number);
             case 'K' -> Frame.of(op, key, leaseMs / 1000, number);
             case 'L', 'X' -> Frame.of(op, key, leaseMs, number);
             case 'O' -> Frame.of(op, key, mode, number);

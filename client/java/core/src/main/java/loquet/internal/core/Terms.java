@@ -6,10 +6,12 @@ package loquet.internal.core;
  * @param renews whether the lock is renewed automatically
  * @param namesHolder whether to query the holder for the message if the key is held
  * @param maxHoldMs the maximum hold time, or 0 for none
+ * @param slots the pool, or {@link Slots#NONE}
  */
-public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs) {
+public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs,
+        Slots slots) {
     /** Returns the terms for one key of a set, which must stay held while the others are acquired. */
     Terms forMember(long leftMs) {
-        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0);
+        return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0, slots);
     }
 }

@@ -24,7 +24,8 @@ public enum Codec {
             new Layout('O', Body.KEY, 1, 8),
             new Layout('U', Body.KEY, 8),
             new Layout('Q', Body.VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8), // A claim is two fields.
-            new Layout('Z', Body.KEY, 8, 8, 8, 4)),
+            new Layout('Z', Body.KEY, 8, 8, 8, 4),
+            new Layout('H', Body.KEY, 8, 8)),
     RESPONSES(
             new Layout('A', Body.KEY, 8, 8),
             new Layout('T', Body.KEY, 8),
@@ -40,7 +41,9 @@ public enum Codec {
             new Layout('F', Body.KEY, 1, 1, 8),
             new Layout('W', Body.NAME_KEY, 2, 2, 2, 4, 8, 4),
             new Layout('O', Body.NAME_VALUE_KEY, 8, 8, 8, 2),
-            new Layout('Z', Body.KEY, 8));
+            new Layout('Z', Body.KEY, 8),
+            new Layout('G', Body.KEY, 8, 8, 2),
+            new Layout('H', Body.KEY, 8, 1, 4, 2));
 
     /** An upper bound on the size of a frame. */
     public static final int FRAME_MAX = 32 + Protocol.NAME_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;
@@ -118,6 +121,9 @@ public enum Codec {
         int end = findEnd(data, keyAt, input.limit(), body);
         if (end < 0) {
             return null;
+        }
+        if (this == RESPONSES && layout.op == 'H' && get(data, at + 9, 1) > 1) { // "HTTP/1.1 400" would otherwise pass for such a frame.
+            throw new ProtocolException("an unknown opcode");
         }
         byte[] value = valueLength == 0 ? EMPTY : Arrays.copyOfRange(data, keyAt - valueLength, keyAt);
         input.position(end + 1);

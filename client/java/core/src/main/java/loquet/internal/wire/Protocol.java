@@ -6,14 +6,17 @@ public final class Protocol {
     public static final int KEY_MAX = 1024;
     public static final int NAME_MAX = 200;
     public static final int VALUE_MAX = 1024;
+    public static final int ITEM_MAX = 255;
     public static final int LIMIT_MAX = 65_535;
+    /** The slot in an H response if the holder has none. */
+    public static final int NO_SLOT = 65_535;
     public static final int INDEX_MAX = 999;
     public static final long LEASE_MIN_MS = 1000;
     /** The longest wait or lease. */
     public static final long DAY_MS = 86_400_000;
     /** The longest wait or lease of the A and K frames. */
     public static final long BASIC_MAX_MS = 255_000;
-    /** The feature level that has the Q and Z frames. */
+    /** The feature level that has the Q, Z and H frames. */
     public static final int LEVEL_CLAIMS = 4;
 
     /** The nonces "loquet?2" and "loquet?3". */
@@ -35,6 +38,7 @@ public final class Protocol {
     public static final int F_MAX_WATCHES = 13;
     public static final int F_SUPERSEDED = 14;
     public static final int F_SILENT = 15;
+    public static final int F_OTHER_POOL = 16;
 
     public static final int E_STOPPING = 6;
     public static final int E_NO_LEADER = 7;

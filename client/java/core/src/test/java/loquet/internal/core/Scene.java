@@ -56,7 +56,7 @@ final class Scene {
     }
 
     static Terms terms(long waitMs, long leaseMs, boolean renews) {
-        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false, 0);
+        return new Terms(waitMs, leaseMs, 1, renews, new byte[0], false, 0, Slots.NONE);
     }
 
     void run(Runnable action) {

@@ -1,5 +1,6 @@
 package loquet.internal.wire;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -29,7 +30,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CodecTest {
     private static final HexFormat HEX = HexFormat.of();
     private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode id "
-            + "instance revision index holders limit waiters held left token owner claim attempt reserved nonce").split(" "));
+            + "instance revision index holders limit waiters held token owner is_held left slot claim attempt "
+            + "pool nonce").split(" "));
 
     private static JSONObject load(String name) throws IOException {
         return new JSONObject(Files.readString(Support.ROOT.resolve("tests/golden/" + name + ".json")));
@@ -90,7 +92,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools"})
     void requests(String suffix) throws IOException {
         for (JSONObject vector : vectors(load("requests" + suffix)).values()) {
             if (vector.has("frame")) {
@@ -100,7 +102,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools"})
     void responses(String suffix) throws IOException {
         JSONObject file = load("answers" + suffix);
         Map<String, JSONObject> vectors = vectors(file);
@@ -113,10 +115,16 @@ class CodecTest {
     }
 
     @Test
+    void anHttpResponseIsNoCheck() {
+        ByteBuffer input = ByteBuffer.wrap("HTTP/1.1 400 Bad Request\r\n".getBytes(UTF_8));
+        assertThrows(ProtocolException.class, () -> Codec.RESPONSES.decode(input));
+    }
+
+    @Test
     void damagedResponsesAreRejectedOrSurviveARoundTrip() throws IOException {
         Random random = Support.random();
         List<byte[]> samples = new ArrayList<>();
-        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"), load("answers_claims"))
+        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"), load("answers_claims"), load("answers_pools"))
                 .forEach(file -> vectors(file).values().forEach(each -> samples.add(HEX.parseHex(each.getString("hex") + "0a"))));
         int rejected = 0;
         for (int round = 0; round < 20_000; round++) {

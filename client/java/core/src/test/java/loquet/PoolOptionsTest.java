@@ -1,0 +1,84 @@
+package loquet;
+
+import static loquet.Support.assertContains;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import loquet.internal.core.Terms;
+import loquet.testing.FakeServer;
+import org.json.JSONArray;
+import org.json.JSONObject;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+
+/** Tests the digest and validation of pools. */
+class PoolOptionsTest {
+    private static final LockOptions DEFAULTS = LockOptions.defaults();
+
+    private static void assertInvalid(String message, Executable call) {
+        assertContains(message, assertThrows(InvalidRequestException.class, call).getMessage());
+    }
+
+    @Test
+    void digestsMatchTheGoldenVectors() throws IOException {
+        JSONArray pools = new JSONObject(Files.readString(Support.ROOT.resolve("tests/golden/requests_pools.json"))).getJSONArray("pools");
+        assertFalse(pools.isEmpty());
+        for (Object each : pools) {
+            JSONObject vector = (JSONObject) each;
+            List<String> items = vector.getJSONArray("items").toList().stream().map(String.class::cast).toList();
+            Terms terms = (items.isEmpty() ? DEFAULTS.withPool(vector.getInt("limit")) : DEFAULTS.withPool(items)).terms(false);
+            assertEquals(Long.parseUnsignedLong(vector.getString("pool"), 16), terms.slots().digest(), vector.getString("name"));
+            assertEquals(vector.getInt("limit"), terms.limit(), vector.getString("name"));
+        }
+    }
+
+    @Test
+    void invalidPoolsAreExplained() {
+        assertInvalid("size of a pool must be from 1 to 65535, not 0", () -> DEFAULTS.withPool(0));
+        assertInvalid("not 65536", () -> DEFAULTS.withPool(65_536));
+        assertInvalid("number of items in a pool must be from 1 to 65535, not 0", () -> DEFAULTS.withPool(List.of()));
+        assertInvalid("not 65536", () -> DEFAULTS.withPool(Collections.nCopies(65_536, "a")));
+        assertInvalid("the item 'a' twice", () -> DEFAULTS.withPool(List.of("a", "b", "a")));
+        for (String item : Arrays.asList("", "é".repeat(128), "b\r", "\u007f", "\u009f", "\ud800", null)) {
+            assertInvalid("item at index 1 must be 1 to 255 bytes of UTF-8", () -> DEFAULTS.withPool(Arrays.asList("a", item)));
+        }
+    }
+
+    @Test
+    void aPoolSetsTheLimitInEitherOrder() {
+        for (int limit : new int[] {1, 4, LockOptions.SHARED}) {
+            assertInvalid("its size, 3: remove withLimit(" + limit + ")", () -> DEFAULTS.withLimit(limit).withPool(3));
+            assertInvalid("its size, 3: remove withLimit(" + limit + ")", () -> DEFAULTS.withPool(3).withLimit(limit));
+        }
+        assertEquals(3, DEFAULTS.withPool(3).withLimit(3).terms(false).limit());
+        assertEquals(4, DEFAULTS.withPool(3).withPool(4).terms(false).limit());
+    }
+
+    @Test
+    void optionsKeepACopyOfTheirPool() {
+        List<String> items = new ArrayList<>(List.of("a", "b"));
+        LockOptions options = DEFAULTS.withPool(items).withWait(Duration.ZERO).withLease(Duration.ofSeconds(9)).withAutoRenew(false)
+                .withValue("v").withMaxHold(Duration.ZERO);
+        items.clear();
+        assertEquals(List.of("a", "b"), options.terms(false).slots().items());
+        assertContains("limit=2, pool=2 items,", options.toString());
+    }
+
+    @Test
+    void invalidCallsAreRefused() {
+        try (FakeServer server = FakeServer.start()) {
+            LoquetClient client = server.client();
+            assertInvalid("cannot be combined with several keys", () -> client.lockAll(List.of("a", "b"), DEFAULTS.withPool(2)));
+            assertInvalid("a token must not be 0", () -> client.check("k", 0));
+            assertInvalid("a key must be", () -> client.checkAsync("", 1));
+        }
+    }
+}
