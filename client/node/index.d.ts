@@ -96,6 +96,19 @@ export interface AcquireOptions extends AdoptOptions {
   signal?: AbortSignal | undefined;
   /** Shown to observers of the key while this grant is its oldest. Needs feature level 3 unless it is empty. */
   value?: Value | undefined;
+  /**
+   * Up to 65,535 distinct items, or a size. It sets the limit, and the lock's `slot` and `item` say which one it got. All
+   * clients of the key must use the same pool, in the same order. Needs feature level 4.
+   */
+  pool?: readonly string[] | number | undefined;
+}
+
+/** What is known of a token that held its key at one moment during a check. */
+export interface TokenCheck {
+  /** The time left on the lease when the response arrived, unless the holder releases or shortens it. */
+  remaining: number;
+  /** The holder's slot, if it acquired the key with a pool. */
+  slot?: number;
 }
 
 export interface Holder {
@@ -126,6 +139,10 @@ export interface Lock {
   readonly key: string;
   /** The fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects. */
   readonly token: bigint;
+  /** The number, from 0, that no other holder of the pool has. Undefined for a lock that was adopted or has no pool. */
+  readonly slot: number | undefined;
+  /** The pool's item for `slot`. Undefined unless the pool is an array. */
+  readonly item: string | undefined;
   /**
    * Aborted with a {@link LostError} when the lock is lost. Inside `using`, it is also aborted when the caller's signal
    * is.
@@ -157,7 +174,7 @@ export interface Lock {
    */
   detach(): Promise<bigint>;
   /** Returns a snapshot, with the token as a string. */
-  toJSON(): { key: string; token: string; held: boolean; remaining: number };
+  toJSON(): { key: string; token: string; slot?: number; item?: string; held: boolean; remaining: number };
   /** Releases the lock. Rejects only if the lock was lost, with a {@link LostError}. */
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -270,7 +287,7 @@ export class Client {
    * Acquires 1 to 64 keys, in an order that cannot deadlock with other callers of this method. `wait` covers them all. On
    * failure it releases the keys that it has acquired, and the error's `key` names the one that failed.
    */
-  lockAll(keys: Iterable<string> & object, options?: AcquireOptions): Promise<LockSet>;
+  lockAll(keys: Iterable<string> & object, options?: AcquireOptions & { pool?: undefined }): Promise<LockSet>;
   /** Returns the election on `key`, without contacting a server. Throws an {@link InvalidError} for a bad argument. */
   election(key: string, options?: ElectionOptions): Election;
   /**
@@ -280,6 +297,11 @@ export class Client {
   adopt(key: string, token: bigint | string, options?: AdoptOptions): Promise<Lock>;
   /** Releases a lock that was acquired elsewhere. Resolves to false if the token does not hold the key. */
   release(key: string, token: bigint | string): Promise<boolean>;
+  /**
+   * Asks the cluster whether the token holds the key, and changes nothing. Resolves to null if it does not, and rejects on
+   * any failure. The lock may end right after the check, so prefer fencing where the resource allows it.
+   */
+  check(key: string, token: bigint | string): Promise<TokenCheck | null>;
   /** Returns the state of a key and one of its holders. `index` selects the holder; 0 is the oldest. */
   who(key: string, index?: number): Promise<KeyState>;
   /** Resolves when a ready server has responded. */
@@ -296,7 +318,7 @@ export class Client {
 
 export type ErrorCode =
   | 'LOQUET_HELD' | 'LOQUET_BUSY' | 'LOQUET_UNAVAILABLE' | 'LOQUET_UNKNOWN' | 'LOQUET_LOST'
-  | 'LOQUET_DENIED' | 'LOQUET_TLS' | 'LOQUET_INVALID' | 'LOQUET_CLOSED';
+  | 'LOQUET_DENIED' | 'LOQUET_TLS' | 'LOQUET_INVALID' | 'LOQUET_POOL_MISMATCH' | 'LOQUET_CLOSED';
 
 export class LoquetError extends Error {
   constructor(message: string, details?: { key?: string; cause?: unknown });
@@ -338,5 +360,7 @@ export class DeniedError extends LoquetError { readonly code: 'LOQUET_DENIED'; }
 export class TlsError extends LoquetError { readonly code: 'LOQUET_TLS'; }
 /** The request was not executed: an argument is invalid, or the servers do not allow or support it. */
 export class InvalidError extends LoquetError { readonly code: 'LOQUET_INVALID'; }
+/** The lock was not acquired because a holder or waiter of the key uses a different pool. */
+export class PoolMismatchError extends LoquetError { readonly code: 'LOQUET_POOL_MISMATCH'; }
 /** The client was closed. */
 export class ClosedError extends LoquetError { readonly code: 'LOQUET_CLOSED'; }

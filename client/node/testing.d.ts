@@ -14,6 +14,7 @@ export interface HoldOptions {
   limit?: number | undefined;
   shared?: boolean | undefined;
   value?: Value | undefined;
+  pool?: readonly string[] | number | undefined;
 }
 
 export interface FakeHolder {
@@ -23,11 +24,13 @@ export interface FakeHolder {
   limit: number;
   /** Absent if the holder has no value. */
   value?: Uint8Array;
+  /** Absent if the holder has no pool. */
+  slot?: number;
 }
 
 /**
- * An in-memory lock service with FIFO queues, limits, increasing tokens, leases, claims, values and watches. It opens
- * no socket.
+ * An in-memory lock service with FIFO queues, limits, pools, increasing tokens, leases, claims, values, watches and
+ * token checks. It opens no socket.
  *
  * It needs no timer to respond. If a test advances fake timers, waits time out and leases expire accordingly, except that
  * a lock that is renewed automatically stays held while the server is available.
@@ -36,8 +39,8 @@ export class FakeServer {
   constructor(options?: FakeServerOptions);
   /** Returns a real client of this server. The options `endpoints` and `tls` are ignored. */
   client(options?: ClientOptions): Client;
-  /** Holds a key as another client would. Throws a `HeldError` if the key cannot be acquired at once. */
-  hold(key: string, options?: HoldOptions): { token: bigint; release(): void };
+  /** Holds a key as another client would. Throws a `HeldError` or `PoolMismatchError` if it cannot do so at once. */
+  hold(key: string, options?: HoldOptions): { token: bigint; slot?: number; item?: string; release(): void };
   /** Ends the leases of all holders of a key, and returns their number. Their locks are lost before the call returns. */
   expire(key: string): number;
   /** Releases a key as an operator would. For its holders, this is the same as `expire`. */

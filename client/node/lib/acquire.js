@@ -76,8 +76,9 @@ class Acquisition {
       this.#throwIfLate(Infinity);
       const since = this.#mustConfirm(response.token, sentAt) ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
+      const { token, slot } = response;
       return new Lease(this.#pool, this.#params,
-        { token: response.token, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
+        { token, slot, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
     } catch (error) {
       this.#releaseInBackground(response.token);
       throw error;
@@ -195,12 +196,12 @@ class Acquisition {
 
   /** @param {bigint} owner */
   #submit(owner) {
-    const { key, wait, limit, value } = this.#params;
+    const { key, wait, limit, value, slots } = this.#params;
     const lease = this.#firstLease;
     const request = new Request(
       // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
       (time, level) => acquireFrame(key, owner,
-        { wait: Math.min(wait, this.#deadline - time), lease, limit, value }, level),
+        { wait: Math.min(wait, this.#deadline - time), lease, limit, value, pool: slots?.digest }, level),
       this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
     request.claim = this.#request?.claim;
     this.#request = request;
@@ -307,4 +308,4 @@ class Acquisition {
   }
 }
 
-module.exports = { Acquisition };
+module.exports = { Acquisition, newOwner };

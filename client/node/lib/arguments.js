@@ -3,12 +3,19 @@
 
 const { buffer: { Buffer }, util: { inspect, types } } = require('./builtins').builtins();
 const { InvalidError, LoquetError } = require('./errors');
-const { DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX } = require('./limits');
+const {
+  DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, ITEM_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX,
+} = require('./limits');
+const { digestOf } = require('./pool-digest');
 
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
  * @typedef {ReturnType<typeof checkParams>} AcquireParams
+ * @typedef {{size: number, items: string[], digest: bigint}} Slots a pool; `items` is empty if it is only a size
  */
+
+/** @type {WeakMap<object, Slots>} Validating and hashing a long list takes much longer than an acquire. */
+const knownPools = new WeakMap();
 
 /** @param {string} name @param {string} rule @param {unknown} value */
 function invalid(name, rule, value) {
@@ -123,18 +130,63 @@ function checkMaxHold(ms) {
   throw invalid('maxHold', `a number of milliseconds above 0 and up to ${HOLD_MAX_MS} (a year)`, ms);
 }
 
+/** @param {unknown[]} items */
+function checkItems(items) {
+  if (items.length === 0 || items.length > LIMIT_MAX) throw new InvalidError(`a pool must have 1 to ${LIMIT_MAX} items`);
+  /** @type {Set<string>} */
+  const seen = new Set();
+  for (const [index, item] of items.entries()) {
+    if (typeof item !== 'string') {
+      const hint = typeof item === 'number' ? ' (for numbered slots, pass a size)' : '';
+      throw invalid(`pool[${index}]`, `a string${hint}`, item);
+    }
+    if (item === '' || Buffer.byteLength(item) > ITEM_MAX || /[\p{Cc}\p{Surrogate}]/u.test(item)) {
+      throw invalid(`pool[${index}]`, `1 to ${ITEM_MAX} bytes of UTF-8 without control characters`, item);
+    }
+    if (seen.has(item)) throw new InvalidError(`the pool has the item '${item}' twice`);
+    seen.add(item);
+  }
+  return [...seen];
+}
+
+/** @param {unknown} pool @returns {Slots} */
+function checkPool(pool) {
+  if (typeof pool === 'number') {
+    const size = checkCount('the size of a pool', pool, 1, LIMIT_MAX);
+    return { size, items: [], digest: digestOf(size, []) };
+  }
+  if (typeof pool === 'string') {
+    const hint = /^\s*\d+\s*$/.test(pool) ? 'convert a size with Number()' : "write ['a', 'b'] instead of 'a,b'";
+    throw invalid('pool', `an array of strings or a number (${hint})`, pool);
+  }
+  if (!Array.isArray(pool)) throw invalid('pool', 'an array of strings or a number', pool);
+  let slots = knownPools.get(pool);
+  if (slots?.size !== pool.length || slots.items.some((item, index) => item !== pool[index])) {
+    const items = checkItems(pool);
+    slots = { size: items.length, items, digest: digestOf(items.length, items) };
+    knownPools.set(pool, slots);
+  }
+  return slots;
+}
+
 /** @param {string} key @param {import('../index').AcquireOptions} options */
 function checkParams(key, options) {
-  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold']);
-  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold } = options;
+  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold', 'pool']);
+  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold, pool } = options;
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
+  if (shared && pool !== undefined) throw new InvalidError('set either shared or pool, not both');
+  const slots = pool === undefined ? undefined : checkPool(pool);
+  if (slots && (limit ?? slots.size) !== slots.size) {
+    throw new InvalidError(`a pool of ${slots.size} sets the limit to ${slots.size}: remove the limit option`);
+  }
   return {
     key: checkKey(key),
     wait: checkTime('wait', wait, 0),
     lease: checkLease(lease),
-    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? 1, 1, LIMIT_MAX),
+    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? slots?.size ?? 1, 1, LIMIT_MAX),
+    slots,
     renew,
     signal: checkSignal(signal),
     value: checkValue(value),

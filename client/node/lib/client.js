@@ -2,22 +2,23 @@
 'use strict';
 
 const { os, path, util: { inspect } } = require('./builtins').builtins();
-const { Acquisition } = require('./acquire');
+const { Acquisition, newOwner } = require('./acquire');
 const args = require('./arguments');
 const { sendIdempotent, errorOf, renew, unansweredRenewalError } = require('./idempotent');
 const { Credentials } = require('./credentials');
 const { Election } = require('./election');
-const { LostError } = require('./errors');
+const { InvalidError, LostError } = require('./errors');
 const { Events } = require('./events');
 const { CLOSED } = require('./failures');
 const { heldError, queryHolder, stateOf } = require('./holder');
 const { Lease, asyncDispose } = require('./lease');
-const { INDEX_MAX, LIMIT_MAX } = require('./limits');
+const { INDEX_MAX, LEASE_SHARE, LIMIT_MAX } = require('./limits');
 const { Lock, guard, watchForLeak } = require('./lock');
 const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
 const { Pool } = require('./pool');
 const { now } = require('./time');
+const { NO_SLOT } = require('./wire');
 
 /** @import * as api from '../index' */
 
@@ -71,6 +72,7 @@ class Client {
   async lockAll(given, options = {}) {
     const keys = args.checkKeys(given);
     const params = args.checkParams(keys[0], options);
+    if (params.slots) throw new InvalidError('a pool cannot be combined with a set of keys');
     return this.#pool.track(acquireAll(this.#pool, keys, params,
       (key, each, onStart) => /** @type {Promise<Lease>} */ (this.#acquire(key, each, true, onStart))));
   }
@@ -129,7 +131,7 @@ class Client {
     const run = checked(key, () => args.checkWork(options, work));
     const given = /** @type {api.AcquireOptions | undefined} */ (options);
     const lease = /** @type {Lease} */ (await this.#acquire(key, given === undefined ? {} : given, true));
-    return guard(lease, trackNesting(this.#pool, lease, given, run), given?.signal);
+    return guard(lease, trackNesting(this.#pool, lease, run), given?.signal);
   }
 
   /** @param {string} key @param {bigint | string} given @param {api.AdoptOptions} options */
@@ -177,6 +179,21 @@ class Client {
     const result = await this.#pool.releases.release({ key, token, lease: 0, grantedBy: this.#pool.lastReady });
     if (result.failure) throw errorOf(key, 'released', result);
     return result.response.op === 'R';
+  }
+
+  /**
+   * Reports only what a server has answered (the "never guess a check" rule).
+   * @param {string} key
+   * @param {bigint | string} given
+   */
+  async check(key, given) {
+    checked(key, () => args.checkKey(key));
+    const token = checked(key, () => args.checkToken(given));
+    const result = await sendIdempotent(this.#pool, { op: 'H', text: key, id: newOwner(), token });
+    if (result.failure) throw errorOf(key, 'checked', { failure: result.failure });
+    const { isHeld, left, slot } = /** @type {import('./wire').Response & {op: 'H'}} */ (result.response);
+    const remaining = Math.max(0, Math.floor(result.sentAt + left * LEASE_SHARE - now()));
+    return isHeld ? { remaining, ...(slot !== NO_SLOT && { slot }) } : null;
   }
 
   /** @param {string} key */

@@ -206,12 +206,14 @@ class Connection {
 
   /** @param {wire.Frame} frame @returns {Failure | undefined} */
   #whyNotSend({ op }) {
+    if (this.level < 4 && 'QH'.includes(op)) return failures.belowLevel(this.label, 4, 'pools and token checks');
     if (!this.hasInfo && 'SLW'.includes(op)) return failures.tooOld(this.label);
     if (this.level < 3 && 'VO'.includes(op)) {
       this.#pool.onLevel(this.level);
-      return failures.belowLevel3(this.label);
+      return failures.belowLevel(this.label, 3, 'values and watches');
     }
-    return wire.ACQUIRES.includes(op) && this.#pool.hasConflict() ? failures.INSTANCE_CONFLICT : undefined;
+    const needsOneInstance = op === 'H' || wire.ACQUIRES.includes(op);
+    return needsOneInstance && this.#pool.hasConflict() ? failures.INSTANCE_CONFLICT : undefined;
   }
 
   /**
@@ -477,6 +479,7 @@ class Connection {
       return;
     }
     const { frame } = request;
+    if (response.op === 'G') response = { ...response, op: 'A' }; // From here on, a grant with a slot is like any other.
     const wasSilent = response.op === 'F' && frame.op === 'Q' && response.reason === failures.SILENT_WAITER;
     if (wasSilent && now() >= request.deadline) {
       // No time is left for another attempt, and the key was held for as long as this one waited.

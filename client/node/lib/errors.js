@@ -24,6 +24,7 @@ class UnknownError extends LoquetError { code = /** @type {const} */ ('LOQUET_UN
 class DeniedError extends LoquetError { code = /** @type {const} */ ('LOQUET_DENIED'); }
 class TlsError extends LoquetError { code = /** @type {const} */ ('LOQUET_TLS'); }
 class InvalidError extends LoquetError { code = /** @type {const} */ ('LOQUET_INVALID'); }
+class PoolMismatchError extends LoquetError { code = /** @type {const} */ ('LOQUET_POOL_MISMATCH'); }
 class ClosedError extends LoquetError { code = /** @type {const} */ ('LOQUET_CLOSED'); }
 
 class HeldError extends LoquetError {
@@ -57,7 +58,7 @@ function printable(text) {
 
 module.exports = {
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
-  ClosedError, printable,
+  PoolMismatchError, ClosedError, printable,
 };
 
 // Set the names explicitly, because a minifier renames the classes.

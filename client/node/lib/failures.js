@@ -1,7 +1,9 @@
 // Describes why a request got no response or was not executed, and whether it may be retried. Performs no I/O.
 'use strict';
 
-const { BusyError, ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = require('./errors');
+const {
+  BusyError, ClosedError, DeniedError, InvalidError, PoolMismatchError, TlsError, UnavailableError,
+} = require('./errors');
 
 /**
  * @typedef {object} Failure
@@ -70,7 +72,7 @@ const LIMITS = new Map([
   [12, 'the connection has reached its limit on pending requests (max_requests)'],
 ]);
 
-/** @type {Failure} for an acquire withheld because of conflicting instance IDs; see instance-conflict.js */
+/** @type {Failure} for an acquire or check withheld because of conflicting instance IDs; see instance-conflict.js */
 const INSTANCE_CONFLICT = { ...unreachable('connected to two different cluster instances'), unsent: true };
 
 /** @type {(server: string) => Failure} */
@@ -87,9 +89,9 @@ const tooOld = (server) => ({
   text: `${server} is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0`,
 });
 
-/** @type {(server: string) => Failure} */
-const belowLevel3 = (server) => ({
-  ...final(InvalidError, `values and watches require feature level 3, which ${server} lacks: `
+/** @type {(server: string, level: number, features: string) => Failure} */
+const belowLevel = (server, level, features) => ({
+  ...final(InvalidError, `${features} require feature level ${level}, which ${server} lacks: `
     + 'upgrade all servers, then raise the level'),
   unsent: true,
 });
@@ -108,6 +110,11 @@ function ofReason(reason, { op, text }, server, identity) {
   if (op === 'Q' && reason === SILENT_WAITER) {
     return unreachable(`${server} ended the wait, because this client was silent for too long`);
   }
+  if (op === 'Q' && reason === 16) {
+    return final(PoolMismatchError, 'pool mismatch: other clients of this key use a different list of items '
+      + 'or a different size; the order of the items counts');
+  }
+  if (op === 'H' && reason === 2) return final(InvalidError, `${server} does not accept this token`);
   switch (reason) {
     case 1: return final(DeniedError, `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
     case 2: return final(InvalidError,
@@ -116,7 +123,7 @@ function ofReason(reason, { op, text }, server, identity) {
       `the feature level of the cluster at ${server} is too low: upgrade all servers, then raise the level`);
     case 4: return noLeader(server);
     case 5: return stopping(server);
-    case 6: return isRead ? refused(quarantine(server).text) : quarantine(server);
+    case 6: return isRead || op === 'H' ? refused(quarantine(server).text) : quarantine(server);
     case 13: return final(BusyError, `${server} has reached its limit on watches`);
     default: return refused(`${server} refused the request (reason ${reason})`);
   }
@@ -164,6 +171,6 @@ function ofSocket(error, server) {
 const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, LIMITS, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel3,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel,
   otherInstance, ofReason, ofError, ofSocket, blocked,
 };

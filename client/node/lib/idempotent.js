@@ -1,8 +1,9 @@
-// Idempotent requests, which are safe to resend: releases, renewals, abandons and queries.
+// Idempotent requests, which are safe to resend: releases, renewals, abandons, queries and checks.
 'use strict';
 
 const { UnavailableError, UnknownError } = require('./errors');
 const failures = require('./failures');
+const { checkInstances } = require('./instance-conflict');
 const { ABANDONS_MAX, CLOSE_MS, RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
 const { Request } = require('./request');
 const { now, runningTime } = require('./time');
@@ -136,6 +137,11 @@ async function sendIdempotent(pool, frame, {
     const { connection, sentAt } = request;
     const server = connection?.label;
     if (outcome.response) return { response: outcome.response, sentAt, connection, server, uncertain, mayShorten };
+    if (outcome.failure === failures.INSTANCE_CONFLICT) {
+      const failure = await checkInstances(pool, () => now() >= deadline);
+      if (failure) return { failure, server, uncertain, mayShorten };
+      continue;
+    }
     onFailure?.(outcome.failure);
     if (outcome.uncertain) uncertain = true;
     if (outcome.uncertain && request.frame?.lease && request.frame.op !== 'X') mayShorten = true;
@@ -199,7 +205,7 @@ function unansweredRenewalError(key, what) {
 
 /**
  * @param {string} key
- * @param {'acquired' | 'released' | 'renewed' | 'looked up' | 'observed'} done
+ * @param {'acquired' | 'released' | 'renewed' | 'looked up' | 'checked' | 'observed'} done
  * @param {{failure: Failure, uncertain?: boolean}} failure
  */
 function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain }) {

@@ -1,6 +1,6 @@
-// Refuses acquires while the client is connected to two different cluster instances, such as a cluster and its restored
-// copy. The two would grant the same keys independently. Before refusing, the client pings all connections, because the
-// conflict may come from a dead connection to a cluster that has been replaced.
+// Refuses acquires and token checks while the client is connected to two different cluster instances, such as a cluster
+// and its restored copy. The two would grant the same keys independently. Before refusing, the client pings all
+// connections, because the conflict may come from a dead connection to a cluster that has been replaced.
 'use strict';
 
 const failures = require('./failures');
@@ -36,7 +36,7 @@ function conflict(connections) {
 
 /**
  * Pings all connections and closes the dead ones. Resolves to undefined once the instance IDs agree, or else to the
- * failure that prevents acquires.
+ * failure that prevents acquires and checks.
  * @param {import('./pool').Pool} pool
  * @param {() => boolean} isOver returns true when the caller has run out of time
  */

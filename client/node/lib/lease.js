@@ -52,12 +52,16 @@ class Lease {
 
   /**
    * @param {import('./pool').Pool} pool
-   * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number}} params
-   * @param {{token: bigint, sentAt: number, mayShorten: boolean, connection?: import('./connection').Connection}} grant
+   * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number,
+   *   slots?: import('./arguments').Slots}} params
+   * @param {{token: bigint, slot?: number, sentAt: number, mayShorten: boolean,
+   *   connection?: import('./connection').Connection}} grant
    */
-  constructor(pool, { key, lease, limit, renew: renews, maxHold }, grant) {
+  constructor(pool, { key, lease, limit, renew: renews, maxHold, slots }, grant) {
     this.key = key;
     this.token = grant.token;
+    this.slot = grant.slot;
+    this.item = grant.slot === undefined ? undefined : slots?.items[grant.slot];
     this.#pool = pool;
     this.#renews = renews;
     this.isExclusive = limit === 1;
@@ -104,7 +108,8 @@ class Lease {
   }
 
   toJSON() {
-    return { key: this.key, token: String(this.token), held: this.held, remaining: this.remaining };
+    const { key, token, slot, item, held, remaining } = this;
+    return { key, token: String(token), ...(slot !== undefined && { slot }), ...(item && { item }), held, remaining };
   }
 
   /** @param {{lease?: number}} options */

@@ -7,6 +7,7 @@ module.exports = {
   VALUE_MAX: 1024,
   CLAIM_BYTES: 16,
   LIMIT_MAX: 65_535,
+  ITEM_MAX: 255,
   INDEX_MAX: 999,
   LEASE_MIN_MS: 1000,
   /** The longest wait or lease of the frames that every server supports. */

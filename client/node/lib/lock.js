@@ -18,6 +18,14 @@ class Lock {
     this.#lease = lease;
   }
 
+  get slot() {
+    return this.#lease.slot;
+  }
+
+  get item() {
+    return this.#lease.item;
+  }
+
   get held() {
     return this.#lease.held;
   }

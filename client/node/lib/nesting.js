@@ -7,12 +7,12 @@
 const { AsyncLocalStorage } = require('./builtins').builtins().asyncHooks;
 
 /**
- * @import {AcquireOptions, Lock} from '../index'
+ * @import {Lock} from '../index'
  * @import {Lease} from './lease'
  * @import {Pool} from './pool'
  */
 
-/** @type {import('node:async_hooks').AsyncLocalStorage<{lease: Lease, exclusive: boolean}[]>} the enclosing calls */
+/** @type {import('node:async_hooks').AsyncLocalStorage<Lease[]>} the enclosing calls */
 const enclosing = new AsyncLocalStorage();
 
 /**
@@ -20,22 +20,20 @@ const enclosing = new AsyncLocalStorage();
  * @template T
  * @param {Pool} pool
  * @param {Lease} lease
- * @param {AcquireOptions | undefined} options
  * @param {(lock: Lock) => T} work
  * @returns {(lock: Lock) => T}
  */
-function trackNesting(pool, lease, options, work) {
+function trackNesting(pool, lease, work) {
   if (!pool.events.logs) return work;
-  const exclusive = !options?.shared && (options?.limit ?? 1) === 1;
-  const outer = enclosing.getStore()?.filter((call) => call.lease.held) ?? [];
-  return (lock) => enclosing.run([...outer, { lease, exclusive }], work, lock);
+  const outer = enclosing.getStore()?.filter(({ held }) => held) ?? [];
+  return (lock) => enclosing.run([...outer, lease], work, lock);
 }
 
 /** @param {Pool} pool @param {import('./arguments').AcquireParams} params */
 function warnIfNested({ events, locks }, { key, wait, limit }) {
   if (wait === 0 || !events.logs) return;
   const ours = locks.of(key);
-  if (enclosing.getStore()?.some(({ lease, exclusive }) => ours.includes(lease) && (exclusive || limit === 1))) {
+  if (enclosing.getStore()?.some((lease) => ours.includes(lease) && (lease.isExclusive || limit === 1))) {
     events.log('warn', `waiting for '${key}', which is held by this client; locks are not reentrant`, 'nesting');
   }
 }

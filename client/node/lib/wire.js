@@ -11,6 +11,9 @@ const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
 /** The opcodes of all acquires. */
 const ACQUIRES = 'QASV';
 
+/** The slot in the response to a check, if the token has none. */
+const NO_SLOT = 65_535;
+
 // The modes of a watch.
 const WATCH_CHANGES = 0;
 const WATCH_FORCED = 1;
@@ -20,12 +23,14 @@ const WATCH_ONCE = 2;
  * `id` matches a response to its request. It is an owner ID, token, nonce, holder index or watch ID. `text` is the key,
  * in frames that have one.
  * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number, mode?: number,
- *   value?: Uint8Array, name?: string, claim?: Uint8Array, attempt?: number}} Frame
+ *   value?: Uint8Array, name?: string, claim?: Uint8Array, attempt?: number, pool?: bigint, token?: bigint}} Frame
  * @typedef {{op: 'O', id: bigint, text: string, instance: bigint, revision: bigint, holders: number, name: string,
  *   value: Buffer}} WatchEvent
  * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
  *   held: bigint, left: number, name: string}} WhoResponse
- * @typedef {{op: 'A', id: bigint, text: string, token: bigint}
+ * @typedef {{op: 'A', id: bigint, text: string, token: bigint, slot?: number}
+ *   | {op: 'G', id: bigint, text: string, token: bigint, slot: number}
+ *   | {op: 'H', id: bigint, text: string, isHeld: number, left: number, slot: number}
  *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P' | 'Z', id: bigint, text: string}
  *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
  *   | WhoResponse | WatchEvent} Response
@@ -45,8 +50,9 @@ const REQUESTS = layoutsOf({
   A: { wait: 1, lease: 1, id: 8 },
   S: { wait: 4, lease: 4, limit: 2, id: 8 },
   V: { wait: 4, lease: 4, limit: 2, id: 8, valueSize: 2 },
-  Q: { wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, reserved: 8, valueSize: 2 },
+  Q: { wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, valueSize: 2 },
   Z: { id: 8, claim: CLAIM_BYTES, attempt: 4 },
+  H: { token: 8, id: 8 },
   K: { lease: 1, id: 8 },
   L: { lease: 4, id: 8 },
   X: { lease: 4, id: 8 },
@@ -61,6 +67,8 @@ const REQUESTS = layoutsOf({
 
 const RESPONSES = layoutsOf({
   A: { token: 8, id: 8 },
+  G: { token: 8, id: 8, slot: 2 },
+  H: { id: 8, isHeld: 1, left: 4, slot: 2 },
   T: { id: 8 },
   B: { id: 8 },
   R: { id: 8 },
@@ -136,6 +144,8 @@ function decode(bytes, start) {
   const max = 'PD'.includes(op) ? 0 : TEXT_MAX;
   if ((end < 0 ? bytes.length : end) - at > max) return { malformed: 'a frame that is too long' };
   if (end < 0) return undefined;
+  // "HTTP/1.1 400 Bad Request" would otherwise pass for the result of a check.
+  if (op === 'H' && frame.isHeld > 1) return { malformed: 'an unknown opcode' };
   frame.text = bytes.toString('utf8', at, end);
   if (!'PEID'.includes(op)) {
     if (end === at) return { malformed: 'an empty key' };
@@ -147,19 +157,22 @@ function decode(bytes, start) {
 
 /** @type {Record<string, string>} for each request opcode, the possible response opcodes besides FAILED */
 const RESPONSE_OPS = {
-  A: 'ATB', S: 'ATB', V: 'ATB', Q: 'ATB', Z: 'Z', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W', O: 'O',
+  A: 'ATB', S: 'ATB', V: 'ATB', Q: 'AGTB', Z: 'Z', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W', O: 'O', H: 'H',
 };
 
 /** @param {Response} response @param {Frame} request a request with the same ID */
 function isResponseTo(response, request) {
   if (response.text !== request.text) return false;
+  if (response.op === 'A' && request.pool) return false;
+  if (response.op === 'G' && !(request.pool && response.slot < Number(request.limit))) return false;
   return response.op === 'F'
     ? response.failed === request.op.charCodeAt(0)
     : RESPONSE_OPS[request.op].includes(response.op);
 }
 
 // The basic acquire (A) and renew (K) frames are used whenever the values fit, because every server supports them. From
-// feature level 4, however, every acquire is a Q.
+// feature level 4, however, every acquire is a Q. So is any acquire with a pool, which a connection below
+// that level refuses.
 
 /** @param {number} ms */
 const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
@@ -167,12 +180,12 @@ const fitsByte = (ms) => ms > 0 && ms <= BASIC_MAX_MS && ms % 1000 === 0;
 /**
  * @param {string} text
  * @param {bigint} id
- * @param {{wait: number, lease: number, limit: number, value?: Uint8Array}} params times in ms
+ * @param {{wait: number, lease: number, limit: number, value?: Uint8Array, pool?: bigint}} params times in ms
  * @param {number} level the server's feature level; the connection fills in the claim of a Q
  */
-function acquireFrame(text, id, { wait, lease, limit, value }, level) {
-  if (level >= 4) {
-    return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, reserved: 0n };
+function acquireFrame(text, id, { wait, lease, limit, value, pool = 0n }, level) {
+  if (level >= 4 || pool) {
+    return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, pool };
   }
   if (value) return { op: 'V', text, id, wait: Math.ceil(wait), lease, limit, value };
   return limit === 1 && fitsByte(lease) && wait <= BASIC_MAX_MS
@@ -191,6 +204,6 @@ let lastWatchId = 0n;
 const watchFrame = (text, mode) => ({ op: 'O', text, id: ++lastWatchId, mode });
 
 module.exports = {
-  ACQUIRES, PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE, encode, decode, isResponseTo,
-  acquireFrame, renewFrame, watchFrame,
+  ACQUIRES, NO_SLOT, PROBE, PROBE_3, REQUESTS, RESPONSES, WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE, encode, decode,
+  isResponseTo, acquireFrame, renewFrame, watchFrame,
 };

@@ -13,6 +13,17 @@ export async function use(client: Client, error: unknown): Promise<bigint> {
   return client.using('k', { wait: 1, signal: AbortSignal.timeout(1) }, async ({ token }) => token);
 }
 
+export async function pools(client: Client): Promise<string | undefined> {
+  const gpus = ['gpu0', 'gpu1'] as const;
+  // @ts-expect-error a string is not a list of items
+  await client.acquire('k', { pool: 'gpu0,gpu1' });
+  // @ts-expect-error a set of keys has no pool
+  await client.lockAll(['a'], { pool: 2 });
+  // @ts-expect-error the token may not hold the key
+  console.log((await client.check('k', 1n)).remaining);
+  return client.using('k', { pool: gpus }, ({ item }) => item);
+}
+
 export async function elect(client: Client): Promise<bigint | undefined> {
   const election = client.election('k', { lease: 1000 });
   await using leadership = await election.campaign(new Uint8Array(1));

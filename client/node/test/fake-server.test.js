@@ -198,10 +198,10 @@ class Run {
     return read;
   }
 
-  async acquire({ client, key, limit, wait, value }) {
+  async acquire({ client, key, size, wait, value }) {
     const call = { key, stop: new AbortController() };
     this.calls.push(call);
-    const options = { limit, wait, value, lease: 200_000, renew: false, signal: call.stop.signal };
+    const options = { ...size, wait, value, lease: 200_000, renew: false, signal: call.stop.signal };
     call.done = this.clients[client].acquire(key, options)
       .then((lock) => (call.lock = lock), (error) => (call.error = error.code));
     if (wait === 0) await call.done;
@@ -240,7 +240,8 @@ class Run {
     const states = [await this.settled('a'), await this.settled('b'), await this.leader('a'), await this.leader('b')];
     const tokens = this.calls.map(({ lock }) => lock?.token);
     const rank = (token) => tokens.filter((other) => other < token).length;
-    return { result, states, calls: this.calls.map(({ lock, error }) => (lock ? [rank(lock.token), lock.held] : error)) };
+    const calls = this.calls.map(({ lock, error }) => (lock ? [rank(lock.token), lock.held, lock.slot] : error));
+    return { result, states, calls };
   }
 }
 
@@ -258,7 +259,7 @@ for (const seed of process.env.LQ_SEED ? [Number(process.env.LQ_SEED)] : [1, 2, 
         name: pick('acquire', 'acquire', 'acquire', 'release', 'release', 'steal', 'abort', 'renew'),
         client: pick(0, 1, 2),
         key: pick('a', 'b'),
-        limit: pick(1, 2, 3, 65_535),
+        size: pick(...[1, 2, 3, 65_535].map((limit) => ({ limit })), { pool: 3 }, { pool: 3 }, { pool: ['p', 'q'] }),
         value: pick('', `step\n${step}`),
         wait: pick(0, HOUR, HOUR),
         lease: pick(150_000, 250_000, 2 * HOUR),

@@ -3,19 +3,20 @@
 
 const assert = require('node:assert/strict');
 const test = require('node:test');
+const { digestOf } = require('../lib/pool-digest');
 const { decode, encode } = require('../lib/wire');
 const { ROOT } = require('./helpers');
 
 const NAMES = {
-  owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease',
+  owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease', is_held: 'isHeld',
 };
-const BIGINTS = ['id', 'token', 'held', 'instance', 'revision', 'reserved'];
+const BIGINTS = ['id', 'token', 'held', 'instance', 'revision', 'pool'];
 const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/, 13: /value that is too long/ };
 
 function ours(golden) {
   const frame = { text: '' };
   for (const [field, value] of Object.entries(golden)) {
-    const isId = (field === 'token' && golden.op !== 'A') || (field === 'instance' && golden.op === 'D');
+    const isId = (field === 'token' && !'AGH'.includes(golden.op)) || (field === 'instance' && golden.op === 'D');
     const name = isId ? 'id' : NAMES[field] ?? field;
     if (field === 'index') frame.id = BigInt(value);
     else if (field === 'failed') frame.failed = value.charCodeAt(0);
@@ -35,7 +36,13 @@ function expect({ name, hex, frame, error }, bytes, at) {
   return found?.end;
 }
 
-for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims']) {
+test('the digests of pools', () => {
+  const { pools } = require(`${ROOT}/tests/golden/requests_pools.json`);
+  assert.ok(pools.length > 0);
+  for (const { name, limit, items, pool } of pools) assert.equal(digestOf(limit, items), BigInt(`0x${pool}`), name);
+});
+
+for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', '_pools']) {
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);

@@ -4,7 +4,7 @@
 const { buffer: { Buffer }, crypto: { randomBytes } } = require('../builtins').builtins();
 const args = require('../arguments');
 const { Client, SIMULATION } = require('../client');
-const { HeldError } = require('../errors');
+const { HeldError, PoolMismatchError } = require('../errors');
 const { Session } = require('./session');
 const { Table } = require('./table');
 const { settledAfterFakeTime } = require('./timers');
@@ -56,14 +56,20 @@ class FakeServer {
 
   /** @param {string} key @param {api.HoldOptions} options */
   hold(key, options = {}) {
-    args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value']);
+    args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value', 'pool']);
     const { name = 'another client', ...rest } = options;
-    const { limit, lease, value } = args.checkParams(key, rest);
+    const { limit, lease, value, slots } = args.checkParams(key, rest);
+    const pool = slots?.digest;
+    if (!this.#table.accepts({ key, pool })) {
+      throw new PoolMismatchError(`cannot hold '${key}': other clients use a different pool`, { key });
+    }
     const grant = this.#table.tryAcquire({
-      key, name: args.checkName(name), limit, value, lease: rest.lease ? lease : Infinity,
+      key, name: args.checkName(name), limit, value, pool, lease: rest.lease ? lease : Infinity,
     });
     if (!grant) throw new HeldError(`cannot hold '${key}': it is already held`, { key });
-    return { token: grant.token, release: () => this.#table.remove(grant) };
+    const { token, slot } = grant;
+    const item = slot === undefined ? undefined : slots?.items[slot];
+    return { token, ...(slots && { slot }), ...(item && { item }), release: () => this.#table.remove(grant) };
   }
 
   /** @param {string} key */
@@ -106,6 +112,7 @@ class FakeServer {
     return grants.map((grant) => ({
       key: grant.key, token: grant.token, name: grant.name, limit: grant.limit,
       ...(grant.value && { value: Buffer.from(grant.value) }),
+      ...(grant.slot !== undefined && { slot: grant.slot }),
     }));
   }
 

@@ -11,7 +11,8 @@ const wire = require('../wire');
 /**
  * @import {Table, Waiter} from './table'
  * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
- *   value?: Uint8Array, claim: string, attempt: number}} Request times in ms; `claim` includes the key
+ *   value?: Uint8Array, claim: string, attempt: number, pool: bigint, token: bigint}} Request times in ms; `claim`
+ *   includes the key
  * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown' | 'lost')[], failing: Set<string>,
  *   maxLease: number, instance: bigint}} State `failing` has the claims that must end unknown, so that their later
  *   attempts are refused
@@ -21,6 +22,7 @@ const LEVEL = 4;
 const OUT_OF_RANGE = 2;
 const NO_LEADER = 4;
 const SUPERSEDED = 14;
+const OTHER_POOL = 16;
 const IDENTITY = '127.0.0.1';
 
 /**
@@ -147,6 +149,7 @@ class Session extends EventEmitter {
     else if (op === 'Q') this.#acquire(request);
     else if (op === 'Z') this.#abandon(request);
     else if (op === 'O') this.#watch(request);
+    else if (op === 'H') this.#check(request);
     else if (op === 'W') this.#who(request);
     else this.#releaseOrRenew(request);
   }
@@ -154,7 +157,7 @@ class Session extends EventEmitter {
   /** @param {Request} request A wait needs no timer, because the client cancels it at its deadline. */
   #acquire(request) {
     const { table, nextFailures, failing } = this.#state;
-    const { id, text: key, wait, lease, limit, value, claim, attempt } = request;
+    const { id, text: key, wait, lease, limit, value, claim, attempt, pool } = request;
     if (attempt <= table.latestAttempt(key, claim)) {
       this.#fail(request, SUPERSEDED);
       return;
@@ -167,13 +170,14 @@ class Session extends EventEmitter {
     };
     /** @type {Waiter} */
     const waiter = {
-      key, name: this.#name, limit, lease, value, claim, attempt,
-      onGrant: (token) => end(() => this.#respond(request, 'A', { token })),
+      key, name: this.#name, limit, lease, value, claim, attempt, pool,
+      onGrant: ({ token, slot }) => end(() => this.#respond(request, pool ? 'G' : 'A', { token, slot })),
       onSuperseded: () => end(() => this.#fail(request, SUPERSEDED)),
     };
     this.#waiting.set(id, { request, waiter });
     if (failure === 'unknown') failing.add(claim);
     if (failure === 'busy' || failure === 'unknown') end(() => this.#respond(request, 'B'));
+    else if (!table.accepts(waiter)) end(() => this.#fail(request, OTHER_POOL));
     else if (!table.acquire(waiter, wait > 0)) end(() => this.#respond(request, 'T'));
   }
 
@@ -228,9 +232,20 @@ class Session extends EventEmitter {
     }
   }
 
+  /** @param {import('./table').Grant | undefined} grant */
+  #leftOf(grant) {
+    return grant ? Math.max(0, Math.floor(Math.min(grant.endsAt - now(), this.#state.maxLease))) : 0;
+  }
+
+  /** @param {Request} request */
+  #check(request) {
+    const grant = this.#state.table.find(request.text, request.token);
+    this.#respond(request, 'H', { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot: grant?.slot ?? wire.NO_SLOT });
+  }
+
   /** @param {Request} request */
   #who({ id, text: key }) {
-    const { table, maxLease } = this.#state;
+    const { table } = this.#state;
     const holders = table.holders(key);
     const holder = holders.at(Number(id));
     this.#send({
@@ -240,7 +255,7 @@ class Session extends EventEmitter {
       limit: holder ? Math.min(...holders.map(({ limit }) => limit)) : 0,
       waiters: table.waiterCount(key),
       held: BigInt(holder ? Math.floor(now() - holder.grantedAt) : 0),
-      left: holder ? Math.max(0, Math.floor(Math.min(holder.endsAt - now(), maxLease))) : 0,
+      left: this.#leftOf(holder),
       name: nameOf(holder),
       text: key,
     });

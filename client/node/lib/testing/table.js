@@ -7,11 +7,11 @@ const { afterAnyTime } = require('./timers');
 
 /**
  * @typedef {{key: string, name: string, limit: number, lease: number, value?: Uint8Array, claim?: string,
- *   attempt?: number}} Terms what an acquire asks for; `claim` is set for a Q, and includes the key
- * @typedef {Terms & {token: bigint, grantedAt: number, endsAt: number, stopTimer?: () => void,
+ *   attempt?: number, pool?: bigint}} Terms what an acquire asks for; `claim` is set for a Q, and includes the key
+ * @typedef {Terms & {token: bigint, slot?: number, grantedAt: number, endsAt: number, stopTimer?: () => void,
  *   isOverdue?: boolean, isImmune?: boolean}} Grant `isOverdue` means that the lease's timer has fired, but the grant
  *   was spared. `isImmune` means that its client has renewed it, so its claim cannot end it.
- * @typedef {Terms & {onGrant: (token: bigint) => void, onSuperseded: () => void, arrival?: number}} Waiter
+ * @typedef {Terms & {onGrant: (grant: Grant) => void, onSuperseded: () => void, arrival?: number}} Waiter
  * @typedef {{attempt: number, arrival?: number, endsAt: number}} ClaimRecord the latest attempt of a claim, and the
  *   position that the next one takes
  * @typedef {{key: string, isForced?: boolean}} Change a change of a key's holders
@@ -20,6 +20,14 @@ const { afterAnyTime } = require('./timers');
 /** The limits of a real server for one identity. */
 const RECORD_MS = 300_000;
 const RECORDS_MAX = 16_384;
+
+/** @param {Grant[]} holders */
+function lowestFreeSlot(holders) {
+  const taken = new Set(holders.map(({ slot }) => slot));
+  let slot = 0;
+  while (taken.has(slot)) slot++;
+  return slot;
+}
 
 class Table {
   /** @type {Map<string, ClaimRecord>} by claim, oldest first */ #records = new Map();
@@ -60,6 +68,11 @@ class Table {
     return this.#keys.get(key)?.holders.find((holder) => holder.token === token);
   }
 
+  /** @param {{key: string, pool?: bigint}} terms Returns false if a holder or waiter of the key has another pool. */
+  accepts({ key, pool }) {
+    return !pool || [...this.holders(key), ...this.#waitersOf(key)].every((other) => !other.pool || other.pool === pool);
+  }
+
   /** @param {Terms} terms Returns the grant, or undefined if the acquire would have to wait. */
   tryAcquire(terms) {
     if (this.waiterCount(terms.key) > 0 || !this.#admits(terms)) return undefined;
@@ -92,7 +105,7 @@ class Table {
     const isGranted = earlier?.limit === limit || (position === 0 && this.#admits(waiter));
     const state = this.#keys.get(key);
     if (isGranted) {
-      waiter.onGrant(this.#grant(waiter).token);
+      waiter.onGrant(this.#grant(waiter));
     } else if (waits && state) {
       waiter.arrival = arrival;
       state.waiters = new Set([...queue.slice(0, position), waiter, ...queue.slice(position)]);
@@ -202,10 +215,13 @@ class Table {
   }
 
   /** @param {Terms} terms */
-  #grant({ key, name, limit, lease, value, claim, attempt }) {
+  #grant({ key, name, limit, lease, value, claim, attempt, pool }) {
     const state = this.#keys.get(key) ?? { holders: /** @type {Grant[]} */ ([]), waiters: new Set() };
+    const slot = pool ? lowestFreeSlot(state.holders) : undefined;
     /** @type {Grant} */
-    const grant = { key, name, limit, lease, value, claim, attempt, token: ++this.#lastToken, grantedAt: now(), endsAt: 0 };
+    const grant = {
+      key, name, limit, lease, value, claim, attempt, pool, slot, token: ++this.#lastToken, grantedAt: now(), endsAt: 0,
+    };
     this.#keys.set(key, state);
     state.holders.push(grant);
     this.renew(grant, lease);
@@ -223,7 +239,7 @@ class Table {
       // A synchronous jump in fake time must not use up the lease before the waiter has had a chance to run.
       grant.stopTimer?.();
       soon(() => this.find(key, grant.token) && this.renew(grant, grant.lease));
-      waiter.onGrant(grant.token);
+      waiter.onGrant(grant);
     }
     if (state.holders.length === 0) this.#keys.delete(key);
   }
