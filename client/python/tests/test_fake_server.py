@@ -103,7 +103,7 @@ class Player:
         for _ in range(steps):
             client, key = self.random.choice(self.clients), self.random.choice("ab")
             step = self.random.choice([self.attempt, self.attempt, self.wait, self.cancel, self.release, self.release, self.release,
-                                       self.renew, self.steal, self.attempt_both])
+                                       self.renew, self.steal, self.attempt_both, self.check])
             try:
                 outcome = await step(client, key)
             except loquet.LoquetError as error:
@@ -118,17 +118,21 @@ class Player:
         return {"limit": self.random.choice([1, 1, 2, 3, loquet.SHARED]), "lease": self.random.choice([200, 200.5, 600, 4000]),
                 "value": self.random.choice([None, "text", b"\n\xff"])}
 
+    def pooled_terms(self):
+        pool = self.random.choice([None, None, 3, ["p", "q"]])
+        return {**self.terms(), **({"limit": None, "pool": pool} if pool else {})}
+
     def pick(self, items):
         return items[self.random.randrange(1000) % len(items)] if items else None
 
     async def attempt(self, client, key):
-        self.locks.append(await client.lock(key, **self.terms()))
+        self.locks.append(await client.lock(key, **self.pooled_terms()))
 
     async def attempt_both(self, client, key):
         await (await client.lock_all(["b", "a"], **self.terms())).release()
 
     async def wait(self, client, key):
-        self.waits[key].append(asyncio.ensure_future(client.lock(key, wait=200, **self.terms())))
+        self.waits[key].append(asyncio.ensure_future(client.lock(key, wait=200, **self.pooled_terms())))
 
     async def cancel(self, client, key):
         if task := self.pick(self.waits[key]):
@@ -143,6 +147,11 @@ class Player:
     async def renew(self, client, key):
         if lock := self.pick(self.locks):
             await lock.renew(self.terms()["lease"])
+
+    async def check(self, client, key):
+        if lock := self.pick(self.locks):
+            result = await client.check(key, lock.token)
+            return result.held, result.slot, lock.item
 
     async def steal(self, client, key):
         if lock := self.pick(self.locks):
@@ -159,7 +168,7 @@ class Player:
         granted = [each.result() for each in done if not each.cancelled() and not each.exception()]
         self.waits[key] = [each for each in self.waits[key] if each not in done]
         self.locks += granted
-        order = sorted(range(len(self.locks)), key=lambda index: self.locks[index].token)
+        order = [(index, lock.slot) for index, lock in sorted(enumerate(self.locks), key=lambda pair: pair[1].token)]
         holder = status.holder
         return status.holders, status.waiters, holder and (holder.name, holder.identity, holder.limit), ended, order, await self.leader(key)
 
@@ -184,6 +193,7 @@ class Differential(Case):
 
     @mock.patch("loquet._limits.NOTICE_AFTER", float("inf"))  # The step at which a holder notices a theft would depend on timing.
     def test_same_outcomes_as_a_real_server(self):
+        mismatches = 0
         for seed in range(int(os.environ.get("LQ_SEEDS", 3))):
             fake, (_, endpoint) = FakeServer(), self.serve()
             real, simulated = (asyncio.run(Player([connect(name=name) for name in "xyz"], seed).play(150))
@@ -191,3 +201,5 @@ class Differential(Case):
             for number, (expected, actual) in enumerate(zip(real, simulated)):
                 self.assertEqual(actual, expected, f"seed {seed}, step {number}")
             self.assertLessEqual({"Held", "Lost", "Invalid"}, {entry[2] for entry in real})
+            mismatches += repr(real).count("PoolMismatch")
+        self.assertGreater(mismatches, 0)

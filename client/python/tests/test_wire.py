@@ -4,14 +4,15 @@ import json
 import unittest
 
 from loquet import _wire as wire
+from loquet._pool_arguments import limit_and_slots
 from doc_examples import ROOT
 
 ORDER = ("failed reason number code level ready mode id instance revision wait wait_ms lease lease_ms index holders limit waiters held "
-         "left token owner nonce attempt reserved").split()
+         "token owner is_held left slot nonce attempt pool").split()
 
 
 def files(kind):
-    parts = ("", "_probe", "_shared", "_level_3", "_watch", "_claims")
+    parts = ("", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools")
     return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in parts]
 
 
@@ -31,10 +32,17 @@ def response_of(frame):
 class Golden(unittest.TestCase):
     def test_requests(self):
         vectors = [each for file in files("requests") for each in file["vectors"] if "frame" in each]
-        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWXVOUQZ"))
+        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWXVOUQZH"))
         for vector in vectors:
             op, numbers, key, _, value = response_of(vector["frame"])
             self.assertEqual(wire.encode(op, value + key, *numbers).hex(), vector["hex"], vector["name"])
+
+    def test_digests(self):
+        pools = files("requests")[-1]["pools"]
+        self.assertTrue(pools)
+        for each in pools:
+            limit, slots = limit_and_slots(None, each["items"] or each["limit"])
+            self.assertEqual((limit, slots.digest), (each["limit"], int(each["pool"], 16)), each["name"])
 
     def decode(self, vectors):
         data, at = bytes.fromhex("".join(each["hex"] for each in vectors)), 0

@@ -16,13 +16,17 @@ from ._asyncio_lock import Acquiring, AsyncLock, AsyncLockSet, check_loop
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
-from ._core.operations import Adopt, Close, CloseDropped, Query
+from ._core.core import Core
+from ._core.operations import Adopt, CheckToken, Close, CloseDropped, Query
+from ._core.scheduler import Operation
 from ._decorator import Key, KeySource, as_current, refuse_generator
 from ._errors import Closed, Held, LoquetError
-from ._holder import Holder, Status
+from ._holder import Holder, Status, TokenCheck
 from ._io.aio import AsyncDriver
+from ._pool_arguments import Items, frozen, limit_and_slots
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
+Op = TypeVar("Op", bound=Operation)
 
 
 def _close_dropped(reference: weakref.ref[AsyncDriver]) -> None:
@@ -39,24 +43,24 @@ class AsyncClient(BaseClient):
 
     _driver: AsyncDriver | None = None
 
-    def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
-             value: Value | None = None, max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
+    def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
+             renew: bool = True, value: Value | None = None, max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
         """Like `Client.lock`, for use with `async with` or `await`.
 
         If the call is cancelled, it leaves the server's queue and releases any grant that arrives late.
         """
         async def acquire() -> AsyncLock:
-            lock, operation, began = self._prepare(key, wait, lease, limit, renew, value, max_hold)
+            lock, operation, began = self._prepare(key, wait, lease, limit, pool, renew, value, max_hold)
             return await lock._obtain(operation, began)
 
         return Acquiring(acquire())
 
     acquire = lock
 
-    async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True,
-                       value: Value | None = None, max_hold: Seconds | None = None) -> AsyncLock | None:
+    async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
+                       renew: bool = True, value: Value | None = None, max_hold: Seconds | None = None) -> AsyncLock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, operation, began = self._prepare(key, wait, lease, limit, renew, value, max_hold)
+        lock, operation, began = self._prepare(key, wait, lease, limit, pool, renew, value, max_hold)
         operation.names_holder = False
         try:
             return await lock._obtain(operation, began)
@@ -65,11 +69,13 @@ class AsyncClient(BaseClient):
 
     try_acquire = try_lock
 
-    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool,
+    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, renew: bool,
                  value: Value | None, max_hold: Seconds | None) -> tuple[AsyncLock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            lock = AsyncLock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew, max_hold)
+            limit, slots = limit_and_slots(limit, pool)
+            lock = AsyncLock(self, key, lease, limit, renew, max_hold)
+            lock._lease.slots = slots
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)
@@ -106,7 +112,8 @@ class AsyncClient(BaseClient):
         return Acquiring(adopt())
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int = 1, value: Value | None = None, max_hold: Seconds | None = None) -> Callable[[F], F]:
+               lease: Seconds = 30, limit: int | None = None, pool: Items = None, value: Value | None = None,
+               max_hold: Seconds | None = None) -> Callable[[F], F]:
         """Like `Client.locked`, for an `async def`."""
         def decorate(function: F) -> F:
             refuse_generator(function)
@@ -117,16 +124,21 @@ class AsyncClient(BaseClient):
             @functools.wraps(function)
             async def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
-                async with self.lock(name, wait=wait, lease=lease, limit=limit, value=value, max_hold=max_hold) as lock:
+                async with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, value=value, max_hold=max_hold) as lock:
                     with as_current(lock):
                         return await function(*args, **kwargs)
 
             return cast(F, guarded)
 
         source = KeySource(fixed_key, key, template)
-        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED), value_of(value)
-        hold_seconds(max_hold)
+        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold)
+        pool = frozen(limit, pool)
         return decorate
+
+    async def check(self, key: str, token: int | str) -> TokenCheck:
+        """Like `Client.check`."""
+        checked = key_of(key), token_of(token)
+        return (await self._run(key, lambda core: CheckToken(core, *checked))).result
 
     async def who(self, key: str, index: int = 0) -> Holder | None:
         """Returns a holder of the key, or None. `index` selects among several holders; 0 is the oldest."""
@@ -135,14 +147,17 @@ class AsyncClient(BaseClient):
     async def status(self, key: str, index: int = 0) -> Status:
         """Returns the numbers of holders and waiters of the key, even if `who` would return None."""
         checked = key_of(key), checked_int("index", index, 0, 999)
+        return (await self._run(key, lambda core: Query(core, *checked))).status
+
+    async def _run(self, key: str, create: Callable[[Core], Op]) -> Op:
         try:
             driver = self._running()
-            query = Query(driver.core, *checked)
-            await driver.call(query)
+            operation = create(driver.core)
+            await driver.call(operation)
         except LoquetError as error:
             error.key = key
             raise
-        return query.status
+        return operation
 
     async def aclose(self) -> None:
         """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.

@@ -17,14 +17,26 @@ from ._blocking_lock import Lock, LockSet, OnLost
 from ._client import BaseClient
 from ._clock import now
 from ._core.acquire import Acquire
-from ._core.operations import Adopt, CloseDropped, Query
+from ._core.operations import Adopt, CheckToken, CloseDropped, Query
+from ._core.scheduler import Operation
 from ._decorator import Key, KeySource, as_current, refuse_generator, refuse_unstarted
 from ._errors import Closed, Held, Invalid, LoquetError
-from ._holder import Holder, Status
+from ._holder import Holder, Status, TokenCheck
 from ._io.blocking import BlockingDriver
 from ._io.uwsgi import driver_class
+from ._pool_arguments import Items, frozen, limit_and_slots
 
 F = TypeVar("F", bound=Callable[..., Any])
+Op = TypeVar("Op", bound=Operation)
+
+
+def _run(driver: BlockingDriver, key: str, operation: Op) -> Op:
+    try:
+        driver.call(operation)
+    except LoquetError as error:
+        error.key = key
+        raise
+    return operation
 
 
 class Client(BaseClient):
@@ -36,15 +48,18 @@ class Client(BaseClient):
     LOQUET_TLS_KEY and LOQUET_TLS_CA. `on_event` is called with each `Event`.
     """
 
-    def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
+    def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
              renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> Lock:
-        """Acquires the key as one of at most `limit` holders. Raises Held if it is still held by others after `wait` seconds.
+        """Acquires the key as one of at most `limit` holders (default 1). Raises Held if others still hold it after `wait` seconds.
 
         Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
         `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread. Observers
         of the key see `value`. After `max_hold` seconds, the lock is reported lost and no longer renewed.
+
+        `pool` is a list of items or a size, and sets the limit. The lock's `slot` and `item` say which one it got.
+        Raises PoolMismatch if other clients of the key use a different pool.
         """
-        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value, max_hold)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, renew, on_lost, value, max_hold)
         try:
             lock._obtain(acquire, began)
             return lock
@@ -56,10 +71,10 @@ class Client(BaseClient):
 
     acquire = lock
 
-    def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
+    def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
                  renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> Lock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, acquire, began = self._prepare(key, wait, lease, limit, renew, on_lost, value, max_hold)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, renew, on_lost, value, max_hold)
         acquire.names_holder = False
         try:
             lock._obtain(acquire, began)
@@ -74,11 +89,13 @@ class Client(BaseClient):
 
     try_acquire = try_lock
 
-    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int, renew: bool, on_lost: OnLost,
+    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, renew: bool, on_lost: OnLost,
                  value: Value | None, max_hold: Seconds | None) -> tuple[Lock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            lock = Lock(self, key, lease, checked_int("limit", limit, 1, SHARED), renew, on_lost, max_hold)
+            limit, slots = limit_and_slots(limit, pool)
+            lock = Lock(self, key, lease, limit, renew, on_lost, max_hold)
+            lock._lease.slots = slots
             acquire = Acquire(lock._lease, wait_ms, limit, began)
             if value is not None:
                 acquire.value = value_of(value)
@@ -124,7 +141,7 @@ class Client(BaseClient):
             raise
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None, value: Value | None = None,
+               lease: Seconds = 30, limit: int | None = None, pool: Items = None, on_lost: OnLost = None, value: Value | None = None,
                max_hold: Seconds | None = None) -> Callable[[F], F]:
         """Returns a decorator that runs each call of a function under a lock. `loquet.current_lock()` returns that lock.
 
@@ -140,7 +157,8 @@ class Client(BaseClient):
             @functools.wraps(function)
             def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
-                with self.lock(name, wait=wait, lease=lease, limit=limit, on_lost=on_lost, value=value, max_hold=max_hold) as lock:
+                with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, on_lost=on_lost, value=value,
+                               max_hold=max_hold) as lock:
                     with as_current(lock):
                         result = function(*args, **kwargs)
                     refuse_unstarted(function, result)
@@ -149,9 +167,17 @@ class Client(BaseClient):
             return cast(F, guarded)
 
         source = KeySource(fixed_key, key, template)
-        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), checked_int("limit", limit, 1, SHARED), value_of(value)
-        hold_seconds(max_hold)
+        milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold)
+        pool = frozen(limit, pool)
         return decorate
+
+    def check(self, key: str, token: int | str) -> TokenCheck:
+        """Asks the cluster whether the token holds the key, and changes nothing. The result is false if it does not.
+
+        A failure raises an error. The lock may end right after the check, so prefer fencing where the resource allows it.
+        """
+        checked, driver = (key_of(key), token_of(token)), self._running(key)
+        return _run(driver, key, CheckToken(driver.core, *checked)).result
 
     def who(self, key: str, index: int = 0) -> Holder | None:
         """Returns a holder of the key, or None. `index` selects among several holders; 0 is the oldest."""
@@ -160,13 +186,7 @@ class Client(BaseClient):
     def status(self, key: str, index: int = 0) -> Status:
         """Returns the numbers of holders and waiters of the key, even if `who` would return None."""
         checked, driver = (key_of(key), checked_int("index", index, 0, 999)), self._running(key)
-        query = Query(driver.core, *checked)
-        try:
-            driver.call(query)
-        except LoquetError as error:
-            error.key = key
-            raise
-        return query.status
+        return _run(driver, key, Query(driver.core, *checked)).status
 
     def close(self) -> None:
         """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.

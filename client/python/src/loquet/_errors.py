@@ -53,6 +53,10 @@ class Invalid(LoquetError, ValueError):
     """The request was not executed: an argument is invalid, or the servers do not support the request."""
 
 
+class PoolMismatch(LoquetError):
+    """The lock was not acquired because a holder or waiter of the key uses a different pool."""
+
+
 class Canceled(LoquetError):
     """The campaign was ended by `Election.cancel`."""
 

@@ -59,6 +59,18 @@ class Status:
 
 
 @dataclass(frozen=True)
+class TokenCheck:
+    """Whether a token held its key at one moment during the call. It is true only if the token did."""
+
+    held: bool
+    remaining: float = 0.0  #: the seconds left on the lease when the response arrived, unless the holder releases or shortens it
+    slot: int | None = None  #: the holder's slot, if it acquired the key with a pool
+
+    def __bool__(self) -> bool:
+        return self.held
+
+
+@dataclass(frozen=True)
 class Leader:
     """The oldest holder of a key. `str()` and `repr()` escape the fields, which other clients control."""
 

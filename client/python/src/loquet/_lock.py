@@ -55,6 +55,16 @@ class BaseLock:
         return self._lease.token
 
     @property
+    def slot(self) -> int | None:
+        """The number, from 0, that no other holder of the pool has. None if the lock was adopted or acquired without a pool."""
+        return self._lease.slot
+
+    @property
+    def item(self) -> str | None:
+        """The pool's item for `slot`. None unless the pool is a list."""
+        return self._lease.slots.item(self._lease.slot) if self._lease.slots else None
+
+    @property
     def held(self) -> bool:
         """Whether the lock is guaranteed to be held right now."""
         return self._why_not_held() is None

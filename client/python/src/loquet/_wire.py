@@ -9,13 +9,14 @@ KEY_MAX = 1024
 NAME_MAX = 200
 VALUE_MAX = 1024
 CLAIM_BYTES = 16
+NO_SLOT = 65535
 ACQUIRES = "QASV"  # the opcodes of all acquires
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
 READY_EXPIRED = 2  # the readiness in an INFO frame once the connection's certificate has expired
 F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
-F_MAX_WATCHES, F_SUPERSEDED, F_SILENT = 13, 14, 15
+F_MAX_WATCHES, F_SUPERSEDED, F_SILENT, F_OTHER_POOL = 13, 14, 15, 16
 WATCH_CHANGES, WATCH_FORCED, WATCH_ONCE = range(3)  # the modes of a watch
 E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE, E_CONNECTION_QUOTA = 6, 7, 10, 11, 12
 # A FAILED response to an acquire with one of these reasons means busy (B), and names the limit.
@@ -32,9 +33,9 @@ def _headers(**layouts: str) -> dict[str, Struct]:
 
 
 REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H", V="IIHQH", O="BQ", U="Q",
-                    Q="IIHQ16sIQH", Z="Q16sI")
+                    Q="IIHQ16sIQH", Z="Q16sI", H="QQ")
 RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB", O="QQQHBH",
-                     Z="Q")
+                     Z="Q", G="QQH", H="QBIH")
 # By the first byte of a response: its opcode, how to unpack its header, the length of both, and its longest key.
 _LAYOUTS = {ord(op): (op, header.unpack_from, 1 + header.size, 0 if op in "PD" else KEY_MAX) for op, header in RESPONSES.items()}
 _new_tuple = tuple.__new__  # twice as fast as calling Response()

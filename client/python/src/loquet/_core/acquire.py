@@ -63,6 +63,8 @@ class Acquire(Operation):
             request = Request(self, op, next(core.owners), lease.key, deadline)
             request.lease_ms, request.limit, request.waits, request.value = lease_ms, self._limit, waits, self.value
             request.policy, request.claim = _UNLESS_DENIED if waits else _ONE_ROUND, claim
+            if lease.slots:
+                request.digest = lease.slots.digest
             self._request = request
             core.pool.submit(request)
             while request.is_open and scheduler.now < deadline:
@@ -77,6 +79,8 @@ class Acquire(Operation):
             raise (yield from self._refusal(request))
         wanted_ms = lease.lease_ms
         lease.token, lease.lease_ms = request.response.numbers[0], lease_ms
+        if lease.slots:
+            lease.slot = request.response.numbers[2]
         lease.count_from(request)
         if wanted_ms > lease_ms or scheduler.now - request.sent_at > lease_ms / 2000:
             yield from self._confirm(wanted_ms)

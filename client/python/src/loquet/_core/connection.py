@@ -22,8 +22,19 @@ if TYPE_CHECKING:
     from .pool import Pool
 
 _REQUEST_OPS_BY_RESPONSE = {"A": wire.ACQUIRES, "T": wire.ACQUIRES, "B": wire.ACQUIRES,
-                            "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O", "Z": "Z"}
+                            "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O", "Z": "Z", "G": "Q", "H": "H"}
+_NUMBER_INDEXES = {"W": 0, "O": 0, "H": 0, "G": 1}  # where a header has the number that it echoes, if not last
 _MOVED = Failure(Unavailable, "the watch is moving to another connection")
+
+
+def _checked(request: Request, response: wire.Response) -> wire.Response:
+    """Raises ProtocolError if the response does not fit a pool or a check. Returns G as an A whose third number is the slot."""
+    op, numbers = response.op, response.numbers
+    if op == "A" or (op == "G" and (not request.digest or numbers[2] >= request.limit)):
+        raise wire.ProtocolError("a grant whose slot does not fit the request")
+    if op == "H" and numbers[1] > 1:
+        raise wire.ProtocolError("a check result that is neither held nor not held")
+    return response._replace(op="A") if op == "G" else response
 
 
 class Connection:
@@ -217,9 +228,11 @@ class Connection:
             request.fail(Failure(Invalid, obstacle))
         elif request.granted_by and are_unrelated(self, request.granted_by):
             request.fail(OTHER_INSTANCE)
+        elif self.level < 4 and (request.digest or request.op == "H"):
+            self._refuse_as_too_old(request)
         elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
             self._refuse_as_too_old(request)
-        elif pool.may_conflict and request.op in wire.ACQUIRES and conflict(pool.connections):
+        elif pool.may_conflict and request.op in wire.ACQUIRES + "H" and conflict(pool.connections):
             request.fail(INSTANCE_CONFLICT)
         elif request.streams:
             self._start_watch(cast(WatchRequest, request))
@@ -253,7 +266,9 @@ class Connection:
             self._pool.monitor.check_in(limits.WAIT_PING)
 
     def _refuse_as_too_old(self, request: Request) -> None:
-        if request.op in "VO":
+        if request.digest or request.op == "H":
+            text = "does not support pools and token checks, which require feature level 4: upgrade all servers, then raise the level"
+        elif request.op in "VO":
             text = "does not support values and watches, which require feature level 3: upgrade all servers, then raise the level"
         else:
             text = "is too old: shared locks, holder queries, fractional leases and times above 255 s require Loquet 0.2.0"
@@ -372,7 +387,7 @@ class Connection:
     def _handle_response(self, response: wire.Response) -> None:
         op, numbers, key, _, _ = response
         ops = chr(numbers[0]) if op == "F" else _REQUEST_OPS_BY_RESPONSE[op]
-        place = numbers[0 if op in "WO" else -1], key
+        place = numbers[_NUMBER_INDEXES.get(op, -1)], key
         requests = self._sent.get(place, [])
         for request in requests:
             if request.op in ops:
@@ -383,6 +398,9 @@ class Connection:
             elif not self._interrupted:
                 raise wire.ProtocolError("a response that matches no request")
             return
+        if request.digest or op in "GH":
+            response = _checked(request, response)
+            op = response.op
         if request.is_open and not request.abandoned:
             self.load -= 1
         if op == "F" and request.op == "Q" and numbers[1] == wire.F_SILENT and self._scheduler.now >= request.deadline:

@@ -1,4 +1,4 @@
-"""Idempotent requests: releases, renewals, abandons and queries. They are retried until a server responds."""
+"""Idempotent requests: releases, renewals, abandons, queries and checks. They are retried until a server responds."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .._errors import Unavailable, Unknown
 from .._holder import quoted
 from .._wire import Response
 from .claim import Claim
-from .instance_conflict import OTHER_INSTANCE
+from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, check_instances
 from .pool import Pool
 from .request import Failure, Request, RetryPolicy
 from .scheduler import Operation, Steps
@@ -42,6 +42,7 @@ class IdempotentRequest:
     # renewal that can shorten the lease (L) follows. That renewal is not retried.
     must_shorten = False
     claim: Claim | None = None  # the claim to abandon
+    token = 0  # the token to check
     granted_by: Connection | None = None  # see Request.granted_by
     # An attempt that the creator has already submitted, and when it did so, by the running clock.
     first: Request | None = None
@@ -72,7 +73,9 @@ class IdempotentRequest:
                     if request.failure is None or request.failure.error is Unknown:
                         self.unanswered = True
                         self.may_shorten |= request.op in "KL" and request.lease_ms > 0
-            if not request.response:
+            if request.failure is INSTANCE_CONFLICT:
+                yield from check_instances(scheduler, pool.connections, self._real_deadline())
+            elif not request.response:
                 self._check_retry(request.failure or self._too_slow(request), shortens)
             elif self.must_shorten and request.response.op == "X":
                 self._op, self._lease_ms, self.extend_ms, shortens = "L", request.lease_ms, None, True
@@ -83,7 +86,7 @@ class IdempotentRequest:
     def _new_attempt(self, operation: Operation) -> Request:
         request = Request(operation, self._op, self._number, self._key, self._real_deadline())
         request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self.policy, self.extend_ms
-        request.claim, request.granted_by = self.claim, self.granted_by
+        request.claim, request.granted_by, request.token = self.claim, self.granted_by, self.token
         return request
 
     def _real_deadline(self) -> float:

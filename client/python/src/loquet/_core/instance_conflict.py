@@ -1,4 +1,4 @@
-"""Refuses acquires while the client is connected to two separate clusters, which would grant the same keys independently.
+"""Refuses acquires and token checks while the client is connected to two separate clusters, which grant the same keys independently.
 
 Each creation or restore of a cluster yields a new cluster instance. Each server reports the ID of its instance.
 """
@@ -16,7 +16,7 @@ from .scheduler import Scheduler, Steps
 if TYPE_CHECKING:
     from .connection import Connection
 
-# The failure of an acquire that was not sent because the connections report different instance IDs.
+# The failure of an acquire or check that was not sent because the connections report different instance IDs.
 INSTANCE_CONFLICT = Failure(Unavailable, "connected to two different cluster instances")
 # The failure of a background release that was not sent because its token means nothing to the ready server.
 OTHER_INSTANCE = Failure(Unavailable, "the servers now belong to another cluster instance")

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from .. import _limits as limits
 from .._errors import Closed, LoquetError
-from .._holder import ElectionState, Status, parse_state, parse_status
+from .._holder import ElectionState, Status, TokenCheck, parse_state, parse_status
+from .._wire import NO_SLOT
 from .claim import Claim
 from .idempotent import IdempotentRequest
 from .renewal import Renewal
@@ -72,6 +73,24 @@ class Query(Operation):
 
     def steps(self) -> Steps:
         self.status = parse_status((yield from self._call.run(self, limits.REQUEST_TIMEOUT)))
+
+    def abandon(self) -> None:
+        self.stop(Closed())
+
+
+class CheckToken(Operation):
+    """Asks a server whether a token holds its key (the "never guess a check" rule)."""
+
+    result: TokenCheck
+
+    def __init__(self, core: Core, key: bytes, token: int) -> None:
+        self.scheduler, self._call = core.scheduler, IdempotentRequest(core.pool, "H", next(core.owners), key)
+        self._call.token, self._trusted_fraction = token, core.trusted_fraction
+
+    def steps(self) -> Steps:
+        _, held, left_ms, slot = (yield from self._call.run(self, limits.REQUEST_TIMEOUT)).numbers
+        remaining = self._call.answered.sent_at + left_ms / 1000 * self._trusted_fraction - self.scheduler.now
+        self.result = TokenCheck(True, max(remaining, 0.0), None if slot == NO_SLOT else slot) if held else TokenCheck(False)
 
     def abandon(self) -> None:
         self.stop(Closed())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from .. import _wire as wire
-from .._errors import Busy, Denied, Invalid, Unavailable, Unknown
+from .._errors import Busy, Denied, Invalid, PoolMismatch, Unavailable, Unknown
 from .._holder import quoted
 from .request import Failure, Request
 
@@ -28,6 +28,8 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
         return Failure(Busy, describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}"))
     if reason == wire.F_RANGE and request.op == "O":
         return Failure(Invalid, describe("does not support this kind of watch"))
+    if reason == wire.F_RANGE and request.op == "H":
+        return Failure(Invalid, describe("does not accept this token"))
     if reason == wire.F_RANGE:
         return Failure(Invalid, describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)"))
     if reason == wire.F_LEVEL:
@@ -36,4 +38,7 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
         return Failure(Unknown, describe("reports that the attempt was superseded"), reached=True)
     if reason == wire.F_SILENT and request.op == "Q":
         return Failure(Unavailable, describe("ended the wait, because this client was silent for too long"), reached=True)
+    if reason == wire.F_OTHER_POOL and request.op == "Q":
+        return Failure(PoolMismatch, f"pool mismatch: other clients of {quoted(request.key)} use a different list of items "
+                                     "or a different size; the order of the items counts")
     return None

@@ -44,8 +44,9 @@ class RetryPolicy(enum.Enum):
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
                  "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim",
-                 "granted_by")
+                 "granted_by", "digest", "token")
     value: bytes  # set only for acquires
+    token: int  # set only for idempotent requests; the token that a check asks about
     streams = False  # Whether the request has any number of responses.
 
     def __init__(self, operation: Timer, op: str, number: int, key: bytes, deadline: float) -> None:
@@ -58,6 +59,7 @@ class Request:
         # Parameters. The creator sets those that apply to the opcode.
         self.lease_ms = 0
         self.limit = 1
+        self.digest = 0  # of an acquire's pool
         # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
         self.extend_ms: int | None = None
         self.waits = False
@@ -80,7 +82,7 @@ class Request:
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if claim and op == "Q":
-            header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, 0, len(self.value))
+            header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, self.digest, len(self.value))
             return b"Q" + header + self.value + self.key + b"\n"
         if claim and op == "Z":
             return encode(op, self.key, self.number, claim.bits, claim.attempt)
@@ -88,6 +90,8 @@ class Request:
             return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
         if op == "W":
             return encode(op, self.key, self.number)
+        if op == "H":
+            return encode(op, self.key, self.token, self.number)
         if op in "KLX":
             return encode(op, self.key, self.lease_ms // 1000 if op == "K" else self.lease_ms, self.number)
         if op == "O":

@@ -13,17 +13,19 @@ from math import inf
 from typing import TypeVar
 
 from .. import _wire as wire
-from .._arguments import SHARED, Seconds, Value, checked_int, key_of, milliseconds, value_of
+from .._arguments import Seconds, Value, key_of, milliseconds, value_of
 from .._asyncio_client import AsyncClient
 from .._blocking_client import Client
 from .._blocking_lock import LossListener
 from .._client import BaseClient
 from .._clock import now
 from .._core.lease import NOT_HELD, Lease
-from .._errors import Busy, Held, Invalid, Unknown
+from .._core.slots import Slots
+from .._errors import Busy, Held, Invalid, LoquetError, PoolMismatch, Unknown
 from .._holder import quoted
 from .._io.aio import AsyncDriver
 from .._io.driver import Driver, drivers
+from .._pool_arguments import Items, limit_and_slots
 from .._reporter import OnEvent
 from ._network import MemoryNetwork, MemoryNetworkFactory
 from ._session import LOST_RESPONSE, State
@@ -40,14 +42,16 @@ class FakeHolder:
     token: int
     limit: int
     value: bytes = b""
+    slot: int | None = None
 
 
 class Hold:
     """A lock that a simulated other client holds. `with` releases it on exit."""
 
-    def __init__(self, state: State, key: bytes, acquisition: Acquisition) -> None:
+    def __init__(self, state: State, key: bytes, acquisition: Acquisition, slots: Slots | None) -> None:
         self._state, self._key, self._acquisition = state, key, acquisition
-        self.token = acquisition.token
+        self.token, self.slot = acquisition.token, acquisition.slot
+        self.item = slots.item(self.slot) if slots else None
 
     def release(self) -> None:
         with self._state.mutex:
@@ -61,7 +65,7 @@ class Hold:
 
 
 class FakeServer:
-    """Serves real clients with FIFO queues, limits, tokens, leases, claims, values and watches.
+    """Serves real clients with FIFO queues, limits, pools, tokens, leases, claims, values, watches and token checks.
 
     It is thread-safe and uses no socket. Leases and waits count real time, even while a test freezes the clock.
     `expire` ends a lease early.
@@ -80,16 +84,21 @@ class FakeServer:
     def async_client(self, *, name: str | None = None, on_event: OnEvent = None) -> AsyncClient:
         return self._connect(AsyncClient("fake", name=name, tls=False, on_event=on_event))
 
-    def hold(self, key: str, *, name: str = "other", limit: int = 1, lease: Seconds | None = None, value: Value | None = None) -> Hold:
-        """Acquires the key as another client, or raises Held. Without `lease`, the lock lasts until it is released."""
+    def hold(self, key: str, *, name: str = "other", limit: int | None = None, pool: Items = None, lease: Seconds | None = None,
+             value: Value | None = None) -> Hold:
+        """Acquires the key as another client, or raises Held or PoolMismatch. Without `lease`, the lock lasts until it is released."""
         data, seconds = key_of(key), inf if lease is None else milliseconds("lease", lease, 0) / 1000
-        acquisition = Acquisition(name, checked_int("limit", limit, 1, SHARED), seconds, bool, value_of(value))
+        limit, slots = limit_and_slots(limit, pool)
+        acquisition = Acquisition(name, limit, seconds, bool, value_of(value), pool=slots.digest if slots else 0)
         with self._state.mutex:
-            if not self._state.table.acquire(data, acquisition, False, now()):
+            if not self._state.table.entry(data, now()).accepts(acquisition.pool):
+                error: LoquetError = PoolMismatch(f"cannot hold {quoted(data)}: other clients use a different pool")
+            elif self._state.table.acquire(data, acquisition, False, now()):
+                return Hold(self._state, data, acquisition, slots)
+            else:
                 error = Held(f"cannot hold {quoted(data)}: it is already held")
-                error.key = key
-                raise error
-        return Hold(self._state, data, acquisition)
+        error.key = key
+        raise error
 
     def force_release(self, key: str) -> int:
         """Takes the key from all its holders, and returns their number. Their locks are lost when this method returns."""
@@ -137,7 +146,7 @@ class FakeServer:
         """Returns the holders of the key, oldest first."""
         with self._state.mutex:
             acquisitions = self._state.table.entry(key_of(key), now()).holders
-            return [FakeHolder(each.name, each.token, each.limit, each.value) for each in acquisitions]
+            return [FakeHolder(each.name, each.token, each.limit, each.value, each.slot) for each in acquisitions]
 
     def waiters(self, key: str) -> int:
         with self._state.mutex:

@@ -108,6 +108,8 @@ class Session:
             acquisition = table.holder(key, numbers[0], now())
             self._respond("R" if acquisition else "N", key, numbers[0])
             table.remove(key, [acquisition] if acquisition else [], now())
+        elif op == "H":
+            self._check(key, *numbers)
         elif op == "W":
             self._describe(key, numbers[0])
         elif op == "O":
@@ -127,30 +129,37 @@ class Session:
             if fault is LOST_RESPONSE:
                 self._hang_up()
             else:
-                self._respond(response, key, *fields, owner)
+                self._respond(response, key, *fields)
 
         def fail(reason: int) -> None:
-            respond("F", ord(op), reason)
+            respond("F", ord(op), reason, owner)
+
+        def grant() -> None:
+            if new.slot is None:
+                respond("A", new.token, owner)
+            else:
+                respond("G", new.token, owner, new.slot)
 
         state, fault = self._state, None
         wait, lease_ms, limit, owner = (numbers[0], numbers[1] * 1000, 1, numbers[2]) if op == "A" else numbers[:4]
-        claim, attempt = numbers[4:6] if op == "Q" else (b"", 0)
-        new = Acquisition(self._name, limit, lease_ms / 1000, lambda token: respond("A", token), value,
-                          claim, attempt, lambda: fail(wire.F_SUPERSEDED))
+        claim, attempt, pool = numbers[4:7] if op == "Q" else (b"", 0, 0)
+        new = Acquisition(self._name, limit, lease_ms / 1000, grant, value, claim, attempt, lambda: fail(wire.F_SUPERSEDED), pool)
         if new.lease > state.max_lease:
             fail(wire.F_RANGE)
         elif claim and attempt <= state.table.latest_attempt(key, claim, now()):
             fail(wire.F_SUPERSEDED)
         elif claim in state.failing or (fault := state.faults.popleft() if state.faults else None) is Busy:
-            respond("B")
+            respond("B", owner)
         elif fault is Unknown:
             if claim:
                 state.failing.add(claim)
             self.close()
+        elif not state.table.entry(key, now()).accepts(pool):
+            fail(wire.F_OTHER_POOL)
         else:
             self.waits[owner, key] = new
             if not state.table.acquire(key, new, wait > 0, now()):
-                respond("T")
+                respond("T", owner)
 
     def _renew(self, op: str, key: bytes, token: int, lease: float) -> None:
         acquisition = self._state.table.holder(key, token, now())
@@ -172,6 +181,16 @@ class Session:
         state = self._state
         self._respond("O", name + value + key, number, state.instance, state.revision, len(entry.holders), len(name), len(value))
 
+    def _left_ms(self, holder: Acquisition, time: float) -> int:
+        return int(min(holder.expires_at - time, self._state.max_lease) * 1000)
+
+    def _check(self, key: bytes, token: int, owner: int) -> None:
+        time = now()
+        if holder := self._state.table.holder(key, token, time):
+            self._respond("H", key, owner, 1, self._left_ms(holder, time), wire.NO_SLOT if holder.slot is None else holder.slot)
+        else:
+            self._respond("H", key, owner, 0, 0, wire.NO_SLOT)
+
     def _describe(self, key: bytes, index: int) -> None:
         time = now()
         entry = self._state.table.entry(key, time)
@@ -179,5 +198,5 @@ class Session:
         if index < len(entry.holders):
             holder, limit = entry.holders[index], min(each.limit for each in entry.holders)
             name = _full_name(holder)
-            held_ms, left_ms = int((time - holder.granted_at) * 1000), int(min(holder.expires_at - time, self._state.max_lease) * 1000)
+            held_ms, left_ms = int((time - holder.granted_at) * 1000), self._left_ms(holder, time)
         self._respond("W", name + key, index, len(entry.holders), limit, len(entry.waiters), held_ms, left_ms, len(name))

@@ -17,11 +17,13 @@ class Acquisition:
     name: str
     limit: int
     lease: float
-    on_grant: Callable[[int], object]
+    on_grant: Callable[[], object]
     value: bytes = b""
     claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no Q
     attempt: int = 0
     on_superseded: Callable[[], object] = bool  # called when a later attempt or an abandon removes the waiter
+    pool: int = 0  # the digest
+    slot: int | None = None
     arrival: int = 0  # Waiters are ordered by this number.
     renewed = False
     token: int = 0
@@ -49,6 +51,10 @@ class Entry:
 
     def admits(self, acquisition: Acquisition) -> bool:
         return len(self.holders) < min(each.limit for each in [acquisition, *self.holders])
+
+    def accepts(self, pool: int) -> bool:
+        """Returns False if a holder or waiter has another pool."""
+        return not pool or all(each.pool in (0, pool) for each in self.holders + self.waiters)
 
 
 class Table:
@@ -144,6 +150,9 @@ class Table:
 
     def _grant(self, entry: Entry, acquisition: Acquisition, now: float) -> None:
         acquisition.token, acquisition.granted_at, acquisition.expires_at = next(self._tokens), now, now + acquisition.lease
+        if acquisition.pool:
+            taken = {each.slot for each in entry.holders}
+            acquisition.slot = next(slot for slot in itertools.count() if slot not in taken)
         entry.holders.append(acquisition)
         entry.changed = True
-        acquisition.on_grant(acquisition.token)
+        acquisition.on_grant()
