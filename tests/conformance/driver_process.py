@@ -46,7 +46,7 @@ def encode(name, value):
         return round(value * 1000)
     if name == "value":
         return value.hex()
-    return quote("\n".join(value) if name == "keys" else str(value), safe="/:,")
+    return quote("\n".join(value) if name in ("keys", "items") else str(value), safe="/:,")
 
 
 async def arrival(future, what, seconds=TIMEOUT):
@@ -270,7 +270,8 @@ class Client:
         return self.call("close", client=self.name)
 
     def acquire(self, key="job", verb="acquire", **numbers):
-        numbers = {"wait": 0, "lease": 30, "limit": 1, "keep": 0, **numbers}
+        limit = {} if "pool" in numbers or "items" in numbers else {"limit": 1}
+        numbers = {"wait": 0, "lease": 30, **limit, "keep": 0, **numbers}
         return self.call(verb, client=self.name, lock=self.program.name(), key=key, **numbers)
 
     def acquire_all(self, keys, **numbers):
@@ -294,6 +295,9 @@ class Client:
 
     def who(self, key="job"):
         return self.call("who", client=self.name, key=key)
+
+    def check_token(self, token, key="job"):
+        return self.call("check_token", client=self.name, key=key, token=token)
 
     def cancel(self, call):
         return self.call("cancel", call=call.number)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Fault injection test. All clients contend for the same keys, key sets and election in a real cluster while its nodes
-are killed, frozen, stopped and disconnected. The history checker (tests/judge) must find no violation in the results and
+"""Fault injection test. All clients contend for the same keys, key sets, pool and election in a real cluster while its
+nodes are killed, frozen, stopped and disconnected. The history checker (tests/judge) must find no violation in the results and
 events that the clients reported, and no waiting call may report an unknown outcome before its time is up.
 
     tests/conformance/run_under_faults.py [DRIVER...] [--seed N]
@@ -30,15 +30,17 @@ from lqproxy import Proxy
 from case_fixture import together, until
 from stall_monitor import StallMonitor
 from fault_free_time import STALL_S, Schedule, Unexcused
-from simulated_elections import ElectionUser, Observer
+from simulated_elections import Observer
+from simulated_pools import PoolUser, forgeries
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 # the same limits as for libloquet in tests/client/test_faults.py
 LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)
 CLIENTS = 2  # per driver
 # one simulated user per entry, for each client
-WORKLOADS = (ElectionUser.hurry, ElectionUser.hurry, ElectionUser.linger, ElectionUser.elect, ElectionUser.gather)
-WORK = ("acquired", "released", "renewed", "kept", "held", "elected", "read", "sets")  # Every driver must produce each of these.
+WORKLOADS = (PoolUser.hurry, PoolUser.hurry, PoolUser.linger, PoolUser.elect, PoolUser.gather, PoolUser.share)
+# Every driver must produce each of these.
+WORK = ("acquired", "released", "renewed", "kept", "held", "elected", "read", "sets", "pooled", "checked")
 MIN_OBSERVED = 20  # events per driver
 
 
@@ -149,7 +151,7 @@ async def record(cluster, chosen, schedule, seed):
             for _ in range(CLIENTS):
                 client, counts = Client(program), done[program.driver.name]
                 await client.open([proxy.address for proxy in proxies], name=client.label, **suite_paths.tls_files())
-                users += [(ElectionUser(client, events, counts, random.Random(seeds.random())), workload) for workload in WORKLOADS]
+                users += [(PoolUser(client, events, counts, random.Random(seeds.random())), workload) for workload in WORKLOADS]
                 observers.append(Observer(client, events, counts, None))
         await together(connect(observer.client) for observer in observers)
         for observer in observers:
@@ -166,12 +168,15 @@ def would_be_caught(events, name):
     """Returns whether the history checker finds a violation once the releases of driver `name` are removed from `events`.
 
     Without its releases, the driver appears to hold locks that others were granted. If the checker finds no violation
-    even then, the driver never contended with another driver, and the run proves nothing about it.
+    even then, the driver never contended with another driver, and the run proves nothing about it. Likewise, the
+    checker must notice if the driver had reported slot 0 for every grant, or "not held" for every check.
     """
     def is_its(event):
         return event.get("client", "").startswith(name + "/")
 
     events = [event for event in events if "watch" not in event]
+    if not all(rule in {each.rule for each in judge(forged, LIMITS).violations} for rule, forged in forgeries(events, is_its)):
+        return False
     forged = [event for event in events[:20_000] if not (is_its(event) and event.get("op") == "R")]
     is_alone = all(is_its(event) for event in forged if "client" in event)
     return any(each.rule == "certain leases" and (is_alone or not all(map(is_its, each.events)))

@@ -104,7 +104,7 @@ class Connection(asyncio.Protocol):
         need(self.is_established or request.op in "PI", f"{request.op} was sent before the first pong")
         need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not support it")
         need(request.op not in "XVOU" or self.level >= 3, f"{request.op} was sent before an INFO frame announced feature level 3")
-        need(request.op not in "QZ" or self.level >= 4, f"{request.op} was sent before an INFO frame announced feature level 4")
+        need(request.op not in "QZH" or self.level >= 4, f"{request.op} was sent before an INFO frame announced feature level 4")
         need(request.op not in "ASV" or self.first_level < 4, f"{request.op} was sent instead of Q at feature level 4")
         if request.op in "QZ":
             self.scene.ledger.enter(request)

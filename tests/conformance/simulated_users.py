@@ -11,6 +11,7 @@ from time import monotonic as now
 import case_fixture
 from driver_process import need
 from history import ANY_NODE, NS
+from lqwire import pool_digest
 
 LEASE = 2
 # Pairs of key and limit.
@@ -58,9 +59,9 @@ class User:
 
     # Client calls
 
-    async def acquire(self, key, limit, keep):
+    async def acquire(self, key, limit, keep, items=None):
         wait = self.random.choice((0, 0.3, 3))
-        call = self.client.acquire(key, wait=wait, lease=LEASE, limit=limit, keep=keep)
+        call = self.client.acquire(key, wait=wait, lease=LEASE, keep=keep, **({"items": items} if items else {"limit": limit}))
         gives_up = self.client.program.can_cancel and self.random.random() < 0.1
         if gives_up:
             await asyncio.sleep(self.random.random() * 0.005)
@@ -70,10 +71,12 @@ class User:
         if not gives_up:
             self.check_patience(call)
         request = {"key": key, "owner": next_number()}
-        self.put(call.began, "send", op="S", wait_ms=round(wait * 1000), lease_ms=LEASE * 1000, limit=limit, **request)
+        digest = {"pool": pool_digest(limit, map(str.encode, items))} if items else {}
+        self.put(call.began, "send", op="S", wait_ms=round(wait * 1000), lease_ms=LEASE * 1000, limit=limit, **digest, **request)
         if call.word == "ok":
             until = await self.client.claimed_until(call)
-            self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
+            slot = {"slot": call["slot"]} if "slot" in call.fields else {}
+            self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **slot, **request)
         elif call.word in ANSWERS and not gives_up:
             self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
         # Record a cancel in the history. The server may have granted the lock just as the acquire timed out or was

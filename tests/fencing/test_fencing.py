@@ -154,3 +154,14 @@ class Postgres(Database, Case):
         self.environment.update(PGHOST=self.data, PGPORT="5432", PGUSER="postgres")
         self.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public;")
         self.prepare()
+
+
+class TokenChecks(Case):
+    def test_only_a_holder_prints(self):
+        (line,) = snippets("Token checks")
+        line = line.replace("./print-label", "echo printed")
+        token = self.output("acquire", "printer").strip()
+        self.assertEqual(self.succeed(self.shell(line, token=token)), "printed")
+        self.output("release", "printer", token)
+        self.assertEqual(self.shell(line, token=token).end()[:2], (76, ""))
+        self.assertSays(self.shell(line, token="--json").end(), 64, "invalid token")

@@ -20,6 +20,12 @@ GARBAGE = {
     "endless_key": lambda request: frames.grant(request, 7)[:-1] + b"x" * 100_000,
     "endless_text": lambda request: b"E\6" + b"x" * 100_000,
 }
+# The first bytes of a web server are those of an H response.
+OTHER_PROTOCOLS = {
+    "http": b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n",
+    "http_without_reason": b"HTTP/1.1 400 \r\n\r\n",
+    "ssh": b"SSH-2.0-OpenSSH_9.2\r\n",
+}
 
 
 @case("A response that does not match the acquire is not taken as its result", response=MISMATCHED)
@@ -74,3 +80,10 @@ async def control_characters(s, where):
     s.on["A"] = lambda request: request.conn.send(frames.answer(request, "T") if where == "W" else frames.error(99, text[:-1]))
     call = await (await s.start()).acquire().gives(*(["held"] if where == "W" else ["unknown", "unavailable", "invalid"]))
     need(call.text.isprintable(), f"the message is {call.text!r}")
+
+
+@case("The error says so if the endpoint speaks another protocol", greeting=OTHER_PROTOCOLS)
+async def other_protocol(s, greeting):
+    s.on_probe = lambda conn: conn.send(OTHER_PROTOCOLS[greeting])
+    call = await (await s.start()).acquire().gives("unavailable")
+    need("Loquet server" in call.text, f"the message is {call.text!r}")

@@ -8,10 +8,10 @@ OLD, NEW = 0x0A0B0C0D0E0F1011, 0x00000000000000FE
 CHECK = 2  # seconds that a pinged connection may stay silent before the client considers it dead
 
 
-async def connected_to_old(s):
+async def connected_to_old(s, level=3):
     """Returns a client and a lock that it acquired from the cluster instance OLD. The server then becomes the cluster
     instance NEW, which the client reaches when it opens a second connection for a waiting acquire."""
-    client = await s.start(level=3, instance=OLD)
+    client = await s.start(level=level, instance=OLD)
     lock = await s.hold(client)
     s.servers[0].instance = NEW
     s.serve("AKR")
@@ -67,6 +67,19 @@ async def resolved(s, old):
     if old == "closed":
         lock.request.conn.cut()
     took(await client.acquire("other").gives("ok"), 0, CHECK)
+
+
+@case("Token checks are refused too, until one instance has gone", old=("closed", "silent"))
+async def token_check(s, old):
+    client, lock = await connected_to_old(s, level=4)
+    s.on["H"] = lambda request: request.conn.send(frames.verdict(request, None))
+    await refused(s, client.acquire("other", wait=5))
+    await refused(s, client.check_token(lock["token"]))
+    await s.only(0, "H", 0)
+    lock.request.conn.is_mute = True
+    if old == "closed":
+        lock.request.conn.cut()
+    took(await client.check_token(lock["token"]).gives("ok"), 0, CHECK)
 
 
 @case("Instance ID 0 conflicts with nothing, but an ID that arrives later is compared")

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <syslog.h>
 
@@ -27,6 +28,8 @@ static const char *refusal(const struct loquet_why *why)
         return "closed";
     case LOQUET_ERROR_INVALID:
         return "invalid";
+    case LOQUET_ERROR_POOL_MISMATCH:
+        return "mismatch";
     default:
         return "unavailable";
     }
@@ -86,14 +89,27 @@ static void on_event(const struct loquet_event *event, void *context)
     }
 }
 
+/* Returns the field for a slot, with its leading space, or "" if there is no slot. */
+static const char *slot_field(uint32_t slot)
+{
+    static _Thread_local char text[24];
+
+    (void)snprintf(text, sizeof text, " slot=%" PRIu32, slot);
+    return slot == LOQUET_NO_SLOT ? "" : text;
+}
+
 static void report_lock(struct lq_command *command, struct loquet_ticket *ticket)
 {
+    const char *item = loquet_ticket_item(ticket);
+
     command->ticket = ticket;
     if (lq_line_number(&command->line, "keep") == 1 &&
         !loquet_keep(ticket, lq_command_on_lost, command)) {
         report_loss(command, "it is not held");
     }
-    lq_line_write("", "%s ok token=%" PRIu64, command->line.number, loquet_ticket_token(ticket));
+    lq_line_write(item != NULL ? item : "", "%s ok token=%" PRIu64 "%s%s", command->line.number,
+                  loquet_ticket_token(ticket), slot_field(loquet_ticket_slot(ticket)),
+                  item != NULL ? " item=" : "");
 }
 
 /* ---- Commands. */
@@ -147,17 +163,42 @@ static struct loquet_lock_request request_of(const struct lq_command *command,
                                         .holder = holder,
                                         .value = value.value,
                                         .value_len = value.len,
-                                        .max_hold_ms = number(command, "max_hold")};
+                                        .max_hold_ms = number(command, "max_hold"),
+                                        .pool_size = number(command, "pool")};
+}
+
+/* Splits the field `items` at its line feeds. The caller frees the result, which is one block. */
+static char **items_of(const struct lq_command *command, size_t *ret_size)
+{
+    struct lq_field list = lq_line_field(&command->line, "items");
+    char **items, *rest;
+
+    if (list.value == NULL) {
+        return NULL;
+    }
+    items = malloc((list.len + 1) * (sizeof *items + 1));
+    if (items == NULL) {
+        lq_line_die("out of memory");
+    }
+    rest = memcpy(items + list.len + 1, list.value, list.len + 1);
+    for (*ret_size = 0; rest != NULL; ++*ret_size) {
+        items[*ret_size] = strsep(&rest, "\n");
+    }
+    return items;
 }
 
 static void run_acquire(struct lq_command *command)
 {
     struct loquet_holder holder = {.size = sizeof holder};
-    const struct loquet_lock_request request = request_of(command, &holder);
+    struct loquet_lock_request request = request_of(command, &holder);
+    char **items = items_of(command, &request.pool_size);
     struct loquet_ticket *ticket;
     struct loquet_why why;
-    enum loquet_result result = loquet_lock(command->subject->client, &request, &ticket, &why);
+    enum loquet_result result;
 
+    request.pool_items = (const char *const *)items;
+    result = loquet_lock(command->subject->client, &request, &ticket, &why);
+    free(items);
     if (result == LOQUET_ACQUIRED) {
         report_lock(command, ticket);
     } else {
@@ -249,6 +290,22 @@ static void run_check(struct lq_command *command)
     }
 }
 
+static void run_check_token(struct lq_command *command)
+{
+    struct lq_field key = lq_line_field(&command->line, "key");
+    struct loquet_token_info info = {.size = sizeof info};
+    struct loquet_why why;
+    enum loquet_result result = loquet_check(command->subject->client, key.value, key.len,
+                                             lq_line_number(&command->line, "token"), &info, &why);
+
+    if (result == LOQUET_ALIVE || result == LOQUET_NOT_HELD) {
+        lq_line_write("", "%s ok held=%d left=%" PRIu32 "%s", command->line.number,
+                      result == LOQUET_ALIVE, info.left_ms, slot_field(info.slot));
+    } else {
+        lq_command_report(command, result, &why);
+    }
+}
+
 static void run_adopt(struct lq_command *command)
 {
     struct lq_field key = lq_line_field(&command->line, "key");
@@ -297,6 +354,7 @@ void lq_command_run(struct lq_command *command)
         {"release", run_release},
         {"renew", run_renew},
         {"check", run_check},
+        {"check_token", run_check_token},
         {"adopt", run_adopt},
         {"who", run_who},
         {"pairs", lq_command_pairs},

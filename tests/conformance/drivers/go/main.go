@@ -32,7 +32,7 @@ var results = []struct {
 }{
 	{context.Canceled, "cancelled"}, {loquet.ErrUnknown, "unknown"}, {loquet.ErrLost, "lost"}, {loquet.ErrReleased, "lost"},
 	{loquet.ErrClosed, "closed"}, {loquet.ErrHeld, "held"}, {loquet.ErrBusy, "busy"}, {loquet.ErrUnavailable, "unavailable"},
-	{loquet.ErrDenied, "denied"}, {loquet.ErrTLS, "denied"}, {loquet.ErrInvalid, "invalid"},
+	{loquet.ErrDenied, "denied"}, {loquet.ErrTLS, "denied"}, {loquet.ErrInvalid, "invalid"}, {loquet.ErrPoolMismatch, "mismatch"},
 }
 
 func must[T any](value T, err error) T {
@@ -46,6 +46,8 @@ type fields map[string]string
 
 func (f fields) int(name string) int            { return must(strconv.Atoi(f[name])) }
 func (f fields) time(name string) time.Duration { return time.Duration(f.int(name)) * time.Millisecond }
+
+func (f fields) token() uint64 { return must(strconv.ParseUint(f["token"], 10, 64)) }
 
 func (f fields) client() *loquet.Client {
 	client, _ := clients.Load(f["client"])
@@ -83,6 +85,12 @@ func (f fields) options() []loquet.Option {
 	if f["limit"] != "" {
 		options = append(options, loquet.Limit(f.int("limit")))
 	}
+	if f["pool"] != "" {
+		options = append(options, loquet.PoolSize(f.int("pool")))
+	}
+	if items, ok := f["items"]; ok {
+		options = append(options, loquet.Pool(strings.Split(items, "\n")...))
+	}
 	if f["max_hold"] != "" {
 		options = append(options, loquet.MaxHold(f.time("max_hold")))
 	}
@@ -119,7 +127,14 @@ func (f fields) hold(lock *loquet.Lock, err error) (string, error) {
 		return "", err
 	}
 	f.remember(lock)
-	return fmt.Sprint("ok token=", lock.Token()), nil
+	result := fmt.Sprint("ok token=", lock.Token())
+	if slot, ok := lock.Slot(); ok {
+		result += fmt.Sprint(" slot=", slot)
+	}
+	if item := lock.Item(); item != "" {
+		result += " item=" + url.PathEscape(item)
+	}
+	return result, nil
 }
 
 func (f fields) remember(lock held) {
@@ -151,7 +166,7 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 		}
 		return f.hold(lock, err)
 	case "adopt":
-		return f.hold(f.client().Adopt(ctx, f["key"], must(strconv.ParseUint(f["token"], 10, 64)), f.options()...))
+		return f.hold(f.client().Adopt(ctx, f["key"], f.token(), f.options()...))
 	case "cancel":
 		if cancel, ok := calls.Load(f["call"]); ok {
 			cancel.(context.CancelFunc)()
@@ -168,6 +183,8 @@ func run(ctx context.Context, command string, f fields) (string, error) {
 		return fmt.Sprint("ok left=", f.lock().Remaining().Milliseconds()), f.lock().Err()
 	case "who":
 		return who(ctx, f)
+	case "check_token":
+		return checkToken(ctx, f)
 	case "pairs":
 		return pairs(ctx, f)
 	case "hold":
@@ -236,6 +253,18 @@ func who(ctx context.Context, f fields) (string, error) {
 	result := fmt.Sprintf("ok holders=%d waiters=%d", h.Holders, h.Waiters)
 	if h.Holders > 0 {
 		result += fmt.Sprintf(" limit=%d name=%s", h.Limit, url.PathEscape(h.Name))
+	}
+	return result, err
+}
+
+func checkToken(ctx context.Context, f fields) (string, error) {
+	check, err := f.client().Check(ctx, f["key"], f.token())
+	if !check.Held {
+		return "ok held=0", err
+	}
+	result := fmt.Sprint("ok held=1 left=", check.Left.Milliseconds())
+	if check.HasSlot {
+		result += fmt.Sprint(" slot=", check.Slot)
 	}
 	return result, err
 }

@@ -10,7 +10,8 @@ const locks = new Map();
 const calls = new Map();
 
 function writeLine(number, word, fields = {}) {
-  const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${encodeURIComponent(value)}`);
+  const pairs = Object.entries(fields).filter(([, value]) => value !== undefined)
+    .map(([name, value]) => ` ${name}=${encodeURIComponent(value)}`);
   process.stdout.write(`${number} ${word}${pairs.join('')}\n`);
 }
 
@@ -25,19 +26,20 @@ function decode(value) {
 
 function remember(lock, { lock: name, keep, keys }) {
   if (!lock) return ['none'];
-  const { signal, token, tokens } = lock;
+  const { signal, token, tokens, slot, item } = lock;
   const reportLoss = () => keep === '1' && writeLine('*', 'lost', { lock: name, text: signal.reason.message });
   locks.set(name, lock);
   if (signal.aborted) setImmediate(reportLoss);
   else signal.addEventListener('abort', reportLoss);
-  return ['ok', tokens ? { tokens: keys.split('\n').map((key) => tokens.get(key)).join() } : { token }];
+  return ['ok', tokens ? { tokens: keys.split('\n').map((key) => tokens.get(key)).join() } : { token, slot, item }];
 }
 
 const holdOf = (fields) => ({ maxHold: Number(fields.max_hold) || undefined });
 const leaseOf = (fields) => ({ lease: Number(fields.lease), renew: fields.keep === '1', ...holdOf(fields) });
 const valueOf = ({ value = '' }) => Buffer.from(value, 'hex');
 const optionsOf = (fields) => ({
-  ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit), value: valueOf(fields),
+  ...leaseOf(fields), wait: Number(fields.wait), limit: fields.limit && Number(fields.limit), value: valueOf(fields),
+  pool: fields.items?.split('\n') ?? (fields.pool && Number(fields.pool)),
 });
 const electionOf = ({ client, key, lease, ...fields }) => clients.get(client)
   .election(key, { lease: lease && Number(lease), ...holdOf(fields) });
@@ -94,6 +96,10 @@ const commands = {
     check();
     return ['ok', { left: remaining }];
   },
+  async check_token({ client, key, token }) {
+    const holder = await clients.get(client).check(key, token);
+    return ['ok', holder ? { held: 1, left: holder.remaining, slot: holder.slot } : { held: 0 }];
+  },
   async block({ lock, time, step }) {
     for (let left = Number(time); left > 0; left -= Number(step)) {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(step));
@@ -127,7 +133,8 @@ const commands = {
 function wordOf(error, signal) {
   if (error === signal.reason) return 'cancelled';
   if (!(error instanceof LoquetError)) throw error;
-  return error.code === 'LOQUET_TLS' ? 'denied' : error.code.replace('LOQUET_', '').toLowerCase();
+  const word = { LOQUET_TLS: 'denied', LOQUET_POOL_MISMATCH: 'mismatch' }[error.code];
+  return word ?? error.code.replace('LOQUET_', '').toLowerCase();
 }
 
 async function run(line) {

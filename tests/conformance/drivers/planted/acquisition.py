@@ -10,7 +10,7 @@ from time import monotonic as now
 from links import TICK, poll
 
 FINAL = {1: "denied", 2: "invalid", 3: "invalid"}
-SUPERSEDED, SILENT = 14, 15
+SUPERSEDED, SILENT, OTHER_POOL = 14, 15, 16
 
 
 class CallFailed(Exception):
@@ -18,12 +18,13 @@ class CallFailed(Exception):
 
 
 class Acquisition:
-    def __init__(self, client, key, wait, lease, limit, value):
+    def __init__(self, client, key, wait, lease, limit, value, digest):
         self.client, self.has, self.pool = client, client.has, client.pool
         self.key, self.wait, self.lease, self.limit, self.value = key, wait, lease, limit, value
         self.deadline = now() + (wait or (2 if self.has("impatient") else 8 if self.has("too_patient") else 5))
         self.claim = b"the same 16 byte" if self.has("one_claim") else uuid.uuid4().bytes if self.has("uuid_claim") else os.urandom(16)
         self.attempt, self.sent, self.instance = 0, None, 0
+        self.digest, self.slot = digest, None
         self.unknown_on = None  # the link of an unknown attempt
 
     async def run(self):
@@ -45,8 +46,11 @@ class Acquisition:
         while True:
             link = await self._link()
             response = await self._attempt(link)
-            if response and response.op == "A":
-                self.instance = link.instance
+            if response and response.op in "AG" and not self._fits(response):
+                link.close()
+                response = None
+            if response and response.op in "AG":
+                self.instance, self.slot = link.instance, getattr(response, "slot", None)
                 return response.token
             self._judge(link, response)
             await asyncio.sleep(0.1)
@@ -54,6 +58,11 @@ class Acquisition:
                 self.deadline = now() + self.wait
             if self.has("new_claim"):
                 self.claim = os.urandom(16)
+
+    def _fits(self, grant):
+        if grant.op == "A":
+            return not self.digest or self.has("takes_no_slot")
+        return self.digest and (grant.slot < self.limit or self.has("takes_any_slot"))
 
     async def _link(self):
         link = now() < self.deadline and await self.pool.get_probed(self.deadline, self.wait > 0)
@@ -64,6 +73,8 @@ class Acquisition:
             raise CallFailed("unavailable", ", ".join("%016x at %s:%d" % (number, *address) for number, address in instances.items()))
         if self.unknown_on and not self._is_same_cluster(link):
             raise CallFailed("unknown")
+        if self.digest and link.level < 4 and not self.has("pool_is_semaphore"):
+            raise CallFailed("invalid", "pools need feature level 4")
         return link
 
     def _is_same_cluster(self, link):
@@ -75,7 +86,8 @@ class Acquisition:
         value = struct.pack(">H", len(self.value)) + self.value
         if link.level >= 4 and not self.has("no_claim"):
             self.attempt = 1 if self.has("same_attempt") else self.attempt + 1
-            return b"Q" + numbers + struct.pack(">16sIQ", self.claim, self.attempt, 0) + value
+            digest = 0 if self.attempt > 1 and self.has("forgets_pool") else self.digest
+            return b"Q" + numbers + struct.pack(">16sIQ", self.claim, self.attempt, digest) + value
         if self.value:
             return b"V" + numbers + value
         if max(left, self.lease) > 255 or self.limit > 1:
@@ -131,6 +143,8 @@ class Acquisition:
             raise CallFailed("held" if response.op == "T" or self.has("busy_is_held") else "busy")
         elif reason == SILENT and now() >= self.deadline and not self.has("late_silent_is_outage"):
             raise CallFailed("held")
+        elif reason == OTHER_POOL and not self.has("retries_mismatch"):
+            raise CallFailed("mismatch", "other clients use a different pool, and the order counts")
         elif reason in FINAL and not self.has("nothing_is_final"):
             raise CallFailed(FINAL[reason])
         elif now() >= self.deadline and self.has("unavailable_is_held"):

@@ -83,9 +83,27 @@ class Client:
     async def who(self, key):
         return await self.retry(lambda link: b"W\0\0", 0, key)
 
-    async def acquire(self, key, wait, lease, limit=1, value=b""):
+    async def check(self, key, token):
+        """Returns the remaining lease and the slot, or None if the token does not hold the key."""
+        def header(link):
+            sent.append(now())
+            return struct.pack(">cQQ", b"H", token, owner)
+
+        if self.has("checks_own_locks") and any(lock.token == token and lock.ends > now() for lock in self.locks):
+            return 1, 65535
+        owner, sent = 1 if self.has("one_check_owner") else next(self.numbers), []
+        try:
+            response = await self.retry(header, owner, key)
+        except CallFailed:
+            if self.has("failure_is_not_held"):
+                return None
+            raise
+        elapsed = 0 if self.has("check_counts_from_answer") else now() - sent[-1]
+        return (max(0, 0.9 * response.left / 1000 - elapsed), response.slot) if response.held else None
+
+    async def acquire(self, key, wait, lease, limit=1, value=b"", digest=0):
         first = 60 if lease > 255 and not self.has("long_at_once") else lease
-        acquisition = Acquisition(self, key, wait, first, limit, value)
+        acquisition = Acquisition(self, key, wait, first, limit, value, digest)
         try:
             lock = Lock(self, key, await acquisition.run(), acquisition.instance)
         except CallFailed as failure:
@@ -94,6 +112,7 @@ class Client:
                 raise CallFailed("held", "the key is held by this client; locks are not reentrant") from None
             raise
         lock.count(acquisition.sent, first)
+        lock.slot = 0 if self.has("first_slot") else acquisition.slot
         lock.held_from = acquisition.sent if self.has("holds_from_the_send") else now()
         if first != lease:
             await lock.renew(lease)

@@ -8,6 +8,7 @@ from urllib.parse import quote, unquote
 from acquisition import CallFailed
 from client import Client
 from locks import KeySet
+from slots import Slots
 
 clients, locks = {}, {}
 
@@ -29,6 +30,11 @@ async def acquire(client, verb, fields):
         await key_set.acquire(keys, wait, lease)
         keep(key_set)
         return {"tokens": ",".join(str(key_set.locks[each].token) for each in keys)}
+    if "pool" in fields or "items" in fields:
+        slots = Slots(fields, client.has)
+        lock = locks[fields["lock"]] = await client.acquire(key, wait, lease, slots.size, value, slots.digest)
+        item = {"item": slots.items[lock.slot or 0]} if (lock.slot or 0) < len(slots.items) else {}
+        return {"token": lock.token, "slot": lock.slot, **item}
     call = client.campaign(key, lease, value) if verb == "campaign" else client.acquire(key, wait, lease, int(fields["limit"]), value)
     lock = locks[fields["lock"]] = await call
     keep(lock)
@@ -61,6 +67,10 @@ async def execute(number, verb, fields):
         if (left := lock.ends - now()) <= 0:
             raise CallFailed("lost")
         return {"left": int(left * 1000)}
+    elif verb == "check_token":
+        if not (holder := await client.check(fields["key"].encode(), int(fields["token"]))):
+            return {"held": 0}
+        return {"held": 1, "left": int(holder[0] * 1000), **({} if holder[1] == 65535 else {"slot": holder[1]})}
     elif verb == "who":
         response = await client.who(fields["key"].encode())
         return {"holders": response.holders, "waiters": response.waiters}

@@ -23,7 +23,7 @@ def write(number, word, **fields):
 
 
 def write_error(number, error):
-    words = {loquet.TlsError: "denied", loquet.Canceled: "cancelled"}
+    words = {loquet.TlsError: "denied", loquet.Canceled: "cancelled", loquet.PoolMismatch: "mismatch"}
     write(number, words.get(type(error), type(error).__name__.lower()), text=error)
 
 
@@ -64,7 +64,10 @@ def acquire_call(client, word, fields):
     common = {"lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1", "max_hold": max_hold(fields)}
     if word == "adopt":
         return client.adopt, {**common, "key": fields["key"], "token": fields["token"]}
-    common.update(wait=int(fields.get("wait", 0)) / 1000, limit=int(fields["limit"]), value=value(fields))
+    common.update(wait=int(fields.get("wait", 0)) / 1000, value=value(fields))
+    common.update({name: int(fields[name]) for name in ("limit", "pool") if name in fields})
+    if "items" in fields:
+        common["pool"] = fields["items"].split("\n")
     if word == "acquire_all":
         return client.lock_all, {**common, "keys": fields["keys"].split("\n")}
     return client.lock if word == "acquire" else client.try_lock, {**common, "key": fields["key"]}
@@ -73,7 +76,15 @@ def acquire_call(client, word, fields):
 def lock_fields(lock, fields):
     if "keys" in fields:
         return {"tokens": ",".join(str(lock.tokens[key]) for key in fields["keys"].split("\n"))}
-    return {"token": lock.token}
+    return present(token=lock.token, slot=lock.slot, item=lock.item)
+
+
+def present(**fields):
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def token_fields(result):
+    return present(held=int(bool(result)), left=int(result.remaining * 1000), slot=result.slot)
 
 
 def state_fields(state):

@@ -94,6 +94,8 @@ async def do(number, word, fields):
         return await take(client, word, fields)
     if word == "check":
         return "ok", line_protocol.check_fields(lock)
+    if word == "check_token":
+        return "ok", line_protocol.token_fields(await client.check(fields["key"], fields["token"]))
     if word == "who":
         return "ok", line_protocol.status_fields(await client.status(fields["key"]))
     if word == "leader":

@@ -84,6 +84,7 @@ def do(number, word, fields):
         "release": lambda: lock.release(),
         "renew": lambda: lock.renew(int(fields["lease"]) / 1000),
         "check": lambda: line_protocol.check_fields(lock),
+        "check_token": lambda: line_protocol.token_fields(client.check(fields["key"], fields["token"])),
         "block": lambda: block(lock, fields),
         "who": lambda: line_protocol.status_fields(client.status(fields["key"])),
         "leader": lambda: line_protocol.state_fields(line_protocol.election(client, fields).leader()),

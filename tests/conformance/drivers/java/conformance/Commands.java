@@ -29,6 +29,7 @@ import loquet.LockSet;
 import loquet.LoquetClient;
 import loquet.LoquetLock;
 import loquet.Observation;
+import loquet.TokenCheck;
 
 /** Maps each command to the client's public API. */
 final class Commands {
@@ -46,13 +47,14 @@ final class Commands {
         return switch (line.word()) {
             case "acquire" -> keep(line, client.lock(key, options(line)));
             case "try" -> client.tryLock(key, options(line)).map(lock -> keep(line, lock)).orElse(null);
-            case "adopt" -> keep(line, client.adopt(key, Long.parseUnsignedLong(line.text("token")), options(line)));
+            case "adopt" -> keep(line, client.adopt(key, line.token(), options(line)));
             case "acquire_all" -> acquireAll(client, line);
             case "campaign" -> keep(line, election(client, line).campaign(line.value()));
             case "lead" -> lead(client, line);
             case "leader" -> describe(client.election(key).leader());
             case "observe" -> observe(client, line);
             case "who" -> describe(client.status(key, 0));
+            case "check_token" -> describe(client.check(key, line.token()));
             case "check" -> check(locks.get(line.text("lock")));
             case "pairs" -> pairs(client, line);
             case "hold" -> hold(client, line);
@@ -97,9 +99,15 @@ final class Commands {
     }
 
     private static LockOptions options(Line line) {
-        return LockOptions.defaults().withWait(line.time("wait")).withLease(line.time("lease")).withAutoRenew(isKept(line))
-                .withLimit(Integer.parseInt(line.fields().getOrDefault("limit", "1"))).withValue(line.value())
-                .withMaxHold(maxHold(line));
+        LockOptions options = LockOptions.defaults().withWait(line.time("wait")).withLease(line.time("lease")).withAutoRenew(isKept(line))
+                .withValue(line.value()).withMaxHold(maxHold(line));
+        if (line.text("pool") != null) {
+            options = options.withPool(Integer.parseInt(line.text("pool")));
+        }
+        if (line.text("items") != null) {
+            options = options.withPool(List.of(line.text("items").split("\n", -1)));
+        }
+        return line.text("limit") == null ? options : options.withLimit(Integer.parseInt(line.text("limit")));
     }
 
     private static Election election(LoquetClient client, Line line) {
@@ -119,7 +127,10 @@ final class Commands {
 
     private Map<String, ?> keep(Line line, LoquetLock lock) {
         register(line, lock);
-        return Map.of("token", Long.toUnsignedString(lock.token()));
+        Map<String, Object> fields = new HashMap<>(Map.of("token", Long.toUnsignedString(lock.token())));
+        lock.slot().ifPresent(slot -> fields.put("slot", slot));
+        lock.item().ifPresent(item -> fields.put("item", item));
+        return fields;
     }
 
     private Map<String, ?> acquireAll(LoquetClient client, Line line) throws InterruptedException {
@@ -162,6 +173,12 @@ final class Commands {
     private static Map<String, Object> describe(KeyStatus status) {
         Map<String, Object> fields = new HashMap<>(Map.of("holders", status.holders(), "waiters", status.waiters()));
         status.holder().ifPresent(holder -> fields.putAll(Map.of("limit", holder.limit(), "name", holder.name())));
+        return fields;
+    }
+
+    private static Map<String, Object> describe(TokenCheck check) {
+        Map<String, Object> fields = new HashMap<>(Map.of("held", check.held() ? 1 : 0, "left", check.remaining().toMillis()));
+        check.slot().ifPresent(slot -> fields.put("slot", slot));
         return fields;
     }
 

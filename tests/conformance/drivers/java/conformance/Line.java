@@ -36,6 +36,10 @@ record Line(String number, String word, Map<String, String> fields) {
         return Duration.ofMillis(Long.parseLong(fields.getOrDefault(name, "0")));
     }
 
+    long token() {
+        return Long.parseUnsignedLong(text("token"));
+    }
+
     byte[] value() {
         return HexFormat.of().parseHex(fields.getOrDefault("value", ""));
     }

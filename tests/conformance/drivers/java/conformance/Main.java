@@ -1,6 +1,7 @@
 package conformance;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Map.entry;
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -15,6 +16,7 @@ import loquet.DeniedException;
 import loquet.InvalidRequestException;
 import loquet.LockHeldException;
 import loquet.LockLostException;
+import loquet.PoolMismatchException;
 import loquet.ServerBusyException;
 import loquet.TlsException;
 import loquet.UnavailableException;
@@ -22,11 +24,12 @@ import loquet.UnknownOutcomeException;
 
 /** The conformance driver of the Java client. Each command runs in its own thread, and "cancel" interrupts that thread. */
 public final class Main {
-    private static final Map<Class<?>, String> RESULTS = Map.of(
-            LockHeldException.class, "held", ServerBusyException.class, "busy", UnavailableException.class, "unavailable",
-            UnknownOutcomeException.class, "unknown", LockLostException.class, "lost", DeniedException.class, "denied",
-            TlsException.class, "denied", InvalidRequestException.class, "invalid", ClientClosedException.class, "closed",
-            InterruptedException.class, "cancelled");
+    private static final Map<Class<?>, String> RESULTS = Map.ofEntries(
+            entry(LockHeldException.class, "held"), entry(ServerBusyException.class, "busy"),
+            entry(UnavailableException.class, "unavailable"), entry(UnknownOutcomeException.class, "unknown"),
+            entry(LockLostException.class, "lost"), entry(DeniedException.class, "denied"), entry(TlsException.class, "denied"),
+            entry(InvalidRequestException.class, "invalid"), entry(PoolMismatchException.class, "mismatch"),
+            entry(ClientClosedException.class, "closed"), entry(InterruptedException.class, "cancelled"));
 
     /** Interrupts a command's thread, even if the command has not started yet, but never after it has ended. */
     private static final class Call {

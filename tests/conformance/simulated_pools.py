@@ -1,0 +1,49 @@
+"""Simulated users that share a pool and check each other's tokens. See simulated_users.py."""
+
+import asyncio
+import collections
+
+from driver_process import need
+from history import NO_SLOT
+from simulated_elections import ElectionUser
+from simulated_users import next_number
+
+POOL = "gpus"
+ITEMS = ["gpu0", "gpü 1", "gpu2"]
+
+recent_tokens = collections.deque(maxlen=2 * len(ITEMS))  # of all drivers, so that some have ended
+
+
+class PoolUser(ElectionUser):
+    async def check_token(self, token):
+        call = await self.client.check_token(token, POOL).gives("ok", "unknown", "unavailable")
+        if call.word != "ok":  # A check changes nothing, so the history does not need a failed one.
+            return
+        self.done["checked"] += 1
+        request = {"op": "H", "key": POOL, "owner": next_number()}
+        left = max(1, call["left"]) if call["held"] else 0  # A client deducts its margins, which may leave nothing.
+        self.put(call.began, "send", token=token, **request)
+        self.put(call.ended, "recv", held=call["held"], left=left, slot=int(call.fields.get("slot", NO_SLOT)), **request)
+
+    async def share(self):
+        lock = await self.acquire(POOL, len(ITEMS), keep=0, items=ITEMS)
+        if lock.word == "ok":
+            self.done["pooled"] += 1
+            need((lock["slot"], lock.fields.get("item")) in enumerate(ITEMS), f"{self.name} got {lock.fields}")
+            recent_tokens.append(lock["token"])
+            await self.check_token(lock["token"])
+            await asyncio.sleep(self.random.random() * 0.2)
+            if self.random.random() < 0.98:
+                await self.release(lock)
+            await self.check_token(self.random.choice(recent_tokens))
+        await asyncio.sleep(self.random.random() * 0.5)
+
+
+def forgeries(events, is_its):
+    """Yields rules of the history checker, each with the pool's history as if the driver that `is_its` selects broke that rule."""
+    def forged(op, field, **changes):
+        return [{**event, **changes} if is_its(event) and event.get("op") == op and field in event else event
+                for event in events if event.get("key", POOL) == POOL]
+
+    yield "slots", forged("A", "slot", slot=0)
+    yield "checks", forged("H", "held", held=0, left=0, slot=NO_SLOT)
