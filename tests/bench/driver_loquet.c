@@ -1,5 +1,5 @@
 /* A hand-written driver for Loquet's protocol (docs/protocol.md). It sends name (I), acquire (A, V or Q)
- * and release (R) requests, and parses grant (A), timeout (T), busy (B), released (R), not held (N)
+ * and release (R) requests, and parses grant (A or G), timeout (T), busy (B), released (R), not held (N)
  * and error (E) responses. All keys of a run have the same length, so the first byte of a response
  * determines its length. Every response is checked in full against the expected frame. */
 #include <endian.h>
@@ -18,6 +18,7 @@ enum {
     CLAIM_FIELDS = CLAIM_BYTES + 4 + 8, /* what Q adds to V */
     RELEASE_HEADER = 1 + 8,
     GRANT_HEADER = 1 + 8 + 8,
+    SLOT_HEADER = GRANT_HEADER + 2,
     SHORT_HEADER = 1 + 8, /* header size of the timeout, busy, released and not-held responses */
 };
 
@@ -57,7 +58,8 @@ static size_t request_bytes(const struct lq_bench_load *load)
 
 static size_t response_bytes(const struct lq_bench_load *load)
 {
-    return GRANT_HEADER + load->options->key_bytes + 1;
+    return (load->options->pool ? SLOT_HEADER : GRANT_HEADER) + (size_t)load->options->key_bytes +
+           1;
 }
 
 static void put_u64(uint8_t *out, uint64_t n)
@@ -81,7 +83,7 @@ static uint8_t *put_key(const struct lq_bench_slot *slot, uint8_t *out)
     return out + bytes + 1;
 }
 
-/* Writes a new claim, attempt 1 and the reserved field. */
+/* Writes a new claim, attempt 1 and the pool's digest. The server only compares digests, so any will do. */
 static uint8_t *put_claim(struct lq_bench_load *load, uint8_t *out)
 {
     uint64_t *state = load->driver_state;
@@ -91,7 +93,7 @@ static uint8_t *put_claim(struct lq_bench_load *load, uint8_t *out)
     state[1] += UINT64_C(0xbf58476d1ce4e5b9);
     memcpy(out, state, CLAIM_BYTES);
     memcpy(out + CLAIM_BYTES, &attempt, sizeof attempt);
-    put_u64(out + CLAIM_BYTES + sizeof attempt, 0);
+    put_u64(out + CLAIM_BYTES + sizeof attempt, load->options->pool);
     return out + CLAIM_FIELDS;
 }
 
@@ -101,7 +103,7 @@ static uint8_t *put_long_acquire(struct lq_bench_slot *slot, uint8_t *out)
     const struct lq_bench_options *o = slot->conn->load->options;
     size_t value_bytes = o->with_value ? o->key_bytes : 0;
     uint32_t times_ms[] = {htobe32(1000 * o->wait_s), htobe32(1000 * o->lease_s)};
-    uint16_t limit = htobe16(1), value_len = htobe16((uint16_t)value_bytes);
+    uint16_t limit = htobe16((uint16_t)o->limit), value_len = htobe16((uint16_t)value_bytes);
     out[0] = o->claims ? 'Q' : 'V';
     memcpy(out + 1, times_ms, sizeof times_ms);
     memcpy(out + 9, &limit, sizeof limit);
@@ -191,6 +193,7 @@ static int handle_frame(struct lq_bench_conn *conn, const uint8_t *in, size_t he
     uint64_t token = 0;
     switch (in[0]) {
     case 'A':
+    case 'G':
         token = get_u64(in + 1);
         slot = find_owner(conn, get_u64(in + 9));
         break;
@@ -215,6 +218,8 @@ static size_t header_bytes(uint8_t op)
     switch (op) {
     case 'A':
         return GRANT_HEADER;
+    case 'G':
+        return SLOT_HEADER;
     case 'T':
     case 'B':
     case 'R':

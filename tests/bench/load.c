@@ -249,7 +249,7 @@ static int allocate(struct lq_bench_load *load)
     load->conns = calloc(o->connections, sizeof *load->conns);
     load->slots = calloc(load->n_slots, sizeof *load->slots);
     load->texts = calloc(load->n_slots, o->key_bytes);
-    if (o->keys == LQ_BENCH_SHARED && load->driver->hands_over) {
+    if (o->keys == LQ_BENCH_SHARED && load->driver->hands_over && o->limit == 1) {
         load->keys = calloc(o->key_set, sizeof *load->keys);
         if (load->keys == NULL)
             return fail(load, "out of memory");

@@ -31,7 +31,7 @@ from reports import number, rate
 # rows on the page stay unless they were measured again.
 ON_THE_PAGE = (
     "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
-    "standalone", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
+    "standalone", "pools", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
 SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_THE_PAGE, "background")}
 

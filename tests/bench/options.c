@@ -55,6 +55,9 @@ static const struct spec specs[] = {
      "give each lock a copy of its key as a value (loquet only)"},
     {"claims", FLAG, AT(claims), 0, 0, NULL,
      "give each acquire a claim, as clients do at feature level 4 (loquet only)"},
+    {"limit", NUMBER, AT(limit), 1, 65535, "N",
+     "above 1, use one key as a semaphore of this size, also for --hold (1)"},
+    {"pool", FLAG, AT(pool), 0, 0, NULL, "ask for a slot with each acquire"},
     {"duration", SECONDS, AT(duration_s), 0, 86400, "S",
      "time to measure; extended until there are as many results as slots (10)"},
     {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "warm-up time before measuring (1)"},
@@ -87,6 +90,7 @@ static const struct lq_bench_options defaults = {
     .key_bytes = 32,
     .wait_s = 10,
     .lease_s = 60,
+    .limit = 1,
     .duration_s = 10,
     .warmup_s = 1,
     .seed = 1,
@@ -198,6 +202,11 @@ static int check_together(struct lq_bench_options *o)
             "lq_bench: --key-set %u: %llu slots with --keys own need at least one key each;"
             " raise it or use --keys shared\n",
             o->key_set, (unsigned long long)slots);
+        return LQ_BENCH_USAGE;
+    }
+    if ((o->limit > 1 || o->pool) && (!o->claims || o->protocol != LQ_BENCH_LOQUET)) {
+        (void)fprintf(stderr,
+                      "lq_bench: --limit and --pool require --claims and the protocol loquet\n");
         return LQ_BENCH_USAGE;
     }
     if (o->then_load && o->hold == 0) {

@@ -57,6 +57,7 @@ struct lq_bench_options {
     uint32_t key_bytes;
     uint32_t wait_s;
     uint32_t lease_s;
+    uint32_t limit; /* above 1, all acquires share one key as a semaphore of this size */
     double duration_s;
     double warmup_s;
     struct lq_bench_pids servers;
@@ -65,6 +66,7 @@ struct lq_bench_options {
     uint32_t slices; /* number of timeline intervals; 0 disables the timeline */
     bool with_value;
     bool claims;
+    bool pool;
     bool then_load;
     bool json;
     bool echo_server;

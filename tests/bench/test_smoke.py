@@ -17,6 +17,7 @@ SHAPES = {
     "with names": ("--connections", 8, "--name", "web-3/4711 deploy"),
     "with values": ("--connections", 8, "--depth", 4, "--with-value"),
     "with claims and values": ("--connections", 8, "--depth", 4, "--claims", "--with-value"),
+    "a pool": ("--connections", 8, "--claims", "--pool", "--limit", 100, "--hold", 96, "--then-load"),
     "one shared key": ("--connections", 8, "--keys", "shared"),
     "over 20,000 held locks": ("--connections", 8, "--hold", 20000, "--then-load"),
 }
