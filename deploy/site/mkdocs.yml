@@ -39,6 +39,7 @@ nav:
       - inspecting-locks.md
       - source/deploy/prometheus/index.md
       - jobs.md
+      - pools.md
       - elections.md
       - fencing.md
       - writing-a-client.md

@@ -22,6 +22,7 @@ ELSEWHERE = {
     "docs/java.md": "client/java/check.sh",
     "docs/jobs.md": "tests/cli/test_job_recipes.py",
     "docs/node.md": "client/node/test/package.test.js",
+    "docs/pools.md": "tests/cli/test_pool_recipes.py",
     "docs/python.md": "client/python/tests/test_doc_examples.py",
     "docs/security.md": "tests/security/test_manual_examples.py",
 }
