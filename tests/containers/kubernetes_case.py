@@ -47,7 +47,7 @@ class KubernetesCase(Case):
     def begin(self, page=PAGE, more_controllers=()):
         threading.excepthook = fail_at_once
         self.addCleanup(show_logs)
-        self.kubelet = Kubelet({"registry.example.org/loquet:0.3.0": Image()})
+        self.kubelet = Kubelet({"registry.example.org/loquet:0.4.0": Image()})
         self.api, self.shell = ControlPlane(more_controllers), Shell(page)
         # Python can crash if it exits while one of the kubelet's threads is inside OpenSSL.
         self.addCleanup(self.api.busy.acquire)

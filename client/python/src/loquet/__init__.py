@@ -11,9 +11,9 @@ Use `Client` with threads and `AsyncClient` with asyncio. `loquet.testing` has a
 # _io, which owns the sockets, threads and clock. The drivers run _core, which holds all protocol logic and does no I/O.
 
 from ._arguments import SHARED
-from ._errors import Busy, Canceled, Closed, Denied, Held, Invalid, LoquetError, Lost, TlsError, Unavailable, Unknown
+from ._errors import Busy, Canceled, Closed, Denied, Held, Invalid, LoquetError, Lost, PoolMismatch, TlsError, Unavailable, Unknown
 from ._event import Event
-from ._holder import ElectionState, Holder, Leader, Status
+from ._holder import ElectionState, Holder, Leader, Status, TokenCheck
 from ._lock import BaseLock
 from ._decorator import current_lock
 from ._asyncio_client import AsyncClient
@@ -23,11 +23,11 @@ from ._blocking_client import Client
 from ._blocking_election import Election, Leadership, Observer
 from ._blocking_lock import Lock, LockSet
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 __all__ = [
     "Client", "Lock", "AsyncClient", "AsyncLock", "BaseLock", "Holder", "Status", "Event", "SHARED", "current_lock",
     "LockSet", "AsyncLockSet", "Election", "Leadership", "Observer", "AsyncElection", "AsyncLeadership", "AsyncObserver",
-    "ElectionState", "Leader",
+    "ElectionState", "Leader", "TokenCheck", "PoolMismatch",
     "LoquetError", "Held", "Busy", "Unavailable", "Unknown", "Lost", "Denied", "TlsError", "Invalid", "Canceled", "Closed",
 ]
 
