@@ -189,7 +189,8 @@ static void trace_note(struct sim_node *node, const struct lq_effect *effect)
         [LQ_NOTE_FAST_ELECTION] = {"no leader: skips the election timeout", false},
     };
     sim_add_to_hash(node->sim, (uint64_t)effect->note << 32 ^ effect->a << 8 ^ effect->b);
-    if (effect->note < 1 || (size_t)effect->note >= sizeof notes / sizeof notes[0]) {
+    if ((size_t)effect->note >= sizeof notes / sizeof notes[0] ||
+        notes[effect->note].text == NULL) {
         return;
     }
     if (effect->note == LQ_NOTE_FOLLOWER && effect->b != 0) {
