@@ -59,7 +59,8 @@ static const struct lq_report *report_of(struct lq_replica *replica, uint32_t no
 }
 
 /* Hung and full disks do not count. Waiting longer for them would only delay the report of an
- * outage. */
+ * outage. Nor does the disk of a node that asks for pre-votes. It writes nothing, so one slow write
+ * would otherwise keep it ready for a minute while it is cut off from the leader. */
 static void measure_quorum(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
@@ -70,7 +71,9 @@ static void measure_quorum(struct lq_replica *replica)
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_report *report = report_of(replica, members->items[i].node, &own);
         if (members->items[i].role == LQ_ROLE_VOTER && lq_report_can_write(report)) {
-            insert(&expected, report->expected_sync_ms);
+            bool is_idle = members->items[i].node == replica->options.node &&
+                           lq_engine_is_pre_voting(replica->engine);
+            insert(&expected, is_idle ? 0 : report->expected_sync_ms);
             insert(&usual, report->usual_sync_ms);
         }
     }

@@ -173,6 +173,19 @@ LQ_TEST(a_node_with_a_hung_disk_is_not_ready)
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_DISK_SPEED], 2);
 }
 
+/* The node writes nothing while it is cut off, so its slow write remains the latest one. */
+LQ_TEST(a_slow_write_does_not_keep_a_node_ready_that_cannot_reach_the_leader)
+{
+    sync_ms[3] = HUNG;
+    work(1800);
+    nodes.is_cut[1][3] = nodes.is_cut[3][1] = true;
+    advance(10);
+    sync_ms[3] = 1;
+    work(10 * (uint64_t)nodes.options.election_ms);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
+    ck_assert(!lq_replica_backend(replica_of(3))->is_ready);
+}
+
 static const uint64_t slow_ms[] = {300, 1000, 2000};
 
 LQ_TABLE_TEST(equally_slow_nodes_stay_ready_and_keep_their_leader, slow_ms)
