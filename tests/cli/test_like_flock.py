@@ -36,7 +36,7 @@ class Comparison:
             self.assertIn(row, listed_differences())
 
 
-class OnTerminal(Comparison):
+class TerminalSession:
     """`shell` is both the interactive shell and the interpreter of the scripts."""
 
     def observe(self, tool, scenario, *args):
@@ -99,8 +99,8 @@ class OnTerminal(Comparison):
             holder.stdout.readline()
             return scenario(*args)
 
-    # Scenarios
 
+class OnTerminal(Comparison, TerminalSession):
     def interrupt(self, text, key=CTRL_C, sleepers=1):
         self.start_script(text)
         self.until_sleeps(sleepers)
@@ -132,9 +132,10 @@ class OnTerminal(Comparison):
     def test_ctrl_c_ends_all_jobs_of_make(self):
         def scenario():
             (self.home / "Makefile").write_text("all: k b c\n\ttouch next\nk b:\n\t$(LOCK) $@.lock sleep 60\nc:\n\tsleep 60\n")
-            return self.interrupt("make -j3", CTRL_C, 3)
+            # GNU make 4.3 exits with 2 if INT arrives just as it reaps a job, also under flock. bash would then continue.
+            return self.interrupt("trap 'exit 130' INT; make -j3", CTRL_C, 3), self.is_held("k.lock"), self.is_held("b.lock")
 
-        self.same(scenario, (False, 130))
+        self.same(scenario, ((False, 130), False, False))
 
     def test_ctrl_c_ends_a_wait(self):
         def scenario():
@@ -145,6 +146,7 @@ class OnTerminal(Comparison):
                 self.until(lambda: [name_of(pid) for pid in self.processes()].count("flock") == 2, "it waits")
             self.terminal.type(CTRL_C)
             self.terminal.expect(PROMPT)
+            self.until(lambda: [name_of(pid) for pid in self.processes()].count(self.tool) <= 1, "only the holder is left")
             return (self.home / "next").exists()
 
         self.same(self.while_held, False, scenario)
