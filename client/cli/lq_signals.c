@@ -109,6 +109,17 @@ void lq_signals_die(int number)
     act_by_default(number);
 }
 
+void lq_signals_end(const struct lq_signals *signals)
+{
+    sigset_t set;
+
+    if (getsid(0) != getpid() && sigismember(&signals->before, SIGINT) == 0) {
+        (void)fflush(NULL);
+        LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, SIGINT) == 0);
+        LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+    }
+}
+
 bool lq_signals_read_from(int fd, struct lq_signal *ret_signal)
 {
     struct signalfd_siginfo info;

@@ -64,6 +64,10 @@ bool lq_signals_is_interrupted_job(void);
 /* Terminates this process by a signal that it has blocked. Returns if the signal is ignored. */
 void lq_signals_die(int number);
 
+/* Lets a pending or later INT terminate this process, unless it leads its session. Call this before
+ * exiting on a terminal, where a calling shell must see that Ctrl-C was not handled. */
+void lq_signals_end(const struct lq_signals *signals);
+
 /* Waits until a short write to `fd` would not block, as it would on a full pipe or a stopped
  * terminal. Returns 0, or the number of a signal that arrived first. */
 int lq_signals_await_output(const struct lq_signals *signals, int fd);

@@ -14,6 +14,10 @@ target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS}
 add_library(lqslew SHARED clock_slew_preload.c)
 target_link_libraries(lqslew PRIVATE lq_strict lq_unfortified)
 
+# An LD_PRELOAD library that pauses the processes of `loquet run`.
+add_library(lqpause SHARED pause_preload.c)
+target_link_libraries(lqpause PRIVATE lq_strict lq_unfortified)
+
 # An LD_PRELOAD library that imitates other revisions of libraft. It cannot change a static libraft.
 if(NOT LOQUET_RAFT_PREFIX)
     add_library(lqlibraft SHARED libraft_preload.c)

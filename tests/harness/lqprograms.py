@@ -17,6 +17,7 @@ FILES = {
     "LOQUET": ("client/cli/loquet", RELEASE),
     "LQ_FAULTS_LIB": ("tests/faults/liblqfaults.so", RELEASE),
     "LQ_SLEW_LIB": ("tests/faults/liblqslew.so", RELEASE),
+    "LQ_PAUSE_LIB": ("tests/faults/liblqpause.so", RELEASE),
     "LQ_USERS": ("tests/client/lq_users", RELEASE),
     "LQ_CROWD": ("tests/client/lq_crowd", RELEASE),
     "LQ_EXAMPLES": ("client/c/examples", RELEASE),

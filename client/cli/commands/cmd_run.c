@@ -86,5 +86,9 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],
                            strerrordesc_np(error));
     }
-    return lq_run_output_report(&run, &report);
+    code = lq_run_output_report(&run, &report);
+    if (run.tty.fd >= 0) {
+        lq_signals_end(&signals);
+    }
+    return code;
 }

@@ -54,6 +54,7 @@ static bool parse_fields(const char *at, struct lq_process *process)
     /* A process in state Z may still have live threads and children, so it is included. Signaling a
      * true zombie is harmless. */
     process->has_exited = state == 'Z' && fields[THREADS] <= 1;
+    process->is_stopped = state == 'T' || state == 't';
     return state != 'X';
 }
 

@@ -14,6 +14,7 @@ struct lq_process {
     /* Bit n - 1 stands for signal n. Real-time signals are missing. */
     uint64_t ignored, handled;
     bool has_exited;
+    bool is_stopped;                /* by a signal or a debugger */
     bool is_fork;                   /* it has not called exec since it was forked */
     char name[LQ_PROCESS_NAME_MAX]; /* any bytes */
 };
@@ -33,7 +34,8 @@ bool lq_process_is_ended_by(const struct lq_process *process, int number);
 /* Returns true if the process exists, and ignores, catches or blocks the signal. */
 bool lq_process_survives(pid_t pid, int number);
 
-/* Returns true if the process is an interactive shell, to judge by the signals that it ignores. */
+/* Returns true if the process is an interactive shell, to judge by the signals that it ignores. This
+ * also works for a zombie. */
 bool lq_process_controls_jobs(pid_t pid);
 
 /* Returns true for an ancestor of the calling process. PID 0 is outside of its PID namespace, and

@@ -11,20 +11,19 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Executes the command in the forked child. All signals stay blocked until just before exec, for
- * two reasons:
- * - The child must not be stopped when it makes its group the terminal's foreground group.
- * - Signals sent to the group in the meantime must reach the command. */
+/* Executes the command in the forked child. All signals stay blocked until just before exec, so
+ * that those sent to the group in the meantime reach the command. */
 __attribute__((noreturn)) static void become_command(const struct lq_run *run, pid_t parent,
                                                      int exec_fd, const int gate[2])
 {
+    struct lq_tty tty = run->tty;
     int code;
 
     (void)setpgid(0, 0);
     (void)close(gate[1]);
     (void)!read(gate[0], &code, 1); /* returns once the witness is in place */
     if (run->foreground) {
-        (void)tcsetpgrp(run->tty_fd, getpid());
+        lq_tty_lend(&tty, getpid());
     }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) {
@@ -79,6 +78,7 @@ bool lq_process_group_start(struct lq_process_group *group, const struct lq_run 
     }
     group->id = child;
     group->exec_fd = fds[0];
+    group->has_tty = run->tty.fd >= 0;
     return true;
 }
 
@@ -99,6 +99,12 @@ int lq_process_group_exec_error(struct lq_process_group *group)
     return n == (ssize_t)sizeof code ? code : 0;
 }
 
+bool lq_process_group_is_shell(const struct lq_process_group *group)
+{
+    return group->leader_ended ? group->was_shell
+                               : group->has_tty && lq_process_controls_jobs(group->id);
+}
+
 static void record_status(struct lq_process_group *group, int wait_status)
 {
     if (WIFSTOPPED(wait_status)) {
@@ -111,15 +117,22 @@ static void record_status(struct lq_process_group *group, int wait_status)
 
 void lq_process_group_reap(struct lq_process_group *group)
 {
-    int wait_status;
-    pid_t pid;
+    siginfo_t child;
+    int code;
 
-    while ((pid = waitpid(-1, &wait_status, WNOHANG | WUNTRACED)) > 0) {
-        if (pid == group->id && !group->leader_ended) {
+    while ((code = waitid(P_ALL, 0, &child, WEXITED | WSTOPPED | WNOHANG | WNOWAIT)) == 0 &&
+           child.si_pid != 0) {
+        bool is_leader = child.si_pid == group->id && !group->leader_ended;
+        int wait_status;
+
+        if (is_leader) { /* the last chance to look at it */
+            group->was_shell = lq_process_group_is_shell(group);
+        }
+        if (waitpid(child.si_pid, &wait_status, WNOHANG | WUNTRACED) > 0 && is_leader) {
             record_status(group, wait_status);
         }
     }
-    if (group->leader_ended && pid < 0 && errno == ECHILD) {
+    if (group->leader_ended && code < 0 && errno == ECHILD) {
         /* This process is a subreaper, so if it has no children, it has no descendants either. */
         group->all_reaped = true;
     }

@@ -15,6 +15,8 @@
 struct lq_process_group {
     pid_t id; /* process group ID and leader PID, or 0 if not started */
     bool leader_ended;
+    bool has_tty;
+    bool was_shell;  /* lq_process_group_is_shell when the leader exited */
     bool all_reaped; /* all descendants have been reaped */
     int wait_status; /* the leader's waitpid status; valid if `leader_ended` is set */
     int stopped_by;  /* signal that stopped the leader since the last check, or 0 */
@@ -30,6 +32,9 @@ bool lq_process_group_start(struct lq_process_group *group, const struct lq_run 
 /* Reads the result of exec. Returns 0 if the command is running, -1 if the result is not known yet,
  * or the errno of exec. */
 int lq_process_group_exec_error(struct lq_process_group *group);
+
+/* Returns true if the leader is an interactive shell on a terminal, or was one when it exited. */
+bool lq_process_group_is_shell(const struct lq_process_group *group);
 
 /* Reaps children and updates `leader_ended`, `stopped_by` and `all_reaped`. */
 void lq_process_group_reap(struct lq_process_group *group);

@@ -28,6 +28,7 @@
 #include "lq_min_hold.h"
 #include "lq_poll_driver.h"
 #include "lq_signals.h"
+#include "lq_tty.h"
 
 #include <sys/types.h>
 
@@ -41,8 +42,8 @@ struct lq_run {
     struct lq_held_locks locks;  /* each `lease_ms` is the value of --lease */
     struct lq_min_hold min_hold; /* --keep-at-least */
     char **argv;                 /* the command, NULL-terminated */
-    int tty_fd;                  /* controlling terminal, or -1 */
-    bool foreground;             /* the command gets the terminal from the start */
+    struct lq_tty tty;
+    bool foreground; /* the command gets the terminal from the start */
     /* This process already had children before the command started. Descendants outside the
      * command's group may then be unrelated to the command, so the frontend does not kill them. */
     bool had_children;
@@ -80,6 +81,7 @@ struct lq_run_report {
     bool continued_unlocked; /* the command kept running after the loss (--on-lost) */
     bool has_stray;          /* an unacknowledged renewal may still shorten the lease */
     uint64_t held_until_ms;  /* when --keep-at-least ends; 0 if the lock was not left held */
+    uint64_t n_signals; /* how many signals the frontend had forwarded before the command exited */
     /* result of releasing each lock; LOQUET_RENEWED if the lock was left held instead */
     enum loquet_result releases[LOQUET_KEYS_MAX];
     /* index of the lock that was lost, or else of the first that was not released, or else of KEY */

@@ -11,7 +11,8 @@
  * background, we stop as well.
  *
  * While the command has the terminal, Ctrl-C reaches only its group. We then send the signal to our
- * own group too, which contains the calling script or make.
+ * own group too, which contains the calling script or make. A Ctrl-C that comes too late for the
+ * command ends this process instead, because bash continues its script after a normal exit.
  *
  * If the supervisor dies without a report, we kill the command's group and release the lock
  * ourselves. */
@@ -41,10 +42,12 @@
 
 struct lq_run_frontend {
     struct lq_run *run;
-    struct lq_tty tty;
     int link_fd;
     pid_t supervisor;
     pid_t group; /* 0 until the supervisor reports that the command has started */
+    /* The number of signals forwarded: in all, and up to the latest CONT and INT. Comparing them with
+     * `n_signals` of a report shows whether a signal and that report have crossed. */
+    uint64_t n_signals, n_until_cont, n_until_int;
     bool over;
     struct lq_run_report report;
 };
@@ -57,7 +60,16 @@ static void forward(struct lq_run_frontend *frontend, struct lq_signal signal)
          * stopped while it was still there. */
         (void)kill(frontend->supervisor, SIGCONT);
     }
-    (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 &&
+        errno == EAGAIN) {
+        return;
+    }
+    frontend->n_signals++;
+    if (signal.number == SIGCONT) {
+        frontend->n_until_cont = frontend->n_signals;
+    } else if (signal.number == SIGINT) {
+        frontend->n_until_int = frontend->n_signals;
+    }
 }
 
 /* Sends the command's group a signal, as the terminal would. */
@@ -82,6 +94,15 @@ static void forward_received(struct lq_run_frontend *frontend, struct lq_signal 
         signal.origin = LQ_SIGNAL_FROM_ANCESTOR;
     }
     forward(frontend, signal);
+}
+
+static void forward_pending(struct lq_run_frontend *frontend)
+{
+    struct lq_signal signal;
+
+    while (lq_signals_read_from(frontend->run->signals->fd, &signal)) {
+        forward_received(frontend, signal);
+    }
 }
 
 /* ---- Job control. */
@@ -117,19 +138,19 @@ static bool is_tty_access_signal(int number)
  * process too, so that the shell notices. */
 static void follow_stop(struct lq_run_frontend *frontend, int number)
 {
-    bool had_terminal = frontend->tty.borrower != 0;
+    bool had_terminal = frontend->run->tty.borrower != 0;
 
-    if (is_tty_access_signal(number) && !had_terminal && lq_tty_is_ours(&frontend->tty)) {
-        lq_tty_lend(&frontend->tty, frontend->group);
+    if (is_tty_access_signal(number) && lq_tty_is_ours(&frontend->run->tty)) {
+        lq_tty_lend(&frontend->run->tty, frontend->group);
         forward_signal(frontend, SIGCONT);
         return;
     }
-    if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
+    if (frontend->run->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
         /* The command was stopped by something other than job control. Leave it stopped, and keep
          * holding the lock. */
         return;
     }
-    lq_tty_take_back(&frontend->tty);
+    lq_tty_take_back(&frontend->run->tty);
     if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&
         is_tty_access_signal(number)) {
         /* Our process group is orphaned and cannot be stopped. Send the command SIGHUP, as the
@@ -137,7 +158,7 @@ static void follow_stop(struct lq_run_frontend *frontend, int number)
         forward_signal(frontend, SIGHUP);
     }
     if (had_terminal || is_tty_access_signal(number)) {
-        lq_tty_lend(&frontend->tty, frontend->group);
+        lq_tty_lend(&frontend->run->tty, frontend->group);
     }
     forward_signal(frontend, SIGCONT);
 }
@@ -191,6 +212,7 @@ static void recover_from_supervisor_death(struct lq_run_frontend *frontend)
     *report = lq_run_new_report(frontend->run);
     report->end = LQ_RUN_KILLED;
     report->number = SIGKILL;
+    report->n_signals = frontend->n_signals;
     report->lost = report->killed = true;
     (void)snprintf(report->why, sizeof report->why,
                    "loquet's supervisor process (lq-keeper) was killed");
@@ -217,17 +239,21 @@ static void read_supervisor_messages(struct lq_run_frontend *frontend)
         switch (message.kind) {
         case LQ_RUN_STARTED:
             frontend->group = message.number;
-            frontend->tty.borrower = frontend->run->foreground ? frontend->group : 0;
+            frontend->run->tty.borrower = frontend->run->foreground ? frontend->group : 0;
             break;
         case LQ_RUN_STOPPED:
-            follow_stop(frontend, message.number);
+            forward_pending(frontend);
+            if (frontend->n_until_cont <= message.report.n_signals) {
+                follow_stop(frontend, message.number);
+            }
             break;
         case LQ_RUN_LOST:
             lq_run_warn(frontend->run, &message.report);
             break;
         case LQ_RUN_INTERRUPT:
-            if (frontend->tty.borrower != 0) {
+            if (frontend->run->tty.borrower != 0) {
                 lq_signals_pass_up(message.number);
+                forward_pending(frontend); /* discards our own copy */
             }
             break;
         case LQ_RUN_ENDED_BYSTANDERS:
@@ -252,11 +278,8 @@ static void handle_events(struct lq_run_frontend *frontend)
     while (!frontend->over) {
         struct pollfd pollfds[2] = {{.fd = frontend->link_fd, .events = POLLIN},
                                     {.fd = signals->fd, .events = POLLIN}};
-        struct lq_signal signal;
         (void)poll(pollfds, 2, -1);
-        while (lq_signals_read_from(signals->fd, &signal)) {
-            forward_received(frontend, signal);
-        }
+        forward_pending(frontend);
         read_supervisor_messages(frontend);
     }
 }
@@ -271,9 +294,8 @@ bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     }
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* adopt the supervisor's children if it dies */
     lq_signals_add_job_control(run->signals);
-    lq_tty_init(&frontend.tty);
-    run->tty_fd = frontend.tty.fd;
-    run->foreground = lq_tty_is_wanted(&frontend.tty);
+    lq_tty_init(&run->tty);
+    run->foreground = lq_tty_is_wanted(&run->tty);
     frontend.supervisor = fork();
     if (frontend.supervisor == 0) {
         (void)setpgid(0, 0); /* a signal that kills our group must not kill the supervisor */
@@ -293,8 +315,11 @@ bool lq_run_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     frontend.link_fd = fds[0];
     lq_run_detach_stdio();
     handle_events(&frontend);
-    lq_tty_take_back(&frontend.tty);
+    lq_tty_take_back(&run->tty);
     (void)waitpid(frontend.supervisor, NULL, 0);
+    if (frontend.n_until_int > frontend.report.n_signals) {
+        (void)raise(SIGINT); /* stays pending until lq_signals_end */
+    }
     *ret_report = frontend.report;
     return true;
 }

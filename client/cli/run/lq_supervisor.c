@@ -98,6 +98,9 @@ static void start(struct lq_supervisor *supervisor)
         supervisor->report.number = errno;
     } else {
         lq_supervisor_notify(supervisor, LQ_RUN_STARTED, supervisor->group.id);
+        if (supervisor->starts_stopped) {
+            lq_process_group_signal(&supervisor->group, SIGTSTP);
+        }
     }
 }
 
@@ -110,6 +113,10 @@ static void handle_leader_exit(struct lq_supervisor *supervisor)
     supervisor->ending_leftover = true;
     lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), LEFTOVER_WAIT_MS,
                         supervisor->run->cli->grace_ms);
+    if (lq_process_group_is_shell(&supervisor->group)) {
+        /* The witness cannot tell a Ctrl-C at the shell's prompt from a later one for the caller. */
+        lq_witness_dismiss(&supervisor->group.witness);
+    }
     if (exec_failed) {
         return;
     }
@@ -235,8 +242,8 @@ static void await_events(struct lq_supervisor *supervisor)
 
 static void run_iteration(struct lq_supervisor *supervisor)
 {
+    check_children(supervisor); /* first, so that no signal counts as delivered to a zombie */
     read_frontend_messages(supervisor);
-    check_children(supervisor);
     lq_supervisor_pass_signals(supervisor);
     lq_supervisor_step(supervisor);
     if (supervisor->state != LQ_SUPERVISOR_RUNNING) {

@@ -42,6 +42,7 @@ struct lq_supervisor {
     int link_fd, signal_fd, alarm_fd;
     bool frontend_gone;
     struct lq_signal_queue signals;
+    bool starts_stopped;             /* Ctrl-Z came before the command existed */
     bool term_passed_on;             /* the frontend has received TERM for the command */
     bool is_canceled;                /* someone has asked the command to stop */
     uint64_t stall_ms, stall_end_ms; /* the latest stall since the last confirmed renewal */

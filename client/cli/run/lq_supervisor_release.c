@@ -58,6 +58,7 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
 
     supervisor->state = LQ_SUPERVISOR_RELEASING;
     supervisor->report.held_until_ms = hold_ms > 0 ? run->min_hold.until_ms : 0;
+    lq_witness_dismiss(&supervisor->group.witness);
     lq_supervisor_stop_renewing(supervisor);
     for (size_t i = 0; i < run->locks.n; i++) {
         struct lq_request_params params = lq_blocking_params(

@@ -66,7 +66,12 @@ void lq_supervisor_take_signal(struct lq_supervisor *supervisor, struct lq_signa
 {
     bool is_ending = !is_job_control(signal.number);
 
-    if (supervisor->group.id == 0 && is_ending) {
+    if (!supervisor->group.leader_ended) {
+        supervisor->report.n_signals++;
+    }
+    if (supervisor->group.id == 0 && !is_ending) {
+        supervisor->starts_stopped = signal.number == SIGTSTP;
+    } else if (supervisor->group.id == 0) {
         supervisor->report.end = LQ_RUN_INTERRUPTED;
         supervisor->report.number = signal.number;
     } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
@@ -90,7 +95,7 @@ static bool is_for_caller(const struct lq_supervisor *supervisor, struct lq_sign
         return false;
     }
     /* An interactive shell would have left that group, and Ctrl-C only clears its prompt. */
-    return supervisor->group.leader_ended || !lq_process_controls_jobs(supervisor->group.id);
+    return !lq_process_group_is_shell(&supervisor->group);
 }
 
 void lq_supervisor_pass_signals(struct lq_supervisor *supervisor)

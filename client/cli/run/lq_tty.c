@@ -11,12 +11,13 @@
 void lq_tty_init(struct lq_tty *tty)
 {
     tty->fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+    tty->owner = getpgrp();
     tty->borrower = 0;
 }
 
 bool lq_tty_is_ours(const struct lq_tty *tty)
 {
-    return tty->fd >= 0 && tcgetpgrp(tty->fd) == getpgrp();
+    return tty->fd >= 0 && tcgetpgrp(tty->fd) == tty->owner;
 }
 
 bool lq_tty_is_wanted(const struct lq_tty *tty)
@@ -43,6 +44,25 @@ void lq_tty_lend(struct lq_tty *tty, pid_t group)
     }
 }
 
+static void interrupt_call(int number)
+{
+    (void)number;
+}
+
+void lq_tty_give_back(const struct lq_tty *tty)
+{
+    const struct sigaction action = {.sa_handler = interrupt_call};
+    sigset_t ttou;
+
+    if (tty->fd < 0 || tcgetpgrp(tty->fd) != getpgrp()) {
+        return;
+    }
+    /* A shell may take the terminal right now. With TTOU caught, the kernel then refuses the call. */
+    LQ_CHECK(sigemptyset(&ttou) == 0 && sigaddset(&ttou, SIGTTOU) == 0);
+    LQ_CHECK(sigaction(SIGTTOU, &action, NULL) == 0 && sigprocmask(SIG_UNBLOCK, &ttou, NULL) == 0);
+    (void)tcsetpgrp(tty->fd, tty->owner);
+}
+
 void lq_tty_take_back(struct lq_tty *tty)
 {
     pid_t foreground = tty->borrower == 0 ? -1 : tcgetpgrp(tty->fd);
@@ -50,7 +70,7 @@ void lq_tty_take_back(struct lq_tty *tty)
     /* The command may have passed the terminal on to a group that no longer exists. */
     if (foreground > 0 &&
         (foreground == tty->borrower || (kill(-foreground, 0) != 0 && errno == ESRCH))) {
-        set_foreground(tty, getpgrp());
+        set_foreground(tty, tty->owner);
     }
     tty->borrower = 0;
 }

@@ -8,25 +8,31 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* The witness exits at once, unless a debugger has stopped it. */
-#define STOP_LIMIT_MS 1000
+/* How often to check that an exiting witness is only slow, and has not been stopped by a debugger. */
+#define STOP_CHECK_MS 1000
 
 /* Reports signals on `link_fd` until the supervisor closes that socket or dies. */
 __attribute__((noreturn)) static void become_witness(const struct lq_run *run, int link_fd,
                                                      pid_t supervisor)
 {
     struct pollfd pollfds[2] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}};
+    struct lq_tty tty = run->tty;
     struct lq_signal signal;
     sigset_t all;
 
     lq_run_set_title(run, "lq-witness", NULL);
     (void)!chdir("/");
     (void)dup2(link_fd, STDIN_FILENO);
-    closefrom(STDIN_FILENO + 1);
+    (void)close(STDOUT_FILENO);
+    tty.fd = dup2(tty.fd, STDOUT_FILENO);
+    closefrom(STDOUT_FILENO + 1);
     (void)sigfillset(&all);
     pollfds[1].fd = signalfd(-1, &all, SFD_NONBLOCK);
     while (pollfds[0].revents == 0) {
         (void)poll(pollfds, 2, -1);
+        if (pollfds[0].revents != 0) {
+            lq_tty_give_back(&tty); /* before the last read, so that no Ctrl-C goes unseen */
+        }
         while (lq_signals_read_from(pollfds[1].fd, &signal)) {
             if (signal.sender != supervisor) {
                 (void)send(STDIN_FILENO, &signal, sizeof signal, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -55,7 +61,7 @@ void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_
         (void)close(fds[0]);
         return;
     }
-    if (run->tty_fd >= 0) {
+    if (run->tty.fd >= 0) {
         (void)setpgid(pid, group);
     }
     *witness = (struct lq_witness){.pid = pid, .fd = fds[0]};
@@ -81,17 +87,27 @@ bool lq_witness_read(struct lq_witness *witness, struct lq_signal *ret_signal)
     return false;
 }
 
+void lq_witness_dismiss(const struct lq_witness *witness)
+{
+    if (witness->pid != 0 && witness->fd >= 0) {
+        (void)shutdown(witness->fd, SHUT_WR);
+        (void)kill(witness->pid, SIGCONT); /* a STOP for the command's group stops it too */
+    }
+}
+
 void lq_witness_stop(struct lq_witness *witness)
 {
     struct pollfd hangup = {.fd = witness->fd};
+    struct lq_process process;
+    bool is_exiting = witness->fd >= 0;
 
     if (witness->pid == 0) {
         return;
     }
-    if (witness->fd >= 0) {
-        (void)shutdown(witness->fd, SHUT_WR);
-        (void)kill(witness->pid, SIGCONT); /* a STOP for the command's group stops it too */
-        (void)poll(&hangup, 1, STOP_LIMIT_MS);
+    lq_witness_dismiss(witness);
+    while (is_exiting) {
+        is_exiting = poll(&hangup, 1, STOP_CHECK_MS) == 0 &&
+                     lq_process_read(witness->pid, &process) && !process.is_stopped;
     }
     (void)kill(witness->pid, SIGKILL);
     (void)waitpid(witness->pid, NULL, (int)__WCLONE);

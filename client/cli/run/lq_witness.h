@@ -3,7 +3,8 @@
  *
  * - Those that a service manager sends to all processes, which must not be forwarded as well.
  * - Those of the terminal, such as Ctrl-C. They reach only the command's process group, but are also
- *   meant for the calling script. The witness joins that group if there is a terminal.
+ *   meant for the calling script. The witness joins that group if there is a terminal, and gives
+ *   the terminal back before it exits, so that later keys reach the script directly.
  *
  * A run works without a witness, except for these two cases. */
 #ifndef LQ_WITNESS_H
@@ -23,8 +24,10 @@ void lq_witness_start(struct lq_witness *witness, const struct lq_run *run, pid_
 /* Returns the next signal that another process than the caller has sent, or false. Does not block. */
 bool lq_witness_read(struct lq_witness *witness, struct lq_signal *ret_signal);
 
-/* Makes the witness report its pending signals and exit, and waits briefly for that. Its reports can
- * still be read. */
+/* Makes the witness give the terminal back, report its pending signals and exit. Does not block. */
+void lq_witness_dismiss(const struct lq_witness *witness);
+
+/* Dismisses the witness and waits until it has exited. Its reports can still be read. */
 void lq_witness_stop(struct lq_witness *witness);
 
 #endif
