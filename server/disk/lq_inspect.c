@@ -38,13 +38,6 @@ static void put_number(json_t *object, const char *key, uint64_t value)
     lq_json_set(object, key, json_integer(value > INT64_MAX ? INT64_MAX : (json_int_t)value));
 }
 
-/* `text` may contain a path that is not valid UTF-8. */
-static void put_text(json_t *object, const char *key, const char *text)
-{
-    json_t *value = json_string(text);
-    lq_json_set(object, key, value != NULL ? value : json_string("(invalid UTF-8)"));
-}
-
 static json_t *add(json_t *object, const char *key)
 {
     json_t *array = json_object_get(object, key), *member = json_object();
@@ -66,11 +59,11 @@ static const char *const verdicts[] = {
 static void put_identity(struct inspection *inspection)
 {
     char cluster[17];
-    put_text(inspection->object, "directory", inspection->dir.path);
+    lq_json_set_text(inspection->object, "directory", inspection->dir.path);
     put_number(inspection->object, "layout", LQ_DATADIR_VERSION);
     if (inspection->dir.has_identity) {
         (void)snprintf(cluster, sizeof cluster, "%016" PRIx64, inspection->dir.cluster);
-        put_text(inspection->object, "cluster", cluster);
+        lq_json_set_text(inspection->object, "cluster", cluster);
         put_number(inspection->object, "node", inspection->dir.node);
     }
 }
@@ -78,14 +71,14 @@ static void put_identity(struct inspection *inspection)
 static void put_verdict(struct inspection *inspection)
 {
     char text[LQ_DATADIR_TEXT + sizeof MAYBE_RUNNING] = "";
-    put_text(inspection->object, "verdict", verdicts[inspection->verdict]);
+    lq_json_set_text(inspection->object, "verdict", verdicts[inspection->verdict]);
     if (lq_recovery_is_refused(inspection->verdict)) {
         inspection->status = STATUS_DAMAGED;
     }
     if (inspection->dir.text[0] != '\0') {
         (void)snprintf(text, sizeof text, "%s" MAYBE_RUNNING, inspection->dir.text);
     }
-    put_text(inspection->object, "text", text);
+    lq_json_set_text(inspection->object, "text", text);
 }
 
 static void put_summary(struct inspection *inspection)
@@ -107,8 +100,8 @@ static void put_members(struct inspection *inspection, const struct lq_members *
         const struct lq_member *member = &members->items[i];
         json_t *item = add(inspection->object, "members");
         put_number(item, "node", member->node);
-        put_text(item, "address", member->address);
-        put_text(item, "role", roles[member->role]);
+        lq_json_set_text(item, "address", member->address);
+        lq_json_set_text(item, "role", roles[member->role]);
     }
 }
 
@@ -118,7 +111,7 @@ static void put_state(struct inspection *inspection)
     struct lq_members members;
     struct lq_table_counts counts;
     if (!lq_recovery_replay(inspection->recovery, &members, &counts)) {
-        put_text(inspection->object, "state", lq_recovery_text(inspection->recovery));
+        lq_json_set_text(inspection->object, "state", lq_recovery_text(inspection->recovery));
         inspection->status = STATUS_DAMAGED;
         return;
     }
@@ -164,7 +157,7 @@ static void put_snapshot(struct inspection *inspection, const struct lq_datadir_
     put_number(item, "index", file->number);
     put_number(item, "term", file->term);
     put_number(item, "bytes", file->bytes);
-    put_text(item, "state", state);
+    lq_json_set_text(item, "state", state);
     if (strcmp(state, "good") != 0) {
         inspection->status = STATUS_DAMAGED;
     }
@@ -205,7 +198,7 @@ int lq_inspect(const char *path, json_t **ret_object)
     inspection.object = json_object();
     LQ_CHECK(inspection.object != NULL);
     if (!read_directory(&inspection, path)) {
-        put_text(inspection.object, "error", inspection.dir.text);
+        lq_json_set_text(inspection.object, "error", inspection.dir.text);
         inspection.status = STATUS_UNREADABLE;
     } else {
         put_identity(&inspection);
