@@ -63,8 +63,6 @@ class Pools(CliCase):
 
 
 class Usage(CliCase):
-    serverless = True
-
     def test_mistakes_are_explained(self):
         for options, words in ((("--pool", "0"), "from 1 to 65535"), (("--pool", "1,024"), "thousands separator"),
                                (("--pool", "a,b,a"), "item 3, 'a'"), (("--pool", "a,\x1b[2J"), r"\x1b[2J"),
@@ -77,9 +75,27 @@ class Usage(CliCase):
         self.assertSays(self.loquet("check", "gpus", "1.7e15"), 64, "floating-point")
         self.assertSays(self.loquet("release", "gpus", "1798459336655528 gpu0"), 64, "only the number")
 
-    def test_a_token_that_asks_for_help_is_not_held(self):
-        for token in ("--help", "-h"):
-            self.assertSays(self.loquet("check", "gpus", token), 64, "not a token")
+    def test_an_unset_variable_does_not_make_an_option_the_pool(self):
+        for words in (("-n",), ("-w", "5"), ("-E0",), ("--",)):
+            self.assertSays(self.loquet("run", "--pool", *words, "gpus", "true"), 64, "--pool", "requires a value")
+
+    def test_a_wrong_number_of_arguments_is_traced_to_the_pool(self):
+        self.assertSays(self.loquet("acquire", "--pool", "a,", "b", "gpus"), 64, "too many", "--pool takes its items as one argument")
+        for words in (("acquire", "--pool", "a,b"), ("run", "--pool", "gpus", "--", "true")):
+            self.assertSays(self.loquet(*words), 64, "too few", "both items and a key")
+
+    def test_a_faulty_list_is_not_blamed_on_its_line_breaks_or_letters(self):
+        for text in ("a\r\nb\r\na", "é,a,a", "".join("gpu%d\n" % n for n in range(5000)) + "a\na"):
+            outcome = self.loquet("run", "--pool", text, "gpus", "true")
+            self.assertSays(outcome, 64, "twice", "'a'")
+            self.assertNotIn("contains", outcome[2])
+        self.assertSays(self.loquet("run", "--pool", "a\uff0cb", "gpus", "true"), 64, "FULLWIDTH COMMA")
+
+    def test_a_key_or_token_that_asks_for_help_is_not_held(self):
+        for word in ("--help", "-h"):
+            for key, token in (("gpus", word), (word, "7"), (word, ""), (word, word), ("--verbose", word)):
+                self.assertSays(self.loquet("check", key, token), 64, "not a token")
+            self.assertIn("usage: loquet check", self.output("--verbose", "check", word))
 
     def test_both_need_feature_level_4(self):
         with FakeServer(well_behaved, level=3) as server:

@@ -106,8 +106,13 @@ static bool reject(struct lq_cli *cli, const char *what, const char *which, cons
 static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option, const char *value,
                          const char *fix)
 {
-    char what[40];
+    char what[40], message[1100];
     (void)snprintf(what, sizeof what, "option --%s", option->name);
+    if (value != NULL && strcmp(option->name, "pool") == 0 && strpbrk(value, ",\r\n") != NULL) {
+        /* A list may have line breaks and any letters, so a hint at those would mislead. */
+        (void)snprintf(message, sizeof message, "%s: %s", what, fix);
+        return usage_error(cli, message);
+    }
     return reject(cli, what, value, fix);
 }
 
@@ -116,15 +121,19 @@ static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option,
 static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;
+    const char *pool_hint =
+        cli->pool == NULL ? ""
+        : is_too_many     ? "; --pool takes its items as one argument, as in --pool gpu0,gpu1"
+                          : "; a pool needs both items and a key, as in --pool gpu0,gpu1 gpus";
     char message[1000], hint[LQ_TEXT_HINT_MAX] = "";
     for (int i = 0; i < cli->n_arguments && hint[0] == '\0'; i++) {
         if (lq_text_has_unicode_dash(cli->arguments[i])) {
             lq_text_non_ascii_hint(hint, sizeof hint, cli->arguments[i]);
         }
     }
-    (void)snprintf(message, sizeof message, "too %s arguments for '%s', which takes %s%s",
+    (void)snprintf(message, sizeof message, "too %s arguments for '%s', which takes %s%s%s",
                    is_too_many ? "many" : "few", cli->command->name,
-                   *usage == '\0' ? "none" : usage, hint);
+                   *usage == '\0' ? "none" : usage, hint, pool_hint);
     return usage_error(cli, message);
 }
 
@@ -146,14 +155,19 @@ static bool reject_key(struct lq_cli *cli, const char *key)
 
 /* Returns true if the word after --also, --pool, --value or --command is "--" or an option, as when
  * a shell variable is unset. Accepting it would run without the intended key, pool, value or
- * command. Other options accept any word, because scripts may rely on that. */
+ * command. Other options accept any word, and all but --pool a short option, because scripts may
+ * rely on that. */
 static bool is_value_missing(const struct lq_cli_option *option, const char *word)
 {
     const char *unused;
+    bool is_option = strcmp(word, "--") == 0 || option_of(word, &unused) != NULL;
 
+    if (strcmp(option->name, "pool") == 0) {
+        return is_option;
+    }
     return (strcmp(option->name, "also") == 0 || strcmp(option->name, "value") == 0 ||
-            strcmp(option->name, "pool") == 0 || strcmp(option->name, "command") == 0) &&
-           strncmp(word, "--", 2) == 0 && (word[2] == '\0' || option_of(word, &unused) != NULL);
+            strcmp(option->name, "command") == 0) &&
+           is_option && word[1] == '-';
 }
 
 static bool reject_missing_value(struct lq_cli *cli, const char *given, const char *word)
@@ -296,7 +310,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
 {
     struct lq_cli *cli = ret_cli;
     bool options = true;
-    int at;
+    int at, command_at = 0;
 
     *cli = (struct lq_cli){.began_ms = lq_time_now_ms(),
                            .wait_ms = LQ_CLI_WAIT_MS,
@@ -321,6 +335,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
                 return false;
             }
         } else if (cli->command == NULL) {
+            command_at = at;
             if (!choose_command(cli, argv[at])) {
                 return false;
             }
@@ -332,9 +347,11 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     }
     argv[cli->n_arguments] = NULL;
     if (cli->help) {
-        /* The token of a check comes from someone else, and exit code 0 would mean "held". */
-        return cli->n_arguments == 0 || cli->command->run != lq_cmd_check ||
-               usage_error(cli, "a request for help is not a token");
+        /* The arguments of a check come from someone else, and exit code 0 would mean "held". */
+        return cli->command == NULL || cli->command->run != lq_cmd_check ||
+               argc == command_at + 2 ||
+               usage_error(
+                   cli, "a request for help is not a token or key, and must be the only argument");
     }
     if (cli->command == NULL) {
         return usage_error(cli, "no command given");

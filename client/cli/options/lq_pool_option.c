@@ -48,29 +48,51 @@ static char *trim(char *item)
     return item;
 }
 
-/* Returns the items and their text in one block. */
-static const char **split(const char *text, size_t *ret_size)
+static bool ends_with_comma(const char *text)
 {
-    size_t len = strlen(text), cap = len / 2 + 1;
+    return text[0] != '\0' && text[strlen(text) - 1] == ',';
+}
+
+/* Stores the items and their text in one block. Returns whether a comma follows the last item, or
+ * ends the text. */
+static bool split(const char *text, struct lq_pool_option *ret_pool)
+{
+    size_t len = strlen(text), cap = len / 2 + 1, size = 0;
     const char **items = lq_malloc(cap * sizeof *items + len + 1);
     char *rest = memcpy(items + cap, text, len + 1);
-    bool has_lines = strpbrk(text, LINE_BREAKS) != NULL;
+    bool has_lines = strpbrk(text, LINE_BREAKS) != NULL, has_final_comma = false;
 
-    *ret_size = 0;
     while (rest != NULL) {
         char *line = trim(strsep(&rest, LINE_BREAKS));
         bool is_comment = has_lines && line[0] == '#';
         while (line != NULL && !is_comment) {
             const char *item = trim(strsep(&line, ","));
             if (item[0] != '\0') {
-                items[(*ret_size)++] = item;
+                items[size++] = item;
+                has_final_comma = line != NULL;
             }
         }
     }
-    return items;
+    *ret_pool = (struct lq_pool_option){.size = size, .items = items};
+    return has_final_comma || ends_with_comma(text);
 }
 
-/* ---- Telling a size from a list. */
+static const char *blame_and_advise(const struct lq_pool_option *pool, size_t index,
+                                    const char *rule, const char *advice)
+{
+    static char message[LQ_POOL_ITEM_MAX + 160];
+
+    (void)snprintf(message, sizeof message, "%s, but see item %zu, '%.255s'%s", rule, index + 1,
+                   pool->items[index], advice);
+    return message;
+}
+
+static const char *blame(const struct lq_pool_option *pool, size_t index, const char *rule)
+{
+    return blame_and_advise(pool, index, rule, "");
+}
+
+/* ---- Text that could be meant in two ways. A final comma says that it is a list of items. */
 
 #define OR_ADD_COMMA "; if this is one item, add a comma after it"
 
@@ -78,15 +100,47 @@ static const char **split(const char *text, size_t *ret_size)
  * 101,102 is more likely two items. */
 static bool is_grouped_number(const char *text)
 {
-    const char *first = text + strspn(text, " \t\r\n+"), *second;
+    const char *first = text + (text[0] == '+'), *second;
     size_t len = strspn(first, DIGITS);
 
     if (len < 1 || len > 3 || first[0] == '0' || (first[len] != ',' && first[len] != '.')) {
         return false;
     }
     second = first + len + 1;
-    return strspn(second, DIGITS) == 3 && lq_number_is_word(second + 3, "") &&
-           (len < 3 || second[0] == '0');
+    return strspn(second, DIGITS) == 3 && second[3] == '\0' && (len < 3 || second[0] == '0');
+}
+
+/* Returns whether `text` starts with two numbers that are joined by a hyphen or two dots. If so,
+ * `ret_end` is what follows them. */
+static bool starts_with_range(const char *text, const char **ret_end)
+{
+    const char *joint = text + strspn(text, DIGITS);
+    const char *last = joint + (joint[0] == '-' ? 1 : strncmp(joint, "..", 2) == 0 ? 2 : 0);
+
+    *ret_end = last + strspn(last, DIGITS);
+    return joint > text && *ret_end > last;
+}
+
+/* Returns whether `item` looks like 0-3, gpu[0-3] or gpu{0..3}. */
+static bool is_range(const char *item)
+{
+    const char *bracket = strpbrk(item, "[{"), *end;
+
+    return bracket != NULL ? starts_with_range(bracket + 1, &end)
+                           : starts_with_range(item, &end) && *end == '\0';
+}
+
+/* Returns whether `item` looks like gpu0-3 or gpu0-gpu3. In a list, that is more likely a name. */
+static bool is_named_range(const char *item)
+{
+    size_t name_len = strcspn(item, DIGITS);
+    const char *last = item + name_len + strspn(item + name_len, DIGITS);
+
+    if (*last++ != '-') {
+        return false;
+    }
+    last += strncmp(last, item, name_len) == 0 ? name_len : 0;
+    return *last != '\0' && last[strspn(last, DIGITS)] == '\0';
 }
 
 /* Returns NULL unless `item` looks like several items. */
@@ -98,14 +152,14 @@ static const char *explain_several(const char *item)
         strstr(item, wide_commas[1]) != NULL) {
         return "separate items with commas" OR_ADD_COMMA;
     }
-    return strpbrk(item, "[{") != NULL || strstr(item, "..") != NULL
+    return strpbrk(item, "[{") != NULL || strstr(item, "..") != NULL || is_named_range(item)
                ? "ranges are not expanded, so list all items" OR_ADD_COMMA
                : NULL;
 }
 
-/* Interprets the only item of a text without a comma. A mistyped size or list must not become a pool
- * of one. */
-static const char *read_lone_item(struct lq_pool_option *pool)
+/* Interprets the only item of `text`. A mistyped size or list must not become a pool of one, nor a
+ * numbered device a size. */
+static const char *read_lone_item(const char *text, struct lq_pool_option *pool)
 {
     const char *item = pool->items[0];
     uint64_t size;
@@ -113,7 +167,8 @@ static const char *read_lone_item(struct lq_pool_option *pool)
     if (uc_decimal_value(character_at(item + strspn(item, "+-."))) < 0) {
         return explain_several(item);
     }
-    if (!lq_number_read(item, LQ_POOL_SIZE_MAX, &size) || size == 0) {
+    if (item[0] == '0' || strcmp(item, text) != 0 ||
+        !lq_number_read(item, LQ_POOL_SIZE_MAX, &size) || size == 0) {
         return "expected a size from 1 to 65535, or items separated by commas" OR_ADD_COMMA;
     }
     lq_free(pool->items);
@@ -121,16 +176,26 @@ static const char *read_lone_item(struct lq_pool_option *pool)
     return NULL;
 }
 
-/* ---- Validating items. */
-
-static const char *blame(const struct lq_pool_option *pool, size_t index, const char *rule)
+/* Refuses a `text` without a final comma if it is ambiguous, and turns `pool` into a size if it is one. */
+static const char *disambiguate(const char *text, struct lq_pool_option *pool)
 {
-    static char message[LQ_POOL_ITEM_MAX + 120];
-
-    (void)snprintf(message, sizeof message, "%s, but see item %zu, '%.255s'", rule, index + 1,
-                   pool->items[index]);
-    return message;
+    if (is_grouped_number(text)) {
+        return "write a size without a thousands separator, such as 1024; if these are items, add "
+               "a comma after the last";
+    }
+    if (pool->size == 1 && text[0] != ',') {
+        return read_lone_item(text, pool);
+    }
+    for (size_t i = 0; i < pool->size; i++) {
+        if (is_range(pool->items[i])) {
+            return blame_and_advise(pool, i, "ranges are not expanded",
+                                    "; if that is its name, add a comma after the last item");
+        }
+    }
+    return NULL;
 }
+
+/* ---- Validating items. */
 
 static bool has_open_bracket(const char *item)
 {
@@ -143,6 +208,15 @@ static bool has_open_bracket(const char *item)
     return n_open > n_closed;
 }
 
+/* #1,#2 is a list of names, but a single item with # has been commented out. */
+static bool has_comment(const struct lq_pool_option *pool, size_t index)
+{
+    const char *item = pool->items[index], *neighbor = pool->items[(index + 1) % pool->size];
+
+    return strstr(item, " # ") != NULL ||
+           (item[0] == '#' && (pool->size == 1 || neighbor[0] != '#'));
+}
+
 /* Refuses a list in another syntax, such as JSON, CSV or gpu{0,1}, whose punctuation would become
  * part of the items. */
 static const char *check_punctuation(const struct lq_pool_option *pool)
@@ -153,6 +227,9 @@ static const char *check_punctuation(const struct lq_pool_option *pool)
         }
         if (has_open_bracket(pool->items[i])) {
             return blame(pool, i, "commas must not be in brackets");
+        }
+        if (has_comment(pool, i)) {
+            return blame(pool, i, "a comment needs its own line in a list of items");
         }
     }
     return NULL;
@@ -173,19 +250,18 @@ static const char *compute_digest(struct lq_pool_option *pool)
 
 const char *lq_pool_option_parse(const char *text, struct lq_pool_option *ret_pool)
 {
-    struct lq_pool_option pool = {.size = 0};
-    const char *problem = NULL;
+    struct lq_pool_option pool;
+    size_t len = strlen(text);
+    char *copy = memcpy(lq_malloc(len + 1), text, len + 1);
+    const char *trimmed = trim(copy), *problem = NULL;
+    bool has_final_comma = split(trimmed, &pool);
 
-    if (is_grouped_number(text)) {
-        return "write a size without a thousands separator, such as 1024; if these are items, add "
-               "a comma after the last";
-    }
-    pool.items = split(text, &pool.size);
     if (pool.size == 0) {
         problem = "expected a size, or items separated by commas";
-    } else if (pool.size == 1 && strchr(text, ',') == NULL) {
-        problem = read_lone_item(&pool);
+    } else if (!has_final_comma) {
+        problem = disambiguate(trimmed, &pool);
     }
+    lq_free(copy);
     problem = problem != NULL ? problem : check_punctuation(&pool);
     problem = problem != NULL ? problem : compute_digest(&pool);
     if (problem != NULL) {

@@ -12,8 +12,8 @@ struct lq_pool_option {
 };
 
 /* Commas and line breaks separate items. Blanks around an item and empty items are dropped, and so
- * are lines that start with # in a text of several lines. A single number without a comma is a size.
- * Text that could be meant either way is refused.
+ * are lines that start with # in a text of several lines. A text that is only a number is a size.
+ * Text that could be meant in two ways is refused.
  *
  * Returns NULL, or an error message that is valid until the next call. `ret_pool` does not point
  * into `text`. */
