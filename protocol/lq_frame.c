@@ -224,10 +224,13 @@ static enum lq_wire_error check_body(enum body body, const uint8_t *bytes, size_
                : check_key(bytes + key_at, len - key_at);
 }
 
-/* The status line of an HTTP server has the form of a CHECK response, except for `is_held`. */
-static bool is_no_check_result(const struct layout *layout, const uint8_t *bytes)
+/* The status line of an HTTP server starts like a CHECK response, except for `is_held`. It may be
+ * too short for a whole one. */
+static bool is_no_check_result(const struct layout *layout, const uint8_t *bytes, size_t len)
 {
-    return layout->op == LQ_OP_CHECK && layout->fields[1] == 'H' && bytes[1 + sizeof(uint64_t)] > 1;
+    const size_t at = 1 + sizeof(uint64_t);
+
+    return layout->op == LQ_OP_CHECK && layout->fields[1] == 'H' && len > at && bytes[at] > 1;
 }
 
 /* Decodes a frame of which at least the opcode has arrived. `layout` is NULL if that is unknown. */
@@ -239,7 +242,7 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
     size_t room, max, name_len, value_len, key_at, skip, body_len;
     enum lq_wire_error fault;
 
-    if (layout == NULL) {
+    if (layout == NULL || is_no_check_result(layout, bytes, len)) {
         return bad(ret_frame, bytes[0], LQ_WIRE_UNKNOWN_OP);
     }
     if (lease_is_zero(layout, bytes, len)) {
@@ -266,9 +269,6 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
         return room > max ? bad(ret_frame, bytes[0], LQ_WIRE_KEY_TOO_LONG) : LQ_DECODED_MORE;
     }
     body_len = (size_t)(end - body);
-    if (is_no_check_result(layout, bytes)) {
-        return bad(ret_frame, bytes[0], LQ_WIRE_UNKNOWN_OP);
-    }
     fault = check_body(layout->body, body, body_len, name_len, key_at);
     if (fault != LQ_WIRE_OK) {
         return bad(ret_frame, bytes[0], fault);

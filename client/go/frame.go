@@ -257,7 +257,8 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 		return 0, nil, nil
 	}
 	op, offset, maximum := b[0], keyOffset(b), maxText
-	if offset == 0 {
+	// "HTTP/1.1 400" starts like the result of a check, except for its field held. It may be too short for a whole one.
+	if offset == 0 || op == opCheck && len(b) > 9 && b[9] > 1 {
 		return 0, nil, errProtocol
 	}
 	if op == opPing || op == opInstance {
@@ -270,9 +271,6 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	}
 	if !whole {
 		return 0, nil, nil
-	}
-	if op == opCheck && b[9] > 1 { // "HTTP/1.1 400 Bad Request" would otherwise pass for the result of a check.
-		return 0, nil, errProtocol
 	}
 	return offset + len(key) + 1, b[:offset+len(key)], nil
 }

@@ -219,9 +219,6 @@ static bool is_valid_response(const struct lq_operation *request, const struct l
         return request->pool == 0 ? frame->op == LQ_OP_ACQUIRE
                                   : frame->op == LQ_OP_SLOT && frame->slot < request->limit;
     }
-    if (frame->op == LQ_OP_CHECK) {
-        return frame->is_held <= 1;
-    }
     if (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW) {
         return (frame->op == LQ_OP_RELEASE) == (request->op == LQ_OP_RELEASE);
     }

@@ -119,7 +119,8 @@ function decode(bytes, start) {
   if (start === bytes.length) return undefined;
   const op = String.fromCharCode(bytes[start]);
   const layout = RESPONSES.get(op);
-  if (!layout) return { malformed: 'an unknown opcode' };
+  // "HTTP/1.1 400" starts like the result of a check, except for `isHeld`. It may be too short for a whole one.
+  if (!layout || (op === 'H' && bytes[start + 9] > 1)) return { malformed: 'an unknown opcode' };
   if (bytes.length - start < layout.headerSize) return undefined;
 
   /** @type {any} the fields come from the layout table */
@@ -144,8 +145,6 @@ function decode(bytes, start) {
   const max = 'PD'.includes(op) ? 0 : TEXT_MAX;
   if ((end < 0 ? bytes.length : end) - at > max) return { malformed: 'a frame that is too long' };
   if (end < 0) return undefined;
-  // "HTTP/1.1 400 Bad Request" would otherwise pass for the result of a check.
-  if (op === 'H' && frame.isHeld > 1) return { malformed: 'an unknown opcode' };
   frame.text = bytes.toString('utf8', at, end);
   if (!'PEID'.includes(op)) {
     if (end === at) return { malformed: 'an empty key' };

@@ -24,6 +24,8 @@ GARBAGE = {
 OTHER_PROTOCOLS = {
     "http": b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n",
     "http_without_reason": b"HTTP/1.1 400 \r\n\r\n",
+    "http_as_long_as_a_header": b"HTTP/1.1 400\r\n\r\n",
+    "http_shorter_than_a_header": b"HTTP/1.1 400\n\n",
     "ssh": b"SSH-2.0-OpenSSH_9.2\r\n",
 }
 

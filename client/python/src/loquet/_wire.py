@@ -84,6 +84,9 @@ def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     if layout is None:
         raise ProtocolError("an unknown opcode")
     op, unpack_header, header_size, key_max = layout
+    # "HTTP/1.1 400" starts like the result of a check, except for its field `held`. It may be too short for a whole one.
+    if op == "H" and size > at + 9 and data[at + 9] > 1:
+        raise ProtocolError("an unknown opcode")
     name_at = key_at = at + header_size
     if size < name_at:
         return None

@@ -28,12 +28,10 @@ _MOVED = Failure(Unavailable, "the watch is moving to another connection")
 
 
 def _checked(request: Request, response: wire.Response) -> wire.Response:
-    """Raises ProtocolError if the response does not fit a pool or a check. Returns G as an A whose third number is the slot."""
+    """Raises ProtocolError if the response does not fit the pool. Returns G as an A whose third number is the slot."""
     op, numbers = response.op, response.numbers
     if op == "A" or (op == "G" and (not request.digest or numbers[2] >= request.limit)):
         raise wire.ProtocolError("a grant whose slot does not fit the request")
-    if op == "H" and numbers[1] > 1:
-        raise wire.ProtocolError("a check result that is neither held nor not held")
     return response._replace(op="A") if op == "G" else response
 
 
@@ -398,7 +396,7 @@ class Connection:
             elif not self._interrupted:
                 raise wire.ProtocolError("a response that matches no request")
             return
-        if request.digest or op in "GH":
+        if request.digest or op == "G":
             response = _checked(request, response)
             op = response.op
         if request.is_open and not request.abandoned:

@@ -104,7 +104,8 @@ public enum Codec {
         byte[] data = input.array();
         int at = input.position();
         Layout layout = layouts[data[at] & 0xff];
-        if (layout == null) {
+        // "HTTP/1.1 400" starts like the result of a check, except for its field "held". It may be too short for a whole one.
+        if (layout == null || this == RESPONSES && layout.op == 'H' && input.remaining() > 9 && get(data, at + 9, 1) > 1) {
             throw new ProtocolException("an unknown opcode");
         }
         int nameAt = at + layout.headerSize();
@@ -121,9 +122,6 @@ public enum Codec {
         int end = findEnd(data, keyAt, input.limit(), body);
         if (end < 0) {
             return null;
-        }
-        if (this == RESPONSES && layout.op == 'H' && get(data, at + 9, 1) > 1) { // "HTTP/1.1 400" would otherwise pass for such a frame.
-            throw new ProtocolException("an unknown opcode");
         }
         byte[] value = valueLength == 0 ? EMPTY : Arrays.copyOfRange(data, keyAt - valueLength, keyAt);
         input.position(end + 1);
