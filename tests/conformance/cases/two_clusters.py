@@ -35,9 +35,9 @@ async def two_instances(s):
     await client.release(lock).gives("ok")
 
 
-@case("The instance ID of a server that is not ready is compared too")
-async def two_endpoints(s):
-    await s.listen(2, level=3, instance=OLD)
+@case("The instance ID of a server that is not ready is compared too", call=("acquire", "check"))
+async def two_endpoints(s, call):
+    await s.listen(2, level=3 if call == "acquire" else 4, instance=OLD)
     client = await s.client()
     s.serve("AKR")
     await client.acquire().gives("ok")
@@ -45,7 +45,8 @@ async def two_endpoints(s):
     next(server for server in s.servers if server is not first).instance = NEW
     first.announce(0)
     await client.who().gives("ok")  # This round trip ensures that the client has processed the INFO frame.
-    await refused(s, client.acquire("other"))
+    await refused(s, client.acquire("other") if call == "acquire" else client.check_token(7))
+    await s.only(0, "H", 0)
 
 
 @case("A client recovers when its instance was replaced", old=("closed", "silent"))
