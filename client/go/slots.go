@@ -83,7 +83,7 @@ func (o *acquireParams) limitToPool() *Error {
 		return nil
 	case o.slots.invalid != nil:
 		return o.slots.invalid
-	case o.hasLimit && o.limit != o.slots.size:
+	case o.hasLimit && (o.limit != o.slots.size || o.limit == maxHolders): // That limit is a read lock.
 		return fail(ErrInvalid, "a pool sets the limit to its size, %d: remove the Limit or Shared option", o.slots.size)
 	}
 	o.limit = o.slots.size

@@ -173,6 +173,10 @@ LQ_TEST(the_libuv_client_copies_the_pool)
     loquet_uv_check(uv, "gpus", 0, 7, on_checked, &info);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(checked, LOQUET_NOT_HELD);
+    loquet_uv_check(uv, "gpus", 0, 0, on_checked, &info);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_int_eq(checked, LOQUET_INVALID);
+    checked = LOQUET_ALIVE;
     loquet_uv_check(uv, "", 0, 7, on_checked, &info);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(checked, LOQUET_INVALID);

@@ -108,7 +108,8 @@ static const char *read_pool(const struct loquet_lock_request *request,
     if (!lq_pool_items_digest(request->pool_items, request->pool_size, &params->pool, &error)) {
         return lq_pool_fault_text(error.fault);
     }
-    if (request->limit != 0 && request->limit != request->pool_size) {
+    if (request->limit == LOQUET_READER ||
+        (request->limit != 0 && request->limit != request->pool_size)) {
         return "a pool sets the limit, and cannot be combined with another limit or a read lock";
     }
     params->limit = (uint16_t)request->pool_size;
@@ -217,14 +218,13 @@ struct lq_request_params lq_api_args_watch(const char *key, size_t key_len,
     return params;
 }
 
-struct lq_request_params lq_api_args_token_check(const char *key, size_t key_len, uint64_t token,
-                                                 uint64_t now_ms)
+const char *lq_api_args_read_check(const char *key, size_t key_len, uint64_t token, uint64_t now_ms,
+                                   struct lq_request_params *ret_params)
 {
-    struct lq_request_params params = lq_api_args_who(key, key_len, 0, NULL, now_ms);
-
-    params.goal = LQ_GOAL_CHECK;
-    params.token = token;
-    return params;
+    *ret_params = lq_api_args_who(key, key_len, 0, NULL, now_ms);
+    ret_params->goal = LQ_GOAL_CHECK;
+    ret_params->token = token;
+    return token == 0 ? "the token must not be 0" : NULL;
 }
 
 struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32_t index,

@@ -38,9 +38,9 @@ struct lq_request_params lq_api_args_watch(const char *key, size_t key_len,
 struct lq_request_params lq_api_args_who(const char *key, size_t key_len, uint32_t index,
                                          struct lq_holder *holder, uint64_t now_ms);
 
-/* Returns the parameters for loquet_check. */
-struct lq_request_params lq_api_args_token_check(const char *key, size_t key_len, uint64_t token,
-                                                 uint64_t now_ms);
+/* Converts the arguments of loquet_check. */
+const char *lq_api_args_read_check(const char *key, size_t key_len, uint64_t token, uint64_t now_ms,
+                                   struct lq_request_params *ret_params);
 
 /* Copies options, which may come from another library version, into this version's layout. */
 const char *lq_api_args_read_options(const struct loquet_options *options,

@@ -314,12 +314,14 @@ enum loquet_result loquet_check(struct loquet_client *client, const char *key, s
                                 uint64_t token, struct loquet_token_info *ret_info,
                                 struct loquet_why *ret_why)
 {
-    struct lq_request_params params =
-        lq_api_args_token_check(key, key_len, token, lq_time_now_ms());
-    const char *problem = ret_info == NULL ? NULL : lq_api_args_check_size(ret_info->size);
+    struct lq_request_params params;
+    const char *problem = lq_api_args_read_check(key, key_len, token, lq_time_now_ms(), &params);
     struct lq_operation_outcome outcome;
     enum loquet_result result;
 
+    if (problem == NULL && ret_info != NULL) {
+        problem = lq_api_args_check_size(ret_info->size);
+    }
     if (lq_client_base_refuses(&client->base, problem, ret_why)) {
         return LOQUET_INVALID;
     }

@@ -450,9 +450,9 @@ struct loquet_token_info {
  *
  * ALIVE means that the token holds the key, and NOT_HELD that it does not. Both fill in `ret_info`,
  * which may be NULL. Any other result says nothing about the token. CLOSED means that no server
- * could decide within 5 s, as in a quarantine. INVALID means that an argument is invalid or the
- * servers do not support checks. DENIED means that a certificate was rejected, or that the client
- * lacks the "lock" permission on the key.
+ * could decide within 5 s, as in a quarantine. INVALID means that an argument is invalid, such as
+ * token 0, or that the servers do not support checks. DENIED means that a certificate was rejected,
+ * or that the client lacks the "lock" permission on the key.
  *
  *     if (loquet_check(client, "nightly", 0, token, NULL, &why) != LOQUET_ALIVE) {
  *         reject(request, why.text);

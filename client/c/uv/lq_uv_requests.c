@@ -213,10 +213,11 @@ void loquet_uv_check(struct loquet_uv *client, const char *key, size_t key_len, 
                      loquet_uv_checked_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_CHECK, context);
-    struct lq_request_params params = lq_api_args_token_check(key, key_len, token, wait->began_ms);
+    struct lq_request_params params;
+    const char *problem = lq_api_args_read_check(key, key_len, token, wait->began_ms, &params);
 
     wait->on_checked = on_done;
-    submit(wait, &params, NULL);
+    submit(wait, &params, problem);
 }
 
 void loquet_uv_leader(struct loquet_uv *client, const char *key, size_t key_len,

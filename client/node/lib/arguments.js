@@ -178,7 +178,7 @@ function checkParams(key, options) {
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
   if (shared && pool !== undefined) throw new InvalidError('set either shared or pool, not both');
   const slots = pool === undefined ? undefined : checkPool(pool);
-  if (slots && (limit ?? slots.size) !== slots.size) {
+  if (slots && (limit === LIMIT_MAX || (limit ?? slots.size) !== slots.size)) { // LIMIT_MAX is a read lock.
     throw new InvalidError(`a pool of ${slots.size} sets the limit to ${slots.size}: remove the limit option`);
   }
   return {

@@ -29,6 +29,7 @@ WRONG = {
     "long_item": {"items": ["é" * 128]}, "tab": {"items": ["a\tb"]}, "return": {"items": ["a", "b\r"]},
     "delete": {"items": ["a\x7f"]}, "c1_control": {"items": ["a\x85b"]},
     "smaller_limit": {"items": GPUS, "limit": 2}, "larger_limit": {"pool": 3, "limit": 4}, "read_lock": {"items": GPUS, "limit": 65535},
+    "read_lock_of_that_size": {"pool": 65535, "limit": 65535},
 }
 WRONG_GRANTS = {  # name -> (driver fields, response)
     "no_slot": ({"items": GPUS}, lambda request: struct.pack(">cQQ", b"A", 7, request.number) + b"job\n"),

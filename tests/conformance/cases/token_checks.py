@@ -131,9 +131,10 @@ async def unsupported(s, server):
     need(all(request.op in "PI" for request in s.requests), "a check caused another request")
 
 
-@case("A check with an invalid key is refused before anything is sent")
+@case("A check with an invalid key or token 0 is refused before anything is sent")
 async def refused(s):
     client = await s.start(**LEVEL_4)
     for key in ("", "a\nb", "x" * 1025):
         await client.check_token(7, key).gives("invalid")
+    await client.check_token(0).gives("invalid")
     await s.only(0, "H", 0)

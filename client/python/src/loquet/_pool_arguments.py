@@ -25,7 +25,7 @@ def limit_and_slots(limit: int | None, pool: Items) -> tuple[int, Slots | None]:
     items = () if isinstance(pool, int) else _items_of(pool)
     size = checked_int("the size of a pool", pool, 1, _SIZE_MAX) if isinstance(pool, int) else len(items)
     slots = Slots(size, items, _digest(size, items))
-    if limit is not None and checked_int("limit", limit, 1, SHARED) != size:
+    if limit is not None and (checked_int("limit", limit, 1, SHARED) != size or limit == SHARED):
         raise Invalid(f"a pool of {size} sets the limit to {size}: remove limit={limit}")
     return size, slots
 

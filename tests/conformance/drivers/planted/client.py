@@ -89,6 +89,8 @@ class Client:
             sent.append(now())
             return struct.pack(">cQQ", b"H", token, owner)
 
+        if token == 0:
+            raise CallFailed("invalid")
         if self.has("checks_own_locks") and any(lock.token == token and lock.ends > now() for lock in self.locks):
             return 1, 65535
         owner, sent = 1 if self.has("one_check_owner") else next(self.numbers), []

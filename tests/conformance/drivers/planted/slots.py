@@ -11,7 +11,7 @@ class Slots:
         self.size = len(self.items) or int(fields["pool"])
         is_repeated = len(set(self.items)) < len(self.items) and not has("allows_duplicates")
         is_malformed = any(not 0 < len(item.encode()) < 256 or re.search("[\0-\x1f\x7f-\x9f]", item) for item in self.items)
-        has_other_limit = int(fields.get("limit", self.size)) != self.size and not has("ignores_limit")
+        has_other_limit = (int(fields.get("limit", self.size)) != self.size or fields.get("limit") == "65535") and not has("ignores_limit")
         if is_repeated or is_malformed or has_other_limit or self.size > 65535:
             raise CallFailed("invalid")
         text = "".join(item + "\n" for item in (sorted(self.items) if has("sorts_items") else self.items))

@@ -33,7 +33,7 @@ public final class LockOptions {
         value = terms.value();
         maxHoldMs = terms.maxHoldMs();
         slots = terms.slots();
-        if (slots.isPool() && limit != UNSET && limit != slots.size()) {
+        if (slots.isPool() && limit != UNSET && (limit != slots.size() || limit == SHARED)) {
             throw Arguments.invalid("a pool sets the limit to its size, " + slots.size() + ": remove withLimit(" + limit + ")");
         }
     }
