@@ -1,14 +1,9 @@
 package loquet;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.time.Duration;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import loquet.internal.core.Limits;
-import loquet.internal.core.Slots;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -26,7 +21,7 @@ final class Arguments {
     }
 
     static String key(String key) {
-        if (!isUtf8(key, Protocol.KEY_MAX) || key.indexOf('\n') >= 0) {
+        if (!Text.isUtf8(key, Protocol.KEY_MAX) || key.indexOf('\n') >= 0) {
             throw new InvalidRequestException("a key must be 1 to 1024 bytes of UTF-8 without a line feed, not " + Text.quoted(key), key);
         }
         return key;
@@ -43,22 +38,6 @@ final class Arguments {
             throw new InvalidRequestException("a token must not be 0", key);
         }
         return token;
-    }
-
-    /** Follows the "validate a pool" rule. */
-    static Slots pool(List<String> items) {
-        inRange("the number of items in a pool", items.size(), 1, Protocol.LIMIT_MAX);
-        Set<String> seen = new HashSet<>();
-        for (String item : items) {
-            if (item == null || !isUtf8(item, Protocol.ITEM_MAX) || item.chars().anyMatch(Character::isISOControl)) {
-                throw invalid("the pool's item at index " + seen.size() + " must be 1 to 255 bytes of UTF-8 without control characters, "
-                        + "not " + (item == null ? "null" : Text.quoted(item)));
-            }
-            if (!seen.add(item)) {
-                throw invalid("the pool has the item " + Text.quoted(item) + " twice");
-            }
-        }
-        return Slots.of(items.size(), List.copyOf(items));
     }
 
     static long waitMs(Duration wait) {
@@ -96,13 +75,6 @@ final class Arguments {
             throw invalid(what + " must be from " + least + " to " + most + ", not " + number);
         }
         return number;
-    }
-
-    /** Returns whether the text is 1 to {@code most} bytes of UTF-8. */
-    private static boolean isUtf8(String text, int most) {
-        byte[] bytes = text.getBytes(UTF_8);
-        // An unpaired surrogate is encoded as '?', which would turn different texts into the same one.
-        return bytes.length > 0 && bytes.length <= most && text.equals(new String(bytes, UTF_8));
     }
 
     private static long roundUp(Duration time) {

@@ -65,13 +65,12 @@ public final class LockOptions {
      * {@link PoolMismatchException}. A pool sets the limit, and requires feature level 4.
      */
     public LockOptions withPool(List<String> items) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, Arguments.pool(items)));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, Slots.ofItems(items)));
     }
 
     /** Like {@link #withPool(List)}, for slots without items, such as worker IDs. {@link LoquetLock#slot} is then below {@code size}. */
     public LockOptions withPool(int size) {
-        Slots pool = Slots.of(Arguments.inRange("the size of a pool", size, 1, Protocol.LIMIT_MAX), List.of());
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, pool));
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, Slots.ofSize(size)));
     }
 
     /** Sets whether the lock is renewed in the background until it is released. */

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -70,6 +71,24 @@ class PoolOptionsTest {
         items.clear();
         assertEquals(List.of("a", "b"), options.terms(false).slots().items());
         assertContains("limit=2, pool=2 items,", options.toString());
+    }
+
+    @Test
+    void aListThatChangesIsValidatedAsItIsUsed() {
+        List<String> changing = new AbstractList<>() {
+            private int reads;
+
+            @Override
+            public String get(int index) {
+                return ++reads > 2 ? "a" : List.of("a", "b").get(index);
+            }
+
+            @Override
+            public int size() {
+                return 2;
+            }
+        };
+        assertEquals(DEFAULTS.withPool(List.of("a", "b")).terms(false).slots(), DEFAULTS.withPool(changing).terms(false).slots());
     }
 
     @Test

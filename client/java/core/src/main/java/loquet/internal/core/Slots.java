@@ -2,7 +2,13 @@ package loquet.internal.core;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import loquet.InvalidRequestException;
+import loquet.internal.wire.Protocol;
+import loquet.internal.wire.Text;
 
 /**
  * A validated pool of docs/protocol.md. In this package, {@link Pool} is the pool of connections.
@@ -17,12 +23,26 @@ public record Slots(int size, List<String> items, long digest) {
     private static final long FNV_OFFSET = 0xcbf29ce484222325L;
     private static final long FNV_PRIME = 0x100000001b3L;
 
-    public static Slots of(int size, List<String> items) {
-        long hash = fnv1a(FNV_OFFSET, new byte[] {(byte) (size >> 8), (byte) size});
+    /** Follows the "validate a pool" rule. */
+    public static Slots ofItems(List<String> given) {
+        List<String> items = new ArrayList<>(given); // Another thread may change the caller's list, so read it only once.
+        checkSize("the number of items in a pool", items.size());
+        Set<String> seen = new HashSet<>();
         for (String item : items) {
-            hash = fnv1a(hash, (item + "\n").getBytes(UTF_8));
+            if (item == null || !Text.isUtf8(item, Protocol.ITEM_MAX) || item.chars().anyMatch(Character::isISOControl)) {
+                throw invalid("the pool's item at index " + seen.size() + " must be 1 to 255 bytes of UTF-8 without control characters, "
+                        + "not " + (item == null ? "null" : Text.quoted(item)));
+            }
+            if (!seen.add(item)) {
+                throw invalid("the pool has the item " + Text.quoted(item) + " twice");
+            }
         }
-        return new Slots(size, items, hash == 0 ? 1 : hash);
+        return of(items.size(), List.copyOf(items));
+    }
+
+    public static Slots ofSize(int size) {
+        checkSize("the size of a pool", size);
+        return of(size, List.of());
     }
 
     public boolean isPool() {
@@ -30,8 +50,26 @@ public record Slots(int size, List<String> items, long digest) {
     }
 
     /** Returns null if the pool has no items. */
-    String item(int slot) {
+    public String item(int slot) {
         return items.isEmpty() ? null : items.get(slot);
+    }
+
+    private static void checkSize(String what, int size) {
+        if (size < 1 || size > Protocol.LIMIT_MAX) {
+            throw invalid(what + " must be from 1 to " + Protocol.LIMIT_MAX + ", not " + size);
+        }
+    }
+
+    private static InvalidRequestException invalid(String message) {
+        return new InvalidRequestException(message, null);
+    }
+
+    private static Slots of(int size, List<String> items) {
+        long hash = fnv1a(FNV_OFFSET, new byte[] {(byte) (size >> 8), (byte) size});
+        for (String item : items) {
+            hash = fnv1a(hash, (item + "\n").getBytes(UTF_8));
+        }
+        return new Slots(size, items, hash == 0 ? 1 : hash);
     }
 
     private static long fnv1a(long start, byte[] bytes) {

@@ -1,12 +1,21 @@
 package loquet.internal.wire;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.math.BigDecimal;
 
-/** Formats keys, names and times for messages. */
+/** Validates text, and formats keys, names and times for messages. */
 public final class Text {
     private static final int QUOTED_MAX = 60;
 
     private Text() {
+    }
+
+    /** Returns whether the text is 1 to {@code most} bytes of UTF-8. */
+    public static boolean isUtf8(String text, int most) {
+        byte[] bytes = text.getBytes(UTF_8);
+        // An unpaired surrogate is encoded as '?', which would turn different texts into the same one.
+        return bytes.length > 0 && bytes.length <= most && text.equals(new String(bytes, UTF_8));
     }
 
     /** Replaces unprintable characters with '?', so that untrusted text is safe to show in a terminal or log. */
