@@ -99,6 +99,24 @@ LQ_TEST(an_invalid_pool_is_refused)
     ck_assert_str_eq(why.text, "a pool cannot be combined with several keys");
 }
 
+LQ_TEST(the_fake_holds_the_lowest_free_slot)
+{
+    struct loquet_token_info info = {.size = sizeof info};
+    uint64_t token;
+
+    ck_assert_uint_eq(loquet_fake_hold_slot(fake, "gpus", LEASE_MS, gpus, 0), 0);
+    ck_assert_uint_eq(loquet_fake_hold_slot(fake, "", LEASE_MS, gpus, 3), 0);
+    (void)expect_slot(request_for(gpus, 3), 0, "gpu0");
+    token = loquet_fake_hold_slot(fake, "gpus", 2 * 3600 * 1000, gpus, 3);
+    ck_assert_int_eq(loquet_check(client, "gpus", 0, token, &info, NULL), LOQUET_ALIVE);
+    ck_assert(info.slot == 1 && info.left_ms > 3600 * 1000);
+    ck_assert_uint_eq(loquet_fake_hold_slot(fake, "gpus", LEASE_MS, NULL, 3), 0);
+    ck_assert_uint_eq(loquet_fake_hold(fake, "gpus", LEASE_MS), 0);
+    (void)expect_slot(request_for(gpus, 3), 2, "gpu2");
+    ck_assert_uint_eq(loquet_fake_hold_slot(fake, "gpus", LEASE_MS, gpus, 3), 0);
+    ck_assert_uint_eq(loquet_fake_waiters(fake, "gpus"), 0);
+}
+
 LQ_TEST(a_lost_response_costs_no_slot)
 {
     struct loquet_lock_request request = request_for(gpus, 3);

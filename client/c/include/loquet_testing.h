@@ -47,6 +47,12 @@ struct loquet_transport *loquet_fake_transport(struct loquet_fake *fake);
  * held or invalid. */
 uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t lease_ms);
 
+/* Like loquet_fake_hold, for the lowest free slot of a pool. The pool is described as in struct
+ * loquet_lock_request. Returns the token, or 0 if no slot is free, other clients use a different
+ * pool, or an argument is invalid. loquet_check reports the token's slot. */
+uint64_t loquet_fake_hold_slot(struct loquet_fake *fake, const char *key, uint32_t lease_ms,
+                               const char *const *pool_items, size_t pool_size);
+
 /* Takes a lock away from all of its holders, as an expiry or a forced release does, and grants it to
  * the next waiters. Returns the number of holders.
  *

@@ -7,6 +7,7 @@
 #include "lq_heap.h" /* for lq_earlier */
 #include "lq_key.h"
 #include "lq_mem.h"
+#include "lq_pool_items.h"
 #include "lq_transport.h"
 
 #include <errno.h>
@@ -299,27 +300,48 @@ static struct lq_frame frame_of(const char *key)
                              .key_len = (uint16_t)strnlen(key, LQ_KEY_MAX + 1)};
 }
 
-uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t lease_ms)
+/* Executes an acquire that does not wait. Returns its token, or 0. */
+static uint64_t hold(struct loquet_fake *fake, struct lq_frame request, uint32_t lease_ms)
 {
     struct lq_fake_session other = {.name = "other"};
-    struct lq_frame request = frame_of(key);
     uint64_t token = 0;
+    size_t n_holders;
 
-    request.op = LQ_OP_ACQUIRE;
-    request.lease_s = 1;
+    if (!lq_key_is_valid(request.key, request.key_len)) {
+        return 0;
+    }
+    request.op = LQ_OP_SHARE;
+    request.lease_ms = lease_ms;
     enter(fake);
-    if (lq_key_is_valid(request.key, request.key_len) &&
-        lq_fake_table_entry(&fake->table, &request, 0) == NULL) {
-        struct lq_fake_entry *holder;
-        lq_fake_table_execute(&fake->table, &other, &request);
-        holder = lq_fake_table_entry(&fake->table, &request, 0);
-        holder->lease_ms = lease_ms;
-        holder->ends_ms = holder->granted_ms + lease_ms;
-        token = holder->token;
+    n_holders = lq_fake_table_lock(&fake->table, &request).n_holders;
+    lq_fake_table_acquire(&fake->table, &other, &request);
+    if (lq_fake_table_lock(&fake->table, &request).n_holders > n_holders) {
+        token = lq_fake_table_entry(&fake->table, &request, n_holders)->token;
     }
     leave(fake);
     lq_free(other.out);
     return token;
+}
+
+uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t lease_ms)
+{
+    struct lq_frame request = frame_of(key);
+
+    request.limit = 1;
+    return hold(fake, request, lease_ms);
+}
+
+uint64_t loquet_fake_hold_slot(struct loquet_fake *fake, const char *key, uint32_t lease_ms,
+                               const char *const *pool_items, size_t pool_size)
+{
+    struct lq_frame request = frame_of(key);
+    struct lq_pool_error error;
+
+    if (!lq_pool_items_digest(pool_items, pool_size, &request.pool, &error)) {
+        return 0;
+    }
+    request.limit = (uint16_t)pool_size;
+    return hold(fake, request, lease_ms);
 }
 
 /* Releases a key by force. Returns the tokens of its `*ret_n` holders, which the caller frees. */

@@ -107,18 +107,41 @@ func (s *FakeServer) Close() {
 }
 
 // Hold makes a client named "another client" hold key exclusively, until release is called or the key is expired. It
-// fails the test if the key is not free. To hold a key in any other way, acquire it with a second client.
+// fails the test if the key is not free. To hold a semaphore or read lock, acquire it with a second client.
 func (s *FakeServer) Hold(key string) (release func()) {
+	s.t.Helper()
+	_, release = s.hold(key, 1, 0)
+	return release
+}
+
+// HoldSlot is like [FakeServer.Hold] for the lowest free slot of pool, which is a [loquet.Pool] or [loquet.PoolSize]. It
+// fails the test if no slot is free, or if other clients of the key use a different pool.
+func (s *FakeServer) HoldSlot(key string, pool loquet.Option) (slot int, release func()) {
+	s.t.Helper()
+	size, digest, err := inmemory.ReadPool(pool)
+	if err != nil {
+		s.t.Fatalf("loquettest: cannot hold %q: %v", key, err)
+		return 0, func() {}
+	}
+	return s.hold(key, size, digest)
+}
+
+func (s *FakeServer) hold(key string, limit int, pool uint64) (slot int, release func()) {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var held *holder
-	s.table.acquire(key, &waiter{name: "another client", limit: 1, respond: func(h *holder) { held = h }}, 0)
+	obstacle := "it is already held"
+	s.table.acquire(key, &waiter{
+		name: "another client", limit: limit, pool: pool,
+		respond: func(h *holder) { held = h },
+		refuse:  func(byte) { obstacle = "other clients use a different pool" },
+	}, 0)
 	if held == nil {
-		s.t.Fatalf("loquettest: cannot hold %q: it is already held", key)
-		return func() {}
+		s.t.Fatalf("loquettest: cannot hold %q: %s", key, obstacle)
+		return 0, func() {}
 	}
-	return func() {
+	return int(held.slot), func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.table.release(key, held.token)

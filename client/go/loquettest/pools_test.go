@@ -3,6 +3,8 @@
 package loquettest_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"loquet"
@@ -40,4 +42,44 @@ func TestAWaiterAloneFixesThePool(t *testing.T) {
 	until(t, "the waiter", func() bool { return len(s.Waiters("k")) == 1 })
 	_, err := s.Client().Acquire(background, "k", loquet.PoolSize(3))
 	is(t, err, loquet.ErrPoolMismatch)
+}
+
+func TestAHeldSlotIsTakenUntilItIsReleased(t *testing.T) {
+	s, gpus := loquettest.NewFakeServer(t), loquet.Pool("gpu0", "gpu1", "gpu2")
+	first, release := s.HoldSlot("k", gpus)
+	second, _ := s.HoldSlot("k", gpus)
+	if lock := acquire(t, s.Client(), "k", gpus); first != 0 || second != 1 || lock.Item() != "gpu2" {
+		t.Fatal(first, second, lock.Item())
+	}
+	_, err := s.Client().Acquire(background, "k", gpus)
+	is(t, err, loquet.ErrHeld)
+	release()
+	if lock := acquire(t, s.Client(), "k", gpus); lock.Item() != "gpu0" {
+		t.Fatal(lock.Item())
+	}
+}
+
+func TestHoldSlotExplainsItsFailures(t *testing.T) {
+	s := loquettest.NewFakeServer(nil)
+	defer s.Close()
+	s.HoldSlot("k", loquet.PoolSize(1))
+	for _, c := range []struct {
+		pool loquet.Option
+		want string
+	}{
+		{loquet.PoolSize(1), "already held"},
+		{loquet.Pool("a"), "a different pool"},
+		{loquet.Pool("a", "a"), "twice"},
+		{loquet.Limit(2), "must be Pool or PoolSize"},
+		{nil, "must be Pool or PoolSize"},
+	} {
+		func() {
+			defer func() {
+				if got := fmt.Sprint(recover()); !strings.Contains(got, c.want) {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+			}()
+			s.HoldSlot("k", c.pool)
+		}()
+	}
 }

@@ -20,4 +20,6 @@ var (
 	NewClient func(config any, server Server) any
 	// Revoke makes a *loquet.Client lose its lock with the given key and token, if it has one.
 	Revoke func(client any, key string, token uint64)
+	// ReadPool takes a loquet.Option and returns the size and digest of its pool, or an error if it sets no valid pool.
+	ReadPool func(option any) (size int, digest uint64, err error)
 )

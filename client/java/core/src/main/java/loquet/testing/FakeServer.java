@@ -9,6 +9,8 @@ import java.net.ServerSocket;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
@@ -18,6 +20,8 @@ import loquet.ClientBuilder;
 import loquet.InvalidRequestException;
 import loquet.LockHeldException;
 import loquet.LoquetClient;
+import loquet.PoolMismatchException;
+import loquet.internal.core.Slots;
 import loquet.internal.io.Clock;
 import loquet.internal.io.Driver;
 import loquet.internal.wire.Protocol;
@@ -63,15 +67,27 @@ public final class FakeServer implements AutoCloseable {
     public final class Hold implements AutoCloseable {
         private final String key;
         private final Attempt attempt;
+        private final Slots slots;
 
-        private Hold(String key, Attempt attempt) {
+        private Hold(String key, Attempt attempt, Slots slots) {
             this.key = key;
             this.attempt = attempt;
+            this.slots = slots;
         }
 
         /** Returns the fencing token. */
         public long token() {
             return attempt.token;
+        }
+
+        /** Returns the slot, or nothing without a pool. */
+        public OptionalInt slot() {
+            return slots.isPool() ? OptionalInt.of(attempt.slot) : OptionalInt.empty();
+        }
+
+        /** Returns the item of the slot, or nothing unless the pool has items. */
+        public Optional<String> item() {
+            return Optional.ofNullable(slots.item(attempt.slot));
         }
 
         @Override
@@ -143,10 +159,28 @@ public final class FakeServer implements AutoCloseable {
         if (limit < 1 || limit > Protocol.LIMIT_MAX || attempt.value.length > Protocol.VALUE_MAX) {
             throw new InvalidRequestException("the limit must be from 1 to 65535, and the value at most 1024 bytes", key);
         }
-        if (!call(() -> service.table.acquire(key, attempt, false))) {
-            throw new LockHeldException("cannot hold " + Text.quoted(key) + ": it is already held", key, null);
-        }
-        return new Hold(key, attempt);
+        return call(() -> grant(key, attempt, Slots.NONE));
+    }
+
+    /**
+     * Acquires the lowest free slot of a pool as a client named "other", without a lease.
+     *
+     * @throws LockHeldException if no slot is free
+     * @throws PoolMismatchException if a holder or waiter of the key uses another pool
+     */
+    public Hold holdSlot(String key, List<String> items) {
+        return holdSlot(key, Slots.ofItems(items));
+    }
+
+    /** Like {@link #holdSlot(String, List)}, for a pool that is only a size. */
+    public Hold holdSlot(String key, int size) {
+        return holdSlot(key, Slots.ofSize(size));
+    }
+
+    private Hold holdSlot(String key, Slots slots) {
+        Attempt attempt = new Attempt("other", slots.size(), Double.POSITIVE_INFINITY, new byte[0], granted -> { });
+        attempt.pool = slots.digest();
+        return call(() -> grant(key, attempt, slots));
     }
 
     /**
@@ -212,6 +246,16 @@ public final class FakeServer implements AutoCloseable {
         Thread thread = new Thread(task, "loquet-fake-server");
         thread.setDaemon(true);
         thread.start();
+    }
+
+    private Hold grant(String key, Attempt attempt, Slots slots) {
+        if (service.table.entry(key).hasOtherPool(attempt.pool)) {
+            throw new PoolMismatchException("cannot hold " + Text.quoted(key) + ": other clients use a different pool", key);
+        }
+        if (!service.table.acquire(key, attempt, false)) {
+            throw new LockHeldException("cannot hold " + Text.quoted(key) + ": it is already held", key, null);
+        }
+        return new Hold(key, attempt, slots);
     }
 
     private void accept() {

@@ -10,6 +10,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import loquet.InvalidRequestException;
 import loquet.LockHeldException;
@@ -17,6 +19,7 @@ import loquet.LockOptions;
 import loquet.LoquetClient;
 import loquet.LoquetLock;
 import loquet.Observation;
+import loquet.PoolMismatchException;
 import loquet.ServerBusyException;
 import loquet.UnavailableException;
 import loquet.UnknownOutcomeException;
@@ -42,6 +45,30 @@ class FakeServerTest {
         eventually("the waiter", () -> server.waiters("job") == 1);
         hold.close();
         assertTrue(waiter.get().token() > hold.token());
+    }
+
+    @Test
+    void aHeldSlotIsTakenUntilItIsClosed() throws Exception {
+        List<String> items = List.of("gpu0", "gpu1");
+        LockOptions gpus = LockOptions.defaults().withPool(items);
+        FakeServer.Hold hold = server.holdSlot("gpus", items);
+        assertEquals(OptionalInt.of(0), hold.slot());
+        assertEquals(Optional.of("gpu0"), hold.item());
+        assertEquals(Optional.of("gpu1"), client.lock("gpus", gpus).item());
+        assertThrows(LockHeldException.class, () -> server.holdSlot("gpus", items));
+        assertThrows(PoolMismatchException.class, () -> server.holdSlot("gpus", 2));
+        assertThrows(InvalidRequestException.class, () -> server.holdSlot("gpus", List.of("a", "a")));
+        hold.close();
+        assertEquals(Optional.of("gpu0"), client.lock("gpus", gpus).item());
+    }
+
+    @Test
+    void onlyAHoldInAPoolHasASlotOrAnItem() {
+        server.holdSlot("ids", 3);
+        FakeServer.Hold second = server.holdSlot("ids", 3);
+        FakeServer.Hold plain = server.hold("ids", "cron", 3, "");
+        assertEquals(OptionalInt.of(1), second.slot());
+        assertTrue(second.item().isEmpty() && plain.slot().isEmpty() && plain.item().isEmpty());
     }
 
     @Test
