@@ -40,10 +40,14 @@ class Delays(TerminalSession):
     def run_until(self, point, words):
         self.pause_at(point)
         self.start_run(words)
-        self.until_exists("paused")
+        self.until_paused()
 
-    def resume(self):
-        (self.home / "paused").unlink()
+    def until_paused(self, role="*"):
+        self.until(lambda: any(self.home.glob("paused-" + role)), "the process is paused")
+
+    def resume(self, role="*"):
+        for path in self.home.glob("paused-" + role):
+            path.unlink()
 
     def script_pid(self):
         return children(self.terminal.process.pid)[0]
@@ -111,7 +115,7 @@ class Delays(TerminalSession):
         self.start_run("k sleep 60")
         self.until_sleeps()
         self.press(CTRL_C)
-        self.until_exists("paused")
+        self.until_paused()
         time.sleep(1.2)  # longer than the supervisor waits for a witness that a debugger has stopped
         self.resume()
         self.assertEqual(self.finish(), ENDED)
@@ -125,7 +129,7 @@ class Delays(TerminalSession):
         inner = os.tcgetpgrp(self.terminal.master)
         self.terminal.type(CTRL_C)
         self.terminal.expect("inner:")
-        self.until_exists("paused")
+        self.until_paused()
         self.terminal.type("exit 0\n")
         self.until(lambda: state_of(inner) is None, "the locked shell is reaped")
         self.resume()
@@ -140,7 +144,7 @@ class Delays(TerminalSession):
         self.pause_at("supervisor-send")
         self.press(CTRL_Z)
         self.terminal.expect(r"Stopped.*\n" + PROMPT)
-        self.until_exists("paused")
+        self.until_paused()
         self.terminal.type("fg\n")
         self.until(lambda: state_of(script) == "S", "the script is continued")
         self.until_forwarded(frontend, signal.SIGCONT)
@@ -170,6 +174,24 @@ class Delays(TerminalSession):
         frontend = self.frontend()
         self.until(lambda: [state_of(pid) for pid in children(frontend)] == ["Z"], "the supervisor has exited")
         self.press(CTRL_C)
+        self.resume()
+        self.assertEqual(self.finish(), ENDED)
+
+    @scenario
+    def test_signal_that_the_supervisor_never_reads(self):
+        self.start_run("k sleep 60")
+        self.until_sleeps()
+        frontend = self.frontend()
+        self.until(lambda: [name_of(pid) for pid in children(frontend)] == ["lq-keeper"], "the start is reported")
+        self.pause_at("supervisor-send")
+        os.kill(os.tcgetpgrp(self.terminal.master), signal.SIGTERM)
+        self.until_paused()
+        self.until(lambda: state_of(frontend) == "S", "the frontend waits")
+        self.pause_at("frontend-recv")
+        self.press(CTRL_C)
+        self.until_paused("frontend")
+        self.resume("supervisor")
+        self.until(lambda: [state_of(pid) for pid in children(frontend)] == ["Z"], "the supervisor has exited")
         self.resume()
         self.assertEqual(self.finish(), ENDED)
 

@@ -2,7 +2,7 @@
  * may do.
  *
  * A test creates the file ROLE-CALL, such as witness-send, in the directory LQ_PAUSE_DIR. The first
- * process to get there renames the file to "paused", and waits until the test removes it. */
+ * process to get there renames the file to paused-ROLE, and waits until the test removes it. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -50,13 +50,24 @@ static void pause_before(const char *call)
         return;
     }
     (void)snprintf(wanted, sizeof wanted, "%s/%s-%s", directory, role(), call);
-    (void)snprintf(paused, sizeof paused, "%s/paused", directory);
+    (void)snprintf(paused, sizeof paused, "%s/paused-%s", directory, role());
     if (rename(wanted, paused) == 0) {
         for (int i = 0; i < PAUSE_LIMIT_MS && access(paused, F_OK) == 0; i++) {
             (void)usleep(1000);
         }
     }
     errno = code;
+}
+
+/* Pauses only on the sockets between the processes. */
+static void pause_before_message(const char *call, int fd)
+{
+    int type = 0;
+
+    if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type}) == 0 &&
+        type == SOCK_SEQPACKET) {
+        pause_before(call);
+    }
 }
 
 __attribute__((destructor)) static void end(void)
@@ -72,15 +83,15 @@ int dup2(int from, int to)
     return from == to ? to : dup3(from, to, 0);
 }
 
-/* Pauses only before messages between the processes. */
+ssize_t recv(int fd, void *ret_data, size_t cap, int flags)
+{
+    pause_before_message("recv", fd);
+    return syscall(SYS_recvfrom, fd, ret_data, cap, flags, NULL, NULL);
+}
+
 ssize_t send(int fd, const void *data, size_t len, int flags)
 {
-    int type = 0;
-
-    if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type}) == 0 &&
-        type == SOCK_SEQPACKET) {
-        pause_before("send");
-    }
+    pause_before_message("send", fd);
     return syscall(SYS_sendto, fd, data, len, flags, NULL, 0);
 }
 

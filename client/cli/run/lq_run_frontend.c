@@ -231,6 +231,9 @@ static void read_supervisor_messages(struct lq_run_frontend *frontend)
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
         }
+        if (n < 0 && errno == ECONNRESET) {
+            continue; /* the supervisor has left a signal unread, and its messages follow */
+        }
         if (n != (ssize_t)sizeof message) {
             recover_from_supervisor_death(frontend);
             frontend->over = true;
