@@ -67,16 +67,16 @@ bool lq_split_vote_outranks_candidates(struct lq_replica *replica)
            n[LQ_BALLOT_BETTER_RIVAL] == 0;
 }
 
-/* Returns whether this candidate is the best one of a split vote that a quorum took part in. */
+/* Returns whether this candidate is the best known one of a split vote that a quorum took part in.
+ * A rival whose request was lost is among the voters that refused. */
 static bool must_retry(struct lq_replica *replica)
 {
     size_t n[LQ_BALLOTS] = {0}, n_voters = lq_members_n_voters(lq_replica_members(replica));
     size_t quorum = n_voters / 2 + 1, most_for_rival;
     count_ballots(replica, n);
-    most_for_rival = 1 + n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
-    return n[LQ_BALLOT_RIVAL] > 0 && n[LQ_BALLOT_BETTER_RIVAL] == 0 &&
-           n_voters - n[LQ_BALLOT_ABSENT] >= quorum && most_for_rival < quorum &&
-           n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
+    most_for_rival = (n[LQ_BALLOT_RIVAL] > 0 ? 1 : 0) + n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
+    return n[LQ_BALLOT_BETTER_RIVAL] == 0 && n_voters - n[LQ_BALLOT_ABSENT] >= quorum &&
+           most_for_rival < quorum && n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
 }
 
 void lq_split_vote_iterate(struct lq_replica *replica)

@@ -256,10 +256,26 @@ LQ_TABLE_TEST(slow_nodes_elect_a_leader, slow_ms)
     ck_assert_str_eq(readiness(3), "ready");
 }
 
+static uint64_t lost_term;
+
+static enum lq_nodes_fate lose_request_of_three(uint32_t from, uint32_t to,
+                                                const struct lq_message *message)
+{
+    (void)to;
+    return message->kind == LQ_MESSAGE_VOTE && !message->is_pre_vote && from == 3 &&
+                   message->term == lost_term
+               ? LQ_NODES_DROP
+               : LQ_NODES_PASS;
+}
+
+static lq_nodes_filter *const split_vote_networks[] = {NULL, lose_request_of_three};
+
 /* The latency exceeds the delay between the two candidates, so each votes for itself. */
-LQ_TEST(a_split_vote_costs_one_more_election)
+LQ_TABLE_TEST(a_split_vote_costs_one_more_election, split_vote_networks)
 {
     uint64_t ms = 1000, term = lq_nodes_status(&nodes, 2).term;
+    lost_term = term + 1;
+    nodes.filter = split_vote_networks[_i];
     set_sync_times(0, ms, ms);
     nodes.latency_ms = 40;
     lq_nodes_kill(&nodes, 1);
