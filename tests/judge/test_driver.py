@@ -95,7 +95,8 @@ class DriverTest(unittest.TestCase):
 
     def test_claims(self):
         """Clients give up attempts without any fault. A single grant that outlived its claim would block its key."""
-        self.finish(self.drive(self.server.address, more=("--mix", "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2,pooler=8,resource=2")))
+        mix = "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2,pooler=8,resource=2"
+        self.finish(self.drive(self.server.address, more=("--mix", mix)))
         self.server.stop()
         case = self.judged("driver-")
         self.assertEqual(case.violations, [])
