@@ -49,7 +49,7 @@ class Pod:
         self.name, self.namespace = self.metadata["name"], self.metadata["namespace"]
         self.home = f"/api/v1/namespaces/{self.namespace}"
         self.path = f"{self.home}/pods/{self.name}"
-        self.is_deleted, self.is_ready, self.container = False, None, None
+        self.is_deleted, self.is_ready, self.container, self.claims = False, None, None, {}
 
     def environment(self):
         found = {}
@@ -82,7 +82,7 @@ class Pod:
             data = self.api.get(f"{self.home}/configmaps/{source['name']}")["data"]
             project(folder, {name: text.encode() for name, text in data.items()}, source["defaultMode"], group)
         else:
-            folder = folder if "emptyDir" in volume else self.claim(volume["persistentVolumeClaim"]["claimName"])
+            folder = folder if "emptyDir" in volume else self.claims[volume["name"]]
             give(folder, 0, group)
             run("chmod", "-R", "g+rwX", folder)  # Kubernetes does the same for fsGroup whenever a pod starts.
             folder.chmod(0o2775)
@@ -93,9 +93,18 @@ class Pod:
             if "secret" in volume or "configMap" in volume:
                 self.volume(volume)
 
+    def bind(self):
+        """Schedules the pod once its claims exist. Returns False if it was deleted first, even if a new pod has its name."""
+        for volume in self.spec["volumes"]:
+            if source := volume.get("persistentVolumeClaim"):
+                self.claims[volume["name"]] = self.claim(source["claimName"])
+        binding = {"metadata": {"name": self.name, "uid": self.metadata["uid"]}, "target": {"name": "host"}}
+        status, text = self.api.ask("POST", self.path + "/binding", binding)
+        assert status in (201, 404, 409), f"cannot bind {self.name}: {text}"
+        return status == 201
+
     def start(self):
         folders = {volume["name"]: self.volume(volume) for volume in self.spec["volumes"]}
-        self.api.do("POST", self.path + "/binding", {"metadata": {"name": self.name}, "target": {"name": "host"}})
         environment, security = self.environment(), self.spec["securityContext"]
         spec = Spec(
             name=self.name,
@@ -173,6 +182,8 @@ class Pod:
         self.api.do("PATCH", self.path + "/status", {"status": {"phase": phase}})
 
     def live(self):
+        if not self.bind():
+            return None
         self.start()
         if self.spec["restartPolicy"] == "Never":
             return self.finish_job()
