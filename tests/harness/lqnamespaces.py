@@ -49,7 +49,9 @@ def rerun(case, environment):
     done = subprocess.run(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if re.search(r"^(OK|NO TESTS RAN) \(skipped=1\)$", done.stdout, re.M):
         raise unittest.SkipTest(re.search(r"skipped ['\"](.*)['\"]$", done.stdout, re.M)[1])
-    assert done.returncode == 0, done.stdout
+    # Summaries show only the first line, so it names the exception.
+    causes = re.findall(r"^[\w.]+(?:Error|Exception|Expired)\b.*", done.stdout, re.M)
+    assert done.returncode == 0, "\n".join([*causes[-1:], done.stdout])
 
 
 def inside(cls):
