@@ -1,5 +1,5 @@
-"""Starts and stops the systems that the benchmarks compare, on loopback: Loquet, etcd, ZooKeeper and the durable floor with three
-nodes each, and the single servers Loquet, Redis and echo.
+"""Starts and stops the systems that the benchmarks compare, on loopback: Loquet, etcd, ZooKeeper, NATS and the durable floor with
+three nodes each, and the single servers Loquet, Redis and echo.
 
 Each is a context manager with `pids` and with the client `addresses`, the leader's first. It writes only below `folder/<name>`.
 """
@@ -232,6 +232,56 @@ class ZooKeeper(Cluster):
     def describe(client):
         """Returns the fields of the node's response to `srvr`, or an empty dict if it does not serve."""
         return dict(re.findall(r"(?m)^([\w ]+): (.*)$", converse(client, b"srvr").decode()))
+
+
+class Nats(Cluster):
+    """NATS with JetStream, which syncs every write, and a key-value bucket on all three nodes. The leader is the bucket's."""
+
+    name = "nats"
+
+    # The stream that the official clients create for a bucket whose TTL is the lease of lq_bench.
+    BUCKET = {
+        "name": "KV_locks", "subjects": ["$KV.locks.>"], "storage": "file", "num_replicas": NODES, "max_msgs_per_subject": 1,
+        "max_age": 60 * 10**9, "discard": "new", "allow_rollup_hdrs": True, "deny_delete": True, "allow_direct": True,
+    }  # fmt: skip
+
+    def __init__(self, folder, program):
+        super().__init__(folder)
+        self.program = program
+
+    def start(self, folder):
+        self.clients, peers = (["127.0.0.1:%d" % free_port() for _ in range(NODES)] for _ in range(2))
+        for i in range(NODES):
+            data = os.path.join(folder, "n%d" % i)
+            pathlib.Path(data + ".conf").write_text(json.dumps({
+                "server_name": "n%d" % i, "listen": self.clients[i], "jetstream": {"store_dir": data, "sync_interval": "always"},
+                "cluster": {"name": "bench", "listen": peers[i], "routes": ["nats://" + peer for peer in peers]},
+            }))  # fmt: skip
+            self.spawn(data + ".log", [self.program, "--config", data + ".conf"])
+        self.wait_for("bucket", lambda: self.call("CREATE", json.dumps(self.BUCKET)))
+        self.wait_ready()
+
+    def wait_ready(self):
+        """Also empties the bucket, as the driver requires."""
+
+        def leader():
+            state = self.call("INFO").get("cluster", {})
+            return sum(replica["current"] for replica in state.get("replicas", ())) == NODES - 1 and state.get("leader")
+
+        self.wait_for("empty bucket", lambda: self.call("PURGE"))
+        self.set_leader(int(self.wait_for("leader with two followers", leader).removeprefix("n")))
+
+    def call(self, verb, body=""):
+        """Returns the response to a request about the bucket's stream, or an empty dict on an error."""
+        request = 'CONNECT {"verbose":false}\r\nSUB api 1\r\nPUB $JS.API.STREAM.%s.KV_locks api %d\r\n%s\r\n' % (verb, len(body), body)
+        host, port = self.clients[0].split(":")
+        try:
+            with socket.create_connection((host, int(port)), timeout=2) as connection, connection.makefile("rb") as stream:
+                connection.sendall(request.encode())
+                response = next((json.loads(line) for line in stream if line.startswith(b"{")), {})
+        except OSError:
+            return {}
+        return {} if "error" in response else response
 
 
 class Floor(Cluster):

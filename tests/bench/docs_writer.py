@@ -31,7 +31,7 @@ def replace_blocks(page: pathlib.Path, blocks: dict[str, str], keeping_rows: Col
 
 def summary(throughput: dict) -> str:
     """Returns the README's table of throughput."""
-    systems = ("loquet", "etcd", "zookeeper")
+    systems = ("loquet", "etcd", "zookeeper", "nats")
     return table(["Three nodes", *(NAMES[system] for system in systems)], [
         [title, *(cell(throughput, "%s/%s" % (system, key), lambda runs: figure(runs, rate)) for system in systems)]
         for title, key in (("Pairs/s, 64 clients", "64"), ("Pairs/s, pipelined", "pipelined"))

@@ -53,5 +53,6 @@ extern const struct lq_bench_driver lq_bench_driver_floor;
 extern const struct lq_bench_driver lq_bench_driver_zookeeper;
 extern const struct lq_bench_driver lq_bench_driver_http;
 extern const struct lq_bench_driver lq_bench_driver_etcd_http;
+extern const struct lq_bench_driver lq_bench_driver_nats;
 
 #endif

@@ -109,6 +109,7 @@ class Harness:
             "baseline": lambda folder: clusters.Loquet(folder, program=self.options.baseline),
             "baseline-standalone": lambda folder: clusters.Standalone(folder, program=self.options.baseline),
             "http": clusters.LoquetHttp, "etcd-http": lambda folder: clusters.EtcdGateway(folder, self.options.etcd),
+            "nats": lambda folder: clusters.Nats(folder, self.options.nats),
         }[system]  # fmt: skip
         with self.folder() as folder, create(folder, *options) as cluster:
             yield cluster

@@ -38,7 +38,7 @@ def build(name: str) -> Driver:
 
 
 def build_etcd() -> Driver:
-    entry = {"build": ["go", "build", "-buildvcs=false", "-o", "{out}/driver", "."], "run": ["{out}/driver"]}
+    entry = {"build": ["env", "GOTOOLCHAIN=auto", "go", "build", "-buildvcs=false", "-o", "{out}/driver", "."], "run": ["{out}/driver"]}
     with as_trouble():
         return Driver("etcd", pathlib.Path(lqbench.HERE, "etcd_driver"), entry).build()
 

@@ -326,6 +326,7 @@ int lq_bench_load_init(struct lq_bench_load *load, const struct lq_bench_options
         [LQ_BENCH_ZOOKEEPER] = &lq_bench_driver_zookeeper,
         [LQ_BENCH_HTTP] = &lq_bench_driver_http,
         [LQ_BENCH_ETCD_HTTP] = &lq_bench_driver_etcd_http,
+        [LQ_BENCH_NATS] = &lq_bench_driver_nats,
     };
     memset(load, 0, sizeof *load);
     load->options = options;

@@ -2,13 +2,15 @@
 """Measures every figure in docs/benchmarks.md, in about 40 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
-section and keeps the others. If another system fails, its cells say so and the run continues.
+section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
+If a section fails, it keeps its text on the page, the run continues, and the last line names it.
 
 LOQUETD, LOQUET and LQ_BENCH select the binaries; the default is the release build. measure.sh builds them first.
 Exit status: 0 success, 1 a goal was missed, 2 a run of Loquet or a whole section failed, 64 invalid options, 69 a missing binary.
 """
 
 import argparse
+import contextlib
 import importlib
 import json
 import os
@@ -16,6 +18,8 @@ import pathlib
 import signal
 import sys
 import time
+import traceback
+from collections.abc import Iterator
 
 import pythonpath  # noqa: F401
 import docs_writer
@@ -38,7 +42,7 @@ SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_TH
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
 
-OTHERS = ("etcd", "zookeeper", "floor", "redis", "echo", "baseline")
+OTHERS = ("etcd", "zookeeper", "nats", "floor", "redis", "echo", "baseline")
 
 # A run counts as disturbed if other processes and kernel threads used more than this fraction of a core.
 DISTURBED = 0.5
@@ -60,7 +64,8 @@ def parse() -> argparse.Namespace:
     add("--out", type=pathlib.Path, default=root / "build/bench-results", metavar="FOLDER", help="for raw results (build/bench-results)")
     add("--dir", help="directory for the servers' data, on the disk to measure (TMPDIR)")
     add("--without", choices=OTHERS, action="append", default=[], metavar="SYSTEM", help="leave out " + ", ".join(OTHERS))
-    add("--etcd", default="etcd", metavar="PROGRAM", help="the etcd binary (the one in PATH)")
+    add("--etcd", default=str(root / "build/rivals/etcd"), metavar="PROGRAM", help="the etcd binary (build/rivals/etcd)")
+    add("--nats", default=str(root / "build/rivals/nats-server"), metavar="PROGRAM", help="the NATS binary (build/rivals/nats-server)")
     add("--baseline", default=str(root / "build/baseline/0.3.0/bin/loquetd"), metavar="PROGRAM",
         help="an optimized loquetd of the previous release (build/baseline/0.3.0/bin/loquetd)")  # fmt: skip
     add("--baseline-source", type=pathlib.Path, metavar="FOLDER", help="its source tree, for its libraries (source, beside its bin)")
@@ -74,65 +79,86 @@ def parse() -> argparse.Namespace:
     return options
 
 
-def measure(options: argparse.Namespace) -> bool:
-    """Measures and stores the selected sections. Returns False if one of them failed as a whole."""
-    harness, is_complete = Harness(options), True
+@contextlib.contextmanager
+def contained(name: str, failed: set[str]) -> Iterator[None]:
+    """Adds the section to `failed` on any error, so that it does not cost the results of the others."""
+    try:
+        yield
+    except Exception as error:
+        print("measure: section %s failed: %s" % (name, error if isinstance(error, TROUBLE) else traceback.format_exc()), file=sys.stderr)
+        failed.add(name)
+
+
+def measure(options: argparse.Namespace, failed: set[str]) -> None:
+    """Measures and stores the selected sections."""
+    harness = Harness(options)
     options.out.mkdir(parents=True, exist_ok=True)
     print("load average before the run: %.2f" % os.getloadavg()[0], flush=True)
     try:
         for name in (name for name in SECTIONS if name in (options.only or ON_THE_PAGE)):
             began, path = time.monotonic(), options.out / (name + ".json")
-            if name not in REUSES_SYSTEMS:
-                harness.stop()
             path.unlink(missing_ok=True)  # results of an earlier run must not pass for new ones
-            try:
+            with contained(name, failed):
+                if name not in REUSES_SYSTEMS:
+                    harness.stop()
                 path.write_text(json.dumps(SECTIONS[name].measure(harness)), encoding="utf-8")
-            except TROUBLE as trouble:
-                print("measure: section %s failed: %s" % (name, trouble), file=sys.stderr)
-                is_complete = False
             print("%s took %.0f s" % (name, time.monotonic() - began), flush=True)
     finally:
         harness.stop()
-    return is_complete
 
 
-def write_docs(root: pathlib.Path, results: dict[str, dict]) -> None:
-    blocks = {name: SECTIONS[name].render(data) for name, data in results.items() if name in ON_THE_PAGE}
-    keeping_rows = [name for name in blocks if hasattr(SECTIONS[name], "KEEPS_ROWS")]
-    docs_writer.replace_blocks(root / "docs/benchmarks.md", blocks, keeping_rows)
-    if "throughput" in results:
-        docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(results["throughput"])})
-    write_pictures(root / "docs", results)
+def write_docs(root: pathlib.Path, name: str, data: dict) -> None:
+    keeping_rows = [name] if hasattr(SECTIONS[name], "KEEPS_ROWS") else []
+    docs_writer.replace_blocks(root / "docs/benchmarks.md", {name: SECTIONS[name].render(data)}, keeping_rows)
+    if name == "throughput":
+        docs_writer.replace_blocks(root / "README.md", {"summary": docs_writer.summary(data)})
+    write_pictures(root / "docs", name, data)
 
 
-def write_pictures(folder: pathlib.Path, results: dict[str, dict]) -> None:
-    for name, data in results.items():
-        for file, picture in SECTIONS[name].pictures(data).items() if hasattr(SECTIONS[name], "pictures") else ():
-            (folder / file).write_text(picture, encoding="utf-8")
+def write_pictures(folder: pathlib.Path, name: str, data: dict) -> None:
+    for file, picture in SECTIONS[name].pictures(data).items() if hasattr(SECTIONS[name], "pictures") else ():
+        (folder / file).write_text(picture, encoding="utf-8")
 
 
 def describe(trial: dict | str) -> str:
     return "failed" if isinstance(trial, str) else number(rate(trial)) + " pairs/s"
 
 
-def show(results: dict[str, dict]) -> int:
-    """Prints the tables, warnings and goals, and returns the exit status."""
-    goals, has_failed = Goals(), False
-    for name, data in results.items():
-        print("\n## %s\n\n%s\n" % (name, SECTIONS[name].render(data)))
-        for key, series in data.items():
-            if "trials" in series:
-                print("variants of %s: %s" % (key, "; ".join("%s: %s" % (n, describe(r)) for n, r in series["trials"].items())))
-            for failure in series["failures"]:
-                print("failed: %s: %s" % (key, failure.partition("\n")[0]))
-                has_failed |= key.partition("/")[0] not in OTHERS
-        busy = [run["others_busy"] for series in data.values() for run in series["runs"] if run.get("others_busy") is not None]
-        if disturbed := sum(share > DISTURBED for share in busy):
-            print("warning: in %d of %d runs, other processes used over %.0f%% of a core" % (disturbed, len(busy), DISTURBED * 100))
-        if hasattr(SECTIONS[name], "judge"):
-            SECTIONS[name].judge(data, goals)
+def show(name: str, data: dict, goals: Goals) -> bool:
+    """Prints a section's tables and warnings, and adds its goals. Returns False if a run of Loquet failed."""
+    print("\n## %s\n\n%s\n" % (name, SECTIONS[name].render(data)))
+    for key, series in data.items():
+        if "trials" in series:
+            print("variants of %s: %s" % (key, "; ".join("%s: %s" % (n, describe(r)) for n, r in series["trials"].items())))
+        for failure in series["failures"]:
+            print("failed: %s: %s" % (key, failure.partition("\n")[0]))
+    busy = [run["others_busy"] for series in data.values() for run in series["runs"] if run.get("others_busy") is not None]
+    if disturbed := sum(share > DISTURBED for share in busy):
+        print("warning: in %d of %d runs, other processes used over %.0f%% of a core" % (disturbed, len(busy), DISTURBED * 100))
+    if hasattr(SECTIONS[name], "judge"):
+        SECTIONS[name].judge(data, goals)
+    return not any(series["failures"] for key, series in data.items() if key.partition("/")[0] not in OTHERS)
+
+
+def report(options: argparse.Namespace, failed: set[str]) -> int:
+    """Shows the stored results, writes them to the docs if asked to, and returns the exit status."""
+    goals, paths = Goals(), {name: path for name in SECTIONS if (path := options.out / (name + ".json")).exists()}
+    if not paths and not failed:
+        print("measure: %s has no results" % options.out, file=sys.stderr)
+        return 2
+    for name, path in paths.items():
+        with contained(name, failed):
+            data = json.loads(path.read_text(encoding="utf-8"))
+            if not show(name, data, goals):
+                failed.add(name)
+            write_pictures(options.out, name, data)
+            if options.write_docs and name in ON_THE_PAGE and name in (options.only or ON_THE_PAGE):
+                write_docs(options.write_docs, name, data)
     are_met = goals.show()
-    return 2 if has_failed else 0 if are_met else 1
+    if failed:
+        sys.stdout.flush()
+        print("measure: to repeat what failed: %s" % " ".join("--only " + name for name in SECTIONS if name in failed), file=sys.stderr)
+    return 2 if failed else 0 if are_met else 1
 
 
 def main() -> int:
@@ -146,20 +172,14 @@ def main() -> int:
     except lqprograms.NotBuilt as trouble:
         print("measure: %s" % trouble, file=sys.stderr)
         return 69
+    failed: set[str] = set()
     try:
-        is_complete = options.report or measure(options)
-        paths = {name: options.out / (name + ".json") for name in SECTIONS}
-        results = {name: json.loads(path.read_text(encoding="utf-8")) for name, path in paths.items() if path.exists()}
-        if not results:
-            raise ValueError("%s has no results" % options.out)
-        status = show(results)
-        write_pictures(options.out, results)
-        if options.write_docs:
-            write_docs(options.write_docs, results)
-    except TROUBLE as trouble:
+        if not options.report:
+            measure(options, failed)
+    except OSError as trouble:
         print("measure: %s" % trouble, file=sys.stderr)
         return 2
-    return status if is_complete else 2
+    return report(options, failed)
 
 
 if __name__ == "__main__":

@@ -37,7 +37,8 @@ static const struct spec specs[] = {
      "servers to connect to, round-robin (127.0.0.1:7311)"},
     {"source", TEXT, AT(source), 0, 0, "IP,...", "IPv4 addresses to connect from, round-robin"},
     {"protocol", CHOICE, AT(protocol), 0, 0,
-     "loquet|redis|echo|etcd|floor|zookeeper|http|etcd-http", "the server's protocol (loquet)"},
+     "loquet|redis|echo|etcd|floor|zookeeper|http|etcd-http|nats",
+     "the server's protocol (loquet)"},
     {"connections", NUMBER, AT(connections), 1, 100000, "N", "connections (64)"},
     {"depth", NUMBER, AT(depth), 1, 65536, "N", "requests in flight on each connection (1)"},
     {"rate", NUMBER, AT(rate), 1, 100000000, "N",
@@ -252,7 +253,7 @@ void lq_bench_options_help(void)
     printf("usage: lq_bench [options]\n"
            "Runs acquire and release against a lock server and reports how fast it was.\n\n");
     for (size_t k = 0; k < N_SPECS; k++) {
-        char left[64];
+        char left[80];
         (void)snprintf(left, sizeof left, "--%s %s", specs[k].name,
                        specs[k].value != NULL ? specs[k].value : "");
         printf("  %-32s %s\n", left, specs[k].help);

@@ -22,6 +22,7 @@ enum lq_bench_protocol {
     LQ_BENCH_ZOOKEEPER = 5,
     LQ_BENCH_HTTP = 6,
     LQ_BENCH_ETCD_HTTP = 7,
+    LQ_BENCH_NATS = 8,
 };
 
 /* Whether concurrent requests use separate keys or contend for the same keys. See keys.h. */

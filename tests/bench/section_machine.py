@@ -32,6 +32,7 @@ def versions(harness: Harness) -> list[str]:
         "baseline": lambda: "previous release " + output_of(harness.options.baseline, "--version")[1],
         "etcd": lambda: "etcd " + output_of(harness.options.etcd, "--version")[2],
         "zookeeper": lambda: "ZooKeeper " + zookeeper_version(),
+        "nats": lambda: "NATS " + output_of(harness.options.nats, "--version")[1].removeprefix("v"),
         "redis": lambda: "Redis " + output_of("redis-server", "--version")[2].removeprefix("v="),
     }
     found = []

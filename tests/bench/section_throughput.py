@@ -8,8 +8,9 @@ from reports import NAMES, cell, cpu_without_client, figure, latency_ms, median,
 CLIENTS = (1, 64, 256)
 WAITERS = 16
 COLUMNS = {"1": "1 client", "64": "64 clients", "256": "256 clients", "pipelined": "Pipelined", "contended": "Contended"}
-SYSTEMS = ("loquet", "spread", "floor", *RIVALS)
-SKIPPED = (("floor", "contended"), ("spread", "256"))
+TUNED = (*RIVALS, "nats")
+SYSTEMS = ("loquet", "spread", "floor", *TUNED)
+SKIPPED = (("floor", "contended"), ("nats", "contended"), ("spread", "256"))
 PICTURE = "cluster-latency.svg"
 
 # Goals, by number of clients.
@@ -21,7 +22,7 @@ MOST_HAND_OVER_US = 600
 def shapes_of(system: str, column: str) -> list[Shape]:
     """Returns the variants to try. Only the rivals have a choice, which includes multiplexing all clients over one connection."""
     first = PIPELINED if column == "pipelined" else Shape(WAITERS if column == "contended" else int(column))
-    if system not in RIVALS:
+    if system not in TUNED:
         return [first._replace(place="all nodes") if system == "spread" else first]
     if column == "pipelined":
         return [first, Shape(16, 64), Shape(16, 64, "all nodes"), Shape(1, 1024)]
@@ -37,7 +38,9 @@ def measure(harness: Harness) -> dict:
             if (system, column) not in SKIPPED:
                 server = "loquet" if system == "spread" else system
                 plan["%s/%s" % (system, column)] = harness.variants(server, shapes_of(system, column), 1, *options)
-    return harness.alternate(plan, 5)
+    data = harness.alternate(plan, 5)
+    harness.stop("nats")  # the sections that take over the other systems do not use it
+    return data
 
 
 def render(data: dict) -> str:
@@ -51,7 +54,7 @@ def render(data: dict) -> str:
             *(cell(data, system + column, lambda runs: figure(runs, server_cpu)) for column in ("/256", "/pipelined")),
         ]  # fmt: skip
 
-    chosen = [["%s, best variant" % NAMES[s], *(data.get("%s/%s" % (s, c), {}).get("variant", "") for c in COLUMNS)] for s in RIVALS]
+    chosen = [["%s, best variant" % NAMES[s], *(data.get("%s/%s" % (s, c), {}).get("variant", "") for c in COLUMNS)] for s in TUNED]
     head = ["", "Acquire, 1 client", "Acquire, 64 clients", "Handoff", "CPU, 256 clients", "CPU, pipelined"]
     return "\n\n".join((
         table(["Pairs/s", *COLUMNS.values()], [rates(system) for system in SYSTEMS] + chosen),

@@ -295,5 +295,5 @@ class Options(unittest.TestCase):
         address = "127.0.0.1:%d" % free.getsockname()[1]
         free.close()
         for options in (["--target", address], ["--target", "nowhere"]):
-            for protocol in ("loquet", "redis", "echo", "etcd", "floor", "zookeeper", "http", "etcd-http"):
+            for protocol in ("loquet", "redis", "echo", "etcd", "floor", "zookeeper", "http", "etcd-http", "nats"):
                 self.assertEqual(bench("--protocol", protocol, *options).returncode, 69)

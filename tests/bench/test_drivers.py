@@ -201,6 +201,33 @@ class WrongZooKeeper(unittest.TestCase):
         self.assertIn("matches no request", self.error(self.SESSION, self.reply(1, created), self.reply(2, listed), keys="shared"))
 
 
+class WrongNats(unittest.TestCase):
+    """Tests the NATS driver against a scripted server, which responds to each message with the next of `responses`."""
+
+    def error(self, *responses):
+        self.expected = []
+
+        def read_request(requests):
+            self.expected.append(int(next(line for line in requests if line.startswith(b"Nats-Expected")).split()[1]))
+
+        with replying(responses, read_request) as server:
+            return json.loads(bench("--protocol", "nats", "--target", server.endpoint, "--connections", 1).stdout)["first_error"]
+
+    @staticmethod
+    def stored(revision, slot=0):
+        body = b'{"stream":"KV_locks","seq":%d}' % revision
+        return b"MSG r.0.%d 1 %d\r\n%s\r\n" % (slot, len(body), body)
+
+    def test_each_request_expects_the_last_revision(self):
+        self.assertIn("closed the connection", self.error(b"INFO {}\r\nPING\r\n" + self.stored(5), self.stored(7), self.stored(8)))
+        self.assertEqual(self.expected, [0, 5, 7])
+
+    def test_wrong_responses(self):
+        for responses in ([self.stored(5, slot=1)], [self.stored(5), self.stored(5)], [b'MSG r.0.0 1 12\r\n{"error":{}}\r\n']):
+            self.assertIn("matches no request", self.error(*responses), responses)
+        self.assertIn("unexpected line", self.error(b"HMSG r.0.0 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n"))
+
+
 class WrongHttp(unittest.TestCase):
     """Tests that both HTTP drivers reject wrong responses. The scripted server responds to each request with the next of `responses`."""
 

@@ -1,4 +1,4 @@
-"""Runs measure.py on a tiny scale, with an etcd that cannot start. LOQUETD, LOQUET and LQ_BENCH name the programs."""
+"""Runs measure.py on a tiny scale, with an etcd and a NATS that cannot start. LOQUETD, LOQUET and LQ_BENCH name the programs."""
 
 import os
 import pathlib
@@ -11,7 +11,8 @@ import lqbench
 import lqprograms
 import measure
 
-TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--without", "zookeeper", "--etcd", "false", "--client", "python")
+TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--client", "python",
+        "--without", "zookeeper", "--etcd", "false", "--nats", "false")  # fmt: skip
 
 
 def run(*options):

@@ -2,10 +2,12 @@
 
 import argparse
 import io
+import json
 import pathlib
 import tempfile
 import unittest
-from contextlib import redirect_stdout
+from contextlib import redirect_stderr, redirect_stdout
+from unittest import mock
 from xml.etree import ElementTree
 
 import docs_writer
@@ -32,8 +34,9 @@ def series(*runs, failures=()):
 
 
 def show(section, data):
-    with redirect_stdout(io.StringIO()) as out:
-        return measure.show({section: data}), out.getvalue()
+    with tempfile.TemporaryDirectory() as folder, redirect_stdout(io.StringIO()) as out, redirect_stderr(out):
+        pathlib.Path(folder, section + ".json").write_text(json.dumps(data))
+        return measure.report(argparse.Namespace(out=pathlib.Path(folder), write_docs=None), set()), out.getvalue()
 
 
 def missed(section, data):
@@ -155,6 +158,28 @@ class Rounds(unittest.TestCase):
         data = self.alternate({"dead": {"a": [None]}, "shaky": {"b": [100, None, 300]}})
         cells = [reports.cell(data, key, lambda runs: reports.figure(runs, reports.rate)) for key in data]
         self.assertEqual(cells, ["failed", "200 (1 of 3 runs failed)"])
+
+
+class FailingSections(unittest.TestCase):
+    def test_the_other_sections_are_written_and_one_can_be_repeated(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "docs").mkdir()
+        page, names = root / "docs/benchmarks.md", ("latency", "connections", "failover")
+        old = "".join("<!-- measured: %s -->\nold\n<!-- end -->\n" % name for name in names)
+        for name, outcomes in zip(names, ([KeyError("bug"), {}], [{"loquet": series({})}], [{}])):
+            self.enterContext(mock.patch.object(measure.SECTIONS[name], "measure", side_effect=outcomes))
+
+        def kept_after(*only):
+            page.write_text(old)
+            options, failed = argparse.Namespace(out=root, write_docs=root, only=only), set()
+            with redirect_stdout(io.StringIO()) as out, redirect_stderr(out):
+                measure.measure(options, failed)
+                self.assertEqual(measure.report(options, failed), 2)
+            last_line = out.getvalue().splitlines()[-1]
+            return [name for name in names if name + " -->\nold" in page.read_text()], last_line.partition("failed: ")[2]
+
+        self.assertEqual(kept_after(*names), (["latency", "connections"], "--only latency --only connections"))
+        self.assertEqual(kept_after("latency"), (["connections", "failover"], "--only connections"))
 
 
 class Docs(unittest.TestCase):

@@ -6,7 +6,7 @@
 #   source               the source tree, for the other client libraries and the sample configuration
 #
 # usage: tests/upgrade/build_past_releases.sh [--optimised] FOLDER
-#   --optimised    build for benchmarks: with the release's own compiler flags and without test programs
+#   --optimised    build for benchmarks: only the last release, with its own compiler flags and without test programs
 # Exits with 77 if the releases cannot run on this system.
 set -euo pipefail
 # shellcheck source=../lib/reports.sh
@@ -67,6 +67,7 @@ flags=(-DCMAKE_BUILD_TYPE=Release '-DCMAKE_C_FLAGS_RELEASE=-O0 -DNDEBUG')
 if [ "${1:-}" = --optimised ]; then
     mode=optimised
     flags=(--preset release)
+    releases=("${releases[-1]}")
     shift
 fi
 [[ $# -eq 1 && $1 != -* ]] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
@@ -74,7 +75,7 @@ if ! pkg-config --exists libmicrohttpd; then
     echo "released: earlier releases need libmicrohttpd: run deploy/install-deps.sh past" >&2
     exit 1
 fi
-if pkg-config --atleast-version=1.0 libmicrohttpd; then
+if [ "$mode" = quick ] && pkg-config --atleast-version=1.0 libmicrohttpd; then
     skip_part "needs Debian 12: 0.1.0 and 0.2.0 abort on the first admin request with libmicrohttpd 1.0 or later"
 fi
 
