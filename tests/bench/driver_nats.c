@@ -95,6 +95,19 @@ static struct lq_bench_slot *addressee(const struct lq_bench_conn *conn, const c
     return slot != NULL && slot->conn == conn && slot->state != LQ_BENCH_SLOT_IDLE ? slot : NULL;
 }
 
+/* NATS acknowledges a write shortly before it stops counting the key as being written, so it can
+ * refuse a prompt next request with this error. That request is resent for up to a second. */
+static bool resend_if_early(struct lq_bench_slot *slot, const char *body, uint64_t now_ns)
+{
+    struct lq_bench_conn *conn = slot->conn;
+    uint8_t *out = conn->out + conn->out_len;
+    if (strstr(body, "\"err_code\":10164") == NULL || now_ns > slot->sent_ns + 1000000000)
+        return false;
+    out = slot->state == LQ_BENCH_SLOT_RELEASING ? put_release(slot, out) : put_acquire(slot, out);
+    conn->out_len = (size_t)(out - conn->out);
+    return true;
+}
+
 static int on_message(struct lq_bench_conn *conn, const char *line, const char *body,
                       uint64_t now_ns)
 {
@@ -102,6 +115,8 @@ static int on_message(struct lq_bench_conn *conn, const char *line, const char *
     struct lq_bench_slot *slot = addressee(conn, line);
     uint64_t *markers = conn->load->driver_state, revision = 0;
     enum lq_bench_response response;
+    if (slot != NULL && resend_if_early(slot, body, now_ns))
+        return 0;
     if (strncmp(body, stored, sizeof stored - 1) == 0)
         revision = strtoull(body + sizeof stored - 1, NULL, 10);
     if (slot != NULL && revision > slot->token) {

@@ -222,6 +222,11 @@ class WrongNats(unittest.TestCase):
         self.assertIn("closed the connection", self.error(b"INFO {}\r\nPING\r\n" + self.stored(5), self.stored(7), self.stored(8)))
         self.assertEqual(self.expected, [0, 5, 7])
 
+    def test_a_request_that_came_too_early_is_resent(self):
+        early = b'MSG r.0.0 1 28\r\n{"error":{"err_code":10164}}\r\n'
+        self.assertIn("closed the connection", self.error(early, self.stored(5), early, self.stored(7)))
+        self.assertEqual(self.expected, [0, 0, 5, 5])
+
     def test_wrong_responses(self):
         for responses in ([self.stored(5, slot=1)], [self.stored(5), self.stored(5)], [b'MSG r.0.0 1 12\r\n{"error":{}}\r\n']):
             self.assertIn("matches no request", self.error(*responses), responses)

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
@@ -70,7 +69,7 @@ func acquire(f fields) (token int64, err error) {
 	}
 	locks.Store(f["lock"], mutex)
 	isOwner := mutex.IsOwner()
-	return (*etcdserverpb.Compare)(&isOwner).GetCreateRevision(), nil
+	return isOwner.GetCompare().GetCreateRevision(), nil
 }
 
 func release(f fields) (err error) {
