@@ -21,7 +21,7 @@ def measure(harness: Harness) -> dict:
     plan = {
         f"{system}/{kind}": {"": lambda system=system, kind=kind: run(harness, system, kind)} for system in SYSTEMS for kind in KINDS
     }
-    return harness.alternate(plan, 5)
+    return harness.alternate(plan, 15)
 
 
 def render(data: dict) -> str:
