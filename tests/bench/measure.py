@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures every figure in docs/benchmarks.md, in about 40 minutes on two cores, and prints the tables and goals.
+"""Measures every figure in docs/benchmarks.md, in about 45 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
 section and keeps the others. With --only, --write-docs rewrites only those sections. If another system fails, its cells say so.
