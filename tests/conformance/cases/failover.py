@@ -123,8 +123,13 @@ async def no_storm(s):
 async def planned_stop(s):
     client = await s.start(2)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(12)]
-    granted, *rest = [await s.next("A") for _ in calls]
-    server = granted.conn.server
+    requests = [await s.next("A") for _ in calls]
+    # If the first connection is slow to open, the client also dials the other server, and may send some waits there.
+    server = max(s.servers, key=[request.conn.server for request in requests].count)
+    granted, *rest = [request for request in requests if request.conn.server is server]
+    for request in requests:
+        if request.conn.server is not server:
+            s.grant(request)
     s.serve("A")
     server.announce(0)
     s.grant(granted)
