@@ -15,6 +15,8 @@ from load import Load, verdict
 from io_uring_detection import RING, THREAD, has_ring, paths_used
 
 import lqserver
+import lqwire
+from lqwait import wait_until
 
 ROUNDS = int(os.environ.get("LQ_POWER_ROUNDS") or (100 if os.environ.get("LQ_LONG") else 6))
 MIX = "hot=8,churn=8,long=4,dying=2,burst=2,cancel=3,stranger=3,reader=4,slots=3"
@@ -83,8 +85,10 @@ class PowerCase(LayeredCase):
         """Checks that the test itself detects losses."""
         try:
             found, case, story = self.round("nothing", skips)
-        except lqserver.ServerTrouble as trouble:  # a node lost even the record of its start, which another kept
-            self.assertIn("is an old copy", str(trouble))
+        except (lqserver.ServerTrouble, lqwire.Ended, ConnectionError):
+            # The nodes noticed the loss themselves: one lacks a start or entries that another kept. It may stop after it was ready.
+            nodes = self.cluster.nodes.values()
+            wait_until("a node reports an old copy", lambda: any("an old copy" in node.story() for node in nodes), 5)
             return
         self.assertTrue(any("and is free" in text for text in found), story)
         self.assertTrue(case.violations, story)
