@@ -1,6 +1,7 @@
 """Server selection, and failover when the current server freezes or disappears."""
 
 import asyncio
+import statistics
 
 import frames
 from driver_process import Late, need
@@ -124,8 +125,8 @@ async def planned_stop(s):
     client = await s.start(2)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(12)]
     requests = [await s.next("A") for _ in calls]
-    # If the first connection is slow to open, the client also dials the other server, and may send some waits there.
-    server = max(s.servers, key=[request.conn.server for request in requests].count)
+    # If a connection is slow to open, the client also dials the other server, and may send some waits there.
+    server = statistics.mode(request.conn.server for request in requests)
     granted, *rest = [request for request in requests if request.conn.server is server]
     for request in requests:
         if request.conn.server is not server:
