@@ -21,6 +21,7 @@ import shlex
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import traceback
@@ -171,10 +172,11 @@ class Run:
         self.mix = {name: int(count) for name, _, count in (part.partition("=") for part in options.mix.split(","))}
         self.forces_snapshot = bool(self.nemeses) and 3 <= options.nodes <= self.mix.get("resident", 0)
         self.random = random.Random("world:%d" % options.seed)
-        name = "%s-%d" % (time.strftime("%m%d-%H%M%S"), options.seed)
-        self.folder = os.path.join(os.path.abspath(options.out), name)
+        # Runs of several builds may start in the same second with the same seed.
+        prefix = "%s-%d-" % (time.strftime("%m%d-%H%M%S"), options.seed)
         try:
-            os.makedirs(self.folder)
+            os.makedirs(options.out, exist_ok=True)
+            self.folder = tempfile.mkdtemp(prefix=prefix, dir=os.path.abspath(options.out))
         except OSError as trouble:
             refuse("can't make the folder of the run: %s" % trouble)
         self.events = open(os.path.join(self.folder, "history-faults.jsonl"), "w", encoding="ascii")  # noqa: SIM115
