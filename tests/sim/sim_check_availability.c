@@ -156,18 +156,22 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 
 /* Returns the total time without commits since `us`. A pause shorter than MIN_PAUSE_US may be mere
- * idleness, so it counts only if the leader changed during it. */
+ * idleness, so it counts only if the leader changed or the quorum was lost during it. */
 static uint64_t paused_since(const struct sim_checks *checks, uint64_t us)
 {
     uint64_t to_us = sim_now(checks->sim), to_term = checks->term, sum_us = 0;
+    uint64_t to_losses = checks->n_quorum_losses;
     for (size_t i = checks->n_entries; to_us > us; i--) {
         uint64_t at_us = i > 0 ? checks->entries[i - 1].first_us : us;
         uint64_t at_term = i > 0 ? checks->entries[i - 1].first_term : to_term;
+        uint64_t at_losses = i > 0 ? checks->entries[i - 1].n_quorum_losses : to_losses;
         if (at_us != 0 && at_us < to_us) {
+            bool was_interrupted = at_term != to_term || at_losses != to_losses;
             at_us = at_us > us ? at_us : us;
-            sum_us += to_us - at_us >= MIN_PAUSE_US || at_term != to_term ? to_us - at_us : 0;
+            sum_us += to_us - at_us >= MIN_PAUSE_US || was_interrupted ? to_us - at_us : 0;
             to_us = at_us;
             to_term = at_term;
+            to_losses = at_losses;
         }
     }
     return sum_us;

@@ -318,6 +318,7 @@ static void end_entry(struct sim_observed_node *node, struct sim_entry *entry)
     entry->is_complete = true;
     entry->first_us = sim_now(checks->sim);
     entry->first_term = checks->term;
+    entry->n_quorum_losses = checks->n_quorum_losses;
     if (node->index < checks->last_index) {
         /* This is the initial configuration entry. Other nodes skipped it and have already applied
          * later entries. */

@@ -150,7 +150,29 @@ void sim_nodes_check_iteration(struct sim_observed_node *node)
     }
 }
 
-/* ---- Commit. */
+/* ---- Quorums. */
+
+static bool is_majority_running(const struct sim_checks *checks, const struct lq_members *members)
+{
+    size_t n_running = 0;
+    for (size_t i = 0; i < members->n; i++) {
+        uint32_t id = members->items[i].node;
+        n_running += members->items[i].role == LQ_ROLE_VOTER && id < SIM_MODEL_NODES &&
+                     checks->nodes[id].replica != NULL;
+    }
+    return 2 * n_running > lq_members_n_voters(members);
+}
+
+bool sim_nodes_is_quorum_running(const struct sim_checks *checks)
+{
+    for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
+        const struct lq_replica *replica = checks->nodes[id].replica;
+        if (replica != NULL && is_majority_running(checks, lq_replica_members(replica))) {
+            return true;
+        }
+    }
+    return false;
+}
 
 /* Returns whether entry `index` is durable on a quorum of the voters in `members`, according to
  * each voter's latest status. */

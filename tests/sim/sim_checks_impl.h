@@ -20,9 +20,10 @@ struct sim_entry {
     bool is_known;    /* some node has started to apply the entry */
     bool is_complete; /* some node has applied the whole entry */
     bool has_digest;
-    uint64_t digest;     /* table digest after this entry */
-    uint64_t first_us;   /* when the first node finished applying the entry */
-    uint64_t first_term; /* the latest term that had a leader at that time */
+    uint64_t digest;          /* table digest after this entry */
+    uint64_t first_us;        /* when the first node finished applying the entry */
+    uint64_t first_term;      /* the latest term that had a leader at that time */
+    uint64_t n_quorum_losses; /* sim_checks.n_quorum_losses at that time */
     uint64_t stamp_ms;
 };
 
@@ -228,6 +229,7 @@ struct sim_checks {
      * election. */
     uint64_t term_cluster_ms;
     bool has_term_entry;
+    uint64_t n_quorum_losses; /* how often a node stopped and left no quorum running */
 
     uint64_t instance; /* instance id reported to clients; 0 if none yet */
     struct sim_store store;
@@ -347,6 +349,9 @@ void sim_nodes_check_iteration(struct sim_observed_node *node);
 
 /* Checks the durable index that the node reports (sim_check_durability.c). */
 void sim_nodes_check_durability(const struct sim_observed_node *node);
+
+/* Returns whether a quorum of any running node's configuration is running. */
+bool sim_nodes_is_quorum_running(const struct sim_checks *checks);
 
 /* Checks that an entry, which `node` is the first to apply, is on the disks of a quorum. */
 void sim_nodes_committed(struct sim_observed_node *node, uint64_t index);

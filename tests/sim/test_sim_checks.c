@@ -674,6 +674,37 @@ LQ_TEST(detects_close_after_outage_ended)
     fails("service: healthy node 2 reset");
 }
 
+/* After 1 s without commits come two pauses of 250 ms, each with `n_down` followers down. */
+static void not_ready_after_short_pauses(uint32_t n_down)
+{
+    uint64_t since_us = sim.now_us;
+    keep_committing(SIM_S / SIM_MS, 100);
+    sim.now_us += SIM_S;
+    for (int i = 0; i < 2; i++) {
+        open_origin();
+        for (uint32_t id = 2; id < 2 + n_down; id++) {
+            sim_checks_node_stopped(checks, id, true);
+        }
+        sim.now_us += 250 * SIM_MS;
+        for (uint32_t id = 2; id < 2 + n_down; id++) {
+            sim_checks_node_started(checks, id, &replicas[id]);
+        }
+    }
+    sim_checks_not_ready(checks, 1, since_us);
+}
+
+LQ_TEST(allows_not_ready_while_quorum_keeps_failing)
+{
+    not_ready_after_short_pauses(2);
+    passes();
+}
+
+LQ_TEST(detects_not_ready_while_minority_keeps_failing)
+{
+    not_ready_after_short_pauses(1);
+    fails("service: healthy node 1 reports not ready");
+}
+
 LQ_TEST(detects_missing_response)
 {
     (void)send(LQ_OP_RELEASE, 0, 1);
