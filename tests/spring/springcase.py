@@ -41,15 +41,16 @@ class Instance:
         return f"> {text}\n" in self.log.read_text()
 
     def expect(self, text):
-        wait_until(text, lambda: time.sleep(0.05) or self.said(text) or self.process.poll() is not None, TIMEOUT)
-        assert self.said(text), self.log.read_text()[-4000:]
+        poll(lambda: time.sleep(0.05) or self.said(text) or self.process.poll() is not None, TIMEOUT)
+        assert self.said(text), f"no '{text}' in:\n{self.log.read_text()[-4000:]}"
 
     def says(self, text, within):
         return poll(lambda: self.said(text), within, 0.05)
 
     def submit(self, job, seconds=0):
         tag = next(self.tags)
-        print(tag, job, seconds, file=self.process.stdin, flush=True)
+        # One write, so that threads cannot mix their lines.
+        os.write(self.process.stdin.fileno(), f"{tag} {job} {seconds}\n".encode())
         return tag
 
     def begin(self, job, seconds):
