@@ -59,7 +59,8 @@ struct lq_engine {
     uint64_t keep_from; /* log entries up to and including this index may be freed */
     struct lq_engine_peer peers[LQ_MEMBERS_MAX];
     size_t n_peers;
-    uint32_t responder; /* sender of the AppendEntries response being handled, or 0 */
+    uint32_t responder;             /* sender of the AppendEntries response being handled, or 0 */
+    struct lq_message vote_request; /* the latest RequestVote that this node sent */
     struct lq_engine_given given;
     const void *borrowed; /* bytes of a submitted entry; not to be passed to raft_free */
 };

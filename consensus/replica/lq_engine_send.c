@@ -232,6 +232,18 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
     lq_engine_stream(engine);
 }
 
+/* libraft asks each voter once per election. If the request or its response was lost, the election
+ * could last until its timeout, which is up to 20 s on slow disks. A voter repeats its response. */
+static void resend_vote_request(struct lq_engine *engine, uint32_t node)
+{
+    const struct lq_message *request = &engine->vote_request;
+    if (lq_libraft_is_candidate(&engine->raft) && !lq_libraft_is_pre_voting(&engine->raft) &&
+        !request->is_pre_vote && request->term == raft_current_term(&engine->raft) &&
+        lq_members_is_voter(&engine->members, node)) {
+        engine->callbacks.on_message(engine->callbacks.context, node, request, NULL);
+    }
+}
+
 void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_linked)
 {
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
@@ -240,6 +252,7 @@ void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_link
                                     .sent_commit = UINT64_MAX};
     if (is_linked) {
         lq_engine_accepted(engine, node); /* resume after the known match index */
+        resend_vote_request(engine, node);
     }
 }
 
@@ -324,6 +337,7 @@ void lq_engine_send(struct lq_engine *engine, const struct raft_message *from)
                                       .last_term = from->request_vote.last_log_term,
                                       .is_pre_vote = from->request_vote.pre_vote,
                                       .is_disrupting = from->request_vote.disrupt_leader};
+        engine->vote_request = message;
         break;
     case RAFT_REQUEST_VOTE_RESULT:
         message = vote_result(engine, &from->request_vote_result);

@@ -289,6 +289,21 @@ LQ_TABLE_TEST(a_split_vote_costs_one_more_election, split_vote_networks)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 2);
 }
 
+/* Node 1 is down when the vote splits, so no request reaches it. It returns while the candidates
+ * store their votes, and decides the election. */
+LQ_TEST(a_voter_that_returns_is_asked_for_its_vote)
+{
+    uint64_t ms = 1000, term = lq_nodes_status(&nodes, 2).term;
+    set_sync_times(0, ms, ms);
+    nodes.latency_ms = 40;
+    lq_nodes_kill(&nodes, 1);
+    advance(ms / 2);
+    lq_nodes_start(&nodes, 1);
+    advance(ms);
+    ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
+}
+
 static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
                                                 const struct lq_message *message)
 {
