@@ -179,16 +179,16 @@ static uint64_t longest_election_us(const struct sim_checks *checks, uint64_t us
 
 void sim_checks_watch_alive(struct sim_checks *checks, struct sim_watch *watch, uint64_t us)
 {
-    uint64_t election_us;
     uint64_t limit_us = watch->revision == 0 ? FIRST_US : 0;
     if (watch->revision >= watch->awaited) {
         watch->awaited = sim_checks_watch_target(checks, watch);
-        watch->awaited_us = 0;
+        watch->awaited_us = watch->election_us = 0;
         return;
     }
     watch->awaited_us += us;
-    election_us = longest_election_us(checks, watch->awaited_us);
-    if (watch->awaited_us > limit_us + STALE_ELECTIONS * election_us + TRANSIT_US &&
+    watch->election_us =
+        lq_later(watch->election_us, longest_election_us(checks, watch->awaited_us));
+    if (watch->awaited_us > limit_us + STALE_ELECTIONS * watch->election_us + TRANSIT_US &&
         !sim_log_is_corrupted(checks, watch->node)) {
         sim_fail(checks->sim,
                  "watches: node %u has left a watch of key %u at revision %" PRIu64 " for %" PRIu64

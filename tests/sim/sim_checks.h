@@ -193,6 +193,7 @@ struct sim_watch {
     uint64_t revision; /* of the latest event; 0 before the first */
     /* A revision that the watch must reach, and for how long it has failed to. */
     uint64_t awaited, awaited_us;
+    uint64_t election_us; /* the longest election timeout during that time */
 };
 
 /* Records that the request that starts `watch` is being sent now. */

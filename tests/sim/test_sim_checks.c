@@ -765,6 +765,22 @@ LQ_TABLE_TEST(checks_events, event_pairs)
     }
 }
 
+/* The nodes' timeouts were long during the first period, whatever the second is like. */
+LQ_TEST(allows_late_event_across_two_periods_of_slow_disks)
+{
+    watch_a_release();
+    report(3, 1);
+    sim_checks_slow_commits(checks, 8 * SIM_S);
+    sim_checks_watch_alive(checks, &watch, SIM_S);
+    sim_checks_watch_alive(checks, &watch, 10 * SIM_S);
+    sim_checks_slow_commits(checks, 100 * SIM_MS);
+    sim_checks_watch_alive(checks, &watch, SIM_S);
+    passes();
+    sim.now_us += 100 * SIM_S;
+    sim_checks_watch_alive(checks, &watch, 90 * SIM_S);
+    fails("has left a watch");
+}
+
 LQ_TEST(detects_missing_event)
 {
     watch_a_release();
