@@ -149,6 +149,10 @@ enum lq_catch_up lq_engine_catch_up_state(const struct lq_engine *engine, uint32
 bool lq_engine_transfer(struct lq_engine *engine, uint32_t node);
 bool lq_engine_is_transferring(const struct lq_engine *engine);
 
+/* Asks `node` for its vote again, if this node is a candidate past the pre-vote. libraft asks only
+ * once, and then waits for the election timeout, which is up to 20 s on slow disks. */
+void lq_engine_resend_vote_request(struct lq_engine *engine, uint32_t node);
+
 /* Reports that a link to `node` came up or went down. Messages in flight are assumed lost. */
 void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_linked);
 

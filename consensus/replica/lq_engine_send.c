@@ -232,9 +232,7 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
     lq_engine_stream(engine);
 }
 
-/* libraft asks each voter once per election. If the request or its response was lost, the election
- * could last until its timeout, which is up to 20 s on slow disks. A voter repeats its response. */
-static void resend_vote_request(struct lq_engine *engine, uint32_t node)
+void lq_engine_resend_vote_request(struct lq_engine *engine, uint32_t node)
 {
     const struct lq_message *request = &engine->vote_request;
     if (lq_libraft_is_candidate(&engine->raft) && !lq_libraft_is_pre_voting(&engine->raft) &&
@@ -252,7 +250,7 @@ void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_link
                                     .sent_commit = UINT64_MAX};
     if (is_linked) {
         lq_engine_accepted(engine, node); /* resume after the known match index */
-        resend_vote_request(engine, node);
+        lq_engine_resend_vote_request(engine, node);
     }
 }
 

@@ -139,7 +139,8 @@ struct lq_peer {
     uint64_t reported_ms;    /* when this node last sent the peer a report */
     bool was_report_notable; /* that report was not one of a healthy node with a fast disk */
     enum lq_ballot ballot;
-    uint64_t ballot_term; /* the term of `ballot`; 0: none */
+    uint64_t ballot_term;  /* the term of `ballot`; 0: none */
+    uint64_t ask_again_ms; /* when to repeat the request for its vote; 0: never */
     struct lq_rtt rtt;
     struct lq_follower_lag lag;
     struct lq_snapshot_sending sending;

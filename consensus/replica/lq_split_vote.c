@@ -21,6 +21,11 @@ static bool is_better(const struct lq_replica *replica, uint32_t node,
 void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
                           const struct lq_message *message)
 {
+    /* A voter that still has a leader refuses in its old term, so its vote remains pending. */
+    if (message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_pre_vote && !message->is_granted &&
+        message->term < replica->term) {
+        peer->ask_again_ms = replica->now_ms + replica->options.heartbeat_ms;
+    }
     if (message->kind == LQ_MESSAGE_VOTE && !message->is_pre_vote) {
         peer->ballot_term = message->term;
         peer->ballot =
@@ -79,8 +84,21 @@ static bool must_retry(struct lq_replica *replica)
            most_for_rival < quorum && n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
 }
 
+/* Needs no deadline of its own, because pings wake the node. */
+static void ask_again(struct lq_replica *replica)
+{
+    for (size_t i = 0; i < replica->n_peers; i++) {
+        struct lq_peer *peer = &replica->peers[i];
+        if (peer->ask_again_ms != 0 && replica->now_ms >= peer->ask_again_ms) {
+            peer->ask_again_ms = 0;
+            lq_engine_resend_vote_request(replica->engine, peer->node);
+        }
+    }
+}
+
 void lq_split_vote_iterate(struct lq_replica *replica)
 {
+    ask_again(replica);
     if (replica->role == LQ_ENGINE_CANDIDATE && !lq_engine_is_pre_voting(replica->engine) &&
         must_retry(replica) && lq_engine_skip_timeout(replica->engine)) {
         lq_replica_watch_role(replica);

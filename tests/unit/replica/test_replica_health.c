@@ -304,6 +304,47 @@ LQ_TEST(a_voter_that_returns_is_asked_for_its_vote)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
 }
 
+static bool refuses_votes;
+
+/* Keeps node 1 from campaigning, and from receiving requests while it is to refuse them. */
+static enum lq_nodes_fate filter_votes_for_one(uint32_t from, uint32_t to,
+                                               const struct lq_message *message)
+{
+    (void)from;
+    return to == 1 && (message->kind == LQ_MESSAGE_VOTE_RESULT ||
+                       (message->kind == LQ_MESSAGE_VOTE && refuses_votes))
+               ? LQ_NODES_DROP
+               : LQ_NODES_PASS;
+}
+
+static void deliver(uint32_t from, uint32_t to, const struct lq_message *message)
+{
+    struct lq_buffer bytes = {0};
+    lq_message_put(&bytes, message, NULL, NULL);
+    ck_assert(lq_replica_receive(replica_of(to), from, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
+                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, to)));
+    lq_buffer_done(&bytes);
+}
+
+/* A voter that still has a leader refuses in its old term. It can vote once it has none. */
+LQ_TEST(a_voter_that_still_had_a_leader_is_asked_again)
+{
+    uint64_t ms = 1000, term = lq_nodes_status(&nodes, 2).term;
+    set_sync_times(0, ms, ms);
+    nodes.latency_ms = 40;
+    nodes.filter = filter_votes_for_one;
+    refuses_votes = true;
+    lq_nodes_kill(&nodes, 1);
+    advance(ms / 2);
+    lq_nodes_start(&nodes, 1);
+    advance(7 * ms / 10);
+    refuses_votes = false;
+    deliver(1, 2, &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT, .term = term});
+    advance(ms / 2);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
+}
+
 static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
                                                 const struct lq_message *message)
 {
@@ -314,20 +355,15 @@ static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
 LQ_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
 {
     uint64_t ms = 1000, term = lq_nodes_status(&nodes, 1).term;
-    struct lq_buffer request = {0};
     set_sync_times(ms, ms, ms);
     work(10 * ms);
     nodes.filter = drop_other_candidates;
-    lq_message_put(&request,
-                   &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
-                                        .term = term + 1,
-                                        .last_index = 1,
-                                        .last_term = 1,
-                                        .is_disrupting = true},
-                   NULL, NULL);
-    ck_assert(lq_replica_receive(replica_of(1), 3, request.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 request.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 1)));
-    lq_buffer_done(&request);
+    deliver(3, 1,
+            &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
+                                 .term = term + 1,
+                                 .last_index = 1,
+                                 .last_term = 1,
+                                 .is_disrupting = true});
     advance(7 * ms / 2);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term + 2);
     advance(3 * ms);
