@@ -21,9 +21,10 @@ static bool is_better(const struct lq_replica *replica, uint32_t node,
 void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
                           const struct lq_message *message)
 {
-    /* A voter that still has a leader refuses in its old term, so its vote remains pending. */
-    if (message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_pre_vote && !message->is_granted &&
-        message->term < replica->term) {
+    /* A voter that still has a leader refuses in its old term, so its vote remains pending. A late
+     * refusal from an earlier election looks the same, and costs at most a duplicate request. */
+    if (replica->role == LQ_ENGINE_CANDIDATE && message->kind == LQ_MESSAGE_VOTE_RESULT &&
+        !message->is_pre_vote && !message->is_granted && message->term < replica->term) {
         peer->ask_again_ms = replica->now_ms + replica->options.heartbeat_ms;
     }
     if (message->kind == LQ_MESSAGE_VOTE && !message->is_pre_vote) {
@@ -98,9 +99,11 @@ static void ask_again(struct lq_replica *replica)
 
 void lq_split_vote_iterate(struct lq_replica *replica)
 {
+    if (replica->role != LQ_ENGINE_CANDIDATE || lq_engine_is_pre_voting(replica->engine)) {
+        return;
+    }
     ask_again(replica);
-    if (replica->role == LQ_ENGINE_CANDIDATE && !lq_engine_is_pre_voting(replica->engine) &&
-        must_retry(replica) && lq_engine_skip_timeout(replica->engine)) {
+    if (must_retry(replica) && lq_engine_skip_timeout(replica->engine)) {
         lq_replica_watch_role(replica);
     }
 }
