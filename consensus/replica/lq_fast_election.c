@@ -34,6 +34,7 @@ static void begin(struct lq_replica *replica, uint32_t dead_leader, uint64_t aft
     replica->fast_election.is_after_start = replica->fast_election.is_starting;
     replica->fast_election.is_starting = false;
     replica->fast_election.dead_leader = dead_leader;
+    replica->fast_election.term = replica->term;
     replica->fast_election.at_ms = replica->now_ms + after_ms + rank(replica) * RANK_DELAY_MS +
                                    lq_replica_random(replica, 0, JITTER_MS);
 }
@@ -59,6 +60,16 @@ void lq_fast_election_end(struct lq_replica *replica)
     replica->fast_election.dead_leader = 0;
 }
 
+/* Returns the dead leader, or 0 if it may have restarted and begun a later term. A vote for it is
+ * then part of a real election, and skipping the timeout would depose it as soon as it wins. */
+static uint32_t still_dead_leader(struct lq_replica *replica)
+{
+    uint32_t node = replica->fast_election.dead_leader;
+    const struct lq_peer *peer = lq_peer_find(replica, node);
+    bool is_down = peer != NULL && peer->is_refused;
+    return is_down || replica->term == replica->fast_election.term ? node : 0;
+}
+
 void lq_fast_election_iterate(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
@@ -71,7 +82,7 @@ void lq_fast_election_iterate(struct lq_replica *replica)
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {
         return;
     }
-    if (lq_engine_may_skip_timeout(replica->engine, fast_election->dead_leader) &&
+    if (lq_engine_may_skip_timeout(replica->engine, still_dead_leader(replica)) &&
         lq_engine_skip_timeout(replica->engine)) {
         lq_effects_log_event(&replica->effects, LQ_NOTE_FAST_ELECTION,
                              fast_election->is_after_start ? 0 : fast_election->dead_leader, 0);

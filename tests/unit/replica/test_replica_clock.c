@@ -13,8 +13,7 @@ LQ_TEST(a_message_read_late_is_timed_when_it_is_read)
     struct lq_replica *replica = replica_of(id);
     struct lq_replica_status status;
     struct lq_message ping = {.kind = LQ_MESSAGE_APPEND};
-    struct lq_buffer bytes;
-    uint64_t began_ms = lq_nodes_local_ms(&nodes, id), read_ms = began_ms + 1000;
+    uint64_t began_ms, read_ms;
 
     lq_nodes_advance(&nodes, 200);
     began_ms = lq_nodes_local_ms(&nodes, id);
@@ -24,16 +23,13 @@ LQ_TEST(a_message_read_late_is_timed_when_it_is_read)
     ping.prev_index = status.last_index;
     ping.prev_term = status.term;
     ping.time_ms = status.cluster_ms + 1000;
-    lq_buffer_init(&bytes);
-    lq_message_put(&bytes, &ping, NULL, NULL);
 
     lq_replica_wake(replica, began_ms);
-    ck_assert(lq_replica_receive(replica, leader, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, read_ms));
-    lq_buffer_done(&bytes);
+    nodes.now_ms += 1000;
+    lq_nodes_deliver(&nodes, leader, id, &ping);
     ck_assert_uint_eq(lq_replica_status(replica).cluster_ms, ping.time_ms);
     lq_replica_wake(replica, read_ms + 1000);
     ck_assert_uint_gt(lq_replica_status(replica).cluster_ms, ping.time_ms + 900);
     ck_assert_uint_lt(lq_replica_status(replica).cluster_ms, ping.time_ms + 1000);
-    nodes.now_ms += 2000; /* catch up with that node's clock */
+    nodes.now_ms += 1000; /* catch up with that node's clock */
 }

@@ -317,15 +317,6 @@ static enum lq_nodes_fate filter_votes_for_one(uint32_t from, uint32_t to,
                : LQ_NODES_PASS;
 }
 
-static void deliver(uint32_t from, uint32_t to, const struct lq_message *message)
-{
-    struct lq_buffer bytes = {0};
-    lq_message_put(&bytes, message, NULL, NULL);
-    ck_assert(lq_replica_receive(replica_of(to), from, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, to)));
-    lq_buffer_done(&bytes);
-}
-
 /* A voter that still has a leader refuses in its old term. It can vote once it has none. */
 LQ_TEST(a_voter_that_still_had_a_leader_is_asked_again)
 {
@@ -339,7 +330,8 @@ LQ_TEST(a_voter_that_still_had_a_leader_is_asked_again)
     lq_nodes_start(&nodes, 1);
     advance(7 * ms / 10);
     refuses_votes = false;
-    deliver(1, 2, &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT, .term = term});
+    lq_nodes_deliver(&nodes, 1, 2,
+                     &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT, .term = term});
     advance(ms / 2);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
@@ -352,18 +344,59 @@ static enum lq_nodes_fate drop_other_candidates(uint32_t from, uint32_t to,
     return message->kind == LQ_MESSAGE_VOTE && from != 1 ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
+/* Restarts the leader. Returns while the others store their votes for it, which takes `ms`. */
+static void let_old_leader_campaign(uint64_t ms)
+{
+    uint64_t term = lq_nodes_status(&nodes, 1).term;
+    set_sync_times(0, ms, ms);
+    nodes.filter = drop_other_candidates;
+    lq_nodes_kill(&nodes, 1);
+    advance(100);
+    lq_nodes_start(&nodes, 1);
+    for (uint64_t i = 0; i < 3 * ms && lq_nodes_status(&nodes, 3).term == term; i++) {
+        advance(1);
+    }
+    advance(10);
+    nodes.filter = NULL;
+    ck_assert_int_eq(lq_nodes_status(&nodes, 1).role, LQ_REPLICA_CANDIDATE);
+    for (uint32_t id = 1; id <= N_NODES; id++) {
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).term, term + 1);
+    }
+}
+
+/* The latency leaves the voters time for a pre-vote before they hear from the winner. */
+LQ_TEST(voters_do_not_depose_the_restarted_leader_that_they_elect)
+{
+    uint64_t ms = 400, term = lq_nodes_status(&nodes, 1).term;
+    nodes.links[1][2] = nodes.links[1][3] =
+        (struct lq_nodes_link){.kbit_per_s = 100000, .delay_ms = 60};
+    let_old_leader_campaign(ms);
+    advance(3 * ms);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term + 1);
+}
+
+LQ_TEST(voters_do_not_wait_for_a_restarted_leader_that_dies_again)
+{
+    uint64_t ms = 1000, term = lq_nodes_status(&nodes, 1).term;
+    let_old_leader_campaign(ms);
+    lq_nodes_kill(&nodes, 1);
+    advance(3 * ms / 2);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 2);
+}
+
 LQ_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
 {
     uint64_t ms = 1000, term = lq_nodes_status(&nodes, 1).term;
     set_sync_times(ms, ms, ms);
     work(10 * ms);
     nodes.filter = drop_other_candidates;
-    deliver(3, 1,
-            &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
-                                 .term = term + 1,
-                                 .last_index = 1,
-                                 .last_term = 1,
-                                 .is_disrupting = true});
+    lq_nodes_deliver(&nodes, 3, 1,
+                     &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
+                                          .term = term + 1,
+                                          .last_index = 1,
+                                          .last_term = 1,
+                                          .is_disrupting = true});
     advance(7 * ms / 2);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term + 2);
     advance(3 * ms);

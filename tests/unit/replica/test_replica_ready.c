@@ -134,12 +134,7 @@ LQ_TEST(not_ready_after_removal)
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
     struct lq_nodes_node *node = &nodes.nodes[id];
     uint64_t later_ms = nodes.now_ms + 1000000; /* later than any node's clock */
-    struct lq_buffer bytes;
-    lq_buffer_init(&bytes);
-    lq_message_put(&bytes, &removed, NULL, NULL);
-    ck_assert(lq_replica_receive(node->replica, leader, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, id)));
-    lq_buffer_done(&bytes);
+    lq_nodes_deliver(&nodes, leader, id, &removed);
     lq_replica_wake(node->replica, later_ms);
     lq_replica_iterate(node->replica);
     lq_hub_iterate(node->hub, later_ms);

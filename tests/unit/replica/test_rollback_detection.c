@@ -202,18 +202,13 @@ LQ_TEST(a_rolled_back_node_that_reuses_a_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
     struct lq_effect effect;
-    struct lq_buffer bytes;
     stop(2);
     lq_nodes_start(&nodes, 2);
     /* Let node 2 connect to its peers. It has not yet recorded on disk that its new process takes
      * part in the cluster. */
     lq_nodes_advance(&nodes, 0);
     message.boot = lq_nodes_status(&nodes, 2).boot;
-    lq_buffer_init(&bytes);
-    lq_message_put(&bytes, &message, NULL, NULL);
-    ck_assert(lq_replica_receive(replica_of(2), 1, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
-                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(&nodes, 2)));
-    lq_buffer_done(&bytes);
+    lq_nodes_deliver(&nodes, 1, 2, &message);
     ck_assert(lq_replica_next_effect(replica_of(2), &effect));
     ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_rolled_back);
 }

@@ -281,6 +281,16 @@ static void act_on_all(struct lq_nodes *nodes, struct lq_nodes_node *node)
 
 /* ---- Clients. */
 
+void lq_nodes_deliver(struct lq_nodes *nodes, uint32_t from, uint32_t to,
+                      const struct lq_message *message)
+{
+    struct lq_buffer bytes = {0};
+    lq_message_put(&bytes, message, NULL, NULL);
+    ck_assert(lq_replica_receive(nodes->nodes[to].replica, from, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
+                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(nodes, to)));
+    lq_buffer_done(&bytes);
+}
+
 struct lq_rig_client *lq_nodes_connect(struct lq_nodes *nodes, uint32_t id)
 {
     struct lq_rig_client *client = lq_calloc(1, sizeof *client);

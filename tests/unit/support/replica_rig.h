@@ -113,6 +113,10 @@ void lq_nodes_lead(struct lq_nodes *nodes, uint32_t id);
  * messages. */
 void lq_nodes_partition(struct lq_nodes *nodes, uint32_t id, bool is_cut);
 
+/* Hands a message without a payload to node `to`, bypassing the network. The node must accept it. */
+void lq_nodes_deliver(struct lq_nodes *nodes, uint32_t from, uint32_t to,
+                      const struct lq_message *message);
+
 struct lq_rig_client *lq_nodes_connect(struct lq_nodes *nodes, uint32_t id);
 void lq_nodes_break(struct lq_nodes *nodes, struct lq_rig_client *client);
 
