@@ -152,59 +152,57 @@ void sim_nodes_check_iteration(struct sim_observed_node *node)
 
 /* ---- Quorums. */
 
-static bool is_majority_running(const struct sim_checks *checks, const struct lq_members *members)
+typedef bool node_condition(const struct sim_observed_node *node, uint64_t index);
+
+static bool is_running(const struct sim_observed_node *node, uint64_t index)
 {
-    size_t n_running = 0;
-    for (size_t i = 0; i < members->n; i++) {
-        uint32_t id = members->items[i].node;
-        n_running += members->items[i].role == LQ_ROLE_VOTER && id < SIM_MODEL_NODES &&
-                     checks->nodes[id].replica != NULL;
-    }
-    return 2 * n_running > lq_members_n_voters(members);
+    (void)index;
+    return node->replica != NULL;
 }
 
-bool sim_nodes_is_quorum_running(const struct sim_checks *checks)
+static bool has_stored(const struct sim_observed_node *node, uint64_t index)
+{
+    return node->durable_index >= index;
+}
+
+static bool has_majority(const struct sim_checks *checks, const struct lq_members *members,
+                         node_condition *condition, uint64_t index)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < members->n; i++) {
+        uint32_t id = members->items[i].node;
+        n += members->items[i].role == LQ_ROLE_VOTER && id < SIM_MODEL_NODES &&
+             condition(&checks->nodes[id], index);
+    }
+    return 2 * n > lq_members_n_voters(members);
+}
+
+/* Some nodes may not have the latest membership change yet, so a quorum of any node's current
+ * configuration counts. */
+static bool has_quorum(const struct sim_checks *checks, node_condition *condition, uint64_t index)
 {
     for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
         const struct lq_replica *replica = checks->nodes[id].replica;
-        if (replica != NULL && is_majority_running(checks, lq_replica_members(replica))) {
+        if (replica != NULL &&
+            has_majority(checks, lq_replica_members(replica), condition, index)) {
             return true;
         }
     }
     return false;
 }
 
-/* Returns whether entry `index` is durable on a quorum of the voters in `members`, according to
- * each voter's latest status. */
-static bool has_majority(const struct sim_checks *checks, const struct lq_members *members,
-                         uint64_t index)
+bool sim_nodes_is_quorum_running(const struct sim_checks *checks)
 {
-    size_t n_durable = 0;
-    for (size_t i = 0; i < members->n; i++) {
-        uint32_t id = members->items[i].node;
-        if (members->items[i].role != LQ_ROLE_VOTER || id >= SIM_MODEL_NODES) {
-            continue;
-        }
-        n_durable += checks->nodes[id].durable_index >= index;
-    }
-    return 2 * n_durable > lq_members_n_voters(members);
+    return has_quorum(checks, is_running, 0);
 }
 
 void sim_nodes_committed(struct sim_observed_node *node, uint64_t index)
 {
     struct sim_checks *checks = node->checks;
     node->durable_index = lq_replica_status(node->replica).durable_index;
-    if (index == 1) {
-        return; /* the initial configuration is committed from the start */
-    }
-    /* Some nodes may not have the latest membership change yet. So the entry passes the check if it
-     * is durable on a quorum of any node's current configuration. */
-    for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
-        const struct sim_observed_node *other = &checks->nodes[id];
-        if (other->replica != NULL &&
-            has_majority(checks, lq_replica_members(other->replica), index)) {
-            return;
-        }
+    /* The initial configuration is committed from the start. */
+    if (index == 1 || has_quorum(checks, has_stored, index)) {
+        return;
     }
     sim_fail(checks->sim,
              "commit: node %u applies entry %" PRIu64 ", which is not durable on a quorum",
