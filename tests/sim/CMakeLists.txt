@@ -9,14 +9,19 @@ add_executable(loquet_sim sim_main.c sim_parallel_seeds.c sim_failover_benchmark
 target_link_libraries(loquet_sim PRIVATE lq_sim)
 
 # Tests the checker with handwritten histories, using stubs for the world and the replicas.
-add_executable(test_sim_checks test_sim_checks.c sim_client_key_names.c
+add_library(lq_sim_checks_alone OBJECT sim_client_key_names.c
     sim_checks.c sim_check_log.c sim_reference_model.c sim_reference_model_state.c sim_check_leases.c
     sim_reference_model_claims.c sim_reference_model_acquire.c
     sim_check_requests.c sim_check_responses.c sim_check_fencing.c sim_check_holder_queries.c
     sim_check_availability.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c
     sim_check_watches.c sim_check_progress.c sim_check_claims.c)
-target_link_libraries(test_sim_checks PRIVATE lq_replica lq_test)
-add_test(NAME unit.sim_checks COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_checks>)
+target_link_libraries(lq_sim_checks_alone PUBLIC lq_replica lq_test)
+foreach(name sim_checks sim_availability_checks sim_watch_checks)
+    add_executable(test_${name} test_${name}.c)
+    target_link_libraries(test_${name} PRIVATE lq_sim_checks_alone)
+    add_test(NAME unit.${name} COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
+    set_tests_properties(unit.${name} PROPERTIES LABELS unit)
+endforeach()
 
 # Tests that the real lock table and the checker's reference model agree on every command.
 add_executable(test_table_model test_table_model.c table_gen.c sim_reference_model.c sim_reference_model_state.c
@@ -29,6 +34,6 @@ add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:tes
 add_executable(test_sim_world test_sim_world.c)
 target_link_libraries(test_sim_world PRIVATE lq_sim)
 add_test(NAME unit.sim_world COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_world>)
-set_tests_properties(unit.sim_checks unit.table_model unit.sim_world PROPERTIES LABELS unit)
+set_tests_properties(unit.table_model unit.sim_world PROPERTIES LABELS unit)
 
 # loquet_sim is not registered with CTest. tests/run.sh runs it in the sim-* parts.

@@ -147,7 +147,7 @@ static struct sim_checks *checks;
 static struct lq_replica replicas[N_NODES + 1];
 static uint64_t last_seq, last_index;
 
-static void setup(void)
+static inline void setup(void)
 {
     static const uint8_t secret[16] = {7};
     sim = (struct sim){.now_us = SIM_S};
@@ -172,7 +172,7 @@ static void setup(void)
     sim.now_us += 10 * SIM_S;
 }
 
-static void teardown(void)
+static inline void teardown(void)
 {
     sim_checks_free(checks);
     for (uint32_t id = 1; id <= N_NODES; id++) {
@@ -180,19 +180,19 @@ static void teardown(void)
     }
 }
 
-static void passes(void)
+static inline void passes(void)
 {
     ck_assert_str_eq(sim.fault, "");
 }
 
-static void fails(const char *name)
+static inline void fails(const char *name)
 {
     ck_assert_msg(strstr(sim.fault, name) != NULL, "got \"%s\", expected \"%s\"", sim.fault, name);
 }
 
 /* ---- Building log entries. */
 
-static struct lq_stamp stamp_now(void)
+static inline struct lq_stamp stamp_now(void)
 {
     return (struct lq_stamp){
         .time_ms = sim.now_us / SIM_MS,
@@ -201,8 +201,9 @@ static struct lq_stamp stamp_now(void)
 
 /* Applies a command on one node at `index`. If `change` is not NULL, it alters the first outcome.
  */
-static void apply_on(uint32_t id, uint64_t index, const struct lq_command *command,
-                     const struct lq_stamp *stamp, void (*change)(struct lq_outcome *outcome))
+static inline void apply_on(uint32_t id, uint64_t index, const struct lq_command *command,
+                            const struct lq_stamp *stamp,
+                            void (*change)(struct lq_outcome *outcome))
 {
     struct lq_replica *replica = &replicas[id];
     struct lq_outcomes outcomes;
@@ -217,7 +218,7 @@ static void apply_on(uint32_t id, uint64_t index, const struct lq_command *comma
 }
 
 /* Applies a command on all nodes at the current time. */
-static void apply(struct lq_command command)
+static inline void apply(struct lq_command command)
 {
     struct lq_stamp stamp = stamp_now();
     last_index++;
@@ -226,7 +227,7 @@ static void apply(struct lq_command command)
     }
 }
 
-static struct lq_command command_of(uint8_t type, uint64_t owner, uint64_t token)
+static inline struct lq_command command_of(uint8_t type, uint64_t owner, uint64_t token)
 {
     static uint8_t name[SIM_KEY_NAME];
     return (struct lq_command){.type = type,
@@ -241,7 +242,7 @@ static struct lq_command command_of(uint8_t type, uint64_t owner, uint64_t token
                                .token = token};
 }
 
-static struct lq_command expire_of(uint64_t token)
+static inline struct lq_command expire_of(uint64_t token)
 {
     struct lq_command command = command_of(LQ_COMMAND_EXPIRE, 0, token);
     last_seq--;
@@ -250,12 +251,21 @@ static struct lq_command expire_of(uint64_t token)
     return command;
 }
 
-static void open_origin(void)
+static inline void open_origin(void)
 {
     apply((struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = {2, 1}});
 }
 
-static uint64_t send(uint8_t op, uint64_t owner, uint64_t token)
+/* Commits an entry every `step_ms`, for `ms` in total. */
+static inline void keep_committing(uint64_t ms, uint64_t step_ms)
+{
+    for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += step_ms) {
+        sim.now_us += step_ms * SIM_MS;
+        open_origin();
+    }
+}
+
+static inline uint64_t send(uint8_t op, uint64_t owner, uint64_t token)
 {
     return sim_checks_sent(checks, &(struct sim_request){.op = op,
                                                          .limit = 1,
@@ -269,7 +279,7 @@ static uint64_t send(uint8_t op, uint64_t owner, uint64_t token)
 }
 
 /* Sends and commits an acquire by `owner` that is granted immediately. Returns the request id. */
-static uint64_t hold(uint64_t owner)
+static inline uint64_t hold(uint64_t owner)
 {
     uint64_t id = send(LQ_OP_ACQUIRE, owner, 0);
     open_origin();
