@@ -145,10 +145,8 @@ bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_le
     if (engine->fault != NULL || !lq_members_is_voter(&engine->members, engine->options.node)) {
         return false;
     }
-    if (lq_libraft_is_candidate(&engine->raft)) {
-        return lq_libraft_is_pre_voting(&engine->raft);
-    }
-    if (lq_libraft_is_leader(&engine->raft)) {
+    if (lq_libraft_is_leader(&engine->raft) ||
+        (lq_libraft_is_candidate(&engine->raft) && !lq_libraft_is_pre_voting(&engine->raft))) {
         return false;
     }
     /* If this node has voted for anyone but itself or the dead leader, then an election is already

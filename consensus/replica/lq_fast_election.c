@@ -34,7 +34,6 @@ static void begin(struct lq_replica *replica, uint32_t dead_leader, uint64_t aft
     replica->fast_election.is_after_start = replica->fast_election.is_starting;
     replica->fast_election.is_starting = false;
     replica->fast_election.dead_leader = dead_leader;
-    replica->fast_election.term = replica->term;
     replica->fast_election.at_ms = replica->now_ms + after_ms + rank(replica) * RANK_DELAY_MS +
                                    lq_replica_random(replica, 0, JITTER_MS);
 }
@@ -43,13 +42,15 @@ void lq_fast_election_leader_died(struct lq_replica *replica)
 {
     uint32_t dead_leader = replica->leader;
     replica->fast_election.is_starting = false;
+    replica->fast_election.term = replica->term;
     lq_engine_forget_leader(replica->engine, dead_leader);
     lq_replica_watch_role(replica);
     begin(replica, dead_leader, 0);
 }
 
-void lq_fast_election_start(struct lq_replica *replica, uint64_t vote)
+void lq_fast_election_start(struct lq_replica *replica, uint64_t term, uint64_t vote)
 {
+    replica->fast_election.term = term;
     replica->fast_election.is_starting = true;
     replica->fast_election.last_vote = (uint32_t)vote;
 }

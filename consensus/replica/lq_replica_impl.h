@@ -317,8 +317,8 @@ uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
 /* Schedules a fast election because the leader's process died. */
 void lq_fast_election_leader_died(struct lq_replica *replica);
 
-/* Prepares a fast election when Raft starts. `vote` is the vote stored on disk. */
-void lq_fast_election_start(struct lq_replica *replica, uint64_t vote);
+/* Prepares a fast election when Raft starts. `term` and `vote` are those stored on disk. */
+void lq_fast_election_start(struct lq_replica *replica, uint64_t term, uint64_t vote);
 
 /* Cancels the fast election because a leader is known. */
 void lq_fast_election_end(struct lq_replica *replica);

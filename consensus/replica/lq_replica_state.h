@@ -237,7 +237,7 @@ struct lq_fast_election {
     bool is_starting; /* this node has not seen a leader since it started */
     /* this node's startup triggered the election, rather than a leader's death */
     bool is_after_start;
-    uint64_t term;        /* in which the fast election began */
+    uint64_t term;        /* in which the leader died or this node started */
     uint32_t dead_leader; /* the leader whose process died; 0: unknown */
     uint32_t last_vote; /* the candidate that this node last voted for, read from disk at startup */
     uint64_t at_ms;     /* time of the next attempt to start an election */

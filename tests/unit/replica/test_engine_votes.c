@@ -321,6 +321,21 @@ LQ_TEST(no_fast_election_after_voting_for_another_node)
     ck_assert(!lq_engine_may_skip_timeout(one->engine, 3));
 }
 
+/* A request in the node's own term does not end its pre-vote. */
+LQ_TEST(no_fast_election_after_voting_during_a_pre_vote)
+{
+    struct lq_message request = {.kind = LQ_MESSAGE_VOTE, .term = 3, .is_disrupting = true};
+    lq_engines_start_all(&engines, 1);
+    engines.is_mute = true;
+    lq_engines_feed(&engines, 1, 3, &request, NULL); /* refused, because the log is too short */
+    ck_assert(lq_engine_skip_timeout(one->engine));
+    request.last_index = request.last_term = 1;
+    lq_engines_feed(&engines, 1, 2, &request, NULL);
+    ck_assert_uint_eq(one->start.vote, 2);
+    ck_assert(lq_engine_is_pre_voting(one->engine));
+    ck_assert(!lq_engine_may_skip_timeout(one->engine, 0));
+}
+
 LQ_TEST(no_fast_election_before_the_log_is_durable)
 {
     struct lq_message_entry entry = lq_engines_entry(2, 2, "not durable");

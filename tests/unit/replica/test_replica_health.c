@@ -385,6 +385,33 @@ LQ_TEST(voters_do_not_wait_for_a_restarted_leader_that_dies_again)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 2);
 }
 
+/* Node 2 has stored a vote for node 1, and votes for it again before it is linked to a quorum. */
+LQ_TEST(a_restarted_voter_waits_for_the_candidate_that_it_elects_again)
+{
+    uint64_t term;
+    lq_nodes_done(&nodes);
+    lq_nodes_init(&nodes, 5);
+    (void)lq_nodes_form(&nodes, 5);
+    lq_nodes_lead(&nodes, 2);
+    lq_nodes_lead(&nodes, 1);
+    term = lq_nodes_status(&nodes, 1).term;
+    for (uint32_t id = 1; id <= 5; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_start(&nodes, 2);
+    advance(10);
+    lq_nodes_deliver(
+        &nodes, 1, 2,
+        &(struct lq_message){
+            .kind = LQ_MESSAGE_VOTE, .term = term + 1, .last_index = 1000, .last_term = term});
+    nodes.nodes[1].is_paused = true;
+    lq_nodes_start(&nodes, 3);
+    advance(200);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
+    ck_assert_int_eq(lq_nodes_status(&nodes, 2).role, LQ_REPLICA_FOLLOWER);
+}
+
 LQ_TEST(a_leader_that_a_stale_candidate_deposes_does_not_wait_for_it)
 {
     uint64_t ms = 1000, term = lq_nodes_status(&nodes, 1).term;
