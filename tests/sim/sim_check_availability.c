@@ -31,6 +31,11 @@
  * RESEND, SUBMIT, the entry, its acknowledgment and OUTCOMES. */
 #define RESUME_MESSAGES 5
 
+static uint64_t resume_us(const struct sim_checks *checks)
+{
+    return RESUME_MESSAGES * sim_distant_latency_us(checks->sim);
+}
+
 bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node, uint64_t us)
 {
     const struct sim_observed_node *observed = &checks->nodes[node];
@@ -41,8 +46,8 @@ bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node
 }
 
 /* A pause is a period without commits. Consecutive pauses form a series if commits flow for less
- * than MIN_PAUSE_US between them. An outage is a series in which at least one pause lasts
- * LONG_PAUSE_US.
+ * than MIN_PAUSE_US between them, plus the time that a distant node needs for a result. An outage
+ * is a series in which at least one pause lasts LONG_PAUSE_US.
  *
  * Pauses are grouped like this because a brief recovery may not help clients. A new leader may
  * commit a few entries, and stall again before the waiting requests reach it. For the same reason,
@@ -51,6 +56,7 @@ bool sim_availability_is_required(const struct sim_checks *checks, uint32_t node
 #define MIN_PAUSE_US  (UINT64_C(300) * SIM_MS)
 
 struct outage {
+    uint64_t recovery_us;    /* commits must flow for this long to end a series */
     uint64_t from_us, to_us; /* start and end of the current series of pauses; both 0 if none */
     bool has_long_pause;
     uint64_t longest_us; /* longest outage or single pause so far */
@@ -62,7 +68,7 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
     if (us < MIN_PAUSE_US) {
         return;
     }
-    if (outage->to_us == 0 || from_us - outage->to_us >= MIN_PAUSE_US) {
+    if (outage->to_us == 0 || from_us - outage->to_us >= outage->recovery_us) {
         outage->from_us = from_us;
         outage->has_long_pause = false;
     }
@@ -77,7 +83,7 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
  * that the cluster was idle, because the caller has an outstanding request. */
 static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 {
-    struct outage outage = {0};
+    struct outage outage = {.recovery_us = MIN_PAUSE_US + resume_us(checks)};
     uint64_t from_us = us, now_us = sim_now(checks->sim);
     size_t i = checks->n_entries;
     while (i > 0 &&
@@ -104,8 +110,7 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 static uint64_t tolerated_outage_us(const struct sim_checks *checks,
                                     const struct sim_request *request)
 {
-    uint64_t lease_us = request->lease_ms * SIM_MS,
-             most_us = OUTAGE_US - RESUME_MESSAGES * sim_distant_latency_us(checks->sim);
+    uint64_t lease_us = request->lease_ms * SIM_MS, most_us = OUTAGE_US - resume_us(checks);
     if (request->op == LQ_OP_RELEASE || request->op == LQ_OP_ABANDON) {
         return most_us;
     }

@@ -93,6 +93,27 @@ LQ_TEST(detects_close_after_outage_ended)
     fails("service: healthy node 2 reset");
 }
 
+/* With a distant node, a recovery helps only if it lasts for several of that node's messages. */
+LQ_TEST(allows_close_if_recovery_is_too_short_for_distant_node)
+{
+    sim.distant_latency_us = 125 * SIM_MS;
+    two_outages(3 * SIM_S, 400 * SIM_MS, 1500 * SIM_MS);
+    passes();
+}
+
+LQ_TEST(detects_close_after_same_recovery_without_distant_node)
+{
+    two_outages(3 * SIM_S, 400 * SIM_MS, 1500 * SIM_MS);
+    fails("service: healthy node 2 reset");
+}
+
+LQ_TEST(detects_close_after_outage_ended_for_distant_node)
+{
+    sim.distant_latency_us = 125 * SIM_MS;
+    two_outages(3 * SIM_S, SIM_S, 1500 * SIM_MS);
+    fails("service: healthy node 2 reset");
+}
+
 /* After 1 s without commits come two pauses of 250 ms, each with `n_down` followers down. */
 static void not_ready_after_short_pauses(uint32_t n_down)
 {

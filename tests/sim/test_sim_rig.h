@@ -22,6 +22,7 @@ int lq_planted; /* no deliberate bug (mutant) is enabled */
 
 struct sim {
     uint64_t now_us;
+    uint64_t distant_latency_us;
     char fault[300]; /* message of the first failed check, or "" */
 };
 
@@ -70,8 +71,7 @@ const struct lq_replica_options *sim_replica_options(const struct sim *sim)
 
 uint64_t sim_distant_latency_us(const struct sim *sim)
 {
-    (void)sim;
-    return 0;
+    return sim->distant_latency_us;
 }
 
 uint64_t sim_calm_us(const struct sim *sim)
