@@ -279,8 +279,6 @@ static void act_on_all(struct lq_nodes *nodes, struct lq_nodes_node *node)
     }
 }
 
-/* ---- Clients. */
-
 void lq_nodes_deliver(struct lq_nodes *nodes, uint32_t from, uint32_t to,
                       const struct lq_message *message)
 {
@@ -290,6 +288,8 @@ void lq_nodes_deliver(struct lq_nodes *nodes, uint32_t from, uint32_t to,
                                  bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_local_ms(nodes, to)));
     lq_buffer_done(&bytes);
 }
+
+/* ---- Clients. */
 
 struct lq_rig_client *lq_nodes_connect(struct lq_nodes *nodes, uint32_t id)
 {
