@@ -92,6 +92,12 @@ static void check_option(const struct lq_config *config, const struct lq_option 
     }
 }
 
+/* --help, --version and --reload start no server, so the other options need not fit together. */
+static bool starts_server(const struct lq_config *config)
+{
+    return !config->help && !config->version && config->reload_pid == 0;
+}
+
 static void check_config(const struct lq_config *config)
 {
     size_t n;
@@ -99,7 +105,7 @@ static void check_config(const struct lq_config *config)
     for (size_t i = 0; i < n; i++) {
         check_option(config, &options[i]);
     }
-    if (config->bootstrap) {
+    if (config->bootstrap && starts_server(config)) {
         LQ_CHECK(config->node_id != 0 && config->initial_members.n > 0);
         LQ_CHECK(lq_config_members_hash(config) != 0);
     }
