@@ -97,13 +97,13 @@ LQ_TEST(detects_close_after_outage_ended)
 LQ_TEST(allows_close_if_recovery_is_too_short_for_distant_node)
 {
     sim.distant_latency_us = 125 * SIM_MS;
-    two_outages(3 * SIM_S, 400 * SIM_MS, 1500 * SIM_MS);
+    two_outages(3 * SIM_S, 900 * SIM_MS, 1500 * SIM_MS);
     passes();
 }
 
 LQ_TEST(detects_close_after_same_recovery_without_distant_node)
 {
-    two_outages(3 * SIM_S, 400 * SIM_MS, 1500 * SIM_MS);
+    two_outages(3 * SIM_S, 900 * SIM_MS, 1500 * SIM_MS);
     fails("service: healthy node 2 reset");
 }
 
