@@ -433,13 +433,6 @@ void lq_lead_propose(struct lq_replica *replica)
     }
 }
 
-void lq_lead_propose_empty(struct lq_replica *replica)
-{
-    if (replica->lead.is_leading && replica->lead.first_index != 0) {
-        lq_lead_propose(replica);
-    }
-}
-
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
 {
     const struct lq_lead *lead = &replica->lead;

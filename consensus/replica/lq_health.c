@@ -5,12 +5,6 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* A leader looks for a successor once its syncs take this many configured election timeouts. */
-#define HANDOVER_TIMEOUTS 2
-
-/* A voter does better than the leader if its syncs are faster by this factor. */
-#define BETTER_FACTOR 3
-
 const char *lq_health_name(enum lq_member_health health)
 {
     switch (health) {
@@ -95,48 +89,6 @@ bool lq_health_has_quorum(struct lq_replica *replica, const struct lq_members *m
             members->items[i].role == LQ_ROLE_VOTER && is_healthy(replica, members->items[i].node);
     }
     return n_healthy > lq_members_n_voters(members) / 2;
-}
-
-/* ---- Leaders with a bad disk. */
-
-static bool does_better(const struct lq_replica *replica, const struct lq_peer *peer,
-                        uint64_t own_sync_ms)
-{
-    uint64_t match = lq_engine_match(replica->engine, peer->node);
-    if (peer->report.received_ms != 0) {
-        return BETTER_FACTOR * peer->report.expected_sync_ms <= own_sync_ms;
-    }
-    return match == lq_raftlog_last(&replica->log).index &&
-           match > lq_engine_last_stored(replica->engine);
-}
-
-/* A leader that can still write hands over only if a whole quorum does better. Otherwise commits
- * would be no faster after the election. */
-uint32_t lq_health_better_leader(struct lq_replica *replica)
-{
-    const struct lq_members *members = lq_replica_members(replica);
-    const struct lq_report own = lq_reports_own(replica);
-    uint64_t sync_ms = lq_later(own.usual_sync_ms,
-                                lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms));
-    bool can_write = !own.is_full && !own.is_hung;
-    uint64_t best_match = 0;
-    uint32_t best = 0;
-    size_t n_better = 0;
-    if (can_write && sync_ms < HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms) {
-        return 0;
-    }
-    for (size_t i = 0; i < replica->n_peers; i++) {
-        const struct lq_peer *peer = &replica->peers[i];
-        if (lq_members_is_voter(members, peer->node) &&
-            lq_health_is_good(lq_health_peer(replica, peer)) &&
-            (!can_write || does_better(replica, peer, sync_ms))) {
-            uint64_t match = lq_engine_match(replica->engine, peer->node);
-            n_better++;
-            best = match > best_match ? peer->node : best;
-            best_match = lq_later(match, best_match);
-        }
-    }
-    return !can_write || n_better > lq_members_n_voters(members) / 2 ? best : 0;
 }
 
 /* ---- Logging. */

@@ -176,7 +176,7 @@ static enum lq_change_result step(struct lq_replica *replica)
         return lq_replica_change(replica, LQ_CHANGE_PROMOTE, new_node, NULL);
     }
     result = remove_old(replica);
-    if (result == LQ_CHANGE_STARTED || result == LQ_CHANGE_DONE) {
+    if (is_logged(replica, old_node, new_node)) {
         replacement->new_node = 0;
     }
     return result;

@@ -1,10 +1,7 @@
-/* Membership changes and leadership transfers. They run one at a time, and each is idempotent. */
+/* Membership changes. They run one at a time, and each is idempotent. */
 #include "lq_check.h"
 #include "lq_drop_budget.h"
 #include "lq_replica_impl.h"
-
-/* A leadership transfer is abandoned after this many election timeouts. */
-#define TRANSFER_ELECTION_TIMEOUTS 4
 
 /* A removed node stays up this long, so that a removed leader can still tell the others that the
  * change is committed. */
@@ -37,8 +34,14 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
     return is_accepted;
 }
 
-/* Proposes `members` as the new configuration, if libraft can accept a change now. There are two
- * more conditions.
+static bool is_busy(const struct lq_replica *replica)
+{
+    return !lq_engine_can_change(replica->engine) || replica->promoting != 0 ||
+           replica->removal.node != 0 || replica->transfer_to != 0;
+}
+
+/* Returns STARTED if `members` may be proposed as the new configuration. No other change may be in
+ * progress, and there are two more conditions.
  *
  * First, a quorum of the new voters must be healthy. Otherwise the change cannot commit, and the cluster
  * may even be left without a leader until the nodes that are down return. The current leader could
@@ -47,18 +50,22 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
  *
  * Second, if only one voter remains, it must be the current leader. Any other node would become
  * leader without an election, in a term that already had a leader. */
-static enum lq_change_result change_list(struct lq_replica *replica,
-                                         const struct lq_members *members)
+static enum lq_change_result check_list(struct lq_replica *replica,
+                                        const struct lq_members *members)
 {
     size_t n_voters = lq_members_n_voters(members);
     if (n_voters == 0 || (n_voters == 1 && !lq_members_is_voter(members, replica->options.node))) {
         return LQ_CHANGE_INVALID;
     }
-    if (!lq_engine_can_change(replica->engine) || replica->promoting != 0 ||
-        replica->transfer_to != 0 || !lq_health_has_quorum(replica, members)) {
-        return LQ_CHANGE_BUSY;
-    }
-    return submit(replica, members) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
+    return is_busy(replica) || !lq_health_has_quorum(replica, members) ? LQ_CHANGE_BUSY
+                                                                       : LQ_CHANGE_STARTED;
+}
+
+static enum lq_change_result change_list(struct lq_replica *replica,
+                                         const struct lq_members *members)
+{
+    enum lq_change_result result = check_list(replica, members);
+    return result == LQ_CHANGE_STARTED && !submit(replica, members) ? LQ_CHANGE_BUSY : result;
 }
 
 bool lq_change_add_standby(const struct lq_replica *replica, struct lq_members *members,
@@ -106,8 +113,7 @@ static enum lq_change_result promote(struct lq_replica *replica, uint32_t node)
     if (replica->promoting == node) {
         return LQ_CHANGE_STARTED;
     }
-    if (replica->promoting != 0 || replica->transfer_to != 0 ||
-        !lq_engine_can_change(replica->engine)) {
+    if (is_busy(replica)) {
         return LQ_CHANGE_BUSY;
     }
     if (!has_origin(replica, node)) {
@@ -118,14 +124,48 @@ static enum lq_change_result promote(struct lq_replica *replica, uint32_t node)
     return LQ_CHANGE_STARTED;
 }
 
-static enum lq_change_result demote(struct lq_replica *replica, uint32_t node)
+/* Returns the members after `node` is demoted or removed. */
+static struct lq_members members_after(const struct lq_replica *replica, enum lq_change_kind kind,
+                                       uint32_t node)
 {
     struct lq_members members = *lq_engine_members(replica->engine);
-    if (!lq_members_is_voter(&members, node)) {
-        return lq_members_find(&members, node) != NULL ? LQ_CHANGE_DONE : LQ_CHANGE_INVALID;
+    if (kind == LQ_CHANGE_DEMOTE) {
+        (void)lq_members_set_role(&members, node, LQ_ROLE_STANDBY);
+    } else {
+        (void)lq_members_remove(&members, node);
     }
-    (void)lq_members_set_role(&members, node, LQ_ROLE_STANDBY);
-    return change_list(replica, &members);
+    return members;
+}
+
+/* Without this voter, the quorum may need one that has failed unnoticed: only a write reveals a hung or
+ * full disk. The change therefore waits until a quorum of the others has stored a new entry. */
+static enum lq_change_result remove_voter(struct lq_replica *replica, enum lq_change_kind kind,
+                                          uint32_t node)
+{
+    const struct lq_members members = members_after(replica, kind, node);
+    enum lq_change_result result;
+    if (replica->removal.node == node && replica->removal.kind == kind) {
+        return LQ_CHANGE_STARTED;
+    }
+    result = check_list(replica, &members);
+    if (result == LQ_CHANGE_STARTED) {
+        replica->removal = (struct lq_voter_removal){
+            .node = node,
+            .kind = kind,
+            .index = lq_lead_request_entry(replica),
+            .until_ms = replica->now_ms + LQ_STALLED_TIMEOUTS * replica->timeouts.commit_ms};
+    }
+    return result;
+}
+
+static enum lq_change_result demote(struct lq_replica *replica, uint32_t node)
+{
+    const struct lq_member *member = lq_members_find(lq_engine_members(replica->engine), node);
+    if (member == NULL) {
+        return LQ_CHANGE_INVALID;
+    }
+    return member->role == LQ_ROLE_VOTER ? remove_voter(replica, LQ_CHANGE_DEMOTE, node)
+                                         : LQ_CHANGE_DONE;
 }
 
 static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t node)
@@ -134,13 +174,10 @@ static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t 
     if (replica->replacement.new_node == node) {
         replica->replacement.new_node = 0; /* removing the new node cancels the replacement */
     }
-    if (!lq_members_remove(&members, node)) {
-        return LQ_CHANGE_DONE;
+    if (lq_members_is_voter(&members, node)) {
+        return remove_voter(replica, LQ_CHANGE_REMOVE, node);
     }
-    if (replica->promoting == node) {
-        return LQ_CHANGE_BUSY;
-    }
-    return change_list(replica, &members);
+    return lq_members_remove(&members, node) ? change_list(replica, &members) : LQ_CHANGE_DONE;
 }
 
 /* Raft counts votes and acknowledgements by node id, so an address change alters no quorum. */
@@ -156,42 +193,6 @@ static enum lq_change_result update(struct lq_replica *replica, uint32_t node, c
     }
     return lq_members_set_address(&members, node, address) ? change_list(replica, &members)
                                                            : LQ_CHANGE_INVALID;
-}
-
-/* Among the healthy voters, returns the one with the highest match index.
- * Returns 0 if there is none. */
-static uint32_t most_up_to_date(const struct lq_replica *replica)
-{
-    uint32_t node = 0;
-    uint64_t match = 0;
-    for (size_t i = 0; i < replica->n_peers; i++) {
-        const struct lq_peer *peer = &replica->peers[i];
-        uint64_t theirs = lq_engine_match(replica->engine, peer->node);
-        if (lq_health_is_good(lq_health_peer(replica, peer)) && theirs > match &&
-            lq_members_is_voter(lq_engine_members(replica->engine), peer->node)) {
-            node = peer->node;
-            match = theirs;
-        }
-    }
-    return node;
-}
-
-static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
-{
-    if (node == replica->options.node) {
-        return LQ_CHANGE_DONE;
-    }
-    node = node == 0 ? most_up_to_date(replica) : node;
-    if (!lq_members_is_voter(lq_engine_members(replica->engine), node)) {
-        return LQ_CHANGE_INVALID;
-    }
-    if (replica->transfer_to != 0 && replica->transfer_to != node) {
-        return LQ_CHANGE_BUSY;
-    }
-    replica->transfer_to = node;
-    replica->transfer_until_ms =
-        replica->now_ms + TRANSFER_ELECTION_TIMEOUTS * replica->timeouts.commit_ms;
-    return LQ_CHANGE_STARTED;
 }
 
 /* Returns `result`, but changes DONE to STARTED while the current configuration is uncommitted. An
@@ -226,7 +227,7 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
     case LQ_CHANGE_REMOVE:
         return when_committed(replica, remove_member(replica, node));
     case LQ_CHANGE_TRANSFER:
-        return transfer(replica, node);
+        return lq_leadership_transfer(replica, node);
     case LQ_CHANGE_UPDATE:
         return when_committed(replica, update(replica, node, address));
     }
@@ -248,9 +249,9 @@ static void continue_promotion(struct lq_replica *replica)
         if (lq_engine_can_change(replica->engine)) {
             replica->is_catching_up = true;
             lq_engine_catch_up(replica->engine, node);
-            /* Append an empty entry, because libraft checks whether the node has caught up only
+            /* Append an entry, because libraft checks whether the node has caught up only
              * when a new entry is acknowledged. */
-            lq_lead_propose_empty(replica);
+            (void)lq_lead_request_entry(replica);
         }
         return;
     }
@@ -272,19 +273,29 @@ static void continue_promotion(struct lq_replica *replica)
     }
 }
 
-/* The leader proposes nothing meanwhile, so a silent node gets no extra time for its disk. */
-static void continue_transfer(struct lq_replica *replica)
+static bool has_quorum_stored(const struct lq_replica *replica, const struct lq_members *members,
+                              uint64_t index)
 {
-    if (!lq_health_is_responsive(replica, lq_peer_find(replica, replica->transfer_to))) {
-        replica->transfer_until_ms =
-            lq_earlier(replica->transfer_until_ms,
-                       replica->now_ms + TRANSFER_ELECTION_TIMEOUTS * replica->timeouts.contact_ms);
+    size_t n = 0;
+    for (size_t i = 0; i < members->n; i++) {
+        uint32_t node = members->items[i].node;
+        uint64_t stored = node == replica->options.node ? lq_engine_last_stored(replica->engine)
+                                                        : lq_engine_match(replica->engine, node);
+        n += members->items[i].role == LQ_ROLE_VOTER && stored >= index;
     }
-    if (replica->now_ms >= replica->transfer_until_ms) {
-        fail(replica, replica->transfer_to, LQ_CHANGE_TRANSFER);
-        replica->transfer_to = 0;
-    } else {
-        (void)lq_engine_transfer(replica->engine, replica->transfer_to);
+    return n > lq_members_n_voters(members) / 2;
+}
+
+static void continue_removal(struct lq_replica *replica)
+{
+    const struct lq_voter_removal removal = replica->removal;
+    const struct lq_members members = members_after(replica, removal.kind, removal.node);
+    bool is_safe = has_quorum_stored(replica, &members, removal.index);
+    if (is_safe || replica->now_ms >= removal.until_ms) {
+        replica->removal.node = 0;
+        if (!is_safe || change_list(replica, &members) != LQ_CHANGE_STARTED) {
+            fail(replica, removal.node, removal.kind);
+        }
     }
 }
 
@@ -302,15 +313,10 @@ void lq_change_iterate(struct lq_replica *replica)
     if (replica->promoting != 0) {
         continue_promotion(replica);
     }
-    if (replica->transfer_to == 0) {
-        uint32_t better = lq_health_better_leader(replica);
-        if (better != 0 || (replica->is_leaving && !replica->proposer.is_open)) {
-            (void)transfer(replica, better);
-        }
+    if (replica->removal.node != 0) {
+        continue_removal(replica);
     }
-    if (replica->transfer_to != 0) {
-        continue_transfer(replica);
-    }
+    lq_leadership_iterate(replica);
     lq_replica_watch_role(replica);
 }
 
@@ -324,6 +330,9 @@ bool lq_change_stops_proposals(const struct lq_replica *replica)
 uint64_t lq_change_deadline(const struct lq_replica *replica)
 {
     uint64_t deadline = replica->removed_ms != 0 ? replica->removed_ms + REMOVED_MS : LQ_NEVER;
+    if (replica->removal.node != 0) {
+        deadline = lq_earlier(deadline, replica->removal.until_ms);
+    }
     if (replica->transfer_to != 0) {
         deadline = lq_earlier(deadline, replica->transfer_until_ms);
     }

@@ -4,8 +4,7 @@
 
 #include "lq_replica.h"
 
-/* Advances the membership changes in progress. Also starts a leadership transfer if this node is
- * shutting down, or if its disk is full or stalled. */
+/* Advances the membership change or leadership transfer in progress. */
 void lq_change_iterate(struct lq_replica *replica);
 uint64_t lq_change_deadline(const struct lq_replica *replica);
 

@@ -80,6 +80,7 @@ void lq_replica_watch_role(struct lq_replica *replica)
     replica->leader = leader;
     if (leader != 0) {
         replica->has_had_leader = true;
+        lq_leadership_observed(replica, leader);
         lq_fast_election_end(replica); /* there is a leader again, possibly the restarted old one */
     }
     log_role(replica);

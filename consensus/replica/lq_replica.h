@@ -270,7 +270,7 @@ enum lq_note {
     /* An election starts without waiting for the timeout. `a` is the leader whose process died, or
      * 0 if there was no leader when this node started. */
     LQ_NOTE_FAST_ELECTION = 12,
-    /* A promotion, replacement or leadership transfer did not complete in time. `a` is the target
+    /* A membership change or leadership transfer did not complete in time. `a` is the target
      * node, and `b` is an enum lq_change_kind. */
     LQ_NOTE_CHANGE_FAILED = 13,
     LQ_NOTE_LEVEL = 14, /* the feature level is now `a`; `b` is the last lock token */
@@ -330,7 +330,7 @@ enum lq_change_result {
     LQ_CHANGE_STARTED,    /* in progress; poll lq_replica_members for the result */
     LQ_CHANGE_BUSY,       /* another change is in progress, or too few voters are healthy */
     LQ_CHANGE_NOT_LEADER, /* retry on lq_replica_status().leader */
-    LQ_CHANGE_INVALID,    /* unknown member, address in use, last voter, ... */
+    LQ_CHANGE_INVALID,    /* unknown member, address in use, last voter, unhealthy successor, ... */
     /* Like NOT_LEADER, but this node has applied the change. Only for removals and replacements,
      * after which the caller may not know how to reach the leader. */
     LQ_CHANGE_DONE_ELSEWHERE,

@@ -93,12 +93,19 @@ enum lq_member_health lq_health_peer(const struct lq_replica *replica, const str
 /* Returns whether a quorum of the voters in `members` is healthy. */
 bool lq_health_has_quorum(struct lq_replica *replica, const struct lq_members *members);
 
-/* Returns the voter that should lead instead of this leader because of its disk, or 0. */
-uint32_t lq_health_better_leader(struct lq_replica *replica);
-
 /* Logs changes in the speed of this node's disk. */
 void lq_health_iterate(struct lq_replica *replica);
 uint64_t lq_health_deadline(const struct lq_replica *replica);
+
+/* ---- lq_leadership_transfer.c */
+
+/* These two functions need a ready leader. The first is lq_replica_change for LQ_CHANGE_TRANSFER. The
+ * second also starts a transfer if this node is shutting down, or if its disk is full or slow. */
+enum lq_change_result lq_leadership_transfer(struct lq_replica *replica, uint32_t node);
+void lq_leadership_iterate(struct lq_replica *replica);
+
+/* Records that `leader` leads, so that any transfer to it has succeeded. */
+void lq_leadership_observed(struct lq_replica *replica, uint32_t leader);
 
 /* ---- lq_timeouts.c */
 
@@ -257,6 +264,9 @@ bool lq_levels_advance_tokens(struct lq_replica *replica, uint64_t token);
  * `first` on. */
 void lq_revocation_log_rebuild(struct lq_replica *replica);
 void lq_revocation_log_logged(struct lq_replica *replica, uint64_t first);
+
+/* Call this after a revocation entry was applied. */
+void lq_revocation_log_applied(struct lq_replica *replica);
 
 /* ---- lq_token_floor.c */
 
@@ -441,8 +451,9 @@ void lq_lead_restart_pace(struct lq_replica *replica);
 void lq_lead_iterate(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);
 uint64_t lq_lead_deadline(const struct lq_replica *replica);
-/* Proposes an entry now, even if it has no commands. */
-void lq_lead_propose_empty(struct lq_replica *replica);
+
+/* Makes the leader propose an entry as soon as it may, even an empty one. Returns its index. */
+uint64_t lq_lead_request_entry(struct lq_replica *replica);
 
 /* Queues an outcome to be sent to the node that submitted the command. */
 void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);

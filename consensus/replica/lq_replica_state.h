@@ -145,6 +145,7 @@ struct lq_peer {
     struct lq_follower_lag lag;
     struct lq_snapshot_sending sending;
     uint64_t refused_until_ms; /* the peer refused a snapshot; send none before this time */
+    uint64_t next_transfer_ms; /* start no leadership transfer to the peer before this time */
 };
 
 /* ---- Feature levels (lq_feature_levels.c). */
@@ -167,8 +168,19 @@ struct lq_revocation_log {
     struct lq_revocations set; /* those of the table, with the changes that are not applied yet */
     uint64_t changed_at;       /* no entry after this index changes them */
     uint64_t version;
+    /* Each member's origin when the latest change was applied; incarnation 0 if it was not open. */
+    struct lq_origin_id origins[LQ_MEMBERS_MAX];
+    size_t n_origins;
     /* On the leader: the change that it awaits the other nodes for, and until which `loop_ms`. */
     uint64_t awaited_index, awaited_term, overdue_loop;
+};
+
+/* ---- Demoting or removing a voter (lq_membership_change.c). */
+
+struct lq_voter_removal {
+    uint32_t node; /* 0: none is pending */
+    enum lq_change_kind kind;
+    uint64_t index, until_ms; /* the entry that the remaining voters must store, and by when */
 };
 
 /* ---- The token floor (lq_token_floor.c). */
@@ -326,7 +338,8 @@ struct lq_lead {
     uint64_t first_index; /* index of this term's first entry; 0: not proposed yet */
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
-    uint64_t pause_ms; /* minimum pause between two proposed entries */
+    uint64_t requested_index; /* see lq_lead_request_entry */
+    uint64_t pause_ms;        /* minimum pause between two proposed entries */
     /* index of the latest entry that was proposed because a lease expired */
     uint64_t expires_index;
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */
@@ -491,6 +504,7 @@ struct lq_replica {
 
     uint32_t promoting;  /* the standby that is catching up to become a voter, or 0 */
     bool is_catching_up; /* libraft has been asked to track the progress of `promoting` */
+    struct lq_voter_removal removal;
     struct lq_replacement replacement;
     uint32_t transfer_to; /* target of a pending leadership transfer, or 0 */
     uint64_t transfer_until_ms;

@@ -68,7 +68,8 @@ enum lq_planted_fault {
     LQ_PLANT_SLOT_BY_COUNT = 53,     /* the number of holders is taken as the free slot */
     LQ_PLANT_WAITING_POOL_IGNORED = 54, /* only the holders' pool digests are compared */
     LQ_PLANT_CHECK_LOCAL_READ = 55,     /* a check reads the node's table without the log */
-    LQ_PLANT_LAST = LQ_PLANT_CHECK_LOCAL_READ,
+    LQ_PLANT_SLOW_TRANSFER = 56,        /* a leadership transfer stops all commits for 9 s */
+    LQ_PLANT_LAST = LQ_PLANT_SLOW_TRANSFER,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

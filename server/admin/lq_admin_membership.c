@@ -2,6 +2,7 @@
  * the change to the node. If the node rejects the change, the handler derives the reason from the
  * current members. */
 #include "lq_admin_impl.h"
+#include "lq_admin_warnings.h"
 #include "lq_config.h"
 
 #include <inttypes.h>
@@ -256,6 +257,24 @@ static struct lq_admin_response explain_removal(const struct lq_members *members
                             node);
 }
 
+static struct lq_admin_response explain_transfer(const struct lq_node_view *view, uint32_t node)
+{
+    enum lq_member_health health = lq_admin_member_health(view, node);
+    if (node == 0) {
+        return LQ_ADMIN_INVALID("no other voter can take over now; see loquet status");
+    }
+    if (!lq_members_is_voter(view->members, node)) {
+        return LQ_ADMIN_INVALID("node %" PRIu32 " is not a voter", node);
+    }
+    return LQ_ADMIN_INVALID(
+        "node %" PRIu32 " %s, so node %" PRIu32 " remains the leader; see loquet status", node,
+        health == LQ_HEALTH_UNREACHABLE ? "is unreachable"
+        : health == LQ_HEALTH_FULL_DISK ? "has a full disk"
+        : health == LQ_HEALTH_HUNG_DISK ? "has a hung disk"
+                                        : "has just failed to take over",
+        view->node);
+}
+
 /* ---- Handlers. */
 
 static enum lq_change_result change(const struct lq_admin_request *request,
@@ -366,9 +385,7 @@ struct lq_admin_response lq_admin_transfer(const struct lq_admin_request *reques
         return fault;
     }
     result = change(request, LQ_CHANGE_TRANSFER, body.node, NULL);
-    if (result != LQ_CHANGE_INVALID) {
-        return lq_admin_result(request, result);
-    }
-    return body.node == 0 ? LQ_ADMIN_INVALID("no other voter is connected")
-                          : LQ_ADMIN_INVALID("node %" PRIu32 " is not a voter", body.node);
+    return result == LQ_CHANGE_INVALID
+               ? explain_transfer(request->user->view(request->user->context), body.node)
+               : lq_admin_result(request, result);
 }

@@ -113,7 +113,7 @@ static void check_disk(json_t *warnings, const struct lq_node_view *view, const 
 
 /* ---- Warnings about the cluster. */
 
-static enum lq_member_health health_of(const struct lq_node_view *view, uint32_t node)
+enum lq_member_health lq_admin_member_health(const struct lq_node_view *view, uint32_t node)
 {
     for (size_t i = 0; i < view->n_peers; i++) {
         if (view->peers[i].node == node) {
@@ -130,7 +130,7 @@ static void check_voters(json_t *warnings, const struct lq_node_view *view)
     size_t n_voters = 0;
     for (size_t i = 0; i < view->members->n; i++) {
         const struct lq_member *member = &view->members->items[i];
-        enum lq_member_health health = health_of(view, member->node);
+        enum lq_member_health health = lq_admin_member_health(view, member->node);
         n_voters += member->role == LQ_ROLE_VOTER;
         if (member->role == LQ_ROLE_VOTER && !lq_health_is_good(health)) {
             state = health == LQ_HEALTH_UNREACHABLE ? state : "not keeping up";

@@ -11,4 +11,7 @@
  * cluster has the same message on every node, so that `loquet status` can print it once. */
 json_t *lq_admin_warnings(const struct lq_node_view *view);
 
+/* Returns the health of a member as this node sees it. */
+enum lq_member_health lq_admin_member_health(const struct lq_node_view *view, uint32_t node);
+
 #endif

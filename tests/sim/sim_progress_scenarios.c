@@ -233,7 +233,7 @@ static void play_demote(struct sim_progress_run *run)
     enum lq_change_kind kind = sim_percent(sim, 50) ? LQ_CHANGE_DEMOTE : LQ_CHANGE_REMOVE;
     struct sim_node *node;
     break_minority(run, failure);
-    wait_between(run, 8 * SIM_S, 12 * SIM_S);
+    wait_between(run, 0, sim_percent(sim, 50) ? SIM_S : 12 * SIM_S);
     node = sim_percent(sim, 70) ? draw_working(run, NULL)
                                 : &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
     if (!change(run, kind, node) && run->broken_us[node->id] != 0) {

@@ -126,10 +126,11 @@ static void freeze(void)
 static const struct {
     void (*inject)(void);
     const char *health;
-} faults[] = {{fill_disk, "full_disk"},
-              {hang_disk, "hung_disk"},
-              {stall_disk, "behind"},
-              {freeze, "unreachable"}};
+    enum lq_change_result transfer;
+} faults[] = {{fill_disk, "full_disk", LQ_CHANGE_INVALID},
+              {hang_disk, "hung_disk", LQ_CHANGE_INVALID},
+              {stall_disk, "behind", LQ_CHANGE_BUSY},
+              {freeze, "unreachable", LQ_CHANGE_BUSY}};
 
 #define N_FAULTS (sizeof faults / sizeof *faults)
 
@@ -154,6 +155,17 @@ LQ_LOOP_TEST(the_unhealthy_voter_itself_can_be_demoted, 0, N_FAULTS)
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 3), LQ_CHANGE_STARTED);
     advance(100);
     ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 3), LQ_CHANGE_DONE);
+}
+
+/* The cluster is idle, so nobody knows of the hung disk when the change is requested. */
+LQ_TEST(a_voter_stays_if_another_has_failed_unnoticed)
+{
+    sync_ms[3] = HUNG;
+    ck_assert_int_eq(change(LQ_CHANGE_REMOVE, 2), LQ_CHANGE_STARTED);
+    advance(1100);
+    ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 1);
+    ck_assert_int_eq(change(LQ_CHANGE_REMOVE, 2), LQ_CHANGE_BUSY);
+    ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(replica_of(1))), 3);
 }
 
 /* ---- Readiness. */
@@ -231,18 +243,42 @@ LQ_TABLE_TEST(a_leader_hands_over_only_to_a_faster_quorum, handovers)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term);
 }
 
-/* The cluster is idle, so the election is the first that the nodes learn of their slow disks. */
-LQ_TEST(a_transfer_to_a_dead_node_does_not_wait_for_slow_disks)
+LQ_LOOP_TEST(no_transfer_starts_to_an_unhealthy_voter, 0, N_FAULTS)
 {
-    set_sync_times(1000, 1000, 1000);
-    work(5000);
-    lq_nodes_kill(&nodes, 3);
-    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_STARTED);
+    faults[_i].inject();
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), faults[_i].transfer);
     lq_rig_send_text(client, "A 0 255 999999 after");
-    advance(6000);
+    advance(20);
     ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "after"), 0);
 }
 
+LQ_TEST(a_transfer_ends_when_its_target_dies)
+{
+    set_sync_times(1000, 1000, 1000);
+    work(5000);
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_STARTED);
+    lq_nodes_kill(&nodes, 3);
+    lq_rig_send_text(client, "A 0 255 999999 after");
+    advance(3000);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "after"), 0);
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_INVALID);
+}
+
+/* The cluster is idle, so the target looks healthy while it fails to store its vote. */
+LQ_TEST(a_repeated_request_neither_extends_nor_restarts_a_transfer)
+{
+    sync_ms[3] = HUNG;
+    for (int i = 0; i < 10; i++) {
+        ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_STARTED);
+        advance(100);
+    }
+    advance(300);
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_INVALID);
+    work(100);
+    ck_assert_uint_eq(lq_rig_recv_count(client, LQ_OP_ACQUIRE), 1);
+}
+
+/* The cluster is idle, so the election is the first that the nodes learn of their slow disks. */
 LQ_TABLE_TEST(slow_nodes_elect_a_leader, slow_ms)
 {
     uint64_t ms = slow_ms[_i];

@@ -211,6 +211,7 @@ static const struct {
      "node 3 is already a member"},
     {"POST /v1/leader/transfer", "{\"node\": 3}", "node 3 is not a voter"},
     {"POST /v1/leader/transfer", "{}", "no other voter"},
+    {"POST /v1/leader/transfer", "{\"node\": 2}", "node 2 has a full disk, so node 1 remains"},
     {"POST /v1/cluster/raise", "{}",
      "not all members are ready for level 4: node 2 (it runs an earlier release), node 3 (it is "
      "down)"},
@@ -226,6 +227,8 @@ LQ_TABLE_TEST(invalid_changes_are_explained, invalid_rows)
     rig.view.unready[0] = (struct lq_node_unready){2, LQ_BLOCKER_OLD_RELEASE};
     rig.view.unready[1] = (struct lq_node_unready){3, LQ_BLOCKER_LINK_DOWN};
     rig.view.n_unready = 2;
+    rig.view.peers[0] =
+        (struct lq_node_peer){.node = 2, .link.is_up = true, .health = LQ_HEALTH_FULL_DISK};
     ck_assert_int_eq(
         send_request(&rig, &client, invalid_rows[_i].line, JSON_TYPE, invalid_rows[_i].body), 400);
     assert_error(&client, "invalid", invalid_rows[_i].message);
