@@ -218,6 +218,8 @@ static void apply_entry(struct lq_replica *replica)
     }
     if (entry->type == LQ_ENTRY_LEVEL) {
         lq_lead_restart_pace(replica); /* the jump of the token counter is not a debt */
+    } else if (entry->type == LQ_ENTRY_REVOCATION) {
+        lq_revocation_log_applied(replica);
     }
     if (replica->replay.members_index == index) {
         lq_engine_configured(replica->engine, index, &replica->replay.members);

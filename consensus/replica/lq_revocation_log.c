@@ -25,12 +25,26 @@ static void follow_log(struct lq_replica *replica, uint64_t first)
     }
 }
 
+void lq_revocation_log_applied(struct lq_replica *replica)
+{
+    const struct lq_members *members = &replica->replay.members;
+    struct lq_revocation_log *log = &replica->revocations;
+    log->n_origins = members->n;
+    for (size_t i = 0; i < members->n; i++) {
+        struct lq_origin_state origin;
+        uint32_t node = members->items[i].node;
+        bool is_open = lq_table_origin(replica->table, node, &origin) && origin.is_open;
+        log->origins[i] = is_open ? origin.id : (struct lq_origin_id){.node = node};
+    }
+}
+
 void lq_revocation_log_rebuild(struct lq_replica *replica)
 {
     struct lq_revocation_log *log = &replica->revocations;
     lq_revocations_assign(&log->set, lq_table_revocations(replica->table));
     log->changed_at = replica->applied;
     log->version++;
+    lq_revocation_log_applied(replica);
     follow_log(replica, replica->applied + 1);
 }
 
@@ -66,6 +80,18 @@ static bool append(struct lq_replica *replica, const struct lq_revocation_change
     return is_accepted;
 }
 
+/* Such an origin submits nothing until its node has applied the change. It need not acknowledge the
+ * entry, which a node with a full or hung disk cannot do. */
+static bool opened_after_change(const struct lq_revocation_log *log, struct lq_origin_id id)
+{
+    for (size_t i = 0; i < log->n_origins; i++) {
+        if (log->origins[i].node == id.node) {
+            return log->origins[i].incarnation != id.incarnation;
+        }
+    }
+    return false;
+}
+
 /* Returns whether every node that may submit commands has the latest change. Closes the origins of
  * those that are overdue. */
 static bool confirm_with_origins(struct lq_replica *replica)
@@ -79,10 +105,9 @@ static bool confirm_with_origins(struct lq_replica *replica)
         log->overdue_loop = replica->loop_ms + PATIENCE_MS + lq_timeouts_extra_ms(replica);
     }
     while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
-        struct lq_replica_peer peer = {0};
         if (!origin.is_open || origin.id.node == replica->options.node ||
-            (lq_replica_peer(replica, origin.id.node, &peer) &&
-             peer.match_index >= log->changed_at)) {
+            opened_after_change(log, origin.id) ||
+            lq_engine_match(replica->engine, origin.id.node) >= log->changed_at) {
             continue;
         }
         is_confirmed = false;

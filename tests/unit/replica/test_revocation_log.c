@@ -90,20 +90,31 @@ LQ_TEST(it_needs_its_feature_level)
     ck_assert(!enforces(1));
 }
 
-LQ_LOOP_TEST(a_node_that_does_not_store_it_loses_its_origin, 0, 2)
+LQ_TEST(an_unreachable_node_loses_its_origin)
 {
     form();
-    if (_i == 0) {
-        lq_nodes_partition(&nodes, 3, true);
-    } else {
-        nodes.nodes[3].holds_disk = true;
-    }
+    lq_nodes_partition(&nodes, 3, true);
     ck_assert_int_eq(ask(1, &add), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
     ck_assert(lq_table_revocations(table_of(1))->n == 1 && may_submit(3));
     ck_assert_int_eq(ask(1, &add), LQ_CHANGE_STARTED);
     complete(&add);
     ck_assert(!may_submit(3) && may_submit(2));
+}
+
+/* The node reopens its origin between two requests of the command line. */
+LQ_TEST(a_node_that_cannot_store_it_loses_its_origin_once)
+{
+    form();
+    nodes.nodes[3].holds_disk = true;
+    for (int i = 0; i < 15 && ask(1, &add) == LQ_CHANGE_STARTED; i++) {
+        lq_nodes_advance(&nodes, 200);
+    }
+    ck_assert_int_eq(ask(1, &add), LQ_CHANGE_DONE);
+    ck_assert(may_submit(3) && enforces(3));
+    lq_nodes_lead(&nodes, 2);
+    ck_assert_int_eq(ask(2, &add), LQ_CHANGE_DONE);
+    ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_ORIGIN_CLOSED], 1);
 }
 
 LQ_TEST(a_restarted_node_enforces_its_log_without_a_leader)
