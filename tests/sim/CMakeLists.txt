@@ -14,7 +14,7 @@ add_library(lq_sim_checks_alone OBJECT sim_client_key_names.c
     sim_reference_model_claims.c sim_reference_model_acquire.c
     sim_check_requests.c sim_check_responses.c sim_check_fencing.c sim_check_holder_queries.c
     sim_check_availability.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c
-    sim_check_watches.c sim_check_progress.c sim_check_claims.c)
+    sim_check_watches.c sim_check_progress.c sim_check_claims.c sim_check_stalls.c)
 target_link_libraries(lq_sim_checks_alone PUBLIC lq_replica lq_test)
 foreach(name sim_checks sim_availability_checks sim_watch_checks)
     add_executable(test_${name} test_${name}.c)

@@ -111,6 +111,12 @@ bool sim_node_must_serve(const struct sim *sim, uint32_t node);
  * corruption and stop. Until then, the checks must ignore its state. */
 bool sim_node_is_corrupted(const struct sim *sim, uint32_t node);
 
+/* Returns whether an injected fault or a graceful stop affects the running node right now. */
+bool sim_node_is_impaired(const struct sim *sim, uint32_t node);
+
+/* Returns whether no injected fault separates the two nodes right now. */
+bool sim_nodes_are_connected(const struct sim *sim, uint32_t a, uint32_t b);
+
 /* Returns the node's hub, which manages its client sessions, or NULL while the node is down. */
 struct lq_hub *sim_node_hub(struct sim *sim, uint32_t node);
 

@@ -31,6 +31,9 @@
  * RESEND, SUBMIT, the entry, its acknowledgment and OUTCOMES. */
 #define RESUME_MESSAGES 5
 
+/* The most that a change of leader may take without a fault, in election timeouts. */
+#define LEADER_CHANGE_TIMEOUTS 5
+
 static uint64_t resume_us(const struct sim_checks *checks)
 {
     return RESUME_MESSAGES * sim_distant_latency_us(checks->sim);
@@ -78,10 +81,9 @@ static void add_pause(struct outage *outage, uint64_t from_us, uint64_t to_us)
     outage->longest_us = us > outage->longest_us ? us : outage->longest_us;
 }
 
-/* Returns the length of the longest outage (period with almost no commits) since time `us`. The
- * result is an upper bound on how long the cluster was unavailable. A lack of commits cannot mean
- * that the cluster was idle, because the caller has an outstanding request. */
-static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
+/* Returns the length of the longest period with almost no commits since time `us`. A lack of commits
+ * cannot mean that the cluster was idle, because the caller has an outstanding request. */
+static uint64_t longest_pause_since(const struct sim_checks *checks, uint64_t us)
 {
     struct outage outage = {.recovery_us = MIN_PAUSE_US + resume_us(checks)};
     uint64_t from_us = us, now_us = sim_now(checks->sim);
@@ -103,6 +105,16 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
         return now_us - outage.from_us;
     }
     return outage.longest_us;
+}
+
+/* Returns an upper bound on how long the cluster has been rightly unavailable since time `us`. Without
+ * a fault, only a change of leader may pause it. */
+static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
+{
+    uint64_t change_us =
+        LEADER_CHANGE_TIMEOUTS * SIM_MS * sim_replica_options(checks->sim)->election_ms;
+    uint64_t pause_us = longest_pause_since(checks, us);
+    return sim_stalls_is_explained(checks, us) ? pause_us : lq_earlier(pause_us, change_us);
 }
 
 /* Returns how long the cluster must be unable to commit before the node may close a session that
@@ -156,7 +168,7 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
 /* A node reports "not ready" after it has been unable to commit for 1.5 s on its own clock. A
  * short-lived leader may still have committed something during that time. The checker therefore
  * adds up the periods without commits within the last NOT_READY_US. It accepts the report if their
- * total reaches ELECTION_US. */
+ * total reaches ELECTION_US, and a fault explains them. */
 #define NOT_READY_US (UINT64_C(1600) * SIM_MS)
 #define ELECTION_US  (UINT64_C(1100) * SIM_MS)
 
@@ -186,10 +198,9 @@ void sim_checks_not_ready(struct sim_checks *checks, uint32_t node, uint64_t sin
 {
     uint64_t now_us = sim_now(checks->sim);
     if (now_us > NOT_READY_US && sim_availability_is_required(checks, node, since_us) &&
-        paused_since(checks, now_us - NOT_READY_US) < ELECTION_US) {
-        sim_fail(checks->sim,
-                 "service: healthy node %u reports not ready while the cluster is committing",
-                 node);
+        (paused_since(checks, now_us - NOT_READY_US) < ELECTION_US ||
+         !sim_stalls_is_explained(checks, now_us - NOT_READY_US))) {
+        sim_fail(checks->sim, "service: healthy node %u reports not ready without an outage", node);
     }
 }
 

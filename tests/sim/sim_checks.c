@@ -54,7 +54,7 @@ static struct sim_observed_node *node_at(struct sim_checks *checks, uint32_t nod
 static void disturb(struct sim_checks *checks)
 {
     checks->is_disturbed = true;
-    checks->disturbed_us = sim_now(checks->sim);
+    checks->disturbed_us = checks->fault_us = sim_now(checks->sim);
 }
 
 void sim_checks_node_started(struct sim_checks *checks, uint32_t node, struct lq_replica *replica)
@@ -118,7 +118,23 @@ void sim_checks_node_iterated(struct sim_checks *checks, uint32_t node)
         return;
     }
     sim_nodes_check_iteration(observed);
+    sim_stalls_check(checks);
     sim_requests_check_overdue(checks);
+}
+
+bool sim_checks_find_lost_grant(struct sim_checks *checks, uint32_t *ret_key, uint64_t *ret_token)
+{
+    for (uint32_t key = 0; key < SIM_KEYS; key++) {
+        const struct sim_model_lock *lock = &checks->model.locks[key];
+        uint64_t token = lock->n_holders == 0 ? 0 : lock->holders[0].token;
+        if (token != 0 &&
+            sim_requests_at(checks, sim_requests_grant(checks, token)->acquire)->is_unanswered) {
+            *ret_key = key;
+            *ret_token = token;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- End of the run. */

@@ -12,6 +12,7 @@
  *   watches    sim_check_watches.c      events match the model; watches catch up or end
  *   store      sim_check_fencing.c      fencing tokens and leases protect a shared store
  *   service    sim_check_availability.c healthy nodes keep serving their clients
+ *   stall      sim_check_stalls.c       a healthy quorum keeps committing
  *   progress   sim_check_progress.c     lost grants and frozen waiters do not block a key
  *              sim_check_dead_waiters.c keys do not go to waiters that are known to be gone
  *   nodes      sim_check_nodes.c        one leader per term; clock rates; memory limits
@@ -75,6 +76,14 @@ void sim_checks_snapshot(struct sim_checks *checks, uint32_t node, const uint8_t
 
 /* Runs the final checks, after the fault-free phase. */
 void sim_checks_end(struct sim_checks *checks);
+
+/* ---- Called by the operator. */
+
+/* Returns whether a quorum is connected, and no fault has affected its nodes after `since_us`. */
+bool sim_checks_has_healthy_quorum(const struct sim_checks *checks, uint64_t since_us);
+
+/* Finds a lock that is held, although its client has lost the connection before the response. */
+bool sim_checks_find_lost_grant(struct sim_checks *checks, uint32_t *ret_key, uint64_t *ret_token);
 
 /* ---- Called by the clients. Keys are numbers here; sim_client_key_names.h maps them to names. */
 

@@ -139,9 +139,10 @@ struct sim_observed_node {
     uint32_t node;
     struct lq_replica *replica; /* NULL while the node is down */
     uint64_t started_us;
-    uint64_t serving_us; /* when the node began serving clients after its last start, or 0 */
-    uint64_t level_us;   /* when the node learned that feature level 2 is active, or 0 */
-    uint64_t fault_us;   /* time of the latest fault on this node */
+    uint64_t serving_us;  /* when the node began serving clients after its last start, or 0 */
+    uint64_t level_us;    /* when the node learned that feature level 2 is active, or 0 */
+    uint64_t fault_us;    /* time of the latest fault on this node */
+    uint64_t impaired_us; /* when sim_node_is_impaired was last seen to be true */
     bool had_fault;
     bool is_tainted;          /* its state may have come from a deliberately corrupted node */
     uint64_t index;           /* the entry last applied, or being applied */
@@ -180,6 +181,10 @@ struct sim_checks {
      * dead at the time. */
     uint64_t *known_dead;
     size_t n_known_dead, cap_known_dead;
+
+    /* ---- sim_check_stalls.c */
+    uint64_t fault_us; /* time of the latest fault, start or stop on any node */
+    uint64_t stalls_scanned_us;
 
     /* ---- sim_check_progress.c */
     uint64_t working_us; /* since when a quorum has worked */
@@ -285,6 +290,12 @@ void sim_progress_entry(struct sim_checks *checks);
 
 /* Returns how long the client of a claimed acquire may be silent. */
 uint64_t sim_progress_silent_us(const struct sim_request *request);
+
+/* Fails the run if a healthy quorum has stopped committing. */
+void sim_stalls_check(struct sim_checks *checks);
+
+/* Returns whether an injected fault can explain a pause in commits between `us` and now. */
+bool sim_stalls_is_explained(const struct sim_checks *checks, uint64_t us);
 
 /* Fails the run if an outstanding request is long overdue. */
 void sim_requests_check_overdue(struct sim_checks *checks);

@@ -111,14 +111,19 @@ static void on_resume(struct sim *sim, void *argument)
     }
 }
 
-static void inject_pause(struct sim *sim)
+static void pause_until(struct sim *sim, struct sim_node *node, uint64_t until_us)
 {
-    struct sim_node *node = draw_victim(sim);
     if (node != NULL && !node->is_paused) {
         report_fault(sim, node, "paused");
         sim_node_pause(node);
-        (void)sim_at(sim, sim->now_us + draw_duration_us(sim, 50, 12000), on_resume, node);
+        (void)sim_at(sim, until_us, on_resume, node);
     }
+}
+
+static void inject_pause(struct sim *sim)
+{
+    struct sim_node *node = draw_victim(sim);
+    pause_until(sim, node, sim->now_us + draw_duration_us(sim, 50, 12000));
 }
 
 static void inject_leave(struct sim *sim)
@@ -297,11 +302,9 @@ static void on_stall_over(struct sim *sim, void *argument)
     report_fault(sim, argument, "disk stall ended");
 }
 
-static void inject_stall(struct sim *sim)
+static void stall_until(struct sim *sim, struct sim_node *node, uint64_t until_us)
 {
-    struct sim_node *node = draw_victim(sim);
     if (node != NULL && node->disk.stalled_until_us <= sim->now_us) {
-        uint64_t until_us = sim->now_us + draw_duration_us(sim, 100, 8000);
         report_fault(sim, node, "disk stalled");
         sim_disk_stall(&node->disk, until_us);
         if (sim->checks != NULL) {
@@ -309,6 +312,12 @@ static void inject_stall(struct sim *sim)
         }
         (void)sim_at(sim, until_us, on_stall_over, node);
     }
+}
+
+static void inject_stall(struct sim *sim)
+{
+    struct sim_node *node = draw_victim(sim);
+    stall_until(sim, node, sim->now_us + draw_duration_us(sim, 100, 8000));
 }
 
 /* Ends the slowness of all disks once its time is up. Until then, it counts as a fault on every node,
@@ -358,14 +367,19 @@ static void on_room(struct sim *sim, void *argument)
     }
 }
 
-static void inject_full(struct sim *sim)
+static void fill_until(struct sim *sim, struct sim_node *node, uint64_t until_us)
 {
-    struct sim_node *node = draw_victim(sim);
     if (node != NULL && !node->disk.is_full) {
         report_fault(sim, node, "disk full");
         node->disk.is_full = true;
-        (void)sim_at(sim, sim->now_us + draw_duration_us(sim, 500, 16000), on_room, node);
+        (void)sim_at(sim, until_us, on_room, node);
     }
+}
+
+static void inject_full(struct sim *sim)
+{
+    struct sim_node *node = draw_victim(sim);
+    fill_until(sim, node, sim->now_us + draw_duration_us(sim, 500, 16000));
 }
 
 /* Returns whether a node that lost its disk may restart on an empty disk with the same id. The
@@ -457,24 +471,54 @@ static void inject_corrupt_state(struct sim *sim)
     lq_outcomes_done(&outcomes);
 }
 
-/* ---- Membership changes and leadership transfers. */
+/* ---- Admin commands. */
 
 static void inject_members(struct sim *sim)
 {
-    sim_operator_change(sim);
+    sim_operator_change(sim, 0);
 }
 
 static void inject_transfer(struct sim *sim)
 {
-    uint32_t leader = sim_leader(sim);
-    struct sim_input *input;
-    if (leader == 0) {
+    sim_admin_run(sim, SIM_COMMAND_TRANSFER, (uint32_t)sim_between(sim, 0, sim->n_nodes));
+}
+
+static void kill_until(struct sim *sim, struct sim_node *node, uint64_t until_us)
+{
+    sim_node_crash(node, sim_percent(sim, 50) ? SIM_DEATH_PROCESS : SIM_DEATH_MACHINE);
+    sim_node_start_at(node, until_us);
+}
+
+/* Runs a command that names the broken node, or sometimes another one. */
+static void on_aim(struct sim *sim, void *argument)
+{
+    const struct sim_node *broken = argument;
+    uint32_t node = sim_percent(sim, 70) ? broken->id : (uint32_t)sim_between(sim, 1, sim->n_nodes);
+    uint64_t kind = sim_between(sim, 0, SIM_N_COMMANDS + 1);
+    if (sim->is_calm) {
         return;
     }
-    input = sim_input_new(SIM_INPUT_CHANGE, NULL, 0);
-    input->number = LQ_CHANGE_TRANSFER;
-    input->peer = (uint32_t)sim_between(sim, 0, sim->n_nodes);
-    sim_node_input(&sim->nodes[leader], input);
+    if (kind < SIM_N_COMMANDS) {
+        sim_admin_run(sim, (enum sim_command_kind)kind, node);
+    } else {
+        sim_operator_change(sim, node);
+    }
+}
+
+/* The commands come both before and after the leader can have noticed the fault. */
+static void inject_admin(struct sim *sim)
+{
+    static void (*const faults[])(struct sim *, struct sim_node *,
+                                  uint64_t) = {kill_until, pause_until, fill_until, stall_until};
+    struct sim_node *node = draw_up(sim);
+    if (node == NULL || sim->now_us < sim->faults.aimed_until_us) {
+        return;
+    }
+    sim->faults.aimed_until_us = sim->now_us + sim_between(sim, 8, 25) * SIM_S;
+    faults[sim_between(sim, 0, 3)](sim, node, sim->faults.aimed_until_us);
+    for (int i = 0; i < 4; i++) {
+        (void)sim_at(sim, sim->now_us + draw_duration_us(sim, 30, 8000), on_aim, node);
+    }
 }
 
 /* ---- Fault profiles, which select the kinds of fault in a run. */
@@ -507,6 +551,7 @@ static const struct {
     [SIM_FAULT_BOOTSTRAP] = {"founders", sim_lost_disks_inject, 8000},
     [SIM_FAULT_OUTRUN] = {"outrun", inject_outrun, 8000},
     [SIM_FAULT_DISK_SLOW] = {"slow", inject_slow, 12000},
+    [SIM_FAULT_ADMIN] = {"admin", inject_admin, 2000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)

@@ -30,7 +30,25 @@ enum sim_fault {
     SIM_FAULT_BOOTSTRAP,      /* initial members start on empty disks while later members run */
     SIM_FAULT_OUTRUN, /* a follower misses so many entries in a second that it needs a snapshot */
     SIM_FAULT_DISK_SLOW, /* syncs take up to 2 s on some or all disks */
+    SIM_FAULT_ADMIN, /* a node is dead, frozen, full or hung, and an admin command is aimed at it */
     SIM_N_FAULTS,
+};
+
+enum sim_command_kind {
+    SIM_COMMAND_TRANSFER,
+    SIM_COMMAND_REVOCATION,
+    SIM_COMMAND_BACKUP,
+    SIM_COMMAND_FORCE_RELEASE,
+    SIM_N_COMMANDS,
+};
+
+/* The latest admin command of one kind (sim_admin.c). */
+struct sim_command {
+    uint32_t node;
+    unsigned number;   /* counts the commands of this kind */
+    uint64_t index;    /* what `node` had applied at the start */
+    uint64_t began_us; /* 0 once it has ended */
+    uint64_t pause_us; /* before the next request */
 };
 
 /* The role that the operator wants a node to have. */
@@ -54,7 +72,9 @@ struct sim_faults {
     uint64_t slow_until_us; /* when the slow disks become fast again; 0 if none is slow */
     struct sim_goal goals[SIM_GOALS_MAX];
     unsigned n_goals;
-    unsigned n_lost; /* number of nodes whose disk or state was lost or corrupted */
+    struct sim_command commands[SIM_N_COMMANDS];
+    uint64_t aimed_until_us; /* when the node that SIM_FAULT_ADMIN has broken works again */
+    unsigned n_lost;         /* number of nodes whose disk or state was lost or corrupted */
 };
 
 /* Schedules the faults of `profile`, or of a random profile if it is NULL. Returns false if the
@@ -91,7 +111,10 @@ void sim_operator_replace(struct sim *sim, uint32_t node);
 /* Adds a voter, unless a change is in progress or the cluster already has seven members. */
 void sim_operator_grow(struct sim *sim);
 
-/* Starts a random membership change. */
-void sim_operator_change(struct sim *sim);
+/* Starts a random membership change, which concerns `node` if that is a member. */
+void sim_operator_change(struct sim *sim, uint32_t node);
+
+/* Starts an admin command for `node`, unless one of this kind is running (sim_admin.c). */
+void sim_admin_run(struct sim *sim, enum sim_command_kind kind, uint32_t node);
 
 #endif

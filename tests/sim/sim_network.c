@@ -31,9 +31,9 @@ static struct sim_path *path_of(struct sim *sim, uint32_t from, uint32_t to)
     return &sim->network.paths[from][to];
 }
 
-static bool is_open(struct sim *sim, uint32_t a, uint32_t b)
+bool sim_nodes_are_connected(const struct sim *sim, uint32_t a, uint32_t b)
 {
-    return !path_of(sim, a, b)->is_blocked && !path_of(sim, b, a)->is_blocked &&
+    return !sim->network.paths[a][b].is_blocked && !sim->network.paths[b][a].is_blocked &&
            sim->nodes[a].zone == sim->nodes[b].zone && sim->nodes[a].zone != SIM_ZONE_ALONE;
 }
 
@@ -261,7 +261,8 @@ static void on_dialed(struct sim *sim, void *argument)
     uint32_t from = input->from, to = input->to; /* `from` is the dialed node */
     struct sim_path *path = path_of(sim, to, from);
     lq_list_remove(&input->in_list);
-    if (path->connection != 0 || !has_listener(sim, to) || !is_open(sim, to, from) ||
+    if (path->connection != 0 || !has_listener(sim, to) ||
+        !sim_nodes_are_connected(sim, to, from) ||
         (!sim->nodes[from].is_up && sim->nodes[from].is_silent) || sim->nodes[to].is_paused ||
         sim->nodes[from].is_paused) {
         lq_free(input);
@@ -293,7 +294,7 @@ static void dial(struct sim *sim, uint32_t from, uint32_t to)
     struct sim_path *path = path_of(sim, from, to);
     struct sim_input *input;
     if (path->connection != 0 || !has_listener(sim, from) || sim->nodes[from].is_paused ||
-        !is_open(sim, from, to)) {
+        !sim_nodes_are_connected(sim, from, to)) {
         return;
     }
     if (!knows(sim, from, to)) {
@@ -310,8 +311,8 @@ static void dial(struct sim *sim, uint32_t from, uint32_t to)
 static bool is_broken(struct sim *sim, uint32_t a, uint32_t b)
 {
     struct sim_path *path = path_of(sim, a, b);
-    return path->connection != 0 &&
-           (!is_open(sim, a, b) || path_of(sim, b, a)->connection != path->connection);
+    return path->connection != 0 && (!sim_nodes_are_connected(sim, a, b) ||
+                                     path_of(sim, b, a)->connection != path->connection);
 }
 
 static void poll_path(struct sim *sim, uint32_t a, uint32_t b)

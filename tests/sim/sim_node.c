@@ -379,3 +379,16 @@ bool sim_node_is_corrupted(const struct sim *sim, uint32_t node)
 {
     return sim->nodes[node].is_corrupted;
 }
+
+bool sim_node_is_impaired(const struct sim *sim, uint32_t node)
+{
+    const struct sim_node *it = &sim->nodes[node];
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim->nodes[id].is_up && lq_replica_peer_level(sim->nodes[id].replica) > it->level) {
+            return true; /* its release is too old for the cluster */
+        }
+    }
+    return it->is_paused || it->is_leaving || it->restarts_left > 0 || it->is_wiped ||
+           it->is_corrupted || it->has_flipped_bit || it->disk.is_full || it->disk.sync_us != 0 ||
+           it->disk.stalled_until_us > sim->now_us;
+}

@@ -146,20 +146,6 @@ static bool step_towards(struct sim *sim, const struct sim_goal *goal)
     return member != NULL && member->role == LQ_ROLE_VOTER;
 }
 
-/* In one seed of sixteen, changes the address of a member about once per second. A separate
- * generator is used, so the other seeds are unaffected. */
-static void move_a_member(struct sim *sim)
-{
-    struct lq_rand per_seed = lq_rand_of(sim->options.seed, UINT64_C(0x6D6F7665));
-    struct lq_rand per_step = lq_rand_of(sim->options.seed, sim->now_us);
-    const struct lq_members *members = members_of_leader(sim);
-    if (lq_rand_below(&per_seed, 16) == 0 && lq_rand_below(&per_step, 6) == 0 && members != NULL &&
-        sim->faults.n_goals == 0 && !sim->scenarios.is_running) {
-        request_change(sim, LQ_CHANGE_UPDATE,
-                       members->items[lq_rand_below(&per_step, members->n)].node);
-    }
-}
-
 static void on_step(struct sim *sim, void *argument)
 {
     struct sim_faults *faults = &sim->faults;
@@ -168,7 +154,6 @@ static void on_step(struct sim *sim, void *argument)
     if (sim->is_calm) {
         return;
     }
-    move_a_member(sim);
     if (is_replacement(sim) && sim->now_us <= faults->goals[0].until_us) {
         n_reached = step_of_replacement(sim) ? 2 : 0;
     } else if (faults->n_goals > 0 &&
@@ -321,7 +306,7 @@ void sim_operator_grow(struct sim *sim)
     }
 }
 
-void sim_operator_change(struct sim *sim)
+void sim_operator_change(struct sim *sim, uint32_t node)
 {
     const struct lq_members *members = members_of_leader(sim);
     const struct lq_member *member;
@@ -330,9 +315,12 @@ void sim_operator_change(struct sim *sim)
         sim->scenarios.is_running) {
         return;
     }
-    member = &members->items[sim_between(sim, 0, members->n - 1)];
-    if (draw < 40 && members->n < 7) {
+    member = lq_members_find(members, node);
+    member = member != NULL ? member : &members->items[sim_between(sim, 0, members->n - 1)];
+    if (draw < 30 && members->n < 7) {
         sim_operator_grow(sim);
+    } else if (draw < 40) {
+        request_change(sim, LQ_CHANGE_UPDATE, member->node);
     } else if (has_lost(sim, members)) {
         /* A member is permanently lost. Change nothing, because with fewer voters a quorum might
          * require that member. */

@@ -1,4 +1,5 @@
-/* Tests the simulator's checks that a healthy node responds, keeps its connections and is ready. */
+/* Tests the simulator's checks that a healthy node responds, keeps its connections and is ready, and
+ * that a healthy quorum commits. */
 #include "test_sim_rig.h"
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown);
@@ -22,13 +23,20 @@ LQ_TEST(allows_close_by_faulty_node)
     passes();
 }
 
-LQ_TEST(allows_close_during_outage)
+LQ_LOOP_TEST(allows_close_during_outage_only_after_a_fault, 0, 2)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
+    if (_i == 1) {
+        sim_checks_node_fault(checks, 1, "paused");
+    }
     sim.now_us += 6 * SIM_S;
     sim_checks_closed(checks, 2, since_us, true, &id, 1);
-    passes();
+    if (_i == 1) {
+        passes();
+    } else {
+        fails("service: healthy node 2 reset");
+    }
 }
 
 /* Simulates two outages, in which nothing commits, of lengths `first_us` and `second_us`. Between
@@ -38,6 +46,7 @@ static void two_outages(uint64_t first_us, uint64_t works_us, uint64_t second_us
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
+    sim_checks_node_fault(checks, 1, "paused");
     sim.now_us += first_us;
     for (uint64_t us = 0; us <= works_us; us += 100 * SIM_MS) {
         open_origin(); /* any command will do */
@@ -79,6 +88,7 @@ LQ_TEST(detects_close_after_only_short_pauses)
 {
     uint64_t since_us = sim.now_us;
     uint64_t id = send(LQ_OP_RELEASE, 0, 1);
+    sim_checks_node_fault(checks, 1, "paused");
     for (int i = 0; i < 5; i++) {
         sim.now_us += 1400 * SIM_MS;
         open_origin();
@@ -156,4 +166,29 @@ LQ_TEST(detects_missing_response)
     replicas[1].status.cluster_ms += 2000;
     sim_checks_node_iterated(checks, 1);
     fails("service: healthy node 2 neither responded");
+}
+
+/* Nodes 1 and 3 are impaired or cut off in various combinations. */
+static const struct {
+    uint32_t impaired, isolated;
+    uint64_t waited_ms;
+    bool is_stall;
+} pauses[] = {
+    {0, 0, 2900, false}, {0, 0, 3000, true},       {1 << 1, 0, 3000, true},
+    {0, 3, 3000, true},  {1 << 1, 3, 9000, false}, {1 << 1 | 1 << 3, 0, 9000, false},
+};
+
+LQ_TABLE_TEST(detects_a_stall_only_in_a_healthy_quorum, pauses)
+{
+    sim_checks_response(checks, hold(7), LQ_OP_ACQUIRE, 1);
+    (void)send(LQ_OP_RELEASE, 0, 1);
+    sim.impaired = pauses[_i].impaired;
+    sim.isolated = pauses[_i].isolated;
+    sim.now_us += pauses[_i].waited_ms * SIM_MS;
+    sim_stalls_check(checks);
+    if (pauses[_i].is_stall) {
+        fails("stall: nothing was committed");
+    } else {
+        passes();
+    }
 }

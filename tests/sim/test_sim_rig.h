@@ -23,7 +23,9 @@ int lq_planted; /* no deliberate bug (mutant) is enabled */
 struct sim {
     uint64_t now_us;
     uint64_t distant_latency_us;
-    char fault[300]; /* message of the first failed check, or "" */
+    uint32_t impaired; /* bit set of node ids */
+    uint32_t isolated; /* the node that reaches no other, or 0 */
+    char fault[300];   /* message of the first failed check, or "" */
 };
 
 uint64_t sim_now(const struct sim *sim)
@@ -63,8 +65,8 @@ uint64_t sim_lag_us(const struct sim *sim, uint32_t node)
 /* Returns replica options under which a log entry has room for only one EXPIRE command. */
 const struct lq_replica_options *sim_replica_options(const struct sim *sim)
 {
-    static const struct lq_replica_options options = {.segment_bytes = 1 << 20,
-                                                      .entry_bytes = LQ_SEGMENT_HEADER + 1};
+    static const struct lq_replica_options options = {
+        .election_ms = 250, .segment_bytes = 1 << 20, .entry_bytes = LQ_SEGMENT_HEADER + 1};
     (void)sim;
     return &options;
 }
@@ -85,6 +87,16 @@ bool sim_node_is_corrupted(const struct sim *sim, uint32_t node)
     (void)sim;
     (void)node;
     return false;
+}
+
+bool sim_node_is_impaired(const struct sim *sim, uint32_t node)
+{
+    return (sim->impaired >> node & 1) != 0;
+}
+
+bool sim_nodes_are_connected(const struct sim *sim, uint32_t a, uint32_t b)
+{
+    return a != sim->isolated && b != sim->isolated;
 }
 
 bool sim_node_must_serve(const struct sim *sim, uint32_t node)

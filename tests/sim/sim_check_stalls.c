@@ -1,0 +1,119 @@
+/* The "stall" check: a healthy, connected quorum must commit when there is work. Health follows from
+ * the injected faults alone, never from what the nodes do, so a stall cannot excuse itself. */
+#include "lq_frame.h"
+#include "sim_checks_impl.h"
+
+#include <inttypes.h>
+
+/* With the default timeouts, a stall is 3 s. That allows for a silent leader, a failed election and
+ * the successful one. */
+#define STALL_US       (2 * SIM_S)
+#define STALL_TIMEOUTS 4
+
+/* While any lock is held, the leader commits the cluster time at this interval. */
+#define IDLE_ENTRY_US SIM_S
+
+#define SCAN_US (50 * SIM_MS)
+
+static uint64_t stall_us(const struct sim_checks *checks)
+{
+    return STALL_US + STALL_TIMEOUTS * SIM_MS * sim_replica_options(checks->sim)->election_ms;
+}
+
+/* ---- Healthy quorums. A set of nodes is a bit mask of their ids. */
+
+static uint64_t healthy_since(const struct sim_checks *checks, uint64_t us)
+{
+    uint64_t set = 0;
+    for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
+        const struct sim_observed_node *node = &checks->nodes[id];
+        if (node->replica != NULL && !sim_node_is_impaired(checks->sim, id) &&
+            lq_later(node->started_us, lq_later(node->fault_us, node->impaired_us)) <= us) {
+            set |= UINT64_C(1) << id;
+        }
+    }
+    return set;
+}
+
+/* Returns whether `node` reaches all of `set`, and its configuration makes them a quorum. */
+static bool sees_quorum(const struct sim_checks *checks, uint32_t node, uint64_t set)
+{
+    const struct lq_members *members = lq_replica_members(checks->nodes[node].replica);
+    size_t n_voters = 0;
+    for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
+        if ((set >> id & 1) == 0) {
+            continue;
+        }
+        if (id != node && !sim_nodes_are_connected(checks->sim, node, id)) {
+            return false;
+        }
+        n_voters += lq_members_is_voter(members, id);
+    }
+    return 2 * n_voters > lq_members_n_voters(members);
+}
+
+bool sim_checks_has_healthy_quorum(const struct sim_checks *checks, uint64_t since_us)
+{
+    uint64_t healthy = healthy_since(checks, since_us);
+    for (uint64_t set = healthy; set != 0; set = (set - 1) & healthy) {
+        bool is_quorum = true;
+        for (uint32_t id = 1; id < SIM_MODEL_NODES && is_quorum; id++) {
+            is_quorum = (set >> id & 1) == 0 || sees_quorum(checks, id, set);
+        }
+        if (is_quorum) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool sim_stalls_is_explained(const struct sim_checks *checks, uint64_t us)
+{
+    uint64_t since_us = us - lq_earlier(us, stall_us(checks));
+    return checks->fault_us >= since_us || !sim_checks_has_healthy_quorum(checks, since_us);
+}
+
+/* ---- The check. */
+
+/* Returns whether something should have been committed by `us`, which is after the last commit. */
+static bool had_work(struct sim_checks *checks, uint64_t us)
+{
+    uint64_t healthy = healthy_since(checks, us);
+    for (size_t i = 0; i < checks->n_open; i++) {
+        const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
+        if (request->sent_us <= us && request->op != LQ_OP_PING && !request->is_slow_reader &&
+            (healthy >> request->node & 1) != 0 &&
+            sim_requests_acquire(checks, request)->fact == 0 &&
+            sim_checks_must_serve(checks, request->node)) {
+            return true;
+        }
+    }
+    for (uint32_t key = 0; key < SIM_KEYS; key++) {
+        if (checks->model.locks[key].n_holders > 0) {
+            return checks->last_us + IDLE_ENTRY_US <= us;
+        }
+    }
+    return false;
+}
+
+void sim_stalls_check(struct sim_checks *checks)
+{
+    uint64_t now_us = sim_now(checks->sim), since_us = now_us - stall_us(checks);
+    if (now_us < checks->stalls_scanned_us + SCAN_US) {
+        return;
+    }
+    checks->stalls_scanned_us = now_us;
+    for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
+        if (checks->nodes[id].replica != NULL && sim_node_is_impaired(checks->sim, id)) {
+            checks->nodes[id].impaired_us = now_us;
+        }
+    }
+    /* A new cluster waits for all of its members, so the check begins with the first grant. */
+    if (checks->n_grants > 0 && now_us >= checks->last_us + stall_us(checks) &&
+        had_work(checks, since_us) && sim_checks_has_healthy_quorum(checks, since_us)) {
+        sim_fail(checks->sim,
+                 "stall: nothing was committed for %" PRIu64
+                 " ms, although a quorum has been healthy and has had work for %" PRIu64 " ms",
+                 (now_us - checks->last_us) / SIM_MS, stall_us(checks) / SIM_MS);
+    }
+}
