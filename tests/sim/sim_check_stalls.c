@@ -83,8 +83,11 @@ static bool had_work(struct sim_checks *checks, uint64_t us)
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
         if (request->sent_us <= us && request->op != LQ_OP_PING && !request->is_slow_reader &&
             (healthy >> request->node & 1) != 0 &&
+            request->connected_us > checks->nodes[request->node].started_us &&
             sim_requests_acquire(checks, request)->fact == 0 &&
             sim_checks_must_serve(checks, request->node)) {
+            sim_trace(checks->sim, "    request '%c' for key %u waits at node %u", request->op,
+                      request->key, request->node);
             return true;
         }
     }
@@ -110,7 +113,7 @@ void sim_stalls_check(struct sim_checks *checks)
     }
     /* A new cluster waits for all of its members, so the check begins with the first grant. */
     if (checks->n_grants > 0 && now_us >= checks->last_us + stall_us(checks) &&
-        had_work(checks, since_us) && sim_checks_has_healthy_quorum(checks, since_us)) {
+        sim_checks_has_healthy_quorum(checks, since_us) && had_work(checks, since_us)) {
         sim_fail(checks->sim,
                  "stall: nothing was committed for %" PRIu64
                  " ms, although a quorum has been healthy and has had work for %" PRIu64 " ms",

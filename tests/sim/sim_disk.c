@@ -3,6 +3,7 @@
 #include "sim_world.h"
 
 #include "lq_check.h"
+#include "lq_heap.h"
 #include "lq_mem.h"
 
 #include <inttypes.h>
@@ -319,6 +320,9 @@ static void begin(struct sim_io_worker *worker)
     }
     start_us +=
         disk->sync_us * count_syncs(LQ_CONTAINER(worker->ops.next, struct sim_op, in_worker)->kind);
+    if (disk->sync_us != 0) {
+        disk->slow_until_us = lq_later(disk->slow_until_us, start_us);
+    }
     worker->event = sim_at(world(disk), start_us + draw_latency(disk), on_done, worker);
 }
 

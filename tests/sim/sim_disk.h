@@ -48,8 +48,9 @@ struct sim_disk {
     struct sim_file *saved; /* the copy made by sim_disk_save */
     size_t n_saved;
     struct sim_io_worker workers[SIM_N_WORKERS];
-    uint32_t latency_us; /* typical latency of a write */
-    uint64_t sync_us;    /* what each sync takes in addition, while the disk is slow */
+    uint32_t latency_us;    /* typical latency of a write */
+    uint64_t sync_us;       /* what each sync takes in addition, while the disk is slow */
+    uint64_t slow_until_us; /* when the requests that began on a slow disk will be complete */
     uint64_t stalled_until_us;
     bool is_full;
     /* Whether writing a snapshot ran out of space: [0] for this node's own snapshot, [1] for one

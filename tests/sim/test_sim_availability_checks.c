@@ -158,6 +158,7 @@ LQ_TEST(detects_not_ready_while_minority_keeps_failing)
 LQ_TEST(detects_missing_response)
 {
     (void)send(LQ_OP_RELEASE, 0, 1);
+    sim.impaired = 1 << 1 | 1 << 3; /* so that the lack of commits is no stall */
     sim.now_us += 12 * SIM_S;
     replicas[1].status.cluster_ms += 22000;
     sim_checks_node_iterated(checks, 1);
