@@ -207,28 +207,17 @@ LQ_TEST(the_last_voters_are_not_removed)
 
 /* ---- Leadership transfers. */
 
-static uint32_t starved; /* this node receives no entries */
-
-static enum lq_nodes_fate starve(uint32_t from, uint32_t to, const struct lq_message *message)
-{
-    (void)from;
-    return to == starved && message->kind == LQ_MESSAGE_APPEND && message->count > 0
-               ? LQ_NODES_DROP
-               : LQ_NODES_PASS;
-}
-
 LQ_TEST(a_transfer_waits_for_a_node_that_lags)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
-    starved = 2;
-    nodes.filter = starve;
+    nodes.nodes[2].holds_disk = true;
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 50);
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 3), LQ_CHANGE_BUSY);
     lq_nodes_advance(&nodes, 300);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
-    starved = 0;
+    nodes.nodes[2].holds_disk = false;
     lq_nodes_advance(&nodes, 150);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
 }
@@ -236,8 +225,7 @@ LQ_TEST(a_transfer_waits_for_a_node_that_lags)
 LQ_TEST(proposals_resume_after_a_failed_transfer)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
-    starved = 2;
-    nodes.filter = starve;
+    nodes.nodes[2].holds_disk = true;
     lq_rig_send_text(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 50);
     LQ_RECEIVES(client, "A 1 7 key");

@@ -428,7 +428,7 @@ LQ_TEST(a_failed_transfer_is_logged)
                      LQ_CHANGE_STARTED);
     ck_assert_int_eq(lq_replica_change(leader_replica(), LQ_CHANGE_TRANSFER, 3, NULL),
                      LQ_CHANGE_BUSY);
-    lq_nodes_advance(&nodes, 900);
+    lq_nodes_advance(&nodes, 200);
     ck_assert_uint_eq(*n_failed, 0);
     lq_nodes_advance(&nodes, 200);
     ck_assert_uint_eq(*n_failed, 1);
@@ -437,7 +437,7 @@ LQ_TEST(a_failed_transfer_is_logged)
     LQ_RECEIVES(client, "A 1 7 key");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
     lq_nodes_partition(&nodes, 2, false);
-    lq_nodes_advance(&nodes, 500);
+    lq_nodes_advance(&nodes, 5000); /* a failed transfer is not repeated at once */
     ck_assert_uint_eq(*n_failed, 1);
     lq_nodes_lead(&nodes, 2);
 }

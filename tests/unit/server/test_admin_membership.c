@@ -227,6 +227,7 @@ LQ_TABLE_TEST(invalid_changes_are_explained, invalid_rows)
     rig.view.unready[0] = (struct lq_node_unready){2, LQ_BLOCKER_OLD_RELEASE};
     rig.view.unready[1] = (struct lq_node_unready){3, LQ_BLOCKER_LINK_DOWN};
     rig.view.n_unready = 2;
+    rig.view.n_peers = 1;
     rig.view.peers[0] =
         (struct lq_node_peer){.node = 2, .link.is_up = true, .health = LQ_HEALTH_FULL_DISK};
     ck_assert_int_eq(
