@@ -3,7 +3,7 @@ add_library(lq_replica STATIC
     lq_apply.c lq_apply_entry.c lq_boot_history.c lq_boot_number.c lq_cluster_backend.c lq_cluster_clock.c
     lq_cluster_creation.c lq_commit_window.c lq_dead_origins.c lq_disaster_recovery.c lq_drop_budget.c lq_effects.c
     lq_engine.c lq_engine_accessors.c lq_engine_membership.c lq_engine_receive.c lq_engine_send.c lq_entry_builder.c
-    lq_expire_before_command.c lq_fast_election.c lq_split_vote.c
+    lq_expire_before_command.c lq_election.c lq_ballots.c
     lq_feature_levels.c lq_leader.c lq_leadership_transfer.c lq_log_store.c lq_members.c
     lq_libraft_fields.c lq_libraft_heap.c lq_libraft_probe.c lq_send_window.c lq_snapshot_sender.c lq_member_replacement.c
     lq_membership_change.c lq_peer_dispatch.c lq_peer_rtt.c lq_peers.c lq_proposer.c lq_proposer_readiness.c

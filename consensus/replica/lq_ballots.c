@@ -1,40 +1,46 @@
-/* Ends an election that no candidate can win. Raft would wait for a timeout, which is up to 20 s on
- * slow disks. Split votes are also most likely there, because a candidate's request waits for a sync.
- *
- * Only the best candidate of the term starts the next one, so the vote does not split again. This
- * changes only the timing of elections. */
+/* Tracks the candidacies and votes of the current term, to tell whether its election can still produce
+ * a leader. If not, waiting for the timeout would waste up to 20 s on slow disks. Split votes are also
+ * most likely there, because a candidate's request waits for a sync. */
 #include "lq_replica_impl.h"
 
-static bool is_better(const struct lq_replica *replica, uint32_t node,
-                      const struct lq_message *request)
+static enum lq_ballot rate_rival(const struct lq_replica *replica, uint32_t node,
+                                 const struct lq_message *request)
 {
     struct lq_raftlog_point last = lq_raftlog_last(&replica->log);
     if (request->last_term != last.term) {
-        return request->last_term > last.term;
+        return request->last_term > last.term ? LQ_BALLOT_BETTER_RIVAL : LQ_BALLOT_STALE_RIVAL;
     }
     if (request->last_index != last.index) {
-        return request->last_index > last.index;
+        return request->last_index > last.index ? LQ_BALLOT_BETTER_RIVAL : LQ_BALLOT_STALE_RIVAL;
     }
-    return node < replica->options.node;
+    return node < replica->options.node ? LQ_BALLOT_BETTER_RIVAL : LQ_BALLOT_RIVAL;
 }
 
-void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
-                          const struct lq_message *message)
+void lq_ballots_record(const struct lq_replica *replica, struct lq_peer *peer,
+                       const struct lq_message *message)
 {
-    /* A voter that still has a leader refuses in its old term, so its vote remains pending. A late
-     * refusal from an earlier election looks the same, and costs at most a duplicate request. */
-    if (replica->role == LQ_ENGINE_CANDIDATE && message->kind == LQ_MESSAGE_VOTE_RESULT &&
-        !message->is_pre_vote && !message->is_granted && message->term < replica->term) {
-        peer->ask_again_ms = replica->now_ms + replica->options.heartbeat_ms;
+    if (message->is_pre_vote) {
+        return;
     }
-    if (message->kind == LQ_MESSAGE_VOTE && !message->is_pre_vote) {
+    if (message->kind == LQ_MESSAGE_VOTE) {
         peer->ballot_term = message->term;
-        peer->ballot =
-            is_better(replica, peer->node, message) ? LQ_BALLOT_BETTER_RIVAL : LQ_BALLOT_RIVAL;
-    } else if (message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_pre_vote &&
-               message->term > peer->ballot_term) {
+        peer->ballot = rate_rival(replica, peer->node, message);
+    } else if (message->kind == LQ_MESSAGE_VOTE_RESULT && message->term > peer->ballot_term) {
         peer->ballot_term = message->term;
         peer->ballot = message->is_granted ? LQ_BALLOT_GRANTED : LQ_BALLOT_REFUSED;
+    }
+    /* A voter that still has a leader refuses in its old term, so its vote remains pending. A late
+     * refusal from an earlier election looks the same, and costs at most a duplicate request. */
+    if (message->kind == LQ_MESSAGE_VOTE_RESULT && !message->is_granted &&
+        message->term < replica->term) {
+        peer->ask_again_ms = replica->now_ms + replica->options.heartbeat_ms;
+    }
+}
+
+void lq_ballots_withdraw(struct lq_peer *peer)
+{
+    if (peer->ballot >= LQ_BALLOT_STALE_RIVAL) {
+        peer->ballot_term = 0;
     }
 }
 
@@ -47,46 +53,47 @@ static enum lq_ballot ballot_of(struct lq_replica *replica, uint32_t node)
     if (peer == NULL) {
         return LQ_BALLOT_ABSENT;
     }
-    if (peer->ballot_term == replica->term) {
-        return peer->ballot;
+    if (peer->ballot_term != replica->term) {
+        return lq_health_is_responsive(replica, peer) && lq_report_can_write(&peer->report)
+                   ? LQ_BALLOT_PENDING
+                   : LQ_BALLOT_ABSENT;
     }
-    return lq_health_is_responsive(replica, peer) && lq_report_can_write(&peer->report)
-               ? LQ_BALLOT_PENDING
-               : LQ_BALLOT_ABSENT;
+    /* A candidate pings even while it waits for its disk. */
+    if (peer->ballot >= LQ_BALLOT_STALE_RIVAL &&
+        replica->loop_ms >= peer->received_loop + replica->timeouts.contact_ms + LQ_PING_MS) {
+        return LQ_BALLOT_ABSENT;
+    }
+    return peer->ballot;
 }
 
-static void count_ballots(struct lq_replica *replica, size_t n[LQ_BALLOTS])
+/* Returns whether this candidate is the best known one of a split vote that a quorum took part in.
+ * Only that one starts the next term, so the vote does not split again. A rival whose request was
+ * lost is among the voters that refused. */
+static bool must_retry(const size_t n[LQ_BALLOTS], size_t n_voters)
+{
+    size_t quorum = n_voters / 2 + 1;
+    size_t most_for_rival = (n[LQ_BALLOT_STALE_RIVAL] + n[LQ_BALLOT_RIVAL] > 0 ? 1 : 0) +
+                            n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
+    return n[LQ_BALLOT_BETTER_RIVAL] == 0 && n_voters - n[LQ_BALLOT_ABSENT] >= quorum &&
+           most_for_rival < quorum && n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
+}
+
+bool lq_ballots_can_elect(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
+    size_t n[LQ_BALLOTS] = {0};
     for (size_t i = 0; i < members->n; i++) {
         if (members->items[i].role == LQ_ROLE_VOTER) {
             n[ballot_of(replica, members->items[i].node)]++;
         }
     }
-}
-
-bool lq_split_vote_outranks_candidates(struct lq_replica *replica)
-{
-    size_t n[LQ_BALLOTS] = {0};
-    count_ballots(replica, n);
-    return !lq_engine_has_voted(replica->engine) && n[LQ_BALLOT_RIVAL] > 0 &&
-           n[LQ_BALLOT_BETTER_RIVAL] == 0;
-}
-
-/* Returns whether this candidate is the best known one of a split vote that a quorum took part in.
- * A rival whose request was lost is among the voters that refused. */
-static bool must_retry(struct lq_replica *replica)
-{
-    size_t n[LQ_BALLOTS] = {0}, n_voters = lq_members_n_voters(lq_replica_members(replica));
-    size_t quorum = n_voters / 2 + 1, most_for_rival;
-    count_ballots(replica, n);
-    most_for_rival = (n[LQ_BALLOT_RIVAL] > 0 ? 1 : 0) + n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
-    return n[LQ_BALLOT_BETTER_RIVAL] == 0 && n_voters - n[LQ_BALLOT_ABSENT] >= quorum &&
-           most_for_rival < quorum && n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
+    return lq_engine_wants_votes(replica->engine)
+               ? !must_retry(n, lq_members_n_voters(members))
+               : n[LQ_BALLOT_RIVAL] + n[LQ_BALLOT_BETTER_RIVAL] > 0;
 }
 
 /* Needs no deadline of its own, because pings wake the node. */
-static void ask_again(struct lq_replica *replica)
+void lq_ballots_ask_again(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
@@ -94,16 +101,5 @@ static void ask_again(struct lq_replica *replica)
             peer->ask_again_ms = 0;
             lq_engine_resend_vote_request(replica->engine, peer->node);
         }
-    }
-}
-
-void lq_split_vote_iterate(struct lq_replica *replica)
-{
-    if (replica->role != LQ_ENGINE_CANDIDATE || lq_engine_is_pre_voting(replica->engine)) {
-        return;
-    }
-    ask_again(replica);
-    if (must_retry(replica) && lq_engine_skip_timeout(replica->engine)) {
-        lq_replica_watch_role(replica);
     }
 }

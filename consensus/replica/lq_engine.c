@@ -226,7 +226,7 @@ int lq_engine_step(struct lq_engine *engine, struct raft_event *event, bool is_r
     if (engine->fault != NULL) {
         return RAFT_SHUTDOWN;
     }
-    event->time = engine->now_ms + engine->skipped_ms;
+    event->time = engine->now_ms;
     event->capacity = 0;
     code = raft_step(&engine->raft, event, &update);
     if (code == 0) {
@@ -277,88 +277,67 @@ void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms)
     engine->now_ms = now_ms;
 }
 
-void lq_engine_set_election_timeout(struct lq_engine *engine, uint32_t election_ms)
+void lq_engine_set_quorum_timeout(struct lq_engine *engine, uint32_t timeout_ms)
 {
-    if (election_ms != engine->options.election_ms) {
-        engine->options.election_ms = election_ms;
-        raft_set_election_timeout(&engine->raft, election_ms);
-    }
+    raft_set_election_timeout(&engine->raft, timeout_ms);
 }
 
-static bool is_overdue_follower(const struct lq_engine *engine)
+static bool is_running_leader(const struct lq_engine *engine)
 {
-    return !lq_libraft_is_leader(&engine->raft) &&
-           raft_timeout(&engine->raft) <= engine->now_ms + engine->skipped_ms;
-}
-
-/* Returns the time, on libraft's clock, at which the leader will have been silent for the minimum
- * election timeout. From then on, this follower grants its pre-vote to the first candidate that
- * asks. Left to itself, libraft would refuse pre-votes for longer, until the follower's own
- * randomized election timeout expired. */
-static uint64_t silence_ms(const struct lq_engine *engine)
-{
-    return lq_libraft_election_timer_start_ms(&engine->raft) + engine->options.election_ms;
-}
-
-static void forget_silent_leader(struct lq_engine *engine)
-{
-    if (lq_libraft_followed(&engine->raft) != 0 &&
-        silence_ms(engine) <= engine->now_ms + engine->skipped_ms) {
-        lq_libraft_forget_leader(&engine->raft);
-    }
-}
-
-/* Moves a candidate back to the pre-vote phase after a failed election, and revokes its permission
- * to disrupt a leader. By default, libraft would start one real election after another. The term of
- * a node that cannot hear the leader would then keep growing, and would eventually depose the
- * leader. */
-static void back_to_pre_vote(struct lq_engine *engine)
-{
-    if (lq_libraft_is_candidate(&engine->raft)) {
-        lq_libraft_return_to_pre_vote(&engine->raft);
-    }
+    return engine->fault == NULL && lq_libraft_is_leader(&engine->raft);
 }
 
 void lq_engine_tick(struct lq_engine *engine)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT};
-    if (!engine->is_started || engine->fault != NULL) {
+    if (!is_running_leader(engine)) {
         return;
     }
-    forget_silent_leader(engine);
-    if (lq_libraft_is_leader(&engine->raft)) {
-        lq_engine_announce_commit(engine);
-        if (engine->now_ms < engine->last_beat_ms + engine->options.heartbeat_ms) {
-            return;
-        }
+    lq_engine_announce_commit(engine);
+    if (engine->now_ms >= engine->last_beat_ms + engine->options.heartbeat_ms) {
         engine->last_beat_ms = engine->now_ms;
         engine->is_heartbeat = true;
-    } else if (!is_overdue_follower(engine)) {
-        return;
-    } else if (lq_engine_is_sole_voter(engine) && lq_libraft_is_follower(&engine->raft)) {
-        lq_engine_raise_term(engine);
+        (void)lq_engine_step(engine, &event, false);
+        engine->is_heartbeat = false;
     }
-    back_to_pre_vote(engine);
-    (void)lq_engine_step(engine, &event, false);
-    engine->is_heartbeat = false;
 }
 
 uint64_t lq_engine_deadline(const struct lq_engine *engine)
 {
-    uint64_t raft_ms;
-    if (!engine->is_started || engine->fault != NULL) {
+    uint64_t beat_ms = engine->last_beat_ms + engine->options.heartbeat_ms;
+    if (!is_running_leader(engine)) {
         return UINT64_MAX;
     }
-    if (lq_libraft_is_leader(&engine->raft)) {
-        uint64_t beat_ms = engine->last_beat_ms + engine->options.heartbeat_ms;
-        return engine->announce_ms != 0 && engine->announce_ms < beat_ms ? engine->announce_ms
-                                                                         : beat_ms;
+    return engine->announce_ms != 0 && engine->announce_ms < beat_ms ? engine->announce_ms
+                                                                     : beat_ms;
+}
+
+void lq_engine_forget_leader(struct lq_engine *engine)
+{
+    if (lq_libraft_followed(&engine->raft) != 0) {
+        lq_libraft_forget_leader(&engine->raft);
     }
-    raft_ms = raft_timeout(&engine->raft);
-    if (lq_libraft_followed(&engine->raft) != 0 && silence_ms(engine) < raft_ms) {
-        raft_ms = silence_ms(engine);
+}
+
+bool lq_engine_campaign(struct lq_engine *engine)
+{
+    struct raft_event event = {.type = RAFT_TIMEOUT};
+    if (engine->fault != NULL || lq_libraft_is_leader(&engine->raft) ||
+        !lq_members_is_voter(&engine->members, engine->options.node) ||
+        lq_libraft_is_installing(&engine->raft) ||
+        lq_libraft_last_stored(&engine->raft) < lq_raftlog_last(engine->log).index) {
+        return false;
     }
-    return raft_ms > engine->skipped_ms ? raft_ms - engine->skipped_ms : 0;
+    if (lq_libraft_is_candidate(&engine->raft)) {
+        /* libraft would start one real election after another. The term of a node that cannot hear
+         * the leader would then keep growing, and would eventually depose the leader. */
+        lq_libraft_return_to_pre_vote(&engine->raft);
+    } else if (lq_engine_is_sole_voter(engine)) {
+        lq_engine_raise_term(engine);
+    }
+    lq_libraft_expire_election_timer(&engine->raft, engine->now_ms);
+    (void)lq_engine_step(engine, &event, false);
+    return true;
 }
 
 void lq_engine_stored(struct lq_engine *engine, uint64_t index)

@@ -90,10 +90,11 @@ void lq_engine_start(struct lq_engine *engine, const struct lq_engine_start *sta
 /* Sets the time for subsequent calls. */
 void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms);
 
-/* Changes the election timeout, also for the timer that is running. */
-void lq_engine_set_election_timeout(struct lq_engine *engine, uint32_t election_ms);
+/* Changes how long a leader waits for a quorum's responses, or a transfer's target, before it gives
+ * up. It is `election_ms` at first. */
+void lq_engine_set_quorum_timeout(struct lq_engine *engine, uint32_t timeout_ms);
 
-/* Runs the election or heartbeat timer if it is due. */
+/* Runs a leader's timer if it is due. The election timer is the caller's. */
 void lq_engine_tick(struct lq_engine *engine);
 uint64_t lq_engine_deadline(const struct lq_engine *engine);
 
@@ -164,18 +165,12 @@ void lq_engine_discount(struct lq_engine *engine, uint32_t node);
 /* Reports whether the send queue to `node` is full. No entries are sent while it is. */
 void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full);
 
-/* Forgets a leader whose process is known to be dead, so that this node grants its pre-vote to any
- * candidate. */
-void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader);
+/* Makes a follower forget its leader, so that it grants pre-votes. */
+void lq_engine_forget_leader(struct lq_engine *engine);
 
-/* Starts an election without waiting for the election timeout, if that is safe. Returns whether an
- * election was started. */
-bool lq_engine_skip_timeout(struct lq_engine *engine);
-
-/* Returns whether it is still useful to start an early election with lq_engine_skip_timeout. That
- * is the case if no successor of `dead_leader` is known and no election is in progress. A pre-vote
- * does not count as an election. */
-bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_leader);
+/* Asks for pre-votes, which ends any earlier candidacy. Returns false if this node leads, is no voter,
+ * or must first store its log. */
+bool lq_engine_campaign(struct lq_engine *engine);
 
 /* ---- Status. */
 
@@ -187,7 +182,9 @@ enum lq_engine_role {
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine);
 bool lq_engine_is_pre_voting(const struct lq_engine *engine);
-bool lq_engine_has_voted(const struct lq_engine *engine); /* in the current term */
+bool lq_engine_wants_votes(const struct lq_engine *engine); /* a candidate past the pre-vote */
+/* Returns when this node last heard from its leader, voted, campaigned or changed its role. */
+uint64_t lq_engine_contact_ms(const struct lq_engine *engine);
 uint64_t lq_engine_term(const struct lq_engine *engine);
 uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0 if no leader is known */
 uint64_t lq_engine_commit(const struct lq_engine *engine);

@@ -1,4 +1,4 @@
-/* Entry validation, accessors for libraft's state, and support for fast elections. */
+/* Entry validation, and accessors for libraft's state. */
 #include "lq_engine.h"
 #include "lq_engine_impl.h"
 #include "lq_revocation.h"
@@ -37,9 +37,14 @@ enum lq_engine_role lq_engine_role(const struct lq_engine *engine)
     return lq_libraft_is_candidate(&engine->raft) ? LQ_ENGINE_CANDIDATE : LQ_ENGINE_FOLLOWER;
 }
 
-bool lq_engine_has_voted(const struct lq_engine *engine)
+bool lq_engine_wants_votes(const struct lq_engine *engine)
 {
-    return raft_voted_for(&engine->raft) != 0;
+    return lq_libraft_is_candidate(&engine->raft) && !lq_libraft_is_pre_voting(&engine->raft);
+}
+
+uint64_t lq_engine_contact_ms(const struct lq_engine *engine)
+{
+    return lq_libraft_election_timer_start_ms(&engine->raft);
 }
 
 bool lq_engine_is_pre_voting(const struct lq_engine *engine)
@@ -127,49 +132,4 @@ bool lq_engine_are_members_committed(const struct lq_engine *engine)
 const char *lq_engine_fault(const struct lq_engine *engine)
 {
     return engine->fault;
-}
-
-/* ---- Fast elections after a leader's process has died. */
-
-void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader)
-{
-    if (dead_leader != 0 && lq_libraft_followed(&engine->raft) == dead_leader) {
-        lq_libraft_forget_leader(&engine->raft);
-    }
-}
-
-bool lq_engine_may_skip_timeout(const struct lq_engine *engine, uint32_t dead_leader)
-{
-    uint32_t leader = lq_libraft_followed(&engine->raft);
-    uint64_t vote = raft_voted_for(&engine->raft);
-    if (engine->fault != NULL || !lq_members_is_voter(&engine->members, engine->options.node)) {
-        return false;
-    }
-    if (lq_libraft_is_leader(&engine->raft) ||
-        (lq_libraft_is_candidate(&engine->raft) && !lq_libraft_is_pre_voting(&engine->raft))) {
-        return false;
-    }
-    /* If this node has voted for anyone but itself or the dead leader, then an election is already
-     * in progress. */
-    return (leader == 0 || leader == dead_leader) &&
-           (vote == 0 || vote == dead_leader || vote == engine->options.node);
-}
-
-bool lq_engine_skip_timeout(struct lq_engine *engine)
-{
-    uint64_t raft_now = engine->now_ms + engine->skipped_ms;
-    struct raft_event event = {.type = RAFT_TIMEOUT};
-    if (engine->fault != NULL || lq_libraft_is_leader(&engine->raft) ||
-        lq_libraft_is_installing(&engine->raft) ||
-        lq_libraft_last_stored(&engine->raft) < lq_raftlog_last(engine->log).index) {
-        return false;
-    }
-    if (lq_engine_is_sole_voter(engine) && lq_libraft_is_follower(&engine->raft)) {
-        lq_engine_raise_term(engine);
-    }
-    if (raft_timeout(&engine->raft) > raft_now) {
-        engine->skipped_ms += raft_timeout(&engine->raft) - raft_now;
-    }
-    (void)lq_engine_step(engine, &event, false);
-    return true;
 }

@@ -43,7 +43,6 @@ struct lq_engine {
     const char *fault;
     char fault_text[128];
     uint64_t now_ms;
-    uint64_t skipped_ms;   /* how far libraft's clock is ahead of the node's clock */
     uint64_t last_beat_ms; /* when the leader's heartbeat timer last ran */
     /* When to send the commit index to the peers that have not received it; 0 if all have. */
     uint64_t announce_ms;

@@ -55,7 +55,7 @@ bool lq_engine_compact(struct lq_engine *engine)
 void lq_engine_received_chunk(struct lq_engine *engine, uint32_t from)
 {
     if (lq_libraft_followed(&engine->raft) == from) {
-        lq_libraft_reset_election_timer(&engine->raft, engine->now_ms + engine->skipped_ms);
+        lq_libraft_reset_election_timer(&engine->raft, engine->now_ms);
     }
 }
 

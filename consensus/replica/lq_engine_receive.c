@@ -217,6 +217,7 @@ void lq_engine_discount(struct lq_engine *engine, uint32_t node)
 static void receive_vote(struct lq_engine *engine, uint32_t node, const struct lq_message *message)
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
+    uint64_t term = raft_current_term(&engine->raft);
     int role = lq_libraft_swap_own_role(&engine->raft, RAFT_VOTER);
     vote.request_vote.version = LQ_LIBRAFT_MESSAGE_VERSION;
     vote.request_vote.term = message->term;
@@ -229,6 +230,9 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     (void)lq_libraft_swap_own_role(&engine->raft, role);
     /* `engine->members` may have been copied with the temporary role, so force a new copy */
     engine->members_from = NULL;
+    if (raft_current_term(&engine->raft) != term) {
+        lq_engine_forget_leader(engine); /* libraft would keep naming the leader of the old term */
+    }
 }
 
 /* Handles a RequestVote response. Two kinds of response are dropped:

@@ -235,8 +235,8 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
 void lq_engine_resend_vote_request(struct lq_engine *engine, uint32_t node)
 {
     const struct lq_message *request = &engine->vote_request;
-    if (lq_libraft_is_candidate(&engine->raft) && !lq_libraft_is_pre_voting(&engine->raft) &&
-        !request->is_pre_vote && request->term == raft_current_term(&engine->raft) &&
+    if (lq_engine_wants_votes(engine) && !request->is_pre_vote &&
+        request->term == raft_current_term(&engine->raft) &&
         lq_members_is_voter(&engine->members, node)) {
         engine->callbacks.on_message(engine->callbacks.context, node, request, NULL);
     }

@@ -57,6 +57,13 @@ void lq_libraft_reset_election_timer(struct raft *raft, uint64_t now_ms)
     raft->election_timer_start = now_ms;
 }
 
+/* The start may wrap around below 0. libraft only adds the timeout to it, and then resets it. */
+void lq_libraft_expire_election_timer(struct raft *raft, uint64_t now_ms)
+{
+    LQ_CHECK(!lq_libraft_is_leader(raft));
+    raft->election_timer_start += now_ms - raft_timeout(raft);
+}
+
 void lq_libraft_forget_leader(struct raft *raft)
 {
     LQ_CHECK(lq_libraft_is_follower(raft));

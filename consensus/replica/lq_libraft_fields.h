@@ -1,5 +1,5 @@
 /* Every access to the private fields of `struct raft`, for which libraft has no function.
- * tests/static/check_layers.py forbids such accesses elsewhere. Times are on libraft's clock. */
+ * tests/static/check_layers.py forbids such accesses elsewhere. */
 #ifndef LQ_LIBRAFT_FIELDS_H
 #define LQ_LIBRAFT_FIELDS_H
 
@@ -30,6 +30,9 @@ uint32_t lq_libraft_followed(const struct raft *raft);
 /* Returns when the election timer was last reset. */
 uint64_t lq_libraft_election_timer_start_ms(const struct raft *raft);
 void lq_libraft_reset_election_timer(struct raft *raft, uint64_t now_ms);
+
+/* Makes the timer of a follower or candidate end at `now_ms`. */
+void lq_libraft_expire_election_timer(struct raft *raft, uint64_t now_ms);
 
 /* Makes a follower forget its leader, so that it grants pre-votes. */
 void lq_libraft_forget_leader(struct raft *raft);

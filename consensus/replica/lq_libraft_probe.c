@@ -289,7 +289,9 @@ static void forget_leader(struct probe *probe)
 static void time_out(struct probe *probe)
 {
     const struct raft_message *request;
-    probe->now_ms = raft_timeout(&probe->raft);
+    if (probe->fault == NULL) {
+        lq_libraft_expire_election_timer(&probe->raft, probe->now_ms);
+    }
     step(probe, (struct raft_event){.type = RAFT_TIMEOUT});
     request = sent(probe, RAFT_REQUEST_VOTE);
     expect(probe,

@@ -83,6 +83,7 @@ static void stop_if_too_new(struct lq_replica *replica, struct lq_message messag
 static bool receive_raft(struct lq_replica *replica, uint32_t node,
                          const struct lq_message *message)
 {
+    struct lq_peer *peer = lq_peer_find(replica, node);
     if (message->term > replica->term + TERM_STEP_MAX) {
         return false; /* such a large jump is implausible, and could exhaust the term numbers */
     }
@@ -97,9 +98,8 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
             stop_if_too_new(replica, *message);
         }
     }
-    lq_split_vote_record(replica, lq_peer_find(replica, node), message);
-    if (message->kind != LQ_MESSAGE_APPEND_RESULT ||
-        lq_rollback_check_result(replica, lq_peer_find(replica, node), message)) {
+    if (message->kind == LQ_MESSAGE_APPEND_RESULT ? lq_rollback_check_result(replica, peer, message)
+                                                  : lq_election_accepts(replica, peer, message)) {
         lq_engine_receive(replica->engine, node, message);
     }
     return true;

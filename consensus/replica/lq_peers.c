@@ -184,13 +184,13 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
     if (peer == NULL) {
         return LQ_LINK_WRONG_NODE;
     }
-    if (peer->boot != 0 && hello->boot > peer->boot && replica->leader == peer->node) {
-        lq_fast_election_leader_died(replica); /* the leader has restarted */
+    if (peer->boot != 0 && hello->boot > peer->boot) {
+        peer->has_restarted = true;
+        lq_election_peer_died(replica, peer);
     }
     peer->ready.len = peer->held.len = 0;
     peer->is_linked = true;
     peer->is_full = peer->is_refused = peer->has_received = false;
-    peer->has_restarted = peer->has_restarted || (peer->boot != 0 && hello->boot > peer->boot);
     peer->boot = hello->boot;
     peer->needs_boot_check = false;
     peer->level = hello->level;
@@ -239,8 +239,8 @@ void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_ref
         peer->is_refused = true;
         peer->refused_loop = replica->loop_ms;
     }
-    if (is_refused && replica->leader == node) {
-        lq_fast_election_leader_died(replica);
+    if (is_refused) {
+        lq_election_peer_died(replica, peer);
     }
 }
 

@@ -81,7 +81,6 @@ void lq_replica_watch_role(struct lq_replica *replica)
     if (leader != 0) {
         replica->has_had_leader = true;
         lq_leadership_observed(replica, leader);
-        lq_fast_election_end(replica); /* there is a leader again, possibly the restarted old one */
     }
     log_role(replica);
     if (role == LQ_ENGINE_LEADER && !replica->lead.is_leading) {
@@ -115,8 +114,7 @@ void lq_replica_iterate(struct lq_replica *replica)
     lq_health_iterate(replica);
     lq_engine_tick(replica->engine);
     lq_replica_watch_role(replica);
-    lq_fast_election_iterate(replica);
-    lq_split_vote_iterate(replica);
+    lq_election_iterate(replica);
     lq_reports_iterate(replica);
     lq_peers_iterate(replica);
     lq_apply(replica);
@@ -207,7 +205,7 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
     deadline = lq_earlier(deadline, lq_snapshotter_deadline(replica));
     deadline = lq_earlier(deadline, lq_creation_deadline(replica));
     deadline = lq_earlier(deadline, lq_quarantine_deadline(replica));
-    deadline = lq_earlier(deadline, lq_fast_election_deadline(replica));
+    deadline = lq_earlier(deadline, lq_election_deadline(replica));
     deadline = lq_earlier(deadline, lq_peers_deadline(replica));
     deadline = lq_earlier(deadline, lq_health_deadline(replica));
     deadline = lq_earlier(deadline, lq_dead_origins_deadline(replica));

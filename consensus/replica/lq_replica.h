@@ -268,7 +268,7 @@ enum lq_note {
     LQ_NOTE_DISK_FULL = 10,      /* the disk is full */
     LQ_NOTE_DISK_HAS_SPACE = 11, /* the disk has space again */
     /* An election starts without waiting for the timeout. `a` is the leader whose process died, or
-     * 0 if there was no leader when this node started. */
+     * 0 if there is no leader for another reason. */
     LQ_NOTE_FAST_ELECTION = 12,
     /* A membership change or leadership transfer did not complete in time. `a` is the target
      * node, and `b` is an enum lq_change_kind. */

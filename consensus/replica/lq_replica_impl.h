@@ -115,7 +115,7 @@ bool lq_report_can_write(const struct lq_report *report);
 /* Resets the timeouts for a node that starts in `term`. */
 void lq_timeouts_start(struct lq_replica *replica, uint64_t term);
 
-/* Updates `replica->timeouts` and Raft's election timeout. */
+/* Updates `replica->timeouts`, and how long a leader may be without a quorum. */
 void lq_timeouts_iterate(struct lq_replica *replica);
 
 /* Returns the time that an election is given. */
@@ -322,31 +322,36 @@ bool lq_quarantine_may_open_origins(const struct lq_replica *replica);
 void lq_quarantine_iterate(struct lq_replica *replica);
 uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
 
-/* ---- lq_fast_election.c */
+/* ---- lq_election.c */
 
-/* Schedules a fast election because the leader's process died. */
-void lq_fast_election_leader_died(struct lq_replica *replica);
+/* Starts the election timer. Call this when Raft starts. */
+void lq_election_start(struct lq_replica *replica);
 
-/* Prepares a fast election when Raft starts. `term` and `vote` are those stored on disk. */
-void lq_fast_election_start(struct lq_replica *replica, uint64_t term, uint64_t vote);
+/* Reports that the peer's process is gone: it refuses connections, or has restarted. */
+void lq_election_peer_died(struct lq_replica *replica, struct lq_peer *peer);
 
-/* Cancels the fast election because a leader is known. */
-void lq_fast_election_end(struct lq_replica *replica);
+/* Observes a Raft message. Returns false if the engine must not get it. */
+bool lq_election_accepts(struct lq_replica *replica, struct lq_peer *peer,
+                         const struct lq_message *message);
 
-void lq_fast_election_iterate(struct lq_replica *replica);
-uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
+void lq_election_iterate(struct lq_replica *replica);
+uint64_t lq_election_deadline(const struct lq_replica *replica);
 
-/* ---- lq_split_vote.c */
+/* ---- lq_ballots.c */
 
 /* Notes a peer's vote or candidacy. Ignores other Raft messages. */
-void lq_split_vote_record(const struct lq_replica *replica, struct lq_peer *peer,
-                          const struct lq_message *message);
+void lq_ballots_record(const struct lq_replica *replica, struct lq_peer *peer,
+                       const struct lq_message *message);
 
-/* Returns whether this node has voted for nobody in its term, because the candidates that have asked
- * are no better than itself. It need not wait for their election. */
-bool lq_split_vote_outranks_candidates(struct lq_replica *replica);
+/* Forgets the candidacy of a peer whose process is gone. */
+void lq_ballots_withdraw(struct lq_peer *peer);
 
-void lq_split_vote_iterate(struct lq_replica *replica);
+/* Returns whether this node should wait for the current term's election. A candidate does unless it
+ * must end a split vote. Any other node does if it would vote for a candidate that is still there. */
+bool lq_ballots_can_elect(struct lq_replica *replica);
+
+/* Repeats this candidate's request to the voters that could not vote yet. */
+void lq_ballots_ask_again(struct lq_replica *replica);
 
 /* ---- lq_apply.c */
 

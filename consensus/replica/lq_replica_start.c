@@ -179,7 +179,7 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
     replica->is_formed = term > 0;
     lq_timeouts_start(replica, term);
     lq_engine_start(replica->engine, &start, replica->now_ms);
-    lq_fast_election_start(replica, term, vote);
+    lq_election_start(replica);
     lq_replica_watch_role(replica);
 }
 

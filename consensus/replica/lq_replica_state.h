@@ -79,18 +79,19 @@ struct lq_timeouts {
      * quorum. */
     uint64_t expected_sync_ms, usual_sync_ms, own_sync_ms;
     uint64_t extra_until_ms; /* see lq_timeouts_extra_ms */
-    uint64_t led_term;       /* the latest term in which this node has known a leader */
     uint64_t settled_term;   /* the latest term that is known to have committed an entry */
 };
 
-/* What a voter has done in an election, as a candidate sees it (lq_split_vote.c). */
+/* What a voter has done in an election, as this node sees it (lq_ballots.c). */
 enum lq_ballot {
     LQ_BALLOT_ABSENT, /* it is unreachable, or cannot store a vote */
     LQ_BALLOT_PENDING,
     LQ_BALLOT_GRANTED,
     LQ_BALLOT_REFUSED,
-    LQ_BALLOT_RIVAL,        /* it is a candidate itself */
-    LQ_BALLOT_BETTER_RIVAL, /* and has a later log, or the same log and a lower ID */
+    /* From here on, it is a candidate itself. Compared with this node, it has: */
+    LQ_BALLOT_STALE_RIVAL,  /* an older log */
+    LQ_BALLOT_RIVAL,        /* the same log and a higher ID */
+    LQ_BALLOT_BETTER_RIVAL, /* a later log, or the same log and a lower ID */
     LQ_BALLOTS,
 };
 
@@ -242,17 +243,22 @@ struct lq_rollback {
     bool is_rolled_back; /* this node is stopping because its disk was rolled back */
 };
 
-/* ---- Fast elections (lq_fast_election.c). */
+/* ---- The election timer. lq_election.c describes its states. */
 
-struct lq_fast_election {
-    bool is_active;
-    bool is_starting; /* this node has not seen a leader since it started */
-    /* this node's startup triggered the election, rather than a leader's death */
-    bool is_after_start;
-    uint64_t term;        /* in which the leader died or this node started */
-    uint32_t dead_leader; /* the leader whose process died; 0: unknown */
-    uint32_t last_vote; /* the candidate that this node last voted for, read from disk at startup */
-    uint64_t at_ms;     /* time of the next attempt to start an election */
+enum lq_election_state {
+    LQ_ELECTION_STARTING,
+    LQ_ELECTION_LED,
+    LQ_ELECTION_SILENT,
+    LQ_ELECTION_VACANT,
+    LQ_ELECTION_VOTING,
+};
+
+struct lq_election {
+    enum lq_election_state state;
+    uint64_t since_ms;     /* when the state's timeout starts; in VACANT, when it ends */
+    uint64_t percent;      /* the random factor of that timeout */
+    uint64_t awaited_term; /* the latest term in which the state was LED or VOTING */
+    uint32_t dead_leader;  /* whose death caused the vacancy, or 0; only for the log */
 };
 
 /* ---- The proposer (lq_proposer.c), which forwards this node's commands to the leader. */
@@ -483,7 +489,7 @@ struct lq_replica {
     uint64_t term;
     uint32_t leader;
     bool has_had_leader; /* `leader` has been nonzero since this process started */
-    struct lq_fast_election fast_election;
+    struct lq_election election;
     struct lq_levels levels;
     struct lq_revocation_log revocations;
     struct lq_token_floor token_floor;

@@ -83,8 +83,8 @@ static void measure_quorum(struct lq_replica *replica)
         expected.n > last && lq_report_can_write(&own) ? own.expected_sync_ms : 0;
 }
 
-/* Limits `ms` to the allowed range. Rounds it up to a multiple of the configured timeout, because
- * libraft draws a new random timeout at every change. */
+/* Limits `ms` to the allowed range. Rounds it up to a multiple of the configured timeout, so that
+ * it does not follow every fluctuation. */
 static uint64_t bounded(const struct lq_replica *replica, uint64_t ms)
 {
     uint64_t step_ms = replica->options.election_ms;
@@ -113,16 +113,7 @@ uint64_t lq_timeouts_extra_ms(const struct lq_replica *replica)
 void lq_timeouts_start(struct lq_replica *replica, uint64_t term)
 {
     replica->timeouts.contact_ms = replica->timeouts.commit_ms = replica->options.election_ms;
-    replica->timeouts.settled_term = replica->timeouts.led_term = term;
-}
-
-/* Returns whether Raft's timer is waiting for a disk: a leader waits for acknowledgements, and in a
- * new term everyone waits for the votes. */
-static bool waits_for_disks(struct lq_replica *replica)
-{
-    return replica->role == LQ_ENGINE_LEADER || (replica->term != replica->timeouts.led_term &&
-                                                 !lq_engine_is_pre_voting(replica->engine) &&
-                                                 !lq_split_vote_outranks_candidates(replica));
+    replica->timeouts.settled_term = term;
 }
 
 void lq_timeouts_iterate(struct lq_replica *replica)
@@ -130,10 +121,6 @@ void lq_timeouts_iterate(struct lq_replica *replica)
     struct lq_timeouts *timeouts = &replica->timeouts;
     /* A sample of the round-trip time includes up to one ping interval of waiting. */
     uint64_t rtt_ms = lq_later(lq_peer_rtt_usual_commit_ms(replica), LQ_PING_MS) - LQ_PING_MS;
-    /* libraft keeps naming the old leader when a vote request starts a new term. */
-    if (replica->leader != 0 && lq_raftlog_last(&replica->log).term == replica->term) {
-        timeouts->led_term = replica->term;
-    }
     if (lq_raftlog_term_of(&replica->log, lq_engine_commit(replica->engine)) == replica->term) {
         timeouts->settled_term = replica->term;
     }
@@ -143,7 +130,5 @@ void lq_timeouts_iterate(struct lq_replica *replica)
                                                SYNCS_PER_TIMEOUT * timeouts->expected_sync_ms);
     timeouts->extra_until_ms = lq_later(
         timeouts->extra_until_ms, replica->now_ms + timeouts->commit_ms - timeouts->contact_ms);
-    lq_engine_set_election_timeout(
-        replica->engine, (uint32_t)(waits_for_disks(replica) ? lq_timeouts_election_ms(replica)
-                                                             : timeouts->contact_ms));
+    lq_engine_set_quorum_timeout(replica->engine, (uint32_t)lq_timeouts_election_ms(replica));
 }

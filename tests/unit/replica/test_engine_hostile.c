@@ -243,7 +243,7 @@ LQ_TEST(an_unconfigured_node_survives_any_message)
     lq_engines_advance(&engines, 2000);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
     ck_assert_ptr_null(lq_engine_fault(one->engine));
-    (void)lq_engine_skip_timeout(one->engine);
+    (void)lq_engine_campaign(one->engine);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
 }
 
@@ -376,7 +376,7 @@ LQ_LOOP_TEST(random_messages, 0, 10)
     for (int i = 0; i < 2000; i++) {
         feed_random_message(&rand);
         if (lq_rand_below(&rand, 20) == 0) {
-            (void)lq_engine_skip_timeout(one->engine);
+            (void)lq_engine_campaign(one->engine);
         }
         if (lq_rand_below(&rand, 20) == 0) {
             (void)lq_engines_submit(&engines, 1, "own");

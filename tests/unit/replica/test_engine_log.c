@@ -125,7 +125,7 @@ LQ_TEST(entries_of_older_terms_are_not_committed_by_counting)
         .kind = LQ_MESSAGE_APPEND_RESULT, .term = 3, .rejected = 0, .last_index = 3};
     append(2, 2, 2, 1, 2, 1);
     lq_engines_run_until_idle(&engines);
-    ck_assert(lq_engine_skip_timeout(one->engine));
+    ck_assert(lq_engine_campaign(one->engine));
     lq_engines_feed(
         &engines, 1, 3,
         &(struct lq_message){

@@ -211,7 +211,7 @@ LQ_TEST(an_installation_survives_a_change_of_leaders)
     lq_engines_start(&engines, 3);
     lq_engines_advance(&engines, 100);
     ck_assert(install(1));
-    ck_assert(!lq_engine_skip_timeout(three->engine));
+    ck_assert(!lq_engine_campaign(three->engine));
     ck_assert(lq_engine_transfer(one->engine, 2));
     lq_engines_advance(&engines, 100);
     ck_assert_int_eq(lq_engine_role(engines.nodes[2].engine), LQ_ENGINE_LEADER);

@@ -1,4 +1,4 @@
-/* Tests elections in the engine: voting, sole voters and fast elections. */
+/* Tests elections in the engine: voting, sole voters and campaigns. */
 #include "lq_test.h"
 #include "support/replica_engines_fixture.h"
 
@@ -106,7 +106,7 @@ LQ_TEST(pre_votes_do_not_elect_a_leader)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
-    ck_assert(lq_engine_skip_timeout(one->engine));
+    ck_assert(lq_engine_campaign(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
     give_vote(2, 2, false); /* a real vote, as if node 1 had requested it before restarting */
@@ -133,7 +133,7 @@ LQ_TEST(a_failed_election_returns_to_pre_vote)
     const struct lq_message *request;
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
-    ck_assert(lq_engine_skip_timeout(one->engine));
+    ck_assert(lq_engine_campaign(one->engine));
     give_vote(2, 2, true);
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     lq_engines_advance(&engines, 10 * LQ_ENGINES_ELECTION_MS);
@@ -219,19 +219,6 @@ static void assert_elected_in_a_new_term(void)
     ck_assert_uint_gt(lq_engine_term(one->engine), 6);
 }
 
-LQ_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
-{
-    lq_engines_done(&engines);
-    lq_engines_init(&engines, 1, 2);
-    lq_engines_start(&engines, 1);
-    heartbeat(2, 6);
-    ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
-    (void)lq_engine_skip_timeout(one->engine);
-    lq_engines_run_until_idle(&engines);
-    ck_assert(lq_engine_role(one->engine) != LQ_ENGINE_LEADER || lq_engine_term(one->engine) > 6);
-    assert_elected_in_a_new_term();
-}
-
 LQ_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
 {
     lq_engines_done(&engines);
@@ -246,66 +233,21 @@ LQ_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
     assert_elected_in_a_new_term();
 }
 
-/* ---- Fast elections. */
+/* ---- Campaigns. */
 
-/* Lets both survivors retry fast elections. Returns the winner, which must emerge within 100 ms. */
-static uint32_t elect_successor(uint32_t dead)
+LQ_TEST(a_campaign_does_not_disturb_a_live_leader)
 {
-    uint64_t since = engines.now_ms;
-    while (true) {
-        for (uint32_t id = 1; id <= 3; id++) {
-            const struct lq_engine *engine = engines.nodes[id].engine;
-            if (id == dead) {
-                continue;
-            }
-            if (lq_engine_role(engine) == LQ_ENGINE_LEADER) {
-                return id;
-            }
-            if ((engines.now_ms - since) % (10 + 7 * id) == 2 * id &&
-                lq_engine_may_skip_timeout(engine, dead)) {
-                (void)lq_engine_skip_timeout(engines.nodes[id].engine);
-            }
-        }
-        lq_engines_advance(&engines, 1);
-        ck_assert_uint_lt(engines.now_ms, since + 100);
-    }
-}
-
-LQ_TEST(a_dead_leader_is_not_waited_for)
-{
+    uint64_t term;
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 3);
-    lq_engines_stop(&engines, 3);
-    ck_assert_uint_ne(elect_successor(3), 3);
+    term = lq_engine_term(one->engine);
+    ck_assert(!lq_engine_campaign(engines.nodes[3].engine));
+    ck_assert(lq_engine_campaign(one->engine));
+    ck_assert_uint_eq(lq_engines_elect(&engines), 3);
+    ck_assert_uint_eq(lq_engine_term(one->engine), term);
 }
 
-LQ_TEST(no_fast_election_against_a_live_leader)
-{
-    lq_engines_start_all(&engines, 3);
-    lq_engines_elect_node(&engines, 3);
-    ck_assert(!lq_engine_may_skip_timeout(one->engine, 2));
-    ck_assert(!lq_engine_may_skip_timeout(engines.nodes[3].engine, 3));
-    ck_assert(lq_engine_may_skip_timeout(one->engine, 3));
-}
-
-LQ_TEST(no_fast_election_during_a_real_election)
-{
-    lq_engines_start_all(&engines, 1);
-    engines.is_mute = true;
-    heartbeat(3, 2);
-    ck_assert(lq_engine_may_skip_timeout(one->engine, 3));
-    ck_assert(lq_engine_skip_timeout(one->engine));
-    ck_assert(lq_engine_may_skip_timeout(one->engine, 3)); /* a pre-vote may be repeated */
-    engines.now_ms += 20;
-    lq_engine_set_time(one->engine, engines.now_ms);
-    ck_assert(lq_engine_skip_timeout(one->engine));
-    ck_assert_uint_eq(lq_engine_term(one->engine), 2);
-    give_vote(2, 3, true);
-    ck_assert_uint_eq(lq_engine_term(one->engine), 3);
-    ck_assert(!lq_engine_may_skip_timeout(one->engine, 3)); /* the real election is in progress */
-}
-
-LQ_TEST(no_fast_election_after_voting_for_another_node)
+LQ_TEST(a_vote_in_a_new_term_ends_the_old_leader)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -318,25 +260,10 @@ LQ_TEST(no_fast_election_after_voting_for_another_node)
                                          .is_disrupting = true},
                     NULL);
     ck_assert_uint_eq(one->start.vote, 2);
-    ck_assert(!lq_engine_may_skip_timeout(one->engine, 3));
+    ck_assert_uint_eq(lq_engine_leader(one->engine), 0);
 }
 
-/* A request in the node's own term does not end its pre-vote. */
-LQ_TEST(no_fast_election_after_voting_during_a_pre_vote)
-{
-    struct lq_message request = {.kind = LQ_MESSAGE_VOTE, .term = 3, .is_disrupting = true};
-    lq_engines_start_all(&engines, 1);
-    engines.is_mute = true;
-    lq_engines_feed(&engines, 1, 3, &request, NULL); /* refused, because the log is too short */
-    ck_assert(lq_engine_skip_timeout(one->engine));
-    request.last_index = request.last_term = 1;
-    lq_engines_feed(&engines, 1, 2, &request, NULL);
-    ck_assert_uint_eq(one->start.vote, 2);
-    ck_assert(lq_engine_is_pre_voting(one->engine));
-    ck_assert(!lq_engine_may_skip_timeout(one->engine, 0));
-}
-
-LQ_TEST(no_fast_election_before_the_log_is_durable)
+LQ_TEST(no_campaign_before_the_log_is_durable)
 {
     struct lq_message_entry entry = lq_engines_entry(2, 2, "not durable");
     lq_engines_start_all(&engines, 1);
@@ -350,36 +277,11 @@ LQ_TEST(no_fast_election_before_the_log_is_durable)
                                          .commit = 1,
                                          .count = 1},
                     &entry);
-    ck_assert(!lq_engine_skip_timeout(one->engine));
-    ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
-    /* A normal election timeout does not start an election either. */
-    lq_engines_advance(&engines, 4 * LQ_ENGINES_ELECTION_MS);
+    ck_assert(!lq_engine_campaign(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
     lq_engine_stored(one->engine, 2);
-    ck_assert(lq_engine_skip_timeout(one->engine));
+    ck_assert(lq_engine_campaign(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
-}
-
-/* To skip an election timeout, the engine permanently moves libraft's clock ahead. This must not
- * affect later timeouts. */
-LQ_TEST(skipping_a_timeout_does_not_affect_later_timeouts)
-{
-    uint32_t leader, next;
-    uint64_t term;
-    lq_engines_start_all(&engines, 3);
-    leader = lq_engines_elect(&engines);
-    for (int i = 0; i < 20; i++) {
-        lq_engines_stop(&engines, leader);
-        next = elect_successor(leader);
-        lq_engines_start(&engines, leader);
-        lq_engines_advance(&engines, 50);
-        leader = next;
-    }
-    term = lq_engine_term(engines.nodes[leader].engine);
-    lq_engines_advance(&engines, 3000);
-    ck_assert_uint_eq(lq_engines_elect(&engines), leader);
-    ck_assert_uint_eq(lq_engine_term(engines.nodes[leader].engine), term);
-    ck_assert_uint_le(lq_engine_deadline(one->engine), engines.now_ms + 2 * LQ_ENGINES_ELECTION_MS);
 }
 
 LQ_TEST(a_standby_never_becomes_a_candidate)
@@ -390,8 +292,7 @@ LQ_TEST(a_standby_never_becomes_a_candidate)
     lq_engines_elect_node(&engines, 1);
     lq_engines_stop(&engines, 1);
     lq_engines_stop(&engines, 2);
-    ck_assert(!lq_engine_may_skip_timeout(engines.nodes[3].engine, 1));
-    (void)lq_engine_skip_timeout(engines.nodes[3].engine);
+    ck_assert(!lq_engine_campaign(engines.nodes[3].engine));
     lq_engines_advance(&engines, 2000);
     ck_assert_int_eq(lq_engine_role(engines.nodes[3].engine), LQ_ENGINE_FOLLOWER);
 }

@@ -253,6 +253,19 @@ void lq_engines_run_until_idle(struct lq_engines *engines)
     } while (deliver(engines));
 }
 
+/* A minimal election timer, with a different timeout on each node. */
+static void run_election_timer(struct lq_engines *engines, uint32_t id)
+{
+    struct lq_engine *engine = engines->nodes[id].engine;
+    uint64_t silent_ms = engines->now_ms - lq_engine_contact_ms(engine);
+    if (silent_ms >= LQ_ENGINES_ELECTION_MS) {
+        lq_engine_forget_leader(engine);
+    }
+    if (silent_ms >= LQ_ENGINES_ELECTION_MS + id * LQ_ENGINES_HEARTBEAT_MS) {
+        (void)lq_engine_campaign(engine);
+    }
+}
+
 void lq_engines_advance(struct lq_engines *engines, uint64_t ms)
 {
     for (uint64_t i = 0; i < ms; i++) {
@@ -262,6 +275,7 @@ void lq_engines_advance(struct lq_engines *engines, uint64_t ms)
             if (engine != NULL) {
                 lq_engine_set_time(engine, engines->now_ms);
                 lq_engine_tick(engine);
+                run_election_timer(engines, id);
             }
         }
         lq_engines_run_until_idle(engines);
@@ -295,7 +309,7 @@ uint32_t lq_engines_elect(struct lq_engines *engines)
 
 void lq_engines_elect_node(struct lq_engines *engines, uint32_t id)
 {
-    ck_assert(lq_engine_skip_timeout(engines->nodes[id].engine));
+    ck_assert(lq_engine_campaign(engines->nodes[id].engine));
     lq_engines_run_until_idle(engines);
     ck_assert_uint_eq(lq_engines_elect(engines), id);
 }
