@@ -44,34 +44,46 @@ static bool is_faster(const struct lq_replica *replica, const struct lq_peer *pe
            match > lq_engine_last_stored(replica->engine);
 }
 
-/* Returns the most up-to-date voter that could take over, or 0. Unless `own_sync_ms` is 0, it must
- * belong to a quorum of faster voters, because commits would otherwise gain nothing. */
+/* Returns whether a quorum of the other voters may be faster than this leader. One that has fallen
+ * silent counts, because it may be cut off from this node alone. */
+static bool may_be_outpaced(struct lq_replica *replica, uint64_t own_sync_ms)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    size_t n = 0;
+    for (size_t i = 0; i < members->n; i++) {
+        const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
+        if (members->items[i].role != LQ_ROLE_VOTER ||
+            members->items[i].node == replica->options.node) {
+            continue;
+        }
+        n += lq_health_is_responsive(replica, peer)
+                 ? is_healthy_voter(replica, peer) && is_faster(replica, peer, own_sync_ms)
+                 : peer == NULL || !peer->is_refused;
+    }
+    return n > lq_members_n_voters(members) / 2;
+}
+
+/* Returns the most up-to-date voter that could take over, or 0. Unless `own_sync_ms` is 0, it must be
+ * faster than that. */
 static uint32_t find_successor(const struct lq_replica *replica, uint64_t own_sync_ms)
 {
     uint64_t best_match = 0;
     uint32_t best = 0;
-    size_t n_faster = 0;
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
         uint64_t match = lq_engine_match(replica->engine, peer->node);
-        if (!is_healthy_voter(replica, peer) ||
-            (own_sync_ms != 0 && !is_faster(replica, peer, own_sync_ms))) {
-            continue;
-        }
-        n_faster++;
-        if (match > best_match && !is_backing_off(replica, peer)) {
+        if (match > best_match && is_healthy_voter(replica, peer) &&
+            !is_backing_off(replica, peer) &&
+            (own_sync_ms == 0 || is_faster(replica, peer, own_sync_ms))) {
             best = peer->node;
             best_match = match;
         }
-    }
-    if (own_sync_ms != 0 && n_faster <= lq_members_n_voters(lq_replica_members(replica)) / 2) {
-        return 0;
     }
     return best;
 }
 
 /* Returns the voter to which this leader should hand over unasked, or 0. */
-static uint32_t find_due_successor(const struct lq_replica *replica)
+static uint32_t find_due_successor(struct lq_replica *replica)
 {
     const struct lq_report own = lq_reports_own(replica);
     uint64_t sync_ms = lq_later(own.usual_sync_ms,
@@ -79,9 +91,11 @@ static uint32_t find_due_successor(const struct lq_replica *replica)
     if (!lq_report_can_write(&own) || (replica->is_leaving && !replica->proposer.is_open)) {
         return find_successor(replica, 0);
     }
-    return sync_ms >= HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms
-               ? find_successor(replica, sync_ms)
-               : 0;
+    if (sync_ms < HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms ||
+        !may_be_outpaced(replica, sync_ms)) {
+        return 0; /* commits would be no faster after the election */
+    }
+    return find_successor(replica, sync_ms);
 }
 
 /* ---- The transfer. */

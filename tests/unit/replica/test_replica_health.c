@@ -174,6 +174,15 @@ LQ_TABLE_TEST(a_leader_hands_over_only_to_a_faster_quorum, handovers)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term);
 }
 
+/* Node 2 would stay loyal to the leader, which can commit nothing without its own disk. */
+LQ_TEST(a_stalled_leader_hands_over_although_it_is_cut_off_from_a_voter)
+{
+    nodes.is_cut[1][3] = nodes.is_cut[3][1] = true;
+    sync_ms[1] = HUNG;
+    work(1000);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+}
+
 LQ_LOOP_TEST(no_transfer_starts_to_an_unhealthy_voter, 0, N_FAULTS)
 {
     faults[_i].inject();
