@@ -65,20 +65,24 @@ static void enter_vacant(struct lq_replica *replica, uint64_t delay_ms)
           replica->now_ms + delay_ms + lq_replica_random(replica, 0, JITTER_MS));
 }
 
+static bool is_new_term(const struct lq_replica *replica)
+{
+    return replica->term != replica->election.awaited_term;
+}
+
 /* Makes the transitions that follow from Raft's state and the ballots. */
 static void advance(struct lq_replica *replica)
 {
     const struct lq_election *election = &replica->election;
-    bool is_new_term = replica->term != election->awaited_term;
     if (replica->leader != 0) {
-        if (election->state != LQ_ELECTION_LED || is_new_term) {
+        if (election->state != LQ_ELECTION_LED || is_new_term(replica)) {
             enter(replica, LQ_ELECTION_LED, replica->now_ms);
         }
         return;
     }
-    if (is_new_term && lq_ballots_can_elect(replica)) {
+    if (is_new_term(replica) &&
+        (lq_engine_wants_votes(replica->engine) || lq_ballots_can_elect(replica))) {
         enter(replica, LQ_ELECTION_VOTING, replica->now_ms);
-        return;
     }
     switch (election->state) {
     case LQ_ELECTION_STARTING:
@@ -91,7 +95,7 @@ static void advance(struct lq_replica *replica)
         enter(replica, LQ_ELECTION_SILENT, lq_engine_contact_ms(replica->engine));
         break;
     case LQ_ELECTION_VOTING:
-        if (is_new_term) {
+        if (is_new_term(replica)) {
             enter(replica, LQ_ELECTION_SILENT, replica->now_ms);
         } else if (!lq_ballots_can_elect(replica)) {
             /* Of the candidates in a split vote, only one gets here, so it has no need to queue. */

@@ -99,6 +99,20 @@ static bool had_work(struct sim_checks *checks, uint64_t us)
     return false;
 }
 
+/* A node's health counts anew when its voters change, because the old ones may have had no quorum. */
+static void observe(struct sim_observed_node *node)
+{
+    const struct lq_members *members = lq_replica_members(node->replica);
+    uint64_t voters = 0;
+    for (size_t i = 0; i < members->n; i++) {
+        voters |= (uint64_t)(members->items[i].role == LQ_ROLE_VOTER) << members->items[i].node;
+    }
+    if (voters != node->voters || sim_node_is_impaired(node->checks->sim, node->node)) {
+        node->impaired_us = sim_now(node->checks->sim);
+    }
+    node->voters = voters;
+}
+
 void sim_stalls_check(struct sim_checks *checks)
 {
     uint64_t now_us = sim_now(checks->sim), since_us = now_us - stall_us(checks);
@@ -107,8 +121,8 @@ void sim_stalls_check(struct sim_checks *checks)
     }
     checks->stalls_scanned_us = now_us;
     for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
-        if (checks->nodes[id].replica != NULL && sim_node_is_impaired(checks->sim, id)) {
-            checks->nodes[id].impaired_us = now_us;
+        if (checks->nodes[id].replica != NULL) {
+            observe(&checks->nodes[id]);
         }
     }
     /* A new cluster waits for all of its members, so the check begins with the first grant. */

@@ -105,7 +105,8 @@ void sim_checks_node_fault(struct sim_checks *checks, uint32_t node, const char 
 
 void sim_checks_node_resumed(struct sim_checks *checks, uint32_t node, uint64_t paused_us)
 {
-    const struct sim_observed_node *observed = node_at(checks, node);
+    struct sim_observed_node *observed = node_at(checks, node);
+    observed->impaired_us = sim_now(checks->sim);
     if (observed->is_leading && observed->lead_term == checks->term) {
         checks->leader_paused_ms += paused_us / SIM_MS;
     }

@@ -142,7 +142,8 @@ struct sim_observed_node {
     uint64_t serving_us;  /* when the node began serving clients after its last start, or 0 */
     uint64_t level_us;    /* when the node learned that feature level 2 is active, or 0 */
     uint64_t fault_us;    /* time of the latest fault on this node */
-    uint64_t impaired_us; /* when sim_node_is_impaired was last seen to be true */
+    uint64_t impaired_us; /* when it was last seen to be impaired, or with new voters */
+    uint64_t voters;      /* bit set of the voters in its configuration */
     bool had_fault;
     bool is_tainted;          /* its state may have come from a deliberately corrupted node */
     uint64_t index;           /* the entry last applied, or being applied */

@@ -237,6 +237,35 @@ LQ_TEST(a_pre_vote_does_not_count_after_the_node_has_voted)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term);
 }
 
+static enum lq_nodes_fate silence_three(uint32_t from, uint32_t to,
+                                        const struct lq_message *message)
+{
+    (void)to;
+    return from == 3 && message->kind == LQ_MESSAGE_VOTE ? LQ_NODES_DROP : LQ_NODES_PASS;
+}
+
+/* Node 2 learns of its rival in the iteration in which it wins the pre-vote. */
+LQ_TEST(a_vote_that_is_split_from_the_start_is_retried_at_once)
+{
+    struct lq_replica_status status = lq_nodes_status(&nodes, 2);
+    nodes.filter = drop_vote_messages;
+    lq_nodes_kill(&nodes, 1);
+    advance(10);
+    lq_nodes_deliver(&nodes, 3, 2,
+                     &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT,
+                                          .term = status.term + 1,
+                                          .is_pre_vote = true,
+                                          .is_granted = true});
+    lq_nodes_deliver(&nodes, 3, 2,
+                     &(struct lq_message){.kind = LQ_MESSAGE_VOTE,
+                                          .term = status.term + 1,
+                                          .last_index = status.last_index,
+                                          .last_term = status.term});
+    nodes.filter = silence_three;
+    advance(100);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+}
+
 static enum lq_nodes_fate drop_real_votes(uint32_t from, uint32_t to,
                                           const struct lq_message *message)
 {
@@ -259,13 +288,6 @@ LQ_TEST(a_voter_that_restarts_waits_for_the_election_in_progress)
     lq_nodes_start(&nodes, 3);
     advance(200);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).term, term);
-}
-
-static enum lq_nodes_fate silence_three(uint32_t from, uint32_t to,
-                                        const struct lq_message *message)
-{
-    (void)to;
-    return from == 3 && message->kind == LQ_MESSAGE_VOTE ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
 /* Node 2 votes for node 3, but node 1 wins the term. Node 3 then leaves the next election to node 2. */
