@@ -10,7 +10,8 @@
 
 #define KEYS        24
 #define NODES       3
-#define CHECKPOINT  5000 /* commands between comparisons */
+#define CLAIMS      3    /* per key */
+#define CHECKPOINT  5000 /* commands between comparisons; more from level 4, for its rare cases */
 #define CHECKPOINTS 6
 
 struct known {
@@ -65,6 +66,22 @@ static const struct known level_3[CHECKPOINTS] = {
      2914},
 };
 
+/* The results of release 0.4.0 (commit 1d6a844a). */
+static const struct known level_4[CHECKPOINTS] = {
+    {UINT64_C(0x537acec24687f6ae), UINT64_C(0x0d758c6998e42aa8), UINT64_C(0xe63da8d2c8224791),
+     5149},
+    {UINT64_C(0xec0bfb4b6758cec4), UINT64_C(0x50aabacf9d86792f), UINT64_C(0x9b56a6d9382ae3e7),
+     5932},
+    {UINT64_C(0xfda69841d5afe3b0), UINT64_C(0x307db063fced8365), UINT64_C(0xe93215c552dc3325),
+     5914},
+    {UINT64_C(0xce5ec940523a009b), UINT64_C(0xa8b4cdc5cf8dce1c), UINT64_C(0x22b4c18f0b34e758),
+     6082},
+    {UINT64_C(0xb9aa3b5147960059), UINT64_C(0x4beb2a46e36e468b), UINT64_C(0x02b146fee8419ce4),
+     6098},
+    {UINT64_C(0x1c0575f17e9eeefe), UINT64_C(0x011d233f6fad81ba), UINT64_C(0x5392ce4da99e6d09),
+     5157},
+};
+
 /* Generator of the command sequence, which must depend on nothing outside this file. */
 struct history {
     struct lq_table *table;
@@ -72,6 +89,7 @@ struct history {
     struct lq_stamp stamp;
     uint64_t random, incarnation[NODES + 1], seq[NODES + 1];
     uint64_t seen; /* hash of all outcomes so far */
+    struct lq_claim claims[KEYS][CLAIMS];
     uint8_t level;
 };
 
@@ -102,6 +120,13 @@ static void apply(struct history *history, const struct lq_command *command)
         mix(&history->seen, outcome->seq);
         mix(&history->seen, outcome->token);
         mix(&history->seen, outcome->stamp_ms);
+        if (history->level >= 4) { /* some states of a claim are too brief for a checkpoint */
+            struct lq_origin_state origin = {0};
+            (void)lq_table_origin(history->table, outcome->origin.node, &origin);
+            mix(&history->seen, origin.n_claimed); /* decides when a leader closes the origin */
+            mix(&history->seen, outcome->slot);
+            mix(&history->seen, lq_table_digest(history->table));
+        }
     }
 }
 
@@ -110,7 +135,8 @@ static void open_or_close(struct history *history, uint32_t node)
     struct lq_command command = {.type = LQ_COMMAND_ORIGIN_CLOSE, .origin.node = node};
     if (draw(history, 4) > 0) {
         command.type = LQ_COMMAND_ORIGIN_OPEN;
-        history->incarnation[node] += draw(history, 3);
+        /* Reopening an incarnation makes the table skip its commands, which keeps queues short. */
+        history->incarnation[node] += history->level >= 4 ? 1 : draw(history, 3);
         history->seq[node] = 0;
     }
     command.origin.incarnation = history->incarnation[node];
@@ -168,7 +194,64 @@ static void modernize(struct history *history, struct lq_command *command)
     }
 }
 
-static void request(struct history *history, struct lq_command command, uint32_t node)
+/* Returns the first attempt of a new claim, or a late, repeated or further one of a recent claim. */
+static struct lq_claim draw_claim(struct history *history, size_t key)
+{
+    struct lq_claim *claim = &history->claims[key][draw(history, CLAIMS)];
+    if (claim->attempt == 0 || draw(history, 4) == 0) {
+        for (size_t i = 0; i < LQ_CLAIM_ID_LEN; i++) {
+            claim->id[i] = (uint8_t)draw(history, 256);
+        }
+        claim->attempt = 1;
+    } else if (claim->attempt > 1 && draw(history, 6) == 0) {
+        claim->attempt--;
+    } else if (draw(history, 6) > 0) {
+        claim->attempt++;
+    }
+    return *claim;
+}
+
+/* Uses the features of level 4 in a level 3 request. Every other key mostly serves as a pool. */
+static void use_claims(struct history *history, struct lq_command *command, size_t key)
+{
+    struct lq_holder holder;
+    if (command->type == LQ_COMMAND_CANCEL) {
+        command->type = draw(history, 2) == 0 ? LQ_COMMAND_SUSPEND : LQ_COMMAND_CANCEL;
+    } else if (command->type == LQ_COMMAND_ACQUIRE) {
+        if (draw(history, 5) > 0) {
+            command->claim = draw_claim(history, key);
+            command->pool = draw(history, 10) > 0 ? key % 2 * UINT64_C(0x0123456789abcdef) : 2;
+        }
+    } else if (command->type == LQ_COMMAND_RELEASE && draw(history, 2) == 0) {
+        command->type = LQ_COMMAND_ABANDON;
+        command->token = 0;
+        command->claim = draw_claim(history, key);
+    } else if (command->type != LQ_COMMAND_FORCE_RELEASE &&
+               lq_table_holder(history->table, command->key, command->key_len, draw(history, 2),
+                               &holder)) {
+        command->token = holder.token; /* a random token would seldom reach a claim's grant */
+        if (command->type != LQ_COMMAND_RELEASE && draw(history, 3) == 0) {
+            command->type = LQ_COMMAND_CONFIRM;
+        }
+    }
+}
+
+static void change_revocation(struct history *history)
+{
+    struct lq_revocation_change change = {.action = LQ_REVOCATION_ADD};
+    struct lq_revocation *revocation = &change.revocation;
+    *revocation = (struct lq_revocation){.at_ms = history->stamp.time_ms, .by = "ops"};
+    (void)snprintf(revocation->subject, sizeof revocation->subject, "web-%u",
+                   (unsigned)draw(history, 12));
+    memcpy(revocation->reason, "stolen", draw(history, sizeof "stolen"));
+    revocation->covers_peers = draw(history, 2) == 0;
+    if (draw(history, 3) == 0) {
+        change.action = LQ_REVOCATION_LIFT;
+    }
+    lq_table_change_revocation(history->table, &change);
+}
+
+static void request(struct history *history, struct lq_command command, uint32_t node, size_t key)
 {
     static const uint8_t types[] = {
         LQ_COMMAND_ACQUIRE, LQ_COMMAND_ACQUIRE, LQ_COMMAND_ACQUIRE,
@@ -195,6 +278,9 @@ static void request(struct history *history, struct lq_command command, uint32_t
     if (history->level >= 2) {
         modernize(history, &command);
     }
+    if (history->level >= 4) {
+        use_claims(history, &command, key);
+    }
     apply(history, &command);
 }
 
@@ -203,14 +289,17 @@ static void change_limits(struct history *history)
 {
     history->stamp.limits.lease_ms = draw(history, 2) == 0 ? 100000 : 300000;
     if (history->level >= 3) {
-        history->stamp.limits.lock_quota.limit = 5 * (uint32_t)draw(history, 3);
+        history->stamp.limits.lock_quota.limit =
+            (history->level >= 4 ? 15 : 5) * (uint32_t)draw(history, 3);
     }
 }
 
 static void step(struct history *history)
 {
     char key[16];
-    int len = snprintf(key, sizeof key, "key %u", (unsigned)draw(history, KEYS));
+    /* Claims matter most on contended keys. */
+    size_t number = draw(history, history->level >= 4 && draw(history, 2) == 0 ? 4 : KEYS);
+    int len = snprintf(key, sizeof key, "key %zu", number);
     uint64_t last = lq_table_counts(history->table).last_token, what = draw(history, 100);
     uint32_t node = (uint32_t)(1 + draw(history, NODES));
     struct lq_command command = {.key = (const uint8_t *)key, .key_len = (uint16_t)len};
@@ -225,8 +314,10 @@ static void step(struct history *history)
     } else if (history->level >= 2 && what < 16) {
         command.type = LQ_COMMAND_ADMIT;
         apply(history, &command);
+    } else if (history->level >= 4 && what < 17) {
+        change_revocation(history);
     } else {
-        request(history, command, node);
+        request(history, command, node, number);
     }
 }
 
@@ -266,16 +357,19 @@ static void begin(struct history *history, uint8_t level)
 
 LQ_FIXTURE(.timeout_s = 60);
 
-LQ_LOOP_TEST(matches_the_release, 1, 4)
+LQ_LOOP_TEST(matches_the_release, 1, 5)
 {
-    static const struct known *const releases[] = {NULL, level_1, level_2, level_3};
+    static const struct known *const releases[] = {NULL, level_1, level_2, level_3, level_4};
     const struct known *known = releases[_i];
     struct history history;
     begin(&history, (uint8_t)_i);
     for (size_t at = 0; at < CHECKPOINTS; at++) {
         struct known is;
-        for (int i = 0; i < CHECKPOINT; i++) {
+        for (int i = 0; i < (_i >= 4 ? 5 : 1) * CHECKPOINT; i++) {
             step(&history);
+            if (_i >= 4 && i % 500 == 0) { /* few snapshots have a waiter with a pool */
+                mix(&history.seen, checkpoint_of(&history).snapshot);
+            }
         }
         is = checkpoint_of(&history);
         ck_assert_uint_eq(is.outcomes, known[at].outcomes);
