@@ -2,6 +2,7 @@
 
 #include "lq_check.h"
 #include "lq_distinguished_name.h"
+#include "lq_key_ids.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>
@@ -67,19 +68,18 @@ bool lq_certificate_ids(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
                         struct lq_cert_id ret_ids[LQ_CERT_IDS])
 {
     uint8_t serial[64];
-    size_t key_len = sizeof ret_ids[0].bytes, serial_len = sizeof serial;
+    size_t serial_len = sizeof serial;
     struct lq_cert_id issuer_id;
     gnutls_datum_t name;
-    if (gnutls_x509_crt_get_key_id(cert, GNUTLS_KEYID_USE_SHA256, ret_ids[0].bytes, &key_len) < 0 ||
-        gnutls_x509_crt_get_serial(cert, serial, &serial_len) < 0 ||
+    if (!lq_key_ids(cert, ret_ids) || gnutls_x509_crt_get_serial(cert, serial, &serial_len) < 0 ||
         gnutls_x509_crt_get_raw_issuer_dn(cert, &name) < 0) {
         return false;
     }
     issuer_id = lq_distinguished_name_id((struct lq_der){name.data, name.size});
     gnutls_free(name.data);
-    ret_ids[1] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
+    ret_ids[LQ_KEY_IDS] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
     issuer_id = issuer_key_id(cert, issuer, &issuer_id);
-    ret_ids[2] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
+    ret_ids[LQ_KEY_IDS + 1] = lq_certificate_serial_id(&issuer_id, serial, serial_len);
     return true;
 }
 

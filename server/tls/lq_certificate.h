@@ -23,8 +23,9 @@ struct lq_cert_id {
 #define LQ_CERTIFICATE_NAME_BYTES   512
 #define LQ_CERTIFICATE_KEY_ID_BYTES 128
 
-/* The number of ids per certificate. */
-#define LQ_CERT_IDS 3
+/* The number of ids per public key (lq_key_ids.h), and per certificate. */
+#define LQ_KEY_IDS  3
+#define LQ_CERT_IDS (LQ_KEY_IDS + 2)
 
 /* When a certificate expires, and from when on that deserves a warning, in Unix time. */
 struct lq_expiry {
@@ -38,9 +39,9 @@ struct lq_cert_id lq_cert_id_of(const void *bytes, size_t len);
 
 int lq_cert_id_compare(const void *one, const void *other);
 
-/* Computes a certificate's ids: from its public key, from its issuer's name and its serial number,
- * and from its issuer's key identifier and its serial number. `issuer` is the issuer's certificate,
- * or NULL if it is unknown. Returns false if the certificate cannot be read. */
+/* Computes a certificate's ids: those of its public key, one from its issuer's name and its serial
+ * number, and one from its issuer's key identifier and its serial number. `issuer` is the issuer's
+ * certificate, or NULL if it is unknown. Returns false if the certificate cannot be read. */
 bool lq_certificate_ids(gnutls_x509_crt_t cert, gnutls_x509_crt_t issuer,
                         struct lq_cert_id ret_ids[LQ_CERT_IDS]);
 

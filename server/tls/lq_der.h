@@ -10,6 +10,7 @@
 #define LQ_DER_INTEGER  0x02
 #define LQ_DER_BITS     0x03
 #define LQ_DER_OCTETS   0x04
+#define LQ_DER_NULL     0x05
 #define LQ_DER_OID      0x06
 #define LQ_DER_SEQUENCE 0x30
 #define LQ_DER_SET      0x31

@@ -49,8 +49,11 @@ const char *lq_revoked_subjects_check(const struct lq_revocations *set, enum lq_
         }
         name += len;
     }
-    for (size_t i = 0; i < identity->n_ids; i += LQ_CERT_IDS) {
+    for (size_t i = 0; i < identity->n_ids; i++) {
         char subject[LQ_SUBJECT_DIGEST_SIZE];
+        if (i % LQ_CERT_IDS >= LQ_KEY_IDS) {
+            continue;
+        }
         lq_subject_of_digest(identity->ids[i].bytes, subject);
         if (is_refused(set, port, subject, sizeof subject - 1)) {
             return "the certificate's key is revoked: see loquet revocations";

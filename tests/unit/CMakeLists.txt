@@ -27,6 +27,9 @@ function(loquet_unit_test file)
     if(name STREQUAL admin_status_json) # parses the server's JSON with the CLI's code
         target_link_libraries(test_${name} PRIVATE lq_cli_core)
     endif()
+    if(name STREQUAL certificate_ids) # compares the server's key digests with the CLI's
+        target_link_libraries(test_${name} PRIVATE OpenSSL::Crypto)
+    endif()
     if(name MATCHES "^(members|engine_memory)$") # these check libraft's encoding and its memory use
         target_link_libraries(test_${name} PRIVATE lq_libraft)
     endif()
