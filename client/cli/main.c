@@ -237,14 +237,14 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "status",
      .usage = "",
      .summary = "Show the status of each cluster node, or of a standalone server",
-     .details =
-         "Queries each admin address. Exits with 0 if all members responded, belong to one\n"
-         "cluster, are ready and have a leader. Otherwise it lists the problems and exits\n"
-         "with 77, or with 69 if no node responded. With TLS it also reports certificate\n"
-         "expiry, nodes that still accept plaintext, and failed certificate or ACL reloads.\n"
-         "\n"
-         "It also shows how full each limit and quota is, and the largest users. A limit\n"
-         "that is 80% full gets a warning, which does not change the exit code.\n",
+     .details = "Queries each admin address. Exits with 0 if these nodes are ready, belong to one\n"
+                "cluster, have a leader, and find all other members reachable and healthy.\n"
+                "Otherwise it lists the problems and exits with 77, or with 69 if no node\n"
+                "responded. With TLS it also reports certificate expiry, nodes that still accept\n"
+                "plaintext, and failed certificate or ACL reloads.\n"
+                "\n"
+                "It also shows how full each limit and quota is, and the largest users. A limit\n"
+                "that is 80% full gets a warning, which does not change the exit code.\n",
      .options = ADMIN,
      .run = lq_cmd_status},
     {.name = "member",

@@ -152,17 +152,45 @@ class Status(CliCase):
         self.assertIn("node 1 at %s belongs to cluster 0000000000000001" % two.admin(1), out)
 
     def test_members_that_were_not_asked(self):
-        """The removed nodes are named, but the exit status of a check of a single node is not affected."""
-        cluster = Cluster().start(self, 1, 2)
-        status, out, _ = self.loquet("status", "--admin", cluster.admins)
+        """They are named, but do not affect the exit status while the others reach them."""
+        cluster = Cluster().start(self)
+        status, out, _ = self.loquet("status", "--admin", cluster.admin(1))
         self.assertEqual(status, 0)
         self.assertIn("node 3, a voter with the peer address 127.0.0.1:7003, was not queried", out)
+        cluster.end(3)
         dead = free_endpoint()
         problems = self.ask("status", "--admin", cluster.admins + "," + dead, code=77)["problems"]
         self.assertEqual(len(problems), 2, problems)
         self.assertIn(dead + " returned no status: Connection refused", problems[0])
         self.assertIn("node 3", problems[1])
         self.assertIn("did not respond", problems[1])
+
+    def seeing(self, cluster, node, peer, **fields):
+        """Makes `node` report these fields of `peer`, and warn that it is unreachable."""
+        status = type(cluster).status(cluster, node)
+        next(each for each in status["peers"] if each["node"] == peer).update(fields)
+        status["warnings"] = [{"code": "no_spare_voter", "message": "no spare voter: node %d is unreachable" % peer}]
+        cluster.status = lambda asked: status if asked == node else type(cluster).status(cluster, asked)
+
+    def test_an_unhealthy_member_need_not_be_asked(self):
+        cluster = Cluster().start(self)
+        for node in (1, 2):
+            for fields, said in (({"up": False}, "is unreachable from node %d" % node), ({"health": "unreachable"}, "is unreachable"),
+                                 ({"health": "hung_disk"}, "hung"), ({"health": "full_disk"}, "full"), ({"health": "behind"}, "keep up")):
+                with self.subTest(node=node, fields=fields):
+                    self.seeing(cluster, node, 3, **fields)
+                    answer = self.ask("status", "--admin", cluster.admin(node), code=77)
+                    self.assertRegex("".join(answer["problems"]), "^node 3.*" + said)
+                    self.assertIn("warning: no spare voter: node 3 is unreachable", answer["notes"])
+
+    def test_a_ready_node_is_never_called_unreachable(self):
+        """A new link counts as unreachable until its first ping is echoed. A missing link is a problem, because the two
+        nodes cannot form a quorum without the third."""
+        cluster = Cluster().start(self)
+        for is_up, code, problems in ((True, 0, []), (False, 77, ["nodes 2 and 3 are not connected to each other"])):
+            self.seeing(cluster, 3, 2, up=is_up, health="unreachable")
+            answer = self.ask("status", "--admin", cluster.admins, code=code)
+            self.assertEqual((answer["problems"], answer["notes"]), (problems, []))
 
     def test_the_leader_knows_the_members(self):
         """A follower that was away still has one that was removed."""

@@ -8,10 +8,10 @@ from securecase import SecureCase, lqpki, text_of
 
 
 class Warnings(SecureCase):
-    def loquet(self, servers, *words):
+    def loquet(self, servers, *words, code=0):
         admins = ",".join("%s:%d" % server.admin for server in servers)
         done = self.run_loquet(self.ops if servers[0].tls else None, *words, LOQUET_ADMIN=admins)
-        self.assertEqual(done.returncode, 0, done)
+        self.assertEqual(done.returncode, code, done)
         return done.stdout
 
     def warnings(self, server):
@@ -27,7 +27,7 @@ class Warnings(SecureCase):
         self.wait_for(cluster.running(), "no_spare_voter", False)
         cluster[2].kill()
         self.wait_for(cluster.running(), "no_spare_voter")
-        printed = self.loquet(cluster.running(), "status")
+        printed = self.loquet(cluster.running(), "status", code=77)  # for the missing member, not for the warning
         self.assertEqual(printed.count("warning: no spare voter: node 2 is unreachable"), 1, printed)
         cluster[2].start()
         self.wait_for(cluster.running(), "no_spare_voter", False)

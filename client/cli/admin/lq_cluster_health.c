@@ -130,7 +130,45 @@ void lq_health_add_once(json_t *lines, json_t *line)
     (void)json_array_append_new(lines, line);
 }
 
-/* Adds the nodes' own warnings, each message once. Skips two that other checks report. */
+/* Returns what `node` reports of its peer `id`, or NULL. */
+static const json_t *peer_of(const struct lq_health_node *node, uint32_t id)
+{
+    const json_t *peers = json_object_get(node->json, "peers");
+    for (size_t i = 0; i < json_array_size(peers); i++) {
+        if (json_integer_value(json_object_get(json_array_get(peers, i), "node")) == id) {
+            return json_array_get(peers, i);
+        }
+    }
+    return NULL;
+}
+
+static bool is_unlinked(const json_t *peer)
+{
+    return json_is_false(json_object_get(peer, "up"));
+}
+
+/* Releases before 0.4.0 report only the link. */
+static bool is_unreachable(const json_t *peer)
+{
+    return is_unlinked(peer) || lq_json_is_text(peer, "health", "unreachable");
+}
+
+/* Returns whether `node` considers a peer unreachable that has just reported being ready. It does so
+ * on every new link, until the peer has echoed its first ping. */
+static bool misjudges_peer(const struct lq_health_node *node, const struct lq_health_node *nodes,
+                           size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.is_ready &&
+            is_unreachable(peer_of(node, nodes[i].status.node))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds the nodes' own warnings, each message once. Skips two that other checks report, and a count of
+ * healthy voters that their own statuses contradict. */
 static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -138,7 +176,9 @@ static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size
         for (size_t at = 0; at < json_array_size(warnings); at++) {
             const json_t *warning = json_array_get(warnings, at);
             const char *message = lq_json_text(warning, "message");
-            if (message != NULL && !lq_json_is_text(warning, "code", "bootstrap") &&
+            bool is_wrong = lq_json_is_text(warning, "code", "no_spare_voter") &&
+                            misjudges_peer(&nodes[i], nodes, n);
+            if (message != NULL && !is_wrong && !lq_json_is_text(warning, "code", "bootstrap") &&
                 !lq_json_is_text(warning, "code", "address_mismatch")) {
                 lq_health_add_once(notes, json_sprintf("warning: %s", message));
             }
@@ -238,26 +278,59 @@ static const struct lq_health_node *best_of(const struct lq_health *health,
     return best;
 }
 
-/* Reports each member whose status is missing. If any status query failed, the missing member is
- * reported as a problem. If all queries succeeded, the member was simply not queried. That may be
- * intentional, so the member is reported only in an informational note. */
+/* Reports a member whose status is missing. That is a problem if any status query failed, or if a
+ * node cannot reach the member. Otherwise the member was simply not queried, which may be
+ * intentional. */
+static void report_missing(const struct lq_health *health, const struct lq_health_node *nodes,
+                           size_t n, const struct lq_reply_member *member)
+{
+    json_t *lines = health->notes;
+    char state[64] = "was not queried: pass its admin address too";
+    if (health->n_answered < n) {
+        lines = health->problems;
+        (void)snprintf(state, sizeof state, "did not respond");
+    }
+    for (size_t i = 0; i < n && lines == health->notes; i++) {
+        if (nodes[i].status.is_ready && is_unreachable(peer_of(&nodes[i], member->node))) {
+            lines = health->problems;
+            (void)snprintf(state, sizeof state, "is unreachable from node %" PRIu32,
+                           nodes[i].status.node);
+        }
+    }
+    lq_health_add(lines, "node %" PRIu32 ", a %s with the peer address %s, %s", member->node,
+                  member->role, member->address, state);
+}
+
+/* Reports the ready nodes that have no link to `own`. The two may need each other for a quorum once
+ * a third one stops. */
+static void check_links(json_t *problems, const struct lq_health_node *nodes, size_t n,
+                        const struct lq_health_node *own)
+{
+    for (size_t i = 0; i < n; i++) {
+        uint32_t one = nodes[i].status.node, other = own->status.node;
+        if (nodes[i].status.is_ready && is_unlinked(peer_of(&nodes[i], other))) {
+            lq_health_add_once(problems,
+                               json_sprintf("nodes %" PRIu32 " and %" PRIu32
+                                            " are not connected to each other",
+                                            one < other ? one : other, one < other ? other : one));
+        }
+    }
+}
+
 static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
                           size_t n)
 {
-    bool was_asked = health->n_answered < n;
     const struct lq_health_node *best = best_of(health, nodes, n);
     static struct lq_reply_members members;
     if (best == NULL || !lq_reply_members(best->json, &members)) {
         return;
     }
     for (size_t i = 0; i < members.n; i++) {
-        const struct lq_reply_member *member = &members.items[i];
-        if (lq_health_find(nodes, n, member->node) == NULL) {
-            lq_health_add(was_asked ? health->problems : health->notes,
-                          "node %" PRIu32 ", a %s with the peer address %s, %s", member->node,
-                          member->role, member->address,
-                          was_asked ? "did not respond"
-                                    : "was not queried: pass its admin address too");
+        const struct lq_health_node *own = lq_health_find(nodes, n, members.items[i].node);
+        if (own == NULL) {
+            report_missing(health, nodes, n, &members.items[i]);
+        } else if (own->status.is_ready) {
+            check_links(health->problems, nodes, n, own);
         }
     }
 }
