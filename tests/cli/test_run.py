@@ -176,7 +176,7 @@ class Holding(CliCase):
         status, _, err = run.end(timeout=20)
         self.assertEqual(status, 137)
         self.assertIn("not confirmed", err)
-        self.assertIn("2 s", err)
+        self.assertIn("may stay held for 2 s, plus the length of any outage", err)
         self.server.thaw()
 
     def test_json_of_a_release_that_is_not_confirmed(self):

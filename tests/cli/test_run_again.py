@@ -52,7 +52,7 @@ class Again(CliCase):
         for level in (None, 2, 3):
             with self.subTest(level=level), FakeServer(answers(None), level=level) as server:
                 outcome = self.loquet("run", "--endpoints", server.endpoint, "k", "echo", "ran")
-                self.assertSays(outcome, 70, "unknown", "closed the connection", "free again within 30 s", "was not started")
+                self.assertSays(outcome, 70, "unknown", "closed the connection", "30 s, plus the length of any outage", "was not started")
                 self.assertEqual((outcome[1], server.ops()), ("", "A"))
 
     def test_server_that_is_stopped_and_says_that_nothing_was_done(self):

@@ -166,7 +166,7 @@ class OneKeyFails(CliCase):
 
     def test_unconfirmed_minimum_hold(self):
         outcome = self.run_against(("R", b"a"), "--keep-at-least=4m", "no-such-command")
-        self.assertRegex(outcome[2], "the release of 'a' is not confirmed: .* free again within (2\\d\\d s|4 min)")
+        self.assertRegex(outcome[2], "the release of 'a' is not confirmed: .* may stay held for (2\\d\\d s|4 min)")
 
     def test_unconfirmed_release(self):
         outcome = self.run_against(("R", b"a"), "true")

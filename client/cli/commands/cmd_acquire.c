@@ -42,8 +42,8 @@ static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_
     if (lq_blocking_release(driver, held, LQ_CLEANUP_RELEASE_MS).result == LOQUET_RELEASED) {
         lq_out_warn("the token could not be written, so '%s' was released again", held->key);
     } else {
-        lq_out_warn("the token could not be written, and the release of '%s' is not confirmed: it "
-                    "will be free again within %s",
+        lq_out_warn("the token could not be written, and the release of '%s' is not "
+                    "confirmed: it " LQ_OUT_MAY_STAY_HELD,
                     held->key, lease);
     }
     return LQ_EXIT_OUTPUT;

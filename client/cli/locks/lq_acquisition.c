@@ -260,12 +260,12 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
     if (poll(&pollfd, 1, 0) == 0) {
         return code;
     }
-    return lq_out_fail(cli, "interrupted", code,
-                       "stopped waiting for '%s': interrupted by signal %s%s", cli->arguments[0],
-                       lq_signals_name(acquisition->signal),
-                       lq_core_has_cleanup(acquisition->driver->cluster.core)
-                           ? ". No server confirmed this, so the lock may stay held for one lease"
-                           : "");
+    return lq_out_fail(
+        cli, "interrupted", code, "stopped waiting for '%s': interrupted by signal %s%s",
+        cli->arguments[0], lq_signals_name(acquisition->signal),
+        lq_core_has_cleanup(acquisition->driver->cluster.core)
+            ? ". No server confirmed this, so the lock may stay held until its lease expires"
+            : "");
 }
 
 enum lq_exit lq_acquisition_open(const struct lq_cli *cli, struct lq_driver *driver,

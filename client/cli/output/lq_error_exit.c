@@ -191,12 +191,12 @@ static void describe_unknown_grant(const struct lq_cli *cli, const struct lq_dri
     lq_duration_text(lease, sizeof lease,
                      cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms);
     if (!outcome->is_abandoned) {
-        (void)snprintf(ret_text, cap, "If it was, it will be free again within %s", lease);
+        (void)snprintf(ret_text, cap, "If it was, it " LQ_OUT_MAY_STAY_HELD, lease);
     } else if (lq_core_has_cleanup(driver->cluster.core)) {
         (void)snprintf(
             ret_text, cap,
             "The attempt could not be abandoned, because no server confirmed that in time. "
-            "If it was granted, the lock will be free again within %s",
+            "If it was granted, the lock " LQ_OUT_MAY_STAY_HELD,
             lease);
     } else {
         (void)snprintf(ret_text, cap, "The attempt was abandoned, so it does not block the lock");
@@ -209,7 +209,7 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
     struct lq_operation_outcome cause = *outcome;
     bool would_wait_help =
         cli->wait_ms == 0 && (outcome->is_abandoned || cli->command->runs_command);
-    char grant[LQ_DURATION_TEXT_MAX + 160];
+    char grant[LQ_DURATION_TEXT_MAX + 200];
     struct loquet_why why;
 
     cause.is_abandoned = false; /* the library's text describes an abandon that is still running */

@@ -23,6 +23,10 @@ void lq_out_set_lease(json_t *object, uint32_t lease_ms);
 /* Adds the remaining lease time as "ends_in_ms", and the expiry time in UTC as "ends_at". */
 void lq_out_set_end(json_t *object, uint64_t ends_ms);
 
+/* The format for how long an unreleased lock can block others. It names no deadline, because leases
+ * stand still while a cluster has no leader. */
+#define LQ_OUT_MAY_STAY_HELD "may stay held for %s, plus the length of any outage"
+
 /* Buffer size for lq_out_lease_text. */
 #define LQ_OUT_LEASE_MAX 160
 

@@ -130,7 +130,7 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
         uint32_t left_ms = lq_min_hold_left_ms(&run->min_hold, lq_time_now_ms());
         lq_duration_text(lease, sizeof lease, lq_later(run->cli->lease_ms, left_ms));
         (void)snprintf(ret_text, MESSAGE_MAX,
-                       "the %s of '%s' is not confirmed%s%s. The lock will be free again within %s",
+                       "the %s of '%s' is not confirmed%s%s. The lock " LQ_OUT_MAY_STAY_HELD,
                        is_kept ? "shorter lease" : "release", key, is_subject ? ": " : "",
                        is_subject ? report->why : "", lease);
     }
