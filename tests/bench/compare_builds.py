@@ -2,7 +2,7 @@
 """Server CPU for a pair of acquire and release: one loquetd over another, or the same one with other options.
 
     tests/upgrade/build_past_releases.sh --optimised build/baseline
-    tests/bench/compare_builds.py build/baseline/0.3.0/bin/loquetd build/release/server/loquetd
+    tests/bench/compare_builds.py build/baseline/0.4.0/bin/loquetd build/release/server/loquetd
     tests/bench/compare_builds.py LOQUETD LOQUETD --new-args="--turn-stats"
 
 Both run all the time and get the load of 64 connections in turns, for short rounds, so that what disturbs one disturbs

@@ -12,7 +12,9 @@ UNAVAILABLE = 69
 @for_releases(RELEASES)
 class Restored:
     def test_it_stops_granting_when_a_released_node_answers(self):
-        survivor, other = self.cluster[1], self.cluster[2]
+        survivor = self.cluster[1]
+        # From 0.4.0 on, a node without a leader says so, and does not count as a running cluster.
+        others = self.nodes()[1 : 3 if self.release.level >= 4 else 2]
         self.cluster.stop()
         new = self.cluster.add_node(9)
         new.id, new.program = survivor.id, TODAY.loquetd
@@ -27,9 +29,10 @@ class Restored:
             self.works(version, new.wait_ready())
         held = V0_2_0.run("acquire", "held", nodes=[new]).stdout.strip()
 
-        other.start()
+        for other in others:
+            other.start()
         wait_until("it is in quarantine again", lambda: new.status()["quarantine"]["active"])
-        self.assertEqual(new.status()["quarantine"]["other_instance"]["address"], other.peer_text)
+        self.assertIn(new.status()["quarantine"]["other_instance"]["address"], [other.peer_text for other in others])
         for words in (("acquire", "free"), ("acquire", "--wait=0.5", "free"), ("renew", "held", held)):
             self.assertEqual(V0_2_0.run(*words, nodes=[new]).returncode, UNAVAILABLE, words)
         self.assertNotEqual(RELEASES[0].run("acquire", "free", nodes=[new]).returncode, 0)

@@ -60,8 +60,9 @@ def _today():
 V0_1_0 = _released("0.1.0", 1)
 V0_2_0 = _released("0.2.0", 2)
 V0_3_0 = _released("0.3.0", 3)
+V0_4_0 = _released("0.4.0", 4)
 TODAY = _today()
-RELEASES = (V0_1_0, V0_2_0, V0_3_0)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0)
 SINCE_0_2_0 = RELEASES[1:]
 BELOW_LEVEL_3 = RELEASES[:2]
 BELOW_TODAYS_LEVEL = [release for release in RELEASES if release.level < TODAY.level]
@@ -143,8 +144,8 @@ class UpgradeCase(ClusterCase):
         wait_until("all nodes are at the new level", lambda: all(each["active"] == version.level for each in levels()))
 
     def with_shared_locks(self, mix):
-        """Adds readers and semaphores to a load's mix if the release supports them."""
-        return mix + ",reader=6,slots=4" if self.release.level >= 2 else mix
+        """Adds readers, semaphores and pools, which use claims, to a load's mix if the release supports them."""
+        return mix + "".join(kinds for level, kinds in ((2, ",reader=6,slots=4"), (4, ",pooler=4")) if self.release.level >= level)
 
     def become(self, node, version, load=None):
         """Restarts the node as that version, as an operator does, and waits until it is ready. With a load only effects
