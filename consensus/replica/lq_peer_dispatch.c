@@ -24,6 +24,9 @@ static void record_contact(struct lq_replica *replica, struct lq_peer *peer,
                            const struct lq_message *message)
 {
     peer->received_loop = replica->loop_ms;
+    if (peer->ping_ms == 0) {
+        peer->sent_ms = 0; /* echo at once: on a new link, we count as unreachable until then */
+    }
     if (message->ping_ms > peer->ping_ms) {
         peer->ping_ms = message->ping_ms;
     }

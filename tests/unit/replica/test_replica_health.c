@@ -103,6 +103,16 @@ LQ_TEST(a_voter_stays_if_another_has_failed_unnoticed)
 
 /* ---- Readiness. */
 
+LQ_TEST(a_restarted_node_sees_its_peers_within_a_round_trip)
+{
+    lq_nodes_kill(&nodes, 3);
+    advance(1000);
+    lq_nodes_start(&nodes, 3);
+    advance(20);
+    assert_all_see(2, "ok");
+    assert_all_see(3, "ok");
+}
+
 LQ_TEST(a_node_with_a_hung_disk_is_not_ready)
 {
     hang_disk();
