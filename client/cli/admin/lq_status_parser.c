@@ -134,6 +134,13 @@ static bool is_voter(const json_t *json, uint32_t node)
     return false;
 }
 
+/* Releases before 0.4.0 report no health. */
+static bool is_healthy(const json_t *peer)
+{
+    return json_object_get(peer, "health") == NULL || lq_json_is_text(peer, "health", "ok") ||
+           lq_json_is_text(peer, "health", "slow_disk");
+}
+
 uint32_t lq_reply_most_caught_up(const json_t *json)
 {
     const json_t *peers = json_object_get(json, "peers");
@@ -145,7 +152,8 @@ uint32_t lq_reply_most_caught_up(const json_t *json)
         uint32_t node;
         bool is_up;
         if (parse_node(peer, "node", &node) && parse_bool(peer, "up", &is_up) && is_up &&
-            parse_number(peer, "match_index", &match) && match > best && is_voter(json, node)) {
+            is_healthy(peer) && parse_number(peer, "match_index", &match) && match > best &&
+            is_voter(json, node)) {
             best = match;
             found = node;
         }

@@ -36,7 +36,7 @@ bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status);
 /* Returns true if the node reports that it is the leader. */
 bool lq_reply_is_leader(const struct lq_reply_status *status);
 
-/* Given the leader's status, returns the connected voter with the highest match index, excluding
+/* Given the leader's status, returns the healthy voter with the highest match index, excluding
  * the leader. Returns 0 if there is none. */
 uint32_t lq_reply_most_caught_up(const json_t *json);
 

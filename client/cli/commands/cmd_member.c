@@ -351,7 +351,7 @@ static enum lq_exit run_transfer(struct job *job)
     }
     if (job->node == 0) {
         return lq_out_fail(job->cli, "refused", LQ_EXIT_REFUSED,
-                           "transfer was not started: no other voter is connected to the leader");
+                           "transfer was not started: no other voter is connected and healthy");
     }
     return run_change(job);
 }

@@ -95,6 +95,11 @@ LQ_TEST(transfer_target_is_a_connected_voter)
     json = parsed(&client);
     ck_assert_uint_eq(lq_reply_most_caught_up(json), 4);
     json_decref(json);
+    rig.view.peers[2].health = LQ_HEALTH_HUNG_DISK;
+    ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
+    json = parsed(&client);
+    ck_assert_uint_eq(lq_reply_most_caught_up(json), 2);
+    json_decref(json);
     rig.view.n_peers = 0;
     ck_assert_int_eq(get(&rig, &client, "/v1/status"), 200);
     json = parsed(&client);
