@@ -138,6 +138,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .on_bad_frame = lq_log_rate_limit_bad_frame,
                                  .context = &server->notices,
                                  .on_denied = lq_client_conn_denied,
+                                 .round_trip_ms = lq_client_conn_round_trip_ms,
                                  .connection_quota = lq_config_quota(&config->connection_quota),
                                  .lock_quota = lq_config_quota(&config->lock_quota),
                                  .on_quota = lq_server_log_quota,

@@ -106,6 +106,14 @@ static void backend_cancel(struct lq_backend *backend, struct lq_request *reques
     }
 }
 
+/* Without a leader, an early cancel could not commit in time, and the table may be out of date. */
+static bool backend_has_waiter_behind(struct lq_backend *backend, const struct lq_request *request)
+{
+    const struct lq_replica *replica = replica_of(backend);
+    return can_number(replica) &&
+           lq_table_has_waiter_behind(replica->table, replica->proposer.id, request->seq);
+}
+
 /* Submits the requests that were held back for lack of a leader or of outbox space. */
 static void submit_held(struct lq_replica *replica)
 {
@@ -244,6 +252,7 @@ const struct lq_backend_ops lq_proposer_ops = {
     .room = backend_room,
     .submit = backend_submit,
     .cancel = backend_cancel,
+    .has_waiter_behind = backend_has_waiter_behind,
     .end = backend_end,
     .take = backend_take,
     .deadline = backend_deadline,

@@ -266,6 +266,7 @@ static void measure_commit(struct lq_replica *replica, const struct lq_submissio
                                       .n_in_flight = proposer->last_seq - seq,
                                       .latency_ms = replica->loop_ms - oldest->sent_loop};
     lq_rtt_record(&proposer->apply_rtt, sample.latency_ms, replica->now_ms);
+    replica->backend.commit_ms = proposer->apply_rtt.ms;
     lq_commit_window_update(&proposer->window, &sample);
 }
 

@@ -316,6 +316,16 @@ static void refused(struct lq_replica *replica, struct lq_request *request,
     finish(replica, request, is_first ? kind : LQ_ANSWER_LOST, 0);
 }
 
+/* This outcome can arrive twice: from the leader, and from this node's table. A faulty leader
+ * could also report it for an acquire without a wait. */
+static void on_queued(struct lq_replica *replica, struct lq_request *request)
+{
+    if (!request->was_queued && request->wait_ms > 0) {
+        request->was_queued = true;
+        lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
+    }
+}
+
 /* Returns whether `kind` is a possible outcome of `request`. Outcomes from the leader are
  * untrusted. */
 static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
@@ -410,7 +420,7 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
                 request->has_invalid_lease ? LQ_ANSWER_TOO_LONG : LQ_ANSWER_QUARANTINED);
         break;
     case LQ_OUTCOME_QUEUED:
-        request->was_queued = true;
+        on_queued(replica, request);
         break;
     case LQ_OUTCOME_NOT_QUEUED:
     case LQ_OUTCOME_SKIPPED:

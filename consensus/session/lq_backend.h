@@ -11,7 +11,9 @@
 #include <stdint.h>
 
 enum lq_answer_kind {
-    LQ_ANSWER_OPEN,      /* not final: the acquire is waiting and can now be canceled */
+    /* Not final: the acquire is waiting and can now be canceled. If it is not in its key's queue yet,
+     * it gets this answer again when it enters. */
+    LQ_ANSWER_OPEN,
     LQ_ANSWER_GRANTED,   /* acquire: granted, with `token` */
     LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
     LQ_ANSWER_BUSY,      /* acquire: definitely not granted, for the reason in `cause` */
@@ -76,6 +78,9 @@ struct lq_backend_ops {
      * the race. */
     void (*cancel)(struct lq_backend *backend, struct lq_request *request);
 
+    /* Returns true if a waiting acquire is known to be in its key's queue, and not the last in it. */
+    bool (*has_waiter_behind)(struct lq_backend *backend, const struct lq_request *request);
+
     /* Ends the event loop iteration, and runs one batch of background work. Called after all of the
      * iteration's requests were submitted. */
     void (*end)(struct lq_backend *backend);
@@ -101,6 +106,7 @@ struct lq_backend {
      * call to `begin` may increase this value. */
     uint8_t level;
     uint32_t batch_max; /* the most requests that the hub submits in one event loop iteration */
+    uint64_t commit_ms; /* how long a submitted request has recently taken to be applied */
     bool is_ready;      /* whether requests can be committed; `begin` may change this */
     uint64_t instance;  /* cluster instance ID, or 0 if none or unknown; `begin` may set it */
     /* An empty node wants its clients to reveal whether they hold locks of an earlier cluster

@@ -312,6 +312,12 @@ static void local_cancel(struct lq_backend *backend, struct lq_request *request)
     (void)apply(local, &cancel, NULL);
 }
 
+static bool local_has_waiter_behind(struct lq_backend *backend, const struct lq_request *request)
+{
+    return request->backend_state == LQ_LOCAL_NUMBERED &&
+           lq_table_has_waiter_behind(local_of(backend)->table, self, request->seq);
+}
+
 static void local_end(struct lq_backend *backend)
 {
     sweep(local_of(backend));
@@ -362,6 +368,7 @@ static const struct lq_backend_ops local_ops = {
     .room = local_room,
     .submit = local_submit,
     .cancel = local_cancel,
+    .has_waiter_behind = local_has_waiter_behind,
     .end = local_end,
     .take = local_take,
     .deadline = local_deadline,

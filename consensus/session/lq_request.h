@@ -31,6 +31,15 @@ struct lq_who_result {
     uint8_t name[];
 };
 
+/* See lq_request_margin.c. */
+enum lq_margin_state {
+    LQ_MARGIN_NONE,
+    LQ_MARGIN_UNMEASURED, /* the timer fires when the longest possible margin would begin */
+    LQ_MARGIN_MEASURED,   /* the timer fires when the margin begins */
+    LQ_MARGIN_LEAVING,    /* the backend is canceling the acquire */
+    LQ_MARGIN_LEFT,       /* the backend has canceled it, and the hub holds back the response */
+};
+
 struct lq_request {
     /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
      * whose grant cannot be delivered is turned into a release. */
@@ -62,6 +71,7 @@ struct lq_request {
     /* Selects the response to an acquire that was successfully canceled. LQ_REASON_NONE selects
      * TIMEOUT. Any other value selects a FAILED frame with that reason. */
     uint8_t cancel_reason;
+    uint8_t margin_state;           /* an enum lq_margin_state */
     struct lq_session *session;     /* NULL if no response is to be sent */
     struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
     struct lq_force_release *force; /* NULL unless this is a forced release */

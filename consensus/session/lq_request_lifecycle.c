@@ -162,16 +162,10 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     }
 }
 
-/* Handles LQ_ANSWER_OPEN, which means that an acquire has started to wait. This answer can come
- * twice: an acquire that was held back by a quarantine gets it again on entering a wait queue.
- *
- * The session may have started to close since the request was decoded. In that case the request is
- * scheduled for cancellation. */
-static void on_open(struct lq_hub *hub, struct lq_request *request)
+/* Starts the wait of an acquire. The session may have started to close since the request was decoded.
+ * In that case the request is scheduled for cancellation. */
+static void open_request(struct lq_hub *hub, struct lq_request *request)
 {
-    if (request->is_open || request->is_cancelled) {
-        return;
-    }
     request->is_open = true;
     lq_deadlines_begin_exact(&hub->waits, &request->wait, hub->now_ms, request->wait_ms);
     lq_requests_index(hub, request);
@@ -181,6 +175,17 @@ static void on_open(struct lq_hub *hub, struct lq_request *request)
         lq_list_append(&request->session->requests, &request->in_session);
         lq_session_schedule_progress(request->session);
     }
+}
+
+static void on_open(struct lq_hub *hub, struct lq_request *request)
+{
+    if (request->is_cancelled) {
+        return;
+    }
+    if (!request->is_open) {
+        open_request(hub, request);
+    }
+    lq_margin_track(hub, request);
 }
 
 /* Aborts the session of a request whose outcome is unknown. There is no response for that case; the
@@ -277,6 +282,17 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
     lq_request_free(hub, request);
 }
 
+/* An acquire that is still open has only left its queue early. It gets its response when its wait
+ * ends, in lq_requests_cancel. */
+static void on_cancelled(struct lq_hub *hub, struct lq_request *request)
+{
+    if (request->is_open && request->margin_state == LQ_MARGIN_LEAVING) {
+        request->margin_state = LQ_MARGIN_LEFT;
+        return;
+    }
+    on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+}
+
 /* Handles an acquire that was canceled before any leader saw it. A TIMEOUT response would wrongly
  * imply that the key is held. So if the client supports FAILED frames, it gets one with the reason
  * LQ_REASON_NO_LEADER. */
@@ -285,7 +301,7 @@ static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
     if (request->cancel_reason == LQ_REASON_NONE && lq_request_supports_failed(request)) {
         request->cancel_reason = LQ_REASON_NO_LEADER;
     }
-    on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+    on_cancelled(hub, request);
 }
 
 static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
@@ -293,6 +309,9 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     switch (answer->kind) {
     case LQ_ANSWER_OPEN:
         on_open(hub, answer->request);
+        break;
+    case LQ_ANSWER_CANCELLED:
+        on_cancelled(hub, answer->request);
         break;
     case LQ_ANSWER_WITHDRAWN:
         on_withdrawn(hub, answer->request);
@@ -309,7 +328,6 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_GRANTED:
     case LQ_ANSWER_TIMEOUT:
     case LQ_ANSWER_BUSY:
-    case LQ_ANSWER_CANCELLED:
     case LQ_ANSWER_SUPERSEDED:
     case LQ_ANSWER_ABANDONED:
     case LQ_ANSWER_RELEASED:
@@ -349,8 +367,12 @@ void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
      * the next acquire. */
     lq_requests_unindex(hub, request);
     request->is_open = false;
-    hub->backend->ops->cancel(hub->backend, request);
-    lq_requests_take_answers(hub);
+    if (request->margin_state == LQ_MARGIN_LEFT) {
+        on_cancelled(hub, request);
+    } else if (request->margin_state != LQ_MARGIN_LEAVING) {
+        hub->backend->ops->cancel(hub->backend, request);
+        lq_requests_take_answers(hub);
+    }
 }
 
 /* Executes a CANCEL frame. Does nothing if no waiting acquire matches, because the acquire to be
@@ -372,7 +394,7 @@ void lq_requests_execute(struct lq_hub *hub, struct lq_request *request)
     }
     request->submitted_ms = hub->now_ms;
     if (request->cancel_reason != LQ_REASON_NONE) { /* a new ACL denied it while it was queued */
-        on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+        on_cancelled(hub, request);
         return;
     }
     if (lq_request_is_revoked(request)) {
@@ -388,8 +410,11 @@ void lq_requests_time_out(struct lq_hub *hub)
 {
     for (int i = 0; i < LQ_ITERATION_TIMEOUTS && lq_deadlines_first_ms(&hub->waits) <= hub->now_ms;
          i++) {
-        lq_requests_cancel(hub,
-                           LQ_CONTAINER(lq_deadlines_first(&hub->waits), struct lq_request, wait));
+        struct lq_request *request =
+            LQ_CONTAINER(lq_deadlines_first(&hub->waits), struct lq_request, wait);
+        if (!lq_margin_advance(hub, request)) {
+            lq_requests_cancel(hub, request);
+        }
     }
 }
 

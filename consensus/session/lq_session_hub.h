@@ -36,6 +36,8 @@ struct lq_hub_options {
     /* Optional callback for a request that the ACL denies. `link` is the pointer that was passed to
      * lq_session_new. */
     void (*on_denied)(void *link, const struct lq_need *need);
+    /* Optional callback that returns the round-trip time of a connection. */
+    uint64_t (*round_trip_ms)(void *link);
     struct lq_quota connection_quota; /* its overrides must outlive the hub */
     /* This server's own lock quota, which here only bounds watches. The backend bounds locks. */
     struct lq_quota lock_quota;

@@ -197,6 +197,15 @@ void lq_requests_time_out(struct lq_hub *hub);
  * the remaining budget. */
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
+/* ---- lq_request_margin.c: waiters that leave their queue just before their wait ends. */
+
+/* Call this whenever the backend reports that an open acquire is waiting. */
+void lq_margin_track(struct lq_hub *hub, struct lq_request *request);
+
+/* Handles the timer of an open acquire, and may free it. Returns false, and does nothing, if its wait
+ * has ended. */
+bool lq_margin_advance(struct lq_hub *hub, struct lq_request *request);
+
 /* ---- lq_request_queue.c: requests that await admission. */
 
 /* Creates a request from a decoded frame and queues it. The hub owns the result. */

@@ -73,7 +73,8 @@ static bool has_waiting_claim(const struct lq_session *session)
     const struct lq_request *request =
         LQ_CONTAINER(session->requests.next, const struct lq_request, in_session);
     return !lq_list_is_empty(&session->requests) && request->is_open &&
-           lq_claim_is_set(&request->claim) && !session->silence.cannot_resume;
+           request->margin_state != LQ_MARGIN_LEFT && lq_claim_is_set(&request->claim) &&
+           !session->silence.cannot_resume;
 }
 
 static void check(struct lq_session *session)

@@ -95,28 +95,35 @@ void lq_deadlines_remove(struct lq_deadlines *deadlines, struct lq_deadline *dea
     }
 }
 
+void lq_deadlines_begin_at(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                           uint64_t end_ms)
+{
+    LQ_CHECK(!lq_deadline_is_running(deadline));
+    deadline->end_ms = end_ms;
+    deadline->exact.no_list = NULL;
+    deadline->exact.by_end.place = LQ_HEAP_OUT;
+    lq_heap_insert(&deadlines->heap, &deadline->exact.by_end, end_ms);
+}
+
 void lq_deadlines_begin_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                               uint64_t now_ms, uint32_t ms)
 {
     LQ_CHECK(ms >= 1 && !lq_deadline_is_running(deadline));
     if (is_whole(ms)) {
         lq_deadlines_begin(deadlines, deadline, now_ms, (uint16_t)(ms / 1000));
-        return;
+    } else {
+        lq_deadlines_begin_at(deadlines, deadline, now_ms + ms + 1);
     }
-    deadline->end_ms = now_ms + ms + 1;
-    deadline->exact.no_list = NULL;
-    deadline->exact.by_end.place = LQ_HEAP_OUT;
-    lq_heap_insert(&deadlines->heap, &deadline->exact.by_end, deadline->end_ms);
 }
 
 void lq_deadlines_remove_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                                uint32_t ms)
 {
-    if (is_whole(ms)) {
+    if (deadline->exact.no_list != NULL) {
+        LQ_CHECK(is_whole(ms));
         lq_deadlines_remove(deadlines, deadline, (uint16_t)(ms / 1000));
         return;
     }
-    LQ_CHECK(deadline->exact.no_list == NULL);
     lq_heap_remove(&deadlines->heap, &deadline->exact.by_end);
     lq_list_init(&deadline->in_length);
 }

@@ -137,6 +137,10 @@ void lq_deadlines_begin_exact(struct lq_deadlines *deadlines, struct lq_deadline
 void lq_deadlines_remove_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                                uint32_t ms);
 
+/* Starts a deadline that expires at `end_ms`. Remove it with lq_deadlines_remove_exact and any `ms`. */
+void lq_deadlines_begin_at(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                           uint64_t end_ms);
+
 /* Returns the running deadline that expires first, or NULL. */
 struct lq_deadline *lq_deadlines_first(const struct lq_deadlines *deadlines);
 

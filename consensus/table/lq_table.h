@@ -374,6 +374,10 @@ enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
                                                const uint8_t *key, size_t key_len,
                                                struct lq_outcome *ret);
 
+/* Returns true if that acquire is queued, and is not the last waiter of its key. */
+bool lq_table_has_waiter_behind(const struct lq_table *table, struct lq_origin_id origin,
+                                uint64_t seq);
+
 /* ---- Feature levels (lq_feature_level.h). A new table starts at level 1, and a standalone table
  * at the highest level. */
 

@@ -212,6 +212,14 @@ enum lq_acquire_status lq_table_acquire_status(const struct lq_table *table,
     return LQ_ACQUIRE_HOLDING;
 }
 
+bool lq_table_has_waiter_behind(const struct lq_table *table, struct lq_origin_id origin,
+                                uint64_t seq)
+{
+    const struct lq_origin *open = lq_origin_find_open(table, origin);
+    const struct lq_waiter *waiter = open == NULL ? NULL : lq_waiter_find(table, open, seq);
+    return waiter != NULL && waiter->in_queue.next != &waiter->lock->queue->waiters;
+}
+
 struct lq_table_counts lq_table_counts(const struct lq_table *table)
 {
     return (struct lq_table_counts){.keys = table->locks.count,

@@ -28,6 +28,11 @@
  * Clients ping once per second, so this allows for two late pings. */
 #define LQ_SILENCE_MIN_MS 3000
 
+/* Bounds on how early a waiter leaves its queue (lq_request_margin.c). The minimum covers a client's
+ * scheduling delays. The maximum is well below the 5 s for which a node awaits a cancel's outcome. */
+#define LQ_MARGIN_MIN_MS 20
+#define LQ_MARGIN_MAX_MS 2000
+
 /* Size of the largest frame in either direction: a WATCH response, which has a header of 30 bytes,
  * a name (whose length is a one-byte field), a value and a key. */
 #define LQ_FRAME_MAX (30 + 255 + LQ_VALUE_MAX + LQ_KEY_MAX + 1)

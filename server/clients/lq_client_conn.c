@@ -359,6 +359,12 @@ void lq_client_conn_denied(void *link, const struct lq_need *need)
     lq_security_denied(conn->clients->with.security, address, names, need);
 }
 
+uint64_t lq_client_conn_round_trip_ms(void *link)
+{
+    const struct lq_client_conn *conn = link;
+    return lq_stream_round_trip_ms(&conn->stream);
+}
+
 enum lq_http_delivery lq_client_conn_delivery(void *link)
 {
     const struct lq_client_conn *conn = link;

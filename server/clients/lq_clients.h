@@ -86,6 +86,9 @@ struct lq_listener_status lq_clients_listener(const struct lq_clients *clients,
 /* The `on_denied` callback of lq_hub, which logs the request. */
 void lq_client_conn_denied(void *link, const struct lq_need *need);
 
+/* The `round_trip_ms` callback of lq_hub. */
+uint64_t lq_client_conn_round_trip_ms(void *link);
+
 /* The `delivery` callback of lq_http. */
 enum lq_http_delivery lq_client_conn_delivery(void *link);
 

@@ -159,6 +159,12 @@ uint64_t lq_stream_last_send_ms(const struct lq_stream *stream, uint64_t now_ms)
     return now_ms - info.tcpi_last_data_sent;
 }
 
+uint64_t lq_stream_round_trip_ms(const struct lq_stream *stream)
+{
+    struct tcp_info info;
+    return read_info(stream, &info) ? info.tcpi_rtt / 1000 : 0;
+}
+
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream)
 {
     int n_left = 0;

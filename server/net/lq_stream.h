@@ -62,6 +62,9 @@ void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
  * established the connection. Time in the listen backlog thus counts toward a connection's age. */
 uint64_t lq_stream_last_send_ms(const struct lq_stream *stream, uint64_t now_ms);
 
+/* Returns the kernel's estimate of the round-trip time, or 0 if it has none. */
+uint64_t lq_stream_round_trip_ms(const struct lq_stream *stream);
+
 /* Returns true if the peer's TCP stack has acknowledged all output. */
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream);
 

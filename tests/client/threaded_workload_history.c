@@ -94,8 +94,9 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
 
     user->asked = lq_user_now();
     put(user, user->asked, "send",
-        ",\"op\":\"A\",\"key\":\"%s\",\"owner\":%" PRIu64 ",\"wait\":%u,\"lease\":%u", user->key,
-        owner, (wait_ms + 999) / 1000, user->lease_s);
+        ",\"op\":\"S\",\"key\":\"%s\",\"owner\":%" PRIu64
+        ",\"wait_ms\":%u,\"lease_ms\":%u,\"limit\":1",
+        user->key, owner, wait_ms, 1000 * user->lease_s);
     /* The acquire may be canceled at any moment, so record the CANCEL (C) as sent now. */
     if (cancel != NULL) {
         put(user, lq_user_now(), "send", ",\"op\":\"C\",\"key\":\"%s\",\"owner\":%" PRIu64,

@@ -19,6 +19,13 @@ from workloads import Hot, Long
 REASONS = {"unsupported": lqwire.REASON_LEVEL, "unavailable": lqwire.REASON_NO_LEADER, "busy": lqwire.REASON_MAX_WATCHES}
 
 
+def as_executed(op, key, fields):
+    """The server executes an HTTP acquire as an S, which has a margin, and never as an A."""
+    if op != "A":
+        return op, key, fields
+    return "S", key, {"owner": fields["owner"], "wait_ms": 1000 * fields["wait"], "lease_ms": 1000 * fields["lease"], "limit": 1}
+
+
 def body_of(op, key, fields, name):
     """Returns the path and the JSON body for an acquire, a renewal or a release."""
     times = {each + "_ms": fields.get(each + "_ms", 1000 * fields.get(each, 0)) for each in ("wait", "lease")}
@@ -49,7 +56,7 @@ def answer_of(request, body):
         return None
     if op == "O" and error is None:
         return event_of(number, body)
-    if op in "AV" and error in (None, "held"):
+    if op in "SV" and error in (None, "held"):
         return lqwire.timed_out(key.encode(), number) if error else lqwire.granted(body["key"].encode(), number, int(body["token"]))
     if op in "RKL" and error in (None, "not_held"):
         return (lqwire.not_held if error else lqwire.released if op == "R" else lqwire.renewed)(key.encode(), number)
@@ -135,7 +142,7 @@ class HttpWire(Wire):
         if requests[0][0] in "CU":  # HTTP ends a wait or a watch by disconnecting.
             self.driver.after(0, lambda: self.drop("own"))
         else:
-            super().ask(*requests)
+            super().ask(*(as_executed(*request) for request in requests))
 
     def encode(self, op, key, fields):
         self.parser.requests.append((op, key, fields))

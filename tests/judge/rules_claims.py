@@ -8,7 +8,7 @@ import bisect
 from case import settling
 from history import SILENT, SUPERSEDED
 from rules_holds import first_turn
-from rules_queue import silent_from, waits_until
+from rules_queue import least_wait, silent_from, waits_until
 
 STOPPING = 5  # reason of F
 
@@ -57,7 +57,7 @@ def _kept_position(case, key, acquire, positions):
     if before is None or not before.wait or not acquire.wait or before.cancelled or acquire.outcome == "B":
         return None
     left = min(end for end in (before.answered, before.conn.closed, acquire.sent) if end is not None)
-    if positions[before] > left or positions[acquire] >= before.sent + int(case.limits.early * before.wait):
+    if positions[before] > left or positions[acquire] >= before.sent + least_wait(case, before):
         return None
     was_withdrawn = before.reason in (STOPPING, SUPERSEDED, SILENT)
     had_no_turn = before.outcome is None and _had_no_turn(case, key, before, positions[acquire])

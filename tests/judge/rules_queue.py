@@ -8,6 +8,7 @@ from history import ANY_NODE, LEVEL, NS, OTHER_POOL, SILENT, SUPERSEDED, Acquire
 from rules_holds import crossed_from, possible_holders, untold_spans
 
 SHORTEST_SILENCE = 3 * NS
+LONGEST_MARGIN = 2 * NS
 
 
 def mark_positions(case):
@@ -43,12 +44,18 @@ def silent_from(case, acquire):
     return sends[at] + limit
 
 
+def least_wait(case, acquire):
+    """For how long an acquire stays in its queue at least. Except for an A, it may leave a margin before its wait ends."""
+    margin = 0 if acquire.event["op"] == "A" else min(acquire.wait // 10, LONGEST_MARGIN)
+    return int(case.limits.early * (acquire.wait - margin))
+
+
 def wants_until(case, acquire, came=None):
     """Up to when the client of an acquire certainly goes on waiting, if the acquire came to its queue then."""
     ends = [acquire.answered, acquire.cancelled, acquire.conn.closed, acquire.conn.shut]
     if acquire.claim:
         ends += [silent_from(case, acquire), *(each.sent for each in acquire.successors)]
-    return min([(came or acquire.sent) + int(case.limits.early * acquire.wait)] + [end for end in ends if end is not None])
+    return min([(came or acquire.sent) + least_wait(case, acquire)] + [end for end in ends if end is not None])
 
 
 def waits_until(case, acquire, came=None):
@@ -60,7 +67,7 @@ def waits_until(case, acquire, came=None):
 
 
 def check_fifo(case, positions):
-    """Whoever certainly stood in the queue before another first asked is granted before it."""
+    """Whoever certainly stood in the queue before another first asked is granted before it, unless its margin had begun."""
     for key in case.keys.values():
         later = sorted((hold for hold in key.holds), key=lambda hold: hold.acquire.since)
         sent = [hold.acquire.since for hold in later]

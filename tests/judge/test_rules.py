@@ -133,6 +133,16 @@ class RulesTest(StoryCase):
         self.bad("fifo", self.QUEUE + self.THERE + barge + "31 b < T k 2\n 32 - end")
         self.good(self.QUEUE + self.THERE + "1 b > C k 2\n" + barge + "1.2 b < T k 2\n 2 - end")
 
+    def test_a_waiter_may_be_passed_in_its_margin(self):
+        def passed(acquire, wait, at):
+            return (f"0 a > A k 1 0 99\n .1 a < A k 1 1\n .2 b > {acquire}\n {self.THERE} 1 c > A k 3 99 9\n {at} a > R k 1\n"
+                    f"{at} a < R k 1\n {at} c < A k 3 3\n {wait + .3} b < T k 2\n {wait + 1} - end")
+
+        self.good(passed("S k 2 10 9 1", 10, 9.3))
+        self.bad("fifo", passed("S k 2 10 9 1", 10, 8.9))
+        self.bad("fifo", passed("S k 2 50 9 1", 50, 47))
+        self.bad("fifo", passed("A k 2 10 9", 10, 9.3))
+
     # T and B
 
     def test_t_needs_a_holder(self):

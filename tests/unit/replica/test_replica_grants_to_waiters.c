@@ -83,6 +83,39 @@ LQ_TEST(a_release_after_lease_expiry_is_too_late)
     LQ_RECEIVES(waiter, "A 2 8 key");
 }
 
+/* Commits take 20 ms on the leader, so its waiter leaves the queue 80 ms before its wait ends. The
+ * release reaches the log just ahead of that cancel (0), or just behind it (1). */
+LQ_LOOP_TEST(the_log_decides_between_a_grant_and_the_margin, 0, 2)
+{
+    nodes.latency_ms = 10;
+    waiter = lq_nodes_connect(&nodes, 1);
+    for (int i = 0; i < 3; i++) {
+        lq_rig_send_text(next, "A 0 60 %d key", i);
+        lq_nodes_advance(&nodes, 100);
+    }
+    LQ_RECEIVES(next, "A 1 0 key; T 1 key; T 2 key");
+    lq_rig_send_text(waiter, "Q 2000 60000 1 8 a1 key; A 60 60 9 key");
+    lq_nodes_advance(&nodes, _i == 0 ? 1915 : 1925);
+    lq_rig_send_text(next, "R 1 key");
+    lq_nodes_advance(&nodes, 70);
+    LQ_RECEIVES(waiter, _i == 0 ? "A 2 8 key" : "A 2 9 key");
+    lq_nodes_advance(&nodes, 20);
+    LQ_RECEIVES(waiter, _i == 0 ? "" : "T 8 key");
+}
+
+/* A timeout is definite only once the cancel is committed, even if the wait ends before that. */
+LQ_TEST(an_early_cancel_may_commit_after_the_wait)
+{
+    lq_rig_send_text(next, "A 0 60 7 key; S 1000 60000 1 8 key; A 60 60 9 key");
+    lq_nodes_advance(&nodes, 950);
+    nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = true;
+    lq_nodes_advance(&nodes, 100);
+    LQ_RECEIVES(next, "A 1 7 key");
+    nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = false;
+    lq_nodes_advance(&nodes, 20);
+    LQ_RECEIVES(next, "T 8 key");
+}
+
 /* One command grants a lock to at most a few hundred waiters. If more waiters fit, the leader must
  * keep granting until all of them hold the lock. It must not need further client requests to do so.
  */

@@ -275,6 +275,16 @@ static bool has_strict_checks(const struct watched *watched)
            !watched->client->is_eof_delivered;
 }
 
+/* Commits and round trips take no time here, so the margin is at most its minimum. */
+static bool must_be_queued(const struct lq_pending_request *request, uint64_t now_ms)
+{
+    uint64_t margin_ms = request->frame.op == LQ_OP_ACQUIRE
+                             ? 0
+                             : lq_earlier(request->wait_ms / 10, LQ_MARGIN_MIN_MS);
+    return request->kind == LQ_OP_ACQUIRE && !request->has_duplicate &&
+           (margin_ms == 0 || now_ms + margin_ms < lq_pending_deadline_ms(request));
+}
+
 /* Checks FIFO order for each of this client's waiting acquires: no later acquire of the same key
  * may have been granted in this event loop iteration. */
 static const char *check_fifo(const struct lq_session_checker *watch, const struct watched *watched)
@@ -282,8 +292,7 @@ static const char *check_fifo(const struct lq_session_checker *watch, const stru
     for (size_t i = 0; i < watched->pending.n; i++) {
         const struct lq_pending_request *request = &watched->pending.items[i];
         const uint8_t *key = lq_pending_key(&watched->pending, request);
-        for (size_t j = 0;
-             j < watch->n_granted && !request->has_duplicate && request->kind == LQ_OP_ACQUIRE;
+        for (size_t j = 0; j < watch->n_granted && must_be_queued(request, watch->rig->now_ms);
              j++) {
             if (watch->granted[j].key_len == request->frame.key_len &&
                 watch->granted[j].order > request->order &&
