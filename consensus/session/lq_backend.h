@@ -18,8 +18,8 @@ enum lq_answer_kind {
     LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
     LQ_ANSWER_BUSY,      /* acquire: definitely not granted, for the reason in `cause` */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
-    /* Like CANCELLED, but the acquire never reached a leader. It is therefore unknown whether the
-     * key is held. */
+    /* Like CANCELLED, but the acquire never reached the lock table, for lack of a leader or because of
+     * a quarantine. It is therefore unknown whether the key is held. */
     LQ_ANSWER_WITHDRAWN,
     LQ_ANSWER_SUPERSEDED, /* acquire: not granted, because its claim has moved past it */
     LQ_ANSWER_ABANDONED,
@@ -47,7 +47,7 @@ struct lq_answer {
     enum lq_answer_kind kind;
     union {
         uint64_t token;
-        uint64_t cause; /* LQ_ANSWER_BUSY: an enum lq_wire_reason; 0 if unknown */
+        uint64_t cause; /* BUSY and WITHDRAWN: an enum lq_wire_reason; 0 if unknown */
     };
 };
 

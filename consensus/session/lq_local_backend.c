@@ -291,7 +291,7 @@ static void local_submit(struct lq_backend *backend, struct lq_request *request)
     struct lq_local *local = local_of(backend);
     if (request->op == LQ_OP_ACQUIRE && lq_local_in_quarantine(local)) {
         lq_local_hold_back(local, request);
-    } else if (request->op == LQ_OP_WHO && lq_local_in_quarantine(local)) {
+    } else if (lq_local_in_quarantine(local) && lq_local_must_refuse(local, request)) {
         lq_local_answer(local, request, LQ_ANSWER_QUARANTINED, 0);
     } else {
         lq_local_execute(local, request);
@@ -303,8 +303,8 @@ static void local_cancel(struct lq_backend *backend, struct lq_request *request)
     struct lq_local *local = local_of(backend);
     struct lq_command cancel = lq_request_cancel_command(request);
     if (request->backend_state == LQ_LOCAL_HELD) {
-        lq_local_answer(local, lq_local_take_held(local, &request->in_held), LQ_ANSWER_CANCELLED,
-                        0);
+        lq_local_answer(local, lq_local_take_held(local, &request->in_held), LQ_ANSWER_WITHDRAWN,
+                        LQ_REASON_QUARANTINE);
         return;
     }
     cancel.origin = self;

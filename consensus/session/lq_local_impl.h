@@ -66,6 +66,9 @@ static inline bool lq_local_in_quarantine(const struct lq_local *local)
 /* Holds an acquire back until the quarantine ends, or refuses it. */
 void lq_local_hold_back(struct lq_local *local, struct lq_request *request);
 
+/* Returns true if the quarantine refuses a request other than an acquire. */
+bool lq_local_must_refuse(const struct lq_local *local, const struct lq_request *request);
+
 /* Removes `member` from `local->held`, and returns its request. */
 struct lq_request *lq_local_take_held(struct lq_local *local, struct lq_list *member);
 

@@ -1,9 +1,10 @@
 /* The standalone backend's quarantine.
  *
  * A restart loses all locks, but their holders may still be running. The server therefore starts
- * with a quarantine that lasts as long as the longest lease in use. During the quarantine, every
- * key is treated as held by an unknown client. Acquires that are willing to wait are set aside in
- * arrival order, and get no sequence number yet. They are applied when the quarantine ends. */
+ * with a quarantine that lasts as long as the longest lease in use. During the quarantine, any
+ * key may be held by an unknown client. Acquires that are willing to wait are set aside in arrival
+ * order, and get no sequence number yet. They are applied when the quarantine ends. The original
+ * protocol cannot report a quarantine, so its clients get TIMEOUT and NOT_HELD instead. */
 #include "lq_local_impl.h"
 
 #include "lq_frame.h"
@@ -47,7 +48,7 @@ void lq_local_hold_back(struct lq_local *local, struct lq_request *request)
     if (is_too_long(local, request)) {
         lq_local_answer(local, request, LQ_ANSWER_TOO_LONG, 0);
     } else if (request->wait_ms == 0) {
-        lq_local_answer(local, request, LQ_ANSWER_TIMEOUT, 0);
+        lq_local_answer(local, request, LQ_ANSWER_WITHDRAWN, LQ_REASON_QUARANTINE);
     } else if (is_at_quota(local, &acquire)) {
         lq_local_answer(local, request, LQ_ANSWER_BUSY, LQ_REASON_LOCK_QUOTA);
     } else if (local->n_held >= local->stamp.limits.waiters) {
@@ -63,6 +64,16 @@ void lq_local_hold_back(struct lq_local *local, struct lq_request *request)
         lq_table_count_waiter(local->table, acquire.name, acquire.name_len);
         lq_local_answer(local, request, LQ_ANSWER_OPEN, 0);
     }
+}
+
+/* A holder of the previous run may work until its lease ends, and NOT_HELD would stop it at once.
+ * Token 0 is never issued: clients renew it to test a lease length before they start to wait. */
+bool lq_local_must_refuse(const struct lq_local *local, const struct lq_request *request)
+{
+    bool may_hold = request->token != 0 && local->backend.now_ms < local->quarantine_end_ms;
+    return request->op == LQ_OP_WHO ||
+           (request->op == LQ_OP_RENEW && may_hold && !request->has_invalid_lease &&
+            lq_request_supports_failed(request));
 }
 
 struct lq_request *lq_local_take_held(struct lq_local *local, struct lq_list *member)

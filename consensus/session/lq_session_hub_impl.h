@@ -372,6 +372,10 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
 void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
                              enum lq_wire_reason reason);
 
+/* Tells a subscribed client again that this server is ready, if it is. A client whose wait has failed
+ * assumes the opposite, and would give up its other waits on the connection as unknown. */
+void lq_session_confirm_ready(struct lq_session *session);
+
 /* Notifies subscribed clients if any of these has changed: the server's readiness, the feature
  * level, or the cluster instance ID (which changes on a restore). */
 void lq_hub_notify_status(struct lq_hub *hub);

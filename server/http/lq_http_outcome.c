@@ -150,10 +150,9 @@ static void on_state(struct lq_http_conn *conn, const struct lq_frame *frame)
     }
 }
 
-/* A standalone server in quarantine reports every key as held. Only the query reveals why. */
 static void on_failed(struct lq_http_conn *conn, uint8_t reason)
 {
-    if (conn->phase == LQ_HTTP_DESCRIBING && reason != LQ_REASON_QUARANTINE) {
+    if (conn->phase == LQ_HTTP_DESCRIBING) {
         lq_http_respond_held(conn, NULL);
     } else {
         respond_failed(conn, reason);

@@ -78,6 +78,11 @@ class Outage(CliCase):
             endpoint = "%s:%d" % server.address
             self.check(ACQUIRES + CHANGES, endpoint, 69, "no_leader", endpoint, "no leader", "loquet status")
 
+    def test_standalone_server_in_quarantine(self):
+        with lqserver.Server("--quarantine", "1h") as server:
+            commands = (*ACQUIRES, ("run", "-E", 0, "k", "--wait", "0.3", "--", "true"), ("renew", "k", 5), ("check", "k", 5))
+            self.check(commands, "%s:%d" % server.address, 69, "closed", "quarantine")
+
 
 class Decision(CliCase):
     """A server decided, even if its answer came late: it is asked again, and not treated as one that can't decide."""

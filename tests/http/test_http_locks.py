@@ -105,7 +105,8 @@ class Locks(HttpCase):
 
     def test_a_quarantine_is_unavailable_not_held(self):
         c = self.http(self.start("--quarantine=1h"))
-        for response in (c.acquire("k"), c.acquire("k", wait_ms=20), c.get("holders", "k"), c.get("watch", "k")):
+        for response in (c.acquire("k"), c.acquire("k", wait_ms=20), c.post("renew", key="k", token="5"),
+                         c.get("holders", "k"), c.get("watch", "k")):
             self.assertEqual((response.error, response.body["reason"]), ((503, "unavailable"), "quarantine"))
         self.assertEqual(c.ask(request("GET", "/readyz")).error, (503, "unavailable"))
 

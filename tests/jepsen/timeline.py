@@ -81,7 +81,7 @@ class Facts:
         begun = {}
         for event in events:
             kind = event["e"]
-            if kind == "send" and event["op"] in "ARK":
+            if kind == "send" and event["op"] in "ASRK":
                 self._open[event["conn"]].setdefault(self._name(event), collections.deque()).append(event)
             elif kind == "recv":
                 self._answered(event)
@@ -99,7 +99,7 @@ class Facts:
 
     @staticmethod
     def _name(event):
-        is_acquire = event["op"] in "ATB"
+        is_acquire = event["op"] in "ASTB"
         return is_acquire, event.get("owner" if is_acquire else "token"), event.get("key")
 
     def _answered(self, event):
@@ -110,7 +110,7 @@ class Facts:
         waiting = self._open[event["conn"]].get(self._name(event))
         if waiting:
             sent = waiting.popleft()
-            if not sent.get("wait"):
+            if not sent.get("wait", sent.get("wait_ms")):
                 self.latencies.append((sent["t"], event["t"] - sent["t"]))
 
     def _closed(self, event):

@@ -358,7 +358,8 @@ LQ_TEST(quarantine_delays_acquires)
     struct lq_request *first, *second, *third;
     begin_in_quarantine();
     lq_local_rig_begin(&rig, START);
-    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_TIMEOUT, 0);
+    lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_WITHDRAWN,
+                       LQ_REASON_QUARANTINE);
     first = lq_local_rig_acquire(&rig, "k", 9);
     lq_local_rig_check(&rig, first, LQ_ANSWER_OPEN, 0);
     second = lq_local_rig_acquire(&rig, "k", 9);
@@ -376,7 +377,7 @@ LQ_TEST(quarantine_delays_acquires)
     lq_local_rig_begin(&rig, START + 2000);
     lq_local_rig_check_none(&rig);
     rig.backend->ops->cancel(rig.backend, third);
-    lq_local_rig_check(&rig, third, LQ_ANSWER_CANCELLED, 0);
+    lq_local_rig_check(&rig, third, LQ_ANSWER_WITHDRAWN, LQ_REASON_QUARANTINE);
     lq_local_rig_end(&rig);
     lq_local_rig_begin(&rig, START + 2001);
     lq_local_rig_check(&rig, first, LQ_ANSWER_GRANTED, 1);

@@ -4,6 +4,8 @@
 #include "lq_test.h"
 #include "support/session_frame_notation.h"
 
+#include <inttypes.h>
+
 static struct lq_rig *rig;
 static struct lq_rig_client *a, *b, *c;
 
@@ -52,6 +54,35 @@ LQ_TEST(quarantine_grants_nothing)
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(c, "R 1 k; A 4 1 h");
     LQ_RECEIVES(b, "A 3 4 k");
+}
+
+/* A client gets the reason that a cluster would give it, but the server stays ready for its other
+ * waits. Token 0 tests a lease length, and no run issues it. */
+LQ_TEST(quarantine_is_unavailable_not_held)
+{
+    lq_rig_send_text(a, "P %" PRIu64, LQ_PROBE_3_NONCE);
+    lq_rig_run_until_idle(rig);
+    (void)lq_rig_recv_text(a);
+    lq_rig_send_text(a, "A 0 5 1 k; A 1 5 2 k; A 9 5 3 k; C 3 k; A 9 5 4 k");
+    lq_rig_send_text(b, "S 0 5000 1 5 k; S 1000 5000 1 6 k; L 5000 1 k");
+    lq_rig_advance(rig, 0);
+    lq_rig_advance(rig, 1001);
+    LQ_RECEIVES(a, "F A 6 1 k; F A 6 3 k; I 4 1 ; F A 6 2 k; I 4 1 ");
+    LQ_RECEIVES(b, "F S 4 5 k; F L 4 1 k; F S 4 6 k");
+    lq_rig_send_text(a, "K 5 1 k; X 5000 1 k; X 1 1 k; X 5000 0 k; R 1 k");
+    lq_rig_run_until_idle(rig);
+    LQ_RECEIVES(a, "F K 6 1 k; F X 6 1 k; F X 2 1 k; N 0 k; N 1 k");
+    lq_rig_advance(rig, 2000);
+    LQ_RECEIVES(a, "A 1 4 k");
+}
+
+/* A wait that the server ends for another reason reports that reason. */
+LQ_TEST(a_shutdown_in_quarantine_is_reported_as_a_shutdown)
+{
+    lq_rig_send_text(a, "S 9000 5000 1 1 k");
+    lq_rig_run_until_idle(rig);
+    lq_rig_stop(rig);
+    LQ_RECEIVES(a, "F S 5 1 k; E 6");
 }
 
 /* A token of the previous run may still hold its key, so "not held" would be a guess. */
