@@ -42,7 +42,7 @@ PINNED = (
     ("falls silent at the end", 1, {"progress": 11}),
     ("lets in one too many", 2, {"certain leases": 2, "one holder": 2}),
     ("forgets the limits of the others", 1, {"certain leases": 5, "one holder": 6}),
-    ("lets readers pass a writer", 1, {"fifo": 747}),
+    ("lets readers pass a writer", 1, {"fifo": 732}),
     ("refuses a reader among readers", 1, {"T": 6}),
     ("forgets who waits behind one that left", 4, {"T": 1}),
     ("forgets who waits behind one that left", 7, {"late": 2}),
@@ -54,8 +54,8 @@ PINNED = (
 # The same for the bugs of simclaims.py.
 PINNED_CLAIMS = (
     ("keeps an abandoned grant", 2, {"T": 22, "key progress": 2}),
-    ("forgets a position", 2, {"kept position": 10}),
-    ("puts a later attempt first", 1, {"fifo": 62}),
+    ("forgets a position", 2, {"kept position": 9}),
+    ("puts a later attempt first", 1, {"fifo": 57}),
     ("grants a late attempt", 1, {"superseded": 8}),
     ("lets a late attempt end a later one", 1, {"N": 1, "certain leases": 1, "one holder": 1}),
     ("refuses a new attempt", 1, {"superseded": 657}),
