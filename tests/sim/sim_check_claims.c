@@ -43,14 +43,19 @@ static void command_renew(struct sim_checks *checks, const struct lq_command *co
     }
 }
 
-/* A waiter loses its position only if its client cancels it or its wait ends. */
+static uint64_t wait_before_margin_ms(const struct sim_request *request)
+{
+    return request->wait_ms - lq_earlier(request->wait_ms / 10, LQ_MARGIN_MAX_MS);
+}
+
+/* A waiter loses its position only if its client cancels it, or within the margin of its wait. */
 static void command_cancel(struct sim_checks *checks)
 {
     const struct sim_model *model = &checks->model;
     const struct sim_request *request =
         model->n_facts == 0 ? NULL : sim_requests_of_owner(checks, model->facts[0].owner);
     if (request != NULL && lq_claim_is_set(&request->claim) && !request->is_cancelled &&
-        sim_now(checks->sim) < request->sent_us + SIM_SHORTEST_US(request->wait_ms)) {
+        sim_now(checks->sim) < request->sent_us + SIM_SHORTEST_US(wait_before_margin_ms(request))) {
         sim_fail(checks->sim,
                  "claims: owner %" PRIu64 " loses its position at key %u before its wait ends",
                  request->owner, request->key);
