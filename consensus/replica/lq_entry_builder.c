@@ -400,7 +400,9 @@ static void fill(struct draft *draft, uint64_t time_ms)
     LQ_CHECK(lead->entry.len <= draft->len_max);
 }
 
-void lq_lead_propose(struct lq_replica *replica)
+enum content { NO_COMMANDS, DUE_COMMANDS };
+
+static void propose(struct lq_replica *replica, enum content content)
 {
     struct lq_lead *lead = &replica->lead;
     const struct lq_stamp stamp = {.time_ms = lq_replica_next_stamp(replica),
@@ -412,7 +414,7 @@ void lq_lead_propose(struct lq_replica *replica)
     lead->entry.len = 0;
     lq_entry_begin(&lead->entry, &stamp,
                    LQ_PLANTED(LQ_PLANT_LEVEL_EARLY) ? 2 : lq_table_level(replica->table));
-    if (lead->is_ready) {
+    if (content == DUE_COMMANDS) {
         fill(&draft, stamp.time_ms);
         lq_entry_end(&lead->entry, &stamp);
     }
@@ -431,6 +433,16 @@ void lq_lead_propose(struct lq_replica *replica)
     if (draft.needs_barrier) {
         lead->barrier_index = lead->proposed;
     }
+}
+
+void lq_lead_propose(struct lq_replica *replica)
+{
+    propose(replica, replica->lead.is_ready ? DUE_COMMANDS : NO_COMMANDS);
+}
+
+void lq_lead_propose_empty(struct lq_replica *replica)
+{
+    propose(replica, NO_COMMANDS);
 }
 
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)

@@ -71,7 +71,7 @@ enum lq_member_health lq_health_peer(const struct lq_replica *replica, const str
     return lq_health_is_good(health) && is_stalled(replica, peer) ? LQ_HEALTH_BEHIND : health;
 }
 
-static bool is_healthy(struct lq_replica *replica, uint32_t node)
+bool lq_health_is_member_good(struct lq_replica *replica, uint32_t node)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);
     if (LQ_PLANTED(LQ_PLANT_LINKED_IS_HEALTHY)) {
@@ -85,8 +85,8 @@ bool lq_health_has_quorum(struct lq_replica *replica, const struct lq_members *m
 {
     size_t n_healthy = 0;
     for (size_t i = 0; i < members->n; i++) {
-        n_healthy +=
-            members->items[i].role == LQ_ROLE_VOTER && is_healthy(replica, members->items[i].node);
+        n_healthy += members->items[i].role == LQ_ROLE_VOTER &&
+                     lq_health_is_member_good(replica, members->items[i].node);
     }
     return n_healthy > lq_members_n_voters(members) / 2;
 }

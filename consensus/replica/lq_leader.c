@@ -73,7 +73,7 @@ void lq_lead_begin(struct lq_replica *replica)
     lq_cluster_clock_lead(&replica->clock, replica->term, replica->now_ms);
     lead->is_leading = true;
     lead->is_ready = false;
-    lead->first_index = lead->proposed = lead->requested_index = lead->expire_at_ms = 0;
+    lead->first_index = lead->proposed = lead->expire_at_ms = 0;
     lead->expires_index = lead->admits_index = lead->barrier_index = 0;
     lead->is_reserved = false;
     lead->n_queued = lead->n_dequeued = lead->expire_after = lead->n_before_expiry = 0;
@@ -441,17 +441,6 @@ static bool must_persist_time(const struct lq_replica *replica)
            lq_table_instance(replica->table)->is_quarantined;
 }
 
-uint64_t lq_lead_request_entry(struct lq_replica *replica)
-{
-    replica->lead.requested_index = lq_raftlog_last(&replica->log).index + 1;
-    return replica->lead.requested_index;
-}
-
-static bool is_entry_requested(const struct lq_replica *replica)
-{
-    return replica->lead.requested_index > lq_raftlog_last(&replica->log).index;
-}
-
 /* Returns the local time at which cluster time will reach `cluster_ms`. */
 static uint64_t own_time_of(const struct lq_replica *replica, uint64_t cluster_ms)
 {
@@ -477,7 +466,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
         return LQ_NEVER;
     }
     if (lead->expire_at_ms != 0 || !lq_list_is_empty(&lead->queue) ||
-        lq_lead_is_admitting(replica) || is_entry_requested(replica)) {
+        lq_lead_is_admitting(replica)) {
         return room_ms;
     }
     due_ms = lq_table_next_deadline(replica->table, LQ_LEASES_ALL);
@@ -492,7 +481,6 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
 
 bool lq_lead_is_idle_entry_due(const struct lq_replica *replica)
 {
-    return is_entry_requested(replica) ||
-           (replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS &&
-            must_persist_time(replica));
+    return replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS &&
+           must_persist_time(replica);
 }

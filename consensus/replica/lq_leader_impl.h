@@ -39,8 +39,8 @@ void lq_lead_propose(struct lq_replica *replica);
  * ADMIT for those that could be granted, or ORIGIN_CLOSE for those of a closed origin. */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
-/* Returns whether an idle leader should now log an empty entry, because one was requested, or to
- * record the current cluster time (the replicated lease clock). */
+/* Returns whether an idle leader should now log an empty entry, just to record the current cluster
+ * time (the replicated lease clock). */
 bool lq_lead_is_idle_entry_due(const struct lq_replica *replica);
 
 #endif

@@ -1,6 +1,7 @@
 /* Membership changes. They run one at a time, and each is idempotent. */
 #include "lq_check.h"
 #include "lq_drop_budget.h"
+#include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
 /* A removed node stays up this long, so that a removed leader can still tell the others that the
@@ -137,8 +138,9 @@ static struct lq_members members_after(const struct lq_replica *replica, enum lq
     return members;
 }
 
-/* Without this voter, the quorum may need one that has failed unnoticed: only a write reveals a hung or
- * full disk. The change therefore waits until a quorum of the others has stored a new entry. */
+/* Without a healthy voter, the quorum may need one that has failed unnoticed: only a write reveals a
+ * hung or full disk. The change therefore waits until a quorum of the others has stored a new entry.
+ * An unhealthy voter leaves at once, which may be what ends an outage. */
 static enum lq_change_result remove_voter(struct lq_replica *replica, enum lq_change_kind kind,
                                           uint32_t node)
 {
@@ -147,13 +149,13 @@ static enum lq_change_result remove_voter(struct lq_replica *replica, enum lq_ch
     if (replica->removal.node == node && replica->removal.kind == kind) {
         return LQ_CHANGE_STARTED;
     }
+    if (!lq_health_is_member_good(replica, node) || LQ_PLANTED(LQ_PLANT_REMOVAL_UNPROVEN)) {
+        return change_list(replica, &members);
+    }
     result = check_list(replica, &members);
     if (result == LQ_CHANGE_STARTED) {
         replica->removal = (struct lq_voter_removal){
-            .node = node,
-            .kind = kind,
-            .index = lq_lead_request_entry(replica),
-            .until_ms = replica->now_ms + LQ_STALLED_TIMEOUTS * replica->timeouts.commit_ms};
+            .node = node, .kind = kind, .index = lq_raftlog_last(&replica->log).index + 1};
     }
     return result;
 }
@@ -249,9 +251,9 @@ static void continue_promotion(struct lq_replica *replica)
         if (lq_engine_can_change(replica->engine)) {
             replica->is_catching_up = true;
             lq_engine_catch_up(replica->engine, node);
-            /* Append an entry, because libraft checks whether the node has caught up only
+            /* Append an empty entry, because libraft checks whether the node has caught up only
              * when a new entry is acknowledged. */
-            (void)lq_lead_request_entry(replica);
+            lq_lead_propose_empty(replica);
         }
         return;
     }
@@ -286,16 +288,21 @@ static bool has_quorum_stored(const struct lq_replica *replica, const struct lq_
     return n > lq_members_n_voters(members) / 2;
 }
 
+/* Needs no deadline: a voter that does not store the entry soon stops being healthy. */
 static void continue_removal(struct lq_replica *replica)
 {
     const struct lq_voter_removal removal = replica->removal;
     const struct lq_members members = members_after(replica, removal.kind, removal.node);
-    bool is_safe = has_quorum_stored(replica, &members, removal.index);
-    if (is_safe || replica->now_ms >= removal.until_ms) {
-        replica->removal.node = 0;
-        if (!is_safe || change_list(replica, &members) != LQ_CHANGE_STARTED) {
-            fail(replica, removal.node, removal.kind);
-        }
+    if (lq_raftlog_last(&replica->log).index < removal.index) {
+        lq_lead_propose_empty(replica);
+    }
+    if (lq_health_has_quorum(replica, &members) &&
+        !has_quorum_stored(replica, &members, removal.index)) {
+        return;
+    }
+    replica->removal.node = 0;
+    if (change_list(replica, &members) != LQ_CHANGE_STARTED) {
+        fail(replica, removal.node, removal.kind);
     }
 }
 
@@ -330,9 +337,6 @@ bool lq_change_stops_proposals(const struct lq_replica *replica)
 uint64_t lq_change_deadline(const struct lq_replica *replica)
 {
     uint64_t deadline = replica->removed_ms != 0 ? replica->removed_ms + REMOVED_MS : LQ_NEVER;
-    if (replica->removal.node != 0) {
-        deadline = lq_earlier(deadline, replica->removal.until_ms);
-    }
     if (replica->transfer_to != 0) {
         deadline = lq_earlier(deadline, replica->transfer_until_ms);
     }

@@ -90,7 +90,8 @@ bool lq_health_is_responsive(const struct lq_replica *replica, const struct lq_p
 enum lq_member_health lq_health_own(const struct lq_replica *replica);
 enum lq_member_health lq_health_peer(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* Returns whether a quorum of the voters in `members` is healthy. */
+/* Return whether a member, or a quorum of the voters in `members`, is healthy. */
+bool lq_health_is_member_good(struct lq_replica *replica, uint32_t node);
 bool lq_health_has_quorum(struct lq_replica *replica, const struct lq_members *members);
 
 /* Logs changes in the speed of this node's disk. */
@@ -457,8 +458,8 @@ void lq_lead_iterate(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);
 uint64_t lq_lead_deadline(const struct lq_replica *replica);
 
-/* Makes the leader propose an entry as soon as it may, even an empty one. Returns its index. */
-uint64_t lq_lead_request_entry(struct lq_replica *replica);
+/* Proposes an entry without commands, even if earlier entries hold back all commands. */
+void lq_lead_propose_empty(struct lq_replica *replica);
 
 /* Queues an outcome to be sent to the node that submitted the command. */
 void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);

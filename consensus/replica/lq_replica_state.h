@@ -181,7 +181,7 @@ struct lq_revocation_log {
 struct lq_voter_removal {
     uint32_t node; /* 0: none is pending */
     enum lq_change_kind kind;
-    uint64_t index, until_ms; /* the entry that the remaining voters must store, and by when */
+    uint64_t index; /* the entry that a quorum of the remaining voters must store */
 };
 
 /* ---- The token floor (lq_token_floor.c). */
@@ -344,8 +344,7 @@ struct lq_lead {
     uint64_t first_index; /* index of this term's first entry; 0: not proposed yet */
     uint64_t proposed;    /* index of the latest entry that this leader proposed */
     uint64_t proposed_ms;
-    uint64_t requested_index; /* see lq_lead_request_entry */
-    uint64_t pause_ms;        /* minimum pause between two proposed entries */
+    uint64_t pause_ms; /* minimum pause between two proposed entries */
     /* index of the latest entry that was proposed because a lease expired */
     uint64_t expires_index;
     /* index of the latest entry with ADMIT commands, which grant shared locks to waiters */

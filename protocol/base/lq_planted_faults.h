@@ -69,7 +69,8 @@ enum lq_planted_fault {
     LQ_PLANT_WAITING_POOL_IGNORED = 54, /* only the holders' pool digests are compared */
     LQ_PLANT_CHECK_LOCAL_READ = 55,     /* a check reads the node's table without the log */
     LQ_PLANT_SLOW_TRANSFER = 56,        /* a leadership transfer stops all commits for 9 s */
-    LQ_PLANT_LAST = LQ_PLANT_SLOW_TRANSFER,
+    LQ_PLANT_REMOVAL_UNPROVEN = 57, /* a voter leaves before the others have shown that they work */
+    LQ_PLANT_LAST = LQ_PLANT_REMOVAL_UNPROVEN,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

@@ -101,6 +101,28 @@ LQ_TEST(a_voter_stays_if_another_has_failed_unnoticed)
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(replica_of(1))), 3);
 }
 
+LQ_TEST(a_voter_leaves_although_the_others_need_a_slow_disk)
+{
+    sync_ms[3] = 1300;
+    work(8000);
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_STARTED);
+    advance(6000);
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_DONE);
+}
+
+/* One of two voters hangs, and the leader has as many entries in flight as it allows. */
+LQ_LOOP_TEST(a_membership_change_can_end_an_outage, 0, 2)
+{
+    ck_assert_int_eq(change(LQ_CHANGE_DEMOTE, 2), LQ_CHANGE_STARTED);
+    advance(100);
+    sync_ms[3] = HUNG;
+    work(8000);
+    ck_assert_int_eq(_i == 0 ? change(LQ_CHANGE_DEMOTE, 3) : change(LQ_CHANGE_PROMOTE, 2),
+                     LQ_CHANGE_STARTED);
+    advance(500);
+    ck_assert_str_eq(readiness(1), "ready");
+}
+
 /* ---- Readiness. */
 
 LQ_TEST(a_restarted_node_sees_its_peers_within_a_round_trip)
