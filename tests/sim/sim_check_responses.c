@@ -208,9 +208,11 @@ void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t re
                               uint64_t silent_us)
 {
     const struct sim_request *request = sim_requests_at(checks, id);
-    const struct sim_observed_node *node = &checks->nodes[request->node];
-    if (reason == LQ_REASON_SUPERSEDED || reason == LQ_REASON_SILENT ||
-        reason == LQ_REASON_OTHER_POOL) {
+    struct sim_observed_node *node = &checks->nodes[request->node];
+    if (reason == LQ_REASON_NO_LEADER) {
+        node->refused_us = sim_now(checks->sim);
+    } else if (reason == LQ_REASON_SUPERSEDED || reason == LQ_REASON_SILENT ||
+               reason == LQ_REASON_OTHER_POOL) {
         check_claim_reason(checks, request, reason, silent_us);
     } else if (reason == LQ_REASON_RANGE && !request->is_invalid &&
                !request->may_exceed_max_lease) {

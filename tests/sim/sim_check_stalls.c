@@ -1,5 +1,6 @@
 /* The "stall" check: a healthy, connected quorum must commit when there is work. Health follows from
- * the injected faults alone, never from what the nodes do, so a stall cannot excuse itself. */
+ * the injected faults alone, so a stall cannot excuse itself. The voters are taken as the nodes have
+ * them; the `demote` scenario checks that no change leaves too few healthy ones. */
 #include "lq_frame.h"
 #include "sim_checks_impl.h"
 
@@ -52,7 +53,8 @@ static bool sees_quorum(const struct sim_checks *checks, uint32_t node, uint64_t
     return 2 * n_voters > lq_members_n_voters(members);
 }
 
-bool sim_checks_has_healthy_quorum(const struct sim_checks *checks, uint64_t since_us)
+/* Returns connected nodes that have been healthy since then and include a quorum, or 0. */
+static uint64_t find_quorum(const struct sim_checks *checks, uint64_t since_us)
 {
     uint64_t healthy = healthy_since(checks, since_us);
     for (uint64_t set = healthy; set != 0; set = (set - 1) & healthy) {
@@ -61,10 +63,15 @@ bool sim_checks_has_healthy_quorum(const struct sim_checks *checks, uint64_t sin
             is_quorum = (set >> id & 1) == 0 || sees_quorum(checks, id, set);
         }
         if (is_quorum) {
-            return true;
+            return set;
         }
     }
-    return false;
+    return 0;
+}
+
+bool sim_checks_has_healthy_quorum(const struct sim_checks *checks, uint64_t since_us)
+{
+    return find_quorum(checks, since_us) != 0;
 }
 
 bool sim_stalls_is_explained(const struct sim_checks *checks, uint64_t us)
@@ -75,10 +82,17 @@ bool sim_stalls_is_explained(const struct sim_checks *checks, uint64_t us)
 
 /* ---- The check. */
 
-/* Returns whether something should have been committed by `us`, which is after the last commit. */
-static bool had_work(struct sim_checks *checks, uint64_t us)
+/* Returns whether a healthy quorum has had work since `us`, which is after the last commit. */
+static bool has_had_work(struct sim_checks *checks, uint64_t us)
 {
-    uint64_t healthy = healthy_since(checks, us);
+    uint64_t healthy = find_quorum(checks, us);
+    for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
+        /* A node without a leader refuses requests instead of letting them wait. */
+        if ((healthy >> id & 1) != 0 && sim_checks_must_serve(checks, id) &&
+            checks->nodes[id].refused_us + SCAN_US >= sim_now(checks->sim)) {
+            return true;
+        }
+    }
     for (size_t i = 0; i < checks->n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
         if (request->sent_us <= us && request->op != LQ_OP_PING && !request->is_slow_reader &&
@@ -93,7 +107,7 @@ static bool had_work(struct sim_checks *checks, uint64_t us)
     }
     for (uint32_t key = 0; key < SIM_KEYS; key++) {
         if (checks->model.locks[key].n_holders > 0) {
-            return checks->last_us + IDLE_ENTRY_US <= us;
+            return healthy != 0 && checks->last_us + IDLE_ENTRY_US <= us;
         }
     }
     return false;
@@ -107,7 +121,8 @@ static void observe(struct sim_observed_node *node)
     for (size_t i = 0; i < members->n; i++) {
         voters |= (uint64_t)(members->items[i].role == LQ_ROLE_VOTER) << members->items[i].node;
     }
-    if (voters != node->voters || sim_node_is_impaired(node->checks->sim, node->node)) {
+    if ((node->voters != 0 && voters != node->voters) ||
+        sim_node_is_impaired(node->checks->sim, node->node)) {
         node->impaired_us = sim_now(node->checks->sim);
     }
     node->voters = voters;
@@ -127,7 +142,7 @@ void sim_stalls_check(struct sim_checks *checks)
     }
     /* A new cluster waits for all of its members, so the check begins with the first grant. */
     if (checks->n_grants > 0 && now_us >= checks->last_us + stall_us(checks) &&
-        sim_checks_has_healthy_quorum(checks, since_us) && had_work(checks, since_us)) {
+        has_had_work(checks, since_us)) {
         sim_fail(checks->sim,
                  "stall: nothing was committed for %" PRIu64
                  " ms, although a quorum has been healthy and has had work for %" PRIu64 " ms",

@@ -143,6 +143,7 @@ struct sim_observed_node {
     uint64_t level_us;    /* when the node learned that feature level 2 is active, or 0 */
     uint64_t fault_us;    /* time of the latest fault on this node */
     uint64_t impaired_us; /* when it was last seen to be impaired, or with new voters */
+    uint64_t refused_us;  /* when it last refused a request for lack of a leader */
     uint64_t voters;      /* bit set of the voters in its configuration */
     bool had_fault;
     bool is_tainted;          /* its state may have come from a deliberately corrupted node */
