@@ -183,14 +183,13 @@ class Status(CliCase):
                     self.assertRegex("".join(answer["problems"]), "^node 3.*" + said)
                     self.assertIn("warning: no spare voter: node 3 is unreachable", answer["notes"])
 
-    def test_a_ready_node_is_never_called_unreachable(self):
-        """A new link counts as unreachable until its first ping is echoed. A missing link is a problem, because the two
-        nodes cannot form a quorum without the third."""
+    def test_ready_nodes_that_cannot_reach_each_other(self):
+        """The two cannot form a quorum without the third. Their link may be down, or merely silent."""
         cluster = Cluster().start(self)
-        for is_up, code, problems in ((True, 0, []), (False, 77, ["nodes 2 and 3 are not connected to each other"])):
+        for is_up in (True, False):
             self.seeing(cluster, 3, 2, up=is_up, health="unreachable")
-            answer = self.ask("status", "--admin", cluster.admins, code=code)
-            self.assertEqual((answer["problems"], answer["notes"]), (problems, []))
+            answer = self.ask("status", "--admin", cluster.admins, code=77)
+            self.assertEqual(answer["problems"], ["nodes 2 and 3 are not connected to each other"])
 
     def test_the_leader_knows_the_members(self):
         """A follower that was away still has one that was removed."""

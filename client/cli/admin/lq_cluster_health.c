@@ -142,33 +142,14 @@ static const json_t *peer_of(const struct lq_health_node *node, uint32_t id)
     return NULL;
 }
 
-static bool is_unlinked(const json_t *peer)
-{
-    return json_is_false(json_object_get(peer, "up"));
-}
-
 /* Releases before 0.4.0 report only the link. */
 static bool is_unreachable(const json_t *peer)
 {
-    return is_unlinked(peer) || lq_json_is_text(peer, "health", "unreachable");
+    return json_is_false(json_object_get(peer, "up")) ||
+           lq_json_is_text(peer, "health", "unreachable");
 }
 
-/* Returns whether `node` considers a peer unreachable that has just reported being ready. It does so
- * on every new link, until the peer has echoed its first ping. */
-static bool misjudges_peer(const struct lq_health_node *node, const struct lq_health_node *nodes,
-                           size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (nodes[i].json != NULL && nodes[i].status.is_ready &&
-            is_unreachable(peer_of(node, nodes[i].status.node))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Adds the nodes' own warnings, each message once. Skips two that other checks report, and a count of
- * healthy voters that their own statuses contradict. */
+/* Adds the nodes' own warnings, each message once. Skips two that other checks report. */
 static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -176,9 +157,7 @@ static void add_warnings(json_t *notes, const struct lq_health_node *nodes, size
         for (size_t at = 0; at < json_array_size(warnings); at++) {
             const json_t *warning = json_array_get(warnings, at);
             const char *message = lq_json_text(warning, "message");
-            bool is_wrong = lq_json_is_text(warning, "code", "no_spare_voter") &&
-                            misjudges_peer(&nodes[i], nodes, n);
-            if (message != NULL && !is_wrong && !lq_json_is_text(warning, "code", "bootstrap") &&
+            if (message != NULL && !lq_json_is_text(warning, "code", "bootstrap") &&
                 !lq_json_is_text(warning, "code", "address_mismatch")) {
                 lq_health_add_once(notes, json_sprintf("warning: %s", message));
             }
@@ -301,14 +280,14 @@ static void report_missing(const struct lq_health *health, const struct lq_healt
                   member->role, member->address, state);
 }
 
-/* Reports the ready nodes that have no link to `own`. The two may need each other for a quorum once
+/* Reports the ready nodes that cannot reach `own`. The two may need each other for a quorum once
  * a third one stops. */
 static void check_links(json_t *problems, const struct lq_health_node *nodes, size_t n,
                         const struct lq_health_node *own)
 {
     for (size_t i = 0; i < n; i++) {
         uint32_t one = nodes[i].status.node, other = own->status.node;
-        if (nodes[i].status.is_ready && is_unlinked(peer_of(&nodes[i], other))) {
+        if (nodes[i].status.is_ready && is_unreachable(peer_of(&nodes[i], other))) {
             lq_health_add_once(problems,
                                json_sprintf("nodes %" PRIu32 " and %" PRIu32
                                             " are not connected to each other",
