@@ -120,7 +120,7 @@ class Unconfirmed(CliCase):
 
         with FakeServer(script, level=4) as server:
             outcome = self.loquet("run", "--endpoints", server.endpoint, "k", "true")
-        self.assertSays(outcome, 70, "unknown", "could not be abandoned", "within 30 s")
+        self.assertSays(outcome, 70, "unknown", "could not be abandoned", "30 s, plus the length of any outage")
         self.assertRegex(server.ops(), "^QZ+$")
 
     def test_the_abandon_names_the_attempt(self):

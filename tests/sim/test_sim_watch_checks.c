@@ -70,8 +70,8 @@ LQ_TEST(detects_missing_event)
     watch_a_release();
     report(3, 1);
     sim_checks_watch_alive(checks, &watch, SIM_S);
-    sim_checks_watch_alive(checks, &watch, SIM_S);
+    sim_checks_watch_alive(checks, &watch, 5 * SIM_S);
     passes();
-    sim_checks_watch_alive(checks, &watch, 2 * SIM_S);
+    sim_checks_watch_alive(checks, &watch, SIM_MS);
     fails("has left a watch");
 }
