@@ -66,19 +66,24 @@ static enum lq_ballot ballot_of(struct lq_replica *replica, uint32_t node)
     return peer->ballot;
 }
 
-/* Returns whether this candidate is the best known one of a split vote that a quorum took part in.
- * Only that one starts the next term, so the vote does not split again. A rival whose request was
- * lost is among the voters that refused. */
-static bool must_retry(const size_t n[LQ_BALLOTS], size_t n_voters)
+/* Only the best known candidate starts the next term, so the vote does not split again. Without a
+ * quorum, it waits for voters to return. A rival whose request was lost is among those that refused. */
+static enum lq_prospect prospect_of_candidate(const size_t n[LQ_BALLOTS], size_t n_voters)
 {
     size_t quorum = n_voters / 2 + 1;
     size_t most_for_rival = (n[LQ_BALLOT_STALE_RIVAL] + n[LQ_BALLOT_RIVAL] > 0 ? 1 : 0) +
                             n[LQ_BALLOT_REFUSED] + n[LQ_BALLOT_PENDING];
-    return n[LQ_BALLOT_BETTER_RIVAL] == 0 && n_voters - n[LQ_BALLOT_ABSENT] >= quorum &&
-           most_for_rival < quorum && n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] < quorum;
+    if (n[LQ_BALLOT_BETTER_RIVAL] > 0 || n_voters - n[LQ_BALLOT_ABSENT] < quorum ||
+        n[LQ_BALLOT_GRANTED] + n[LQ_BALLOT_PENDING] >= quorum) {
+        return LQ_PROSPECT_OPEN;
+    }
+    if (most_for_rival < quorum) {
+        return LQ_PROSPECT_FAILED;
+    }
+    return n[LQ_BALLOT_PENDING] == 0 ? LQ_PROSPECT_DECIDED : LQ_PROSPECT_OPEN;
 }
 
-bool lq_ballots_can_elect(struct lq_replica *replica)
+enum lq_prospect lq_ballots_prospect(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
     size_t n[LQ_BALLOTS] = {0};
@@ -87,9 +92,11 @@ bool lq_ballots_can_elect(struct lq_replica *replica)
             n[ballot_of(replica, members->items[i].node)]++;
         }
     }
-    return lq_engine_wants_votes(replica->engine)
-               ? !must_retry(n, lq_members_n_voters(members))
-               : n[LQ_BALLOT_RIVAL] + n[LQ_BALLOT_BETTER_RIVAL] > 0;
+    if (lq_engine_wants_votes(replica->engine)) {
+        return prospect_of_candidate(n, lq_members_n_voters(members));
+    }
+    return n[LQ_BALLOT_RIVAL] + n[LQ_BALLOT_BETTER_RIVAL] > 0 ? LQ_PROSPECT_OPEN
+                                                              : LQ_PROSPECT_FAILED;
 }
 
 /* Needs no deadline of its own, because pings wake the node. */

@@ -9,8 +9,8 @@
  *                 +---------------------------- LED ----------------------------+
  *                 v                                                             v
  *   STARTING -> VACANT <------------------- VOTING --------------------------> SILENT
- *      a quorum          nobody can win          ^     timeout, or a later term
- *      is linked                                 |
+ *      a quorum          nobody can win          ^     timeout, a later term,
+ *      is linked                                 |     or all votes are cast
  *                        any state but LED: this term has a candidate that may win
  *
  *   state      what this node knows              when the timer fires
@@ -80,8 +80,8 @@ static void advance(struct lq_replica *replica)
         }
         return;
     }
-    if (is_new_term(replica) &&
-        (lq_engine_wants_votes(replica->engine) || lq_ballots_can_elect(replica))) {
+    if (is_new_term(replica) && (lq_engine_wants_votes(replica->engine) ||
+                                 lq_ballots_prospect(replica) == LQ_PROSPECT_OPEN)) {
         enter(replica, LQ_ELECTION_VOTING, replica->now_ms);
     }
     switch (election->state) {
@@ -95,9 +95,9 @@ static void advance(struct lq_replica *replica)
         enter(replica, LQ_ELECTION_SILENT, lq_engine_contact_ms(replica->engine));
         break;
     case LQ_ELECTION_VOTING:
-        if (is_new_term(replica)) {
+        if (is_new_term(replica) || lq_ballots_prospect(replica) == LQ_PROSPECT_DECIDED) {
             enter(replica, LQ_ELECTION_SILENT, replica->now_ms);
-        } else if (!lq_ballots_can_elect(replica)) {
+        } else if (lq_ballots_prospect(replica) == LQ_PROSPECT_FAILED) {
             /* Of the candidates in a split vote, only one gets here, so it has no need to queue. */
             enter_vacant(replica, lq_engine_wants_votes(replica->engine)
                                       ? 0

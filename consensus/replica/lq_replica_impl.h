@@ -100,8 +100,9 @@ uint64_t lq_health_deadline(const struct lq_replica *replica);
 
 /* ---- lq_leadership_transfer.c */
 
-/* These two functions need a ready leader. The first is lq_replica_change for LQ_CHANGE_TRANSFER. The
- * second also starts a transfer if this node is shutting down, or if its disk is full or slow. */
+/* These two functions need a leader. The first is lq_replica_change for LQ_CHANGE_TRANSFER. The second
+ * also starts a transfer if this node is shutting down, or if its disk is full or slow. Such a leader
+ * may never become ready. */
 enum lq_change_result lq_leadership_transfer(struct lq_replica *replica, uint32_t node);
 void lq_leadership_iterate(struct lq_replica *replica);
 
@@ -347,9 +348,15 @@ void lq_ballots_record(const struct lq_replica *replica, struct lq_peer *peer,
 /* Forgets the candidacy of a peer whose process is gone. */
 void lq_ballots_withdraw(struct lq_peer *peer);
 
-/* Returns whether this node should wait for the current term's election. A candidate does unless it
- * must end a split vote. Any other node does if it would vote for a candidate that is still there. */
-bool lq_ballots_can_elect(struct lq_replica *replica);
+enum lq_prospect {
+    LQ_PROSPECT_OPEN,    /* this node should wait: the election may still produce a leader */
+    LQ_PROSPECT_DECIDED, /* the votes are cast, so a winner would soon be heard */
+    LQ_PROSPECT_FAILED,  /* nobody can win */
+};
+
+/* Judges the current term's election. Of its candidates, all but the best one wait for that one. Any
+ * other node waits if it would vote for a candidate that is still there. */
+enum lq_prospect lq_ballots_prospect(struct lq_replica *replica);
 
 /* Repeats this candidate's request to the voters that could not vote yet. */
 void lq_ballots_ask_again(struct lq_replica *replica);

@@ -237,11 +237,11 @@ LQ_TEST(a_pre_vote_does_not_count_after_the_node_has_voted)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term);
 }
 
-static enum lq_nodes_fate silence_three(uint32_t from, uint32_t to,
-                                        const struct lq_message *message)
+static enum lq_nodes_fate only_two_campaigns(uint32_t from, uint32_t to,
+                                             const struct lq_message *message)
 {
     (void)to;
-    return from == 3 && message->kind == LQ_MESSAGE_VOTE ? LQ_NODES_DROP : LQ_NODES_PASS;
+    return from != 2 && message->kind == LQ_MESSAGE_VOTE ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
 /* Node 2 learns of its rival in the iteration in which it wins the pre-vote. */
@@ -261,9 +261,34 @@ LQ_TEST(a_vote_that_is_split_from_the_start_is_retried_at_once)
                                           .term = status.term + 1,
                                           .last_index = status.last_index,
                                           .last_term = status.term});
-    nodes.filter = silence_three;
+    nodes.filter = only_two_campaigns;
     advance(100);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+}
+
+/* Both refusals could have elected a rival, but that rival has restarted. */
+LQ_TEST(a_candidate_that_everyone_refused_waits_for_no_disk)
+{
+    uint64_t ms = 1000, term = lq_nodes_status(&nodes, 2).term + 1;
+    set_sync_times(ms, ms, ms);
+    work(5 * ms);
+    nodes.filter = drop_vote_messages;
+    lq_nodes_kill(&nodes, 1);
+    advance(3 * ms);
+    lq_nodes_start(&nodes, 1);
+    advance(3 * ms);
+    lq_nodes_deliver(
+        &nodes, 3, 2,
+        &(struct lq_message){
+            .kind = LQ_MESSAGE_VOTE_RESULT, .term = term, .is_pre_vote = true, .is_granted = true});
+    advance(ms + 100);
+    for (uint32_t id = 1; id <= 3; id += 2) {
+        lq_nodes_deliver(&nodes, id, 2,
+                         &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT, .term = term});
+    }
+    nodes.filter = only_two_campaigns;
+    advance(600);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).term, term + 1);
 }
 
 static enum lq_nodes_fate drop_real_votes(uint32_t from, uint32_t to,
@@ -302,7 +327,7 @@ LQ_TEST(a_vote_for_a_loser_does_not_delay_the_next_failover)
     advance(200);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
-    nodes.filter = silence_three;
+    nodes.filter = only_two_campaigns;
     lq_nodes_kill(&nodes, 1);
     advance(50);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
