@@ -6,7 +6,8 @@
 #include "lq_planted_faults.h"
 #include "lq_replica_impl.h"
 
-/* A transfer is abandoned after this many commit timeouts. */
+/* A transfer is abandoned after this many contact timeouts and usual sync times. The commit timeout
+ * would not do: one stall raises it, and only further writes lower it again. */
 #define TRANSFER_TIMEOUTS 4
 
 /* A target that did not take over is refused for this long. The command line repeats its request
@@ -45,7 +46,8 @@ static bool is_faster(const struct lq_replica *replica, const struct lq_peer *pe
 }
 
 /* Returns whether a quorum of the other voters may be faster than this leader. One that has fallen
- * silent counts, because it may be cut off from this node alone. */
+ * silent counts, because it may be cut off from this node alone. So does one that lags, because it may
+ * be waiting for a snapshot from this node's disk. */
 static bool may_be_outpaced(struct lq_replica *replica, uint64_t own_sync_ms)
 {
     const struct lq_members *members = lq_replica_members(replica);
@@ -57,7 +59,7 @@ static bool may_be_outpaced(struct lq_replica *replica, uint64_t own_sync_ms)
             continue;
         }
         n += lq_health_is_responsive(replica, peer)
-                 ? is_healthy_voter(replica, peer) && is_faster(replica, peer, own_sync_ms)
+                 ? lq_report_can_write(&peer->report) && is_faster(replica, peer, own_sync_ms)
                  : peer == NULL || !peer->is_refused;
     }
     return n > lq_members_n_voters(members) / 2;
@@ -103,7 +105,9 @@ static uint32_t find_due_successor(struct lq_replica *replica)
 static void begin(struct lq_replica *replica, struct lq_peer *target)
 {
     replica->transfer_to = target->node;
-    replica->transfer_until_ms = replica->now_ms + TRANSFER_TIMEOUTS * replica->timeouts.commit_ms;
+    replica->transfer_until_ms =
+        replica->now_ms +
+        TRANSFER_TIMEOUTS * (replica->timeouts.contact_ms + replica->timeouts.usual_sync_ms);
     if (LQ_PLANTED(LQ_PLANT_SLOW_TRANSFER)) {
         replica->transfer_until_ms += 9000;
     }

@@ -313,10 +313,12 @@ void lq_change_iterate(struct lq_replica *replica)
                         "this node was removed from the cluster (log index %llu)" LQ_REJOIN_ADVICE,
                         (unsigned long long)replica->replay.members_index);
     }
-    if (!replica->lead.is_ready) {
+    if (!replica->lead.is_leading) {
         return;
     }
-    lq_replacement_iterate(replica);
+    if (replica->lead.is_ready) {
+        lq_replacement_iterate(replica);
+    }
     if (replica->promoting != 0) {
         continue_promotion(replica);
     }

@@ -215,6 +215,20 @@ LQ_TEST(a_stalled_leader_hands_over_although_it_is_cut_off_from_a_voter)
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
 }
 
+LQ_TEST(a_leader_whose_disk_fills_at_its_election_hands_over)
+{
+    uint64_t n_terms_led = nodes.nodes[2].notes[LQ_NOTE_LEADER];
+    ck_assert_int_eq(change(LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
+    for (int ms = 0; ms < 100 && lq_nodes_status(&nodes, 1).term == lq_nodes_status(&nodes, 2).term;
+         ms++) {
+        advance(1);
+    }
+    lq_replica_waiting_for_space(replica_of(2), true);
+    advance(500);
+    ck_assert_uint_gt(nodes.nodes[2].notes[LQ_NOTE_LEADER], n_terms_led);
+    ck_assert_uint_ne(lq_nodes_leader(&nodes), 2);
+}
+
 LQ_LOOP_TEST(no_transfer_starts_to_an_unhealthy_voter, 0, N_FAULTS)
 {
     faults[_i].inject();
