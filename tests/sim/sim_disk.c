@@ -5,6 +5,7 @@
 #include "lq_check.h"
 #include "lq_heap.h"
 #include "lq_mem.h"
+#include "lq_sync_times.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -308,6 +309,22 @@ static unsigned count_syncs(enum lq_effect_kind kind)
     return kind == LQ_EFFECT_WRITE || kind == LQ_EFFECT_ALLOCATE || kind == LQ_EFFECT_DELETE;
 }
 
+/* An election timeout is up to eight of the latest sync times, and at most 20 s. */
+static void record_delay(struct sim_disk *disk, uint64_t end_us)
+{
+    uint64_t timeout_us = lq_earlier(8 * (end_us - world(disk)->now_us), 20 * SIM_S);
+    disk->n_writes_to_recover = 1 + LQ_SYNC_SAMPLES;
+    disk->recovered_us = lq_later(disk->recovered_us, end_us + timeout_us);
+}
+
+bool sim_disk_is_impaired(const struct sim_disk *disk)
+{
+    uint64_t now_us = world(disk)->now_us;
+    return disk->is_full || disk->sync_us != 0 ||
+           now_us < lq_later(disk->slow_until_us, disk->stalled_until_us) ||
+           (disk->n_writes_to_recover > 0 && now_us < disk->recovered_us);
+}
+
 static void begin(struct sim_io_worker *worker)
 {
     struct sim_disk *disk = worker->disk;
@@ -320,6 +337,9 @@ static void begin(struct sim_io_worker *worker)
     }
     start_us +=
         disk->sync_us * count_syncs(LQ_CONTAINER(worker->ops.next, struct sim_op, in_worker)->kind);
+    if (start_us > world(disk)->now_us) {
+        record_delay(disk, start_us);
+    }
     if (disk->sync_us != 0) {
         disk->slow_until_us = lq_later(disk->slow_until_us, start_us);
     }
@@ -336,6 +356,7 @@ static void on_done(struct sim *sim, void *argument)
     LQ_CHECK(link != NULL);
     worker->event = 0;
     op = LQ_CONTAINER(link, struct sim_op, in_worker);
+    disk->n_writes_to_recover -= op->kind == LQ_EFFECT_WRITE && disk->n_writes_to_recover > 0;
     execute(disk, op);
     lq_free(op);
     begin(worker);

@@ -52,6 +52,9 @@ struct sim_disk {
     uint64_t sync_us;       /* what each sync takes in addition, while the disk is slow */
     uint64_t slow_until_us; /* when the requests that began on a slow disk will be complete */
     uint64_t stalled_until_us;
+    /* The node's timeouts reflect a delay for this many more writes, or until they have run out. */
+    unsigned n_writes_to_recover;
+    uint64_t recovered_us;
     bool is_full;
     /* Whether writing a snapshot ran out of space: [0] for this node's own snapshot, [1] for one
      * that it is receiving. */
@@ -70,6 +73,9 @@ void sim_disk_stall(struct sim_disk *disk, uint64_t until_us);
 
 /* Makes each sync that begins from now on take `sync_us` longer. 0 makes the disk fast again. */
 void sim_disk_slow(struct sim_disk *disk, uint64_t sync_us);
+
+/* Returns whether the disk is full, slow or stalled, or its node cannot know yet that it is fast. */
+bool sim_disk_is_impaired(const struct sim_disk *disk);
 
 /* Simulates a crash: requests in progress complete partially, and no completion is reported. Call
  * before freeing the replica, which owns the data being written. */

@@ -389,6 +389,5 @@ bool sim_node_is_impaired(const struct sim *sim, uint32_t node)
         }
     }
     return it->is_paused || it->is_leaving || it->restarts_left > 0 || it->is_wiped ||
-           it->is_corrupted || it->has_flipped_bit || it->disk.is_full || it->disk.sync_us != 0 ||
-           lq_later(it->disk.slow_until_us, it->disk.stalled_until_us) > sim->now_us;
+           it->is_corrupted || it->has_flipped_bit || sim_disk_is_impaired(&it->disk);
 }
