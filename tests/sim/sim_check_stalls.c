@@ -82,13 +82,30 @@ bool sim_stalls_is_explained(const struct sim_checks *checks, uint64_t us)
 
 /* ---- The check. */
 
+/* Returns `set` without the nodes that are cut off from a leader. They cannot pass requests on. */
+static uint64_t reaching_leader(const struct sim_checks *checks, uint64_t set)
+{
+    for (uint32_t leader = 1; leader < SIM_MODEL_NODES; leader++) {
+        if (checks->nodes[leader].replica == NULL || !checks->nodes[leader].is_leading) {
+            continue;
+        }
+        for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
+            if ((set >> id & 1) != 0 && id != leader &&
+                !sim_nodes_are_connected(checks->sim, id, leader)) {
+                set &= ~(UINT64_C(1) << id);
+            }
+        }
+    }
+    return set;
+}
+
 /* Returns whether a healthy quorum has had work since `us`, which is after the last commit. */
 static bool has_had_work(struct sim_checks *checks, uint64_t us)
 {
-    uint64_t healthy = find_quorum(checks, us);
+    uint64_t healthy = find_quorum(checks, us), serving = reaching_leader(checks, healthy);
     for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
         /* A node without a leader refuses requests instead of letting them wait. */
-        if ((healthy >> id & 1) != 0 && sim_checks_must_serve(checks, id) &&
+        if ((serving >> id & 1) != 0 && sim_checks_must_serve(checks, id) &&
             checks->nodes[id].refused_us + SCAN_US >= sim_now(checks->sim)) {
             return true;
         }
@@ -96,7 +113,7 @@ static bool has_had_work(struct sim_checks *checks, uint64_t us)
     for (size_t i = 0; i < checks->n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, checks->open[i]);
         if (request->sent_us <= us && request->op != LQ_OP_PING && !request->is_slow_reader &&
-            (healthy >> request->node & 1) != 0 &&
+            (serving >> request->node & 1) != 0 &&
             request->connected_us > checks->nodes[request->node].started_us &&
             sim_requests_acquire(checks, request)->fact == 0 &&
             sim_checks_must_serve(checks, request->node)) {
