@@ -65,6 +65,24 @@ static bool may_be_outpaced(struct lq_replica *replica, uint64_t own_sync_ms)
     return n > lq_members_n_voters(members) / 2;
 }
 
+/* Returns whether only voters that store nothing keep this leader from stepping down, while the silent
+ * ones would make a quorum with the healthy ones. A successor may be able to reach them. */
+static bool has_useless_quorum(struct lq_replica *replica)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    size_t half = lq_members_n_voters(members) / 2, n_responsive = 0, n_healthy = 0, n_silent = 0;
+    for (size_t i = 0; i < replica->n_peers; i++) {
+        const struct lq_peer *peer = &replica->peers[i];
+        if (lq_members_is_voter(members, peer->node)) {
+            bool is_responsive = lq_health_is_responsive(replica, peer);
+            n_responsive += is_responsive;
+            n_healthy += is_healthy_voter(replica, peer);
+            n_silent += !is_responsive && !peer->is_refused;
+        }
+    }
+    return n_responsive >= half && n_healthy < half && n_healthy + n_silent > half;
+}
+
 /* Returns the most up-to-date voter that could take over, or 0. Unless `own_sync_ms` is 0, it must be
  * faster than that. */
 static uint32_t find_successor(const struct lq_replica *replica, uint64_t own_sync_ms)
@@ -90,7 +108,8 @@ static uint32_t find_due_successor(struct lq_replica *replica)
     const struct lq_report own = lq_reports_own(replica);
     uint64_t sync_ms = lq_later(own.usual_sync_ms,
                                 lq_sync_times_pending_ms(&replica->sync_times, replica->loop_ms));
-    if (!lq_report_can_write(&own) || (replica->is_leaving && !replica->proposer.is_open)) {
+    if (!lq_report_can_write(&own) || (replica->is_leaving && !replica->proposer.is_open) ||
+        has_useless_quorum(replica)) {
         return find_successor(replica, 0);
     }
     if (sync_ms < HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_ms ||

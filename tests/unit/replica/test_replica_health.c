@@ -215,6 +215,20 @@ LQ_TEST(a_stalled_leader_hands_over_although_it_is_cut_off_from_a_voter)
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
 }
 
+/* Node 3 still responds to heartbeats, so the leader would never step down. */
+LQ_TEST(a_leader_hands_over_if_its_only_quorum_needs_a_hung_disk)
+{
+    lq_nodes_done(&nodes);
+    lq_nodes_init(&nodes, 5);
+    (void)lq_nodes_form(&nodes, 5);
+    lq_nodes_lead(&nodes, 1);
+    client = lq_nodes_connect(&nodes, 2);
+    sync_ms[3] = HUNG;
+    nodes.is_cut[1][4] = nodes.is_cut[1][5] = true;
+    work(6000);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 2);
+}
+
 LQ_TEST(a_leader_whose_disk_fills_at_its_election_hands_over)
 {
     uint64_t n_terms_led = nodes.nodes[2].notes[LQ_NOTE_LEADER];
