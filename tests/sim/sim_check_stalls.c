@@ -2,6 +2,7 @@
  * the injected faults alone, so a stall cannot excuse itself. The voters are taken as the nodes have
  * them; the `demote` scenario checks that no change leaves too few healthy ones. */
 #include "lq_frame.h"
+#include "lq_sync_times.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -23,12 +24,29 @@ static uint64_t stall_us(const struct sim_checks *checks)
 
 /* ---- Healthy quorums. A set of nodes is a bit mask of their ids. */
 
+static uint64_t voters_of(const struct sim_observed_node *node)
+{
+    const struct lq_members *members = lq_replica_members(node->replica);
+    uint64_t voters = 0;
+    for (size_t i = 0; i < members->n; i++) {
+        voters |= (uint64_t)(members->items[i].role == LQ_ROLE_VOTER) << members->items[i].node;
+    }
+    return voters;
+}
+
+/* A node's health counts anew when its voters change, because the old ones may have had no quorum. */
+static bool is_impaired(const struct sim_observed_node *node)
+{
+    return (node->voters != 0 && voters_of(node) != node->voters) ||
+           sim_node_is_impaired(node->checks->sim, node->node);
+}
+
 static uint64_t healthy_since(const struct sim_checks *checks, uint64_t us)
 {
     uint64_t set = 0;
     for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
         const struct sim_observed_node *node = &checks->nodes[id];
-        if (node->replica != NULL && !sim_node_is_impaired(checks->sim, id) &&
+        if (node->replica != NULL && !is_impaired(node) &&
             lq_later(node->started_us, lq_later(node->fault_us, node->impaired_us)) <= us) {
             set |= UINT64_C(1) << id;
         }
@@ -103,6 +121,10 @@ static uint64_t reaching_leader(const struct sim_checks *checks, uint64_t set)
 static bool has_had_work(struct sim_checks *checks, uint64_t us)
 {
     uint64_t healthy = find_quorum(checks, us), serving = reaching_leader(checks, healthy);
+    /* A leader that is cut off from part of the quorum may count on a disk that is not hung yet. */
+    if (serving != healthy && us < checks->last_us + LQ_SYNC_HUNG_MIN_MS * SIM_MS) {
+        return false;
+    }
     for (uint32_t id = 1; id < SIM_MODEL_NODES; id++) {
         /* A node without a leader refuses requests instead of letting them wait. */
         if ((serving >> id & 1) != 0 && sim_checks_must_serve(checks, id) &&
@@ -130,19 +152,12 @@ static bool has_had_work(struct sim_checks *checks, uint64_t us)
     return false;
 }
 
-/* A node's health counts anew when its voters change, because the old ones may have had no quorum. */
 static void observe(struct sim_observed_node *node)
 {
-    const struct lq_members *members = lq_replica_members(node->replica);
-    uint64_t voters = 0;
-    for (size_t i = 0; i < members->n; i++) {
-        voters |= (uint64_t)(members->items[i].role == LQ_ROLE_VOTER) << members->items[i].node;
-    }
-    if ((node->voters != 0 && voters != node->voters) ||
-        sim_node_is_impaired(node->checks->sim, node->node)) {
+    if (is_impaired(node)) {
         node->impaired_us = sim_now(node->checks->sim);
     }
-    node->voters = voters;
+    node->voters = voters_of(node);
 }
 
 void sim_stalls_check(struct sim_checks *checks)
