@@ -362,7 +362,7 @@ LQ_TEST(the_election_timeout_follows_the_sync_time)
     set_sync_times(0, 0, 0);
     work(1000);
     for (uint32_t id = 1; id <= N_NODES; id++) {
-        ck_assert_int_eq(lq_nodes_status(&nodes, id).health, LQ_HEALTH_OK);
+        assert_all_see(id, "ok");
         ck_assert_uint_eq(lq_nodes_status(&nodes, id).election_ms, nodes.options.election_ms);
     }
 }

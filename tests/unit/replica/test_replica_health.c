@@ -5,23 +5,6 @@
 
 LQ_FIXTURE(.setup = setup, .teardown = tear_down, .timeout_s = 60);
 
-static const char *health_seen(uint32_t by, uint32_t id)
-{
-    struct lq_replica_peer peer;
-    if (by == id) {
-        return lq_health_name(lq_nodes_status(&nodes, id).health);
-    }
-    ck_assert(lq_replica_peer(replica_of(by), id, &peer));
-    return lq_health_name(peer.health);
-}
-
-static void assert_all_see(uint32_t id, const char *health)
-{
-    for (uint32_t by = 1; by <= N_NODES; by++) {
-        ck_assert_str_eq(health_seen(by, id), health);
-    }
-}
-
 static enum lq_change_result change(enum lq_change_kind kind, uint32_t id)
 {
     return lq_replica_change(replica_of(1), kind, id, NULL);

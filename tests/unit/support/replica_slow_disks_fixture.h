@@ -67,6 +67,23 @@ static inline void set_sync_times(uint64_t first_ms, uint64_t second_ms, uint64_
     sync_ms[3] = third_ms;
 }
 
+static inline const char *health_seen(uint32_t by, uint32_t id)
+{
+    struct lq_replica_peer peer;
+    if (by == id) {
+        return lq_health_name(lq_nodes_status(&nodes, id).health);
+    }
+    ck_assert(lq_replica_peer(replica_of(by), id, &peer));
+    return lq_health_name(peer.health);
+}
+
+static inline void assert_all_see(uint32_t id, const char *health)
+{
+    for (uint32_t by = 1; by <= N_NODES; by++) {
+        ck_assert_str_eq(health_seen(by, id), health);
+    }
+}
+
 static inline const char *readiness(uint32_t id)
 {
     const char *why = lq_replica_not_ready(replica_of(id));
