@@ -56,6 +56,9 @@ enum lq_command_type {
     LQ_COMMAND_SUSPEND = 14,
     /* a node's renewal of a grant that it has yet to deliver; the grant stays subject to its claim */
     LQ_COMMAND_CONFIRM = 15,
+    /* An operator reserves a key, or the item in `value`, or lifts that reservation. */
+    LQ_COMMAND_RESERVE = 16,
+    LQ_COMMAND_UNRESERVE = 17,
 };
 
 /* Actions of a QUARANTINE command. During a quarantine, no lock is granted. The numeric values are
@@ -76,6 +79,9 @@ struct lq_command {
     uint8_t name_len;   /* length of `name`; 0 if the client is anonymous */
     uint8_t reason_len; /* length of `reason`, at most LQ_NAME_MAX */
     uint8_t action;     /* QUARANTINE: enum lq_quarantine_action */
+    uint8_t count;      /* ACQUIRE with a pool: the number of slots if more than one, or else 0 */
+    bool has_list;      /* ACQUIRE with a pool: the client has sent `list`, or would if asked */
+    uint16_t list_len;  /* length of `list`, at most LQ_LIST_BYTES_MAX; 0 if there is none */
     uint16_t key_len;   /* 1 to LQ_KEY_MAX; CANCEL, SUSPEND, QUARANTINE and ORIGIN_* have no key */
     uint16_t limit;     /* ACQUIRE: maximum number of holders, including this one; 1 to 65535 */
     uint16_t index;     /* WHO: index of the holder; 0 is the oldest */
@@ -91,13 +97,21 @@ struct lq_command {
     uint64_t owner;  /* ACQUIRE: the client's correlation id */
     uint64_t token;  /* the lock's token in RELEASE, renewals, EXPIRE and FORCE_RELEASE */
     uint64_t target; /* CANCEL, SUSPEND: `seq` of the acquire to cancel */
-    uint64_t pool;   /* ACQUIRE with a claim: the digest of its pool (lq_slot.h), or 0 */
+    /* ACQUIRE with a claim: the digest of its pool (lq_slot.h), or 0. RESERVE of an item: the same, if
+     * the operator gave the pool. `limit` is then its size, and `index` the item's slot. */
+    uint64_t pool;
+    uint64_t wall_ms; /* RESERVE: Unix time on the submitting node */
     struct lq_claim claim; /* ABANDON; optional in ACQUIRE */
     const uint8_t *key;    /* not owned */
-    /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE, ABANDON: the client's name (lq_holder_name.h); not owned. */
+    /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE, ABANDON, RESERVE, UNRESERVE: the client's name
+     * (lq_holder_name.h); not owned. */
     const uint8_t *name;
-    const uint8_t *reason; /* FORCE_RELEASE: the operator's explanation; not owned */
-    const uint8_t *value;  /* ACQUIRE: arbitrary bytes that stay with the grant; not owned */
+    /* FORCE_RELEASE, RESERVE: the operator's explanation, which RESERVE requires; not owned */
+    const uint8_t *reason;
+    /* ACQUIRE: arbitrary bytes that stay with the grant. RESERVE, UNRESERVE: a valid item, or for a
+     * pool without items the slot in decimal; none for the whole key. Not owned. */
+    const uint8_t *value;
+    const uint8_t *list; /* optional with `pool`: its items (lq_pool_list_is_valid); not owned */
 };
 
 /* Returns true if commands of this type come from an origin (a node that submits its clients'
@@ -107,7 +121,13 @@ static inline bool lq_command_is_from_origin(uint8_t type)
     return (type >= LQ_COMMAND_ACQUIRE && type <= LQ_COMMAND_CANCEL) ||
            type == LQ_COMMAND_FORCE_RELEASE || type == LQ_COMMAND_WHO ||
            type == LQ_COMMAND_EXTEND_ONLY ||
-           (type >= LQ_COMMAND_ABANDON && type <= LQ_COMMAND_CONFIRM);
+           (type >= LQ_COMMAND_ABANDON && type <= LQ_COMMAND_UNRESERVE);
+}
+
+/* Returns how many holders an ACQUIRE counts as. */
+static inline uint8_t lq_command_count(const struct lq_command *command)
+{
+    return command->count > 0 ? command->count : 1;
 }
 
 static inline bool lq_command_is_renewal(uint8_t type)

@@ -93,10 +93,28 @@ static uint64_t add_byte(uint64_t hash, uint8_t byte)
     return (hash ^ byte) * FNV_PRIME;
 }
 
+static uint64_t add_bytes(uint64_t hash, const uint8_t *bytes, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        hash = add_byte(hash, bytes[i]);
+    }
+    return hash;
+}
+
+static uint64_t begin_digest(size_t size)
+{
+    return add_byte(add_byte(FNV_OFFSET, (uint8_t)(size >> 8)), (uint8_t)size);
+}
+
+static uint64_t end_digest(uint64_t hash)
+{
+    return hash != 0 ? hash : 1;
+}
+
 bool lq_pool_digest(const struct lq_pool_item *items, size_t size, uint64_t *ret_digest,
                     struct lq_pool_error *ret_error)
 {
-    uint64_t hash = add_byte(add_byte(FNV_OFFSET, (uint8_t)(size >> 8)), (uint8_t)size);
+    uint64_t hash = begin_digest(size);
     if (size == 0 || size > LQ_POOL_SIZE_MAX) {
         return fail(LQ_POOL_BAD_SIZE, 0, ret_error);
     }
@@ -104,13 +122,61 @@ bool lq_pool_digest(const struct lq_pool_item *items, size_t size, uint64_t *ret
         return false;
     }
     for (size_t i = 0; items != NULL && i < size; i++) {
-        for (size_t at = 0; at < items[i].len; at++) {
-            hash = add_byte(hash, (uint8_t)items[i].text[at]);
-        }
-        hash = add_byte(hash, '\n');
+        hash = add_byte(add_bytes(hash, (const uint8_t *)items[i].text, items[i].len), '\n');
     }
-    *ret_digest = hash != 0 ? hash : 1;
+    *ret_digest = end_digest(hash);
     return true;
+}
+
+uint64_t lq_pool_size_digest(uint16_t size)
+{
+    return end_digest(begin_digest(size));
+}
+
+struct lq_pool_item lq_pool_list_next(const uint8_t *list, size_t len, size_t *offset)
+{
+    const uint8_t *end = *offset < len ? memchr(list + *offset, '\n', len - *offset) : NULL;
+    struct lq_pool_item item = {0};
+    if (end != NULL) {
+        item = (struct lq_pool_item){(const char *)list + *offset, (size_t)(end - list) - *offset};
+        *offset += item.len + 1;
+    }
+    return item;
+}
+
+size_t lq_pool_list_prefix(const uint8_t *list, size_t len, uint16_t size)
+{
+    size_t offset = 0;
+    for (uint16_t i = 0; i < size && offset < len; i++) {
+        (void)lq_pool_list_next(list, len, &offset);
+    }
+    return offset;
+}
+
+struct lq_pool_item lq_pool_list_item(const uint8_t *list, size_t len, uint16_t slot)
+{
+    size_t offset = lq_pool_list_prefix(list, len, slot);
+    return lq_pool_list_next(list, len, &offset);
+}
+
+uint64_t lq_pool_list_digest(const uint8_t *list, size_t len, uint16_t size)
+{
+    return end_digest(add_bytes(begin_digest(size), list, lq_pool_list_prefix(list, len, size)));
+}
+
+bool lq_pool_list_is_valid(const uint8_t *list, size_t len, uint16_t size, uint64_t digest)
+{
+    struct lq_pool_item items[LQ_LIST_ITEMS_MAX];
+    struct lq_pool_error error;
+    uint64_t actual;
+    size_t offset = 0;
+    if (size > LQ_LIST_ITEMS_MAX || len > LQ_LIST_BYTES_MAX) {
+        return false;
+    }
+    for (uint16_t i = 0; i < size; i++) {
+        items[i] = lq_pool_list_next(list, len, &offset);
+    }
+    return offset == len && lq_pool_digest(items, size, &actual, &error) && actual == digest;
 }
 
 const char *lq_pool_fault_text(enum lq_pool_fault fault)

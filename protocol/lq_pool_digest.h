@@ -35,4 +35,25 @@ bool lq_pool_digest(const struct lq_pool_item *items, size_t size, uint64_t *ret
 /* Returns a static sentence without a period that states the violated rule. */
 const char *lq_pool_fault_text(enum lq_pool_fault fault);
 
+/* Returns the digest of a pool that is only a size. */
+uint64_t lq_pool_size_digest(uint16_t size);
+
+/* ---- A list is a pool's items as frames and commands carry them: each is followed by an LF. */
+
+/* Returns true if untrusted bytes are a list of `size` items with this digest, which is a valid pool
+ * within LQ_LIST_ITEMS_MAX and LQ_LIST_BYTES_MAX. */
+bool lq_pool_list_is_valid(const uint8_t *list, size_t len, uint16_t size, uint64_t digest);
+
+/* Returns the digest of the first `size` items of a valid list, which has at least that many. */
+uint64_t lq_pool_list_digest(const uint8_t *list, size_t len, uint16_t size);
+
+/* Returns the item of a valid list at `*offset`, and advances that. Past the end, the item is empty. */
+struct lq_pool_item lq_pool_list_next(const uint8_t *list, size_t len, size_t *offset);
+
+/* Returns the length in bytes of the first `size` items of a valid list. */
+size_t lq_pool_list_prefix(const uint8_t *list, size_t len, uint16_t size);
+
+/* Returns the item at `slot` of a valid list, or an empty one. */
+struct lq_pool_item lq_pool_list_item(const uint8_t *list, size_t len, uint16_t slot);
+
 #endif

@@ -1,4 +1,4 @@
-/* A pool is a semaphore whose holders each get a slot: the lowest number, from 0, that no other holder
+/* A pool is a semaphore whose holders each get slots: numbers, from 0, that no other holder
  * has (docs/protocol.md, "Pools"). An acquire names its pool by a digest that the client computes. The
  * digest 0 stands for no pool. */
 #ifndef LQ_SLOT_H
@@ -8,6 +8,9 @@
 
 /* The feature level that added pools and token checks. */
 #define LQ_POOL_LEVEL 4
+
+/* The feature level that added lists, pools of different sizes on one key, counts and reservations. */
+#define LQ_LIST_LEVEL 5
 
 /* Stands for a holder without a slot. A slot is below the holder's limit, so none has this number. */
 #define LQ_NO_SLOT UINT16_MAX

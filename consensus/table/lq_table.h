@@ -6,6 +6,7 @@
  * The state consists of:
  * - the held keys, each with its grants and a FIFO queue of waiters;
  * - the records of recent claims (lq_claims.h);
+ * - the lists of pools and the reservations (lq_table_pools.h);
  * - the revocations (lq_revocation.h), which the table only stores;
  * - the last fencing token and the cluster time;
  * - for each node, the latest incarnation that was allowed to submit commands (its "origin").
@@ -39,7 +40,7 @@
 #define LQ_NAME_BYTES         96 /* per distinct pair of client name and value, plus the name length */
 #define LQ_HOLDER_CLAIM_BYTES 24  /* per holder with a claim */
 #define LQ_WAITER_CLAIM_BYTES 144 /* per waiter with a claim */
-#define LQ_SLOT_BYTES         80 /* per holder with a slot, which always counts as a shared holder */
+#define LQ_SLOT_BYTES         80 /* per slot held; its holder always counts as a shared holder */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {
@@ -102,13 +103,17 @@ enum lq_outcome_kind {
      * queued, and a later attempt or an ABANDON removed it. */
     LQ_OUTCOME_SUPERSEDED = 21,
     LQ_OUTCOME_ABANDONED = 22, /* ABANDON: done, whether or not it found anything */
+    /* ACQUIRE of several slots: one of these precedes GRANTED for each slot but the lowest. `slot` is
+     * its number, and `lease_ms` its index among the grant's slots, from 1. */
+    LQ_OUTCOME_SLOT = 23,
+    LQ_OUTCOME_RESERVATION = 24, /* RESERVE, UNRESERVE: `cause` is an enum lq_reservation_result */
 };
 
 /* A result of applying a command. `origin` and `seq` identify the command that the outcome responds
  * to, which may be an earlier command, such as a queued acquire. */
 struct lq_outcome {
     uint8_t kind;      /* enum lq_outcome_kind */
-    uint16_t slot;     /* GRANTED: the slot if the acquire has a pool, and otherwise 0 */
+    uint16_t slot;     /* GRANTED: the lowest slot if the acquire has a pool, and otherwise 0 */
     uint32_t lease_ms; /* GRANTED, RENEWED: the effective lease duration */
     struct lq_origin_id origin;
     uint64_t seq;
@@ -244,9 +249,11 @@ struct lq_holder {
     uint32_t lease_ms;
     uint32_t node; /* node through which the client acquired the lock */
     uint16_t own_limit;
-    uint16_t slot; /* or LQ_NO_SLOT */
+    uint16_t slot; /* the lowest of `slots`, or LQ_NO_SLOT */
     uint16_t value_len;
     uint8_t name_len;
+    uint8_t n_slots;
+    const uint16_t *slots; /* ascending; owned like `name`; NULL if the holder has no pool */
     const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
     const uint8_t *value; /* owned like `name`; NULL if the grant has no value */
 };
@@ -272,6 +279,7 @@ struct lq_waiting {
     uint16_t value_len;
     uint8_t name_len;
     bool wants_slot;
+    uint8_t count; /* how many slots it waits for; 1 if it has no pool */
     const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
     const uint8_t *value; /* owned like `name`; NULL if the acquire has no value */
 };

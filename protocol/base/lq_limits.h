@@ -24,6 +24,20 @@
 /* Maximum length in bytes of a pool's item: enough for a host name or a file name. */
 #define LQ_POOL_ITEM_MAX 255
 
+/* Maximum number of slots in one grant: several times the GPUs of the largest hosts. */
+#define LQ_POOL_COUNT_MAX 64
+
+/* The largest list of items that the server stores, counting an LF after each item. A larger pool is
+ * known only by its digest. */
+#define LQ_LIST_ITEMS_MAX 256
+#define LQ_LIST_BYTES_MAX 16384
+
+/* Bounds on the lists of all keys together, and on the reservations. Neither counts toward
+ * max_state_bytes, so that neither makes an acquire fail. They are part of the state machine. */
+#define LQ_LISTS_MAX        16384
+#define LQ_LISTS_BYTES_MAX  (32 << 20)
+#define LQ_RESERVATIONS_MAX 1024
+
 /* A waiter with a claim leaves its queue after half a lease of silence, but no sooner than this.
  * Clients ping once per second, so this allows for two late pings. */
 #define LQ_SILENCE_MIN_MS 3000

@@ -1,0 +1,70 @@
+/* Queries about the pools and reservations of a lock table (docs/protocol.md, "Pools"). All pointers
+ * in the results are owned by the table, and valid until the next command. */
+#ifndef LQ_TABLE_POOLS_H
+#define LQ_TABLE_POOLS_H
+
+#include "lq_table.h"
+
+/* The `cause` of LQ_OUTCOME_RESERVATION. The numeric values are sent between nodes. */
+enum lq_reservation_result {
+    /* It is now reserved, or lifted. RESERVE of what is reserved replaces the operator and the reason,
+     * and keeps the time. */
+    LQ_RESERVATION_CHANGED = 0,
+    LQ_RESERVATION_UNCHANGED = 1, /* it was reserved with this operator and reason, or not at all */
+    /* The remaining results refuse a RESERVE. */
+    LQ_RESERVATION_NO_LIST = 2,    /* the command has no pool, and the table does not know the key's */
+    LQ_RESERVATION_NO_ITEM = 3,    /* the key's pool has no such item */
+    LQ_RESERVATION_OTHER_POOL = 4, /* the command's pool does not agree with the key's */
+    LQ_RESERVATION_TOO_MANY = 5,   /* there are LQ_RESERVATIONS_MAX already */
+};
+
+struct lq_reservation {
+    const uint8_t *key;
+    const uint8_t *name;   /* the operator (lq_holder_name.h); may be empty */
+    const uint8_t *reason; /* never empty */
+    /* Empty for the whole key. In a pool that is only a size, the slot in decimal. */
+    const uint8_t *item;
+    uint64_t since_ms; /* cluster time */
+    uint64_t wall_ms;  /* the same moment in Unix time, by the node that took the request */
+    uint64_t pool;     /* the digest of the item's pool; 0 for the whole key */
+    uint16_t size;     /* the size of that pool */
+    uint16_t slot;     /* LQ_NO_SLOT for the whole key */
+    uint16_t key_len;
+    uint8_t name_len, reason_len, item_len;
+};
+
+/* What the table knows about the pool of a key. */
+struct lq_pool_view {
+    /* The size of the largest pool among the key's holders, waiters and reserved items. If there is
+     * none, the size of the list that the key last had, or 0. */
+    uint16_t size;
+    bool is_in_use;
+    uint16_t list_len;
+    const uint8_t *list; /* exactly `size` items (lq_pool_digest.h); NULL if they are unknown */
+    uint32_t n_slots_held;
+    uint32_t n_reservations; /* including that of the whole key */
+};
+
+struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len);
+
+/* Returns the key's reservation at `index`, or NULL. That of the whole key comes first, then those of
+ * items by slot. */
+const struct lq_reservation *lq_table_reservation(const struct lq_table *table, const uint8_t *key,
+                                                  size_t key_len, size_t index);
+
+/* Iterates over the reservations of all keys, oldest first. Pass NULL for the first. Returns NULL
+ * after the last. */
+const struct lq_reservation *lq_table_next_reservation(const struct lq_table *table,
+                                                       const struct lq_reservation *after);
+
+size_t lq_table_count_reservations(const struct lq_table *table);
+
+/* Explains why the pool of an ACQUIRE or RESERVE does not agree with that of its key: where the lists
+ * differ, and which reservation pins the key's. Reads only the command's key, limit, pool and list.
+ * Writes one line of UTF-8 without a final period and without a NUL, and returns its length. The text
+ * is exact right after the command was refused, and general if the pools agree by now. */
+#define LQ_MISMATCH_TEXT_MAX 1024
+size_t lq_table_explain_mismatch(const struct lq_table *table, const struct lq_command *command,
+                                 char ret_text[LQ_MISMATCH_TEXT_MAX]);
+
+#endif
