@@ -136,11 +136,18 @@ class Daemons(ServiceCase):
         self.assertEqual(self.noted(), ["up", "TERM", "drained"])
 
     def test_a_start_script_exits_before_loquet_has_forwarded_the_stop(self):
-        run = self.serve("--leave-daemons", drain=1, wrapper="trap 'exit 0' TERM; %s & wait")
+        """The service drains for longer than leftovers have until their TERM."""
+        run = self.serve("--leave-daemons", drain=1.5, wrapper="trap 'exit 0' TERM; %s & wait")
         run.send_signal(signal.SIGSTOP)
         for pid in (run.pid, *descendants(run.pid)):
             os.kill(pid, TERM)
         self.until(lambda: not self.is_held("k"), "it is released")
+        self.assertEqual(self.noted(), ["up", "TERM", "drained"])
+
+    def test_a_signal_to_the_helpers_from_a_stranger_spares_no_leftover(self):
+        run = self.serve(wrapper="trap 'exit 0' TERM; %s & wait")
+        subprocess.run(["kill", *map(str, (run.keeper(), *children(run.keeper())))], check=True)
+        self.assertSays(run.end(), 0, "sent TERM to service.py (PID ")
         self.assertEqual(self.noted(), ["up", "TERM", "drained"])
 
 

@@ -44,6 +44,7 @@ struct lq_supervisor {
     struct lq_signal_queue signals;
     bool starts_stopped;             /* Ctrl-Z came before the command existed */
     bool term_passed_on;             /* the frontend has received TERM for the command */
+    bool witness_has_term;           /* from an ancestor, and not yet recorded as a broadcast */
     bool is_canceled;                /* someone has asked the command to stop */
     uint64_t stall_ms, stall_end_ms; /* the latest stall since the last confirmed renewal */
     bool ending_leftover;

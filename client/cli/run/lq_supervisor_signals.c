@@ -98,30 +98,47 @@ static bool is_for_caller(const struct lq_supervisor *supervisor, struct lq_sign
     return !lq_process_group_is_shell(&supervisor->group);
 }
 
+/* All signals stay blocked in this process, so one that it has ever received is pending. */
+static bool has_received(int number)
+{
+    sigset_t pending;
+
+    return sigpending(&pending) == 0 && sigismember(&pending, number) == 1;
+}
+
+/* Records a service manager's TERM without waiting for the frontend, which may be stopped or starved
+ * until the leftovers are due for theirs. The witness alone does not prove a broadcast, because it may
+ * be in the command's group. */
+static void record_broadcast(struct lq_supervisor *supervisor)
+{
+    if (supervisor->witness_has_term && has_received(SIGTERM)) {
+        supervisor->witness_has_term = false;
+        lq_process_group_record(&supervisor->group, SIGTERM, 0);
+    }
+}
+
 void lq_supervisor_pass_signals(struct lq_supervisor *supervisor)
 {
     struct lq_signal signal;
 
     while (lq_witness_read(&supervisor->group.witness, &signal)) {
         lq_signal_queue_witness(&supervisor->signals, signal, lq_time_now_ms());
+        supervisor->witness_has_term |=
+            signal.number == SIGTERM && lq_process_is_ancestor(signal.sender);
         if (is_for_caller(supervisor, signal)) {
             supervisor->is_canceled = true;
             lq_supervisor_notify(supervisor, LQ_RUN_INTERRUPT, signal.number);
         }
     }
+    record_broadcast(supervisor);
     deliver_due(supervisor);
 }
 
 bool lq_supervisor_is_canceled(struct lq_supervisor *supervisor)
 {
-    sigset_t pending;
-
     /* The command may exit before the frontend or the witness has reported its signal. A service
-     * manager has signaled this process by then, where all signals stay blocked. */
-    if (sigpending(&pending) == 0) {
-        supervisor->is_canceled |=
-            sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
-    }
+     * manager has signaled this process by then. */
+    supervisor->is_canceled |= has_received(SIGTERM) || has_received(SIGINT);
     if (!supervisor->is_canceled) {
         lq_witness_stop(&supervisor->group.witness);
         lq_supervisor_pass_signals(supervisor);
