@@ -179,6 +179,10 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
          * connection at once. Otherwise the client would take the next response as the response to
          * this request. */
         lq_session_abort(session);
+    } else if (reason == LQ_REASON_NO_LEADER && session->n_pending > 1) {
+        /* An ERROR frame would have to wait for the cancels of the other requests, which need a leader
+         * too. They go on after the close, and a late grant is released. */
+        lq_session_abort(session);
     } else {
         lq_session_end(session,
                        reason == LQ_REASON_RANGE ? LQ_WIRE_LEASE_TOO_LONG : LQ_WIRE_NO_LEADER);

@@ -119,16 +119,41 @@ LQ_TEST(renewals_fail_in_order_while_the_level_is_unknown)
 
 LQ_TEST(old_clients_get_busy_or_error)
 {
-    lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k; A 9 5 5 j");
+    lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);
     LQ_RECEIVES(a, "B 1 k; B 2 k");
     lq_script_answer(2, LQ_ANSWER_REFUSED, 0);
-    LQ_RECEIVES(a, ""); /* the server delays its ERROR frame until every request has an outcome */
-    ck_assert_uint_eq(lq_script.n_cancelled, 1);
-    lq_script_answer(3, LQ_ANSWER_CANCELLED, 0);
     LQ_RECEIVES(a, "E 7");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
+}
+
+LQ_TEST(error_waits_until_every_request_has_an_outcome)
+{
+    lq_script_begin("K 5 4 k; A 9 5 1 j");
+    lq_script_answer(0, LQ_ANSWER_TOO_LONG, 0);
+    LQ_RECEIVES(a, "");
+    ck_assert_uint_eq(lq_script.n_cancelled, 1);
+    lq_script_answer(1, LQ_ANSWER_CANCELLED, 0);
+    LQ_RECEIVES(a, "E 8");
+    ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
+}
+
+/* Without a leader, the cancel of the queued acquire cannot commit. The acquire may still be granted
+ * after the close, and is then released. */
+LQ_TEST(close_for_lack_of_a_leader_does_not_wait_for_a_cancel)
+{
+    lq_script_begin("A 20 5 1 j; K 5 4 k");
+    lq_script_answer(1, LQ_ANSWER_REFUSED, 0);
+    ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
+    LQ_RECEIVES(a, "");
+    ck_assert_uint_eq(lq_script.n_cancelled, 1);
+    lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
+    ck_assert_uint_eq(lq_script.n_submitted, 3);
+    ck_assert_int_eq(lq_script.submitted[2]->op, LQ_OP_RELEASE);
+    ck_assert_uint_eq(lq_script.submitted[2]->token, 7);
+    lq_script_answer(2, LQ_ANSWER_RELEASED, 0);
+    ck_assert(lq_hub_is_empty(rig->hub));
 }
 
 /* An older client sends a renewal and then a release. The server rejects the renewal, but the old
