@@ -1,4 +1,5 @@
 # Checks the golden vectors against protocol/ and against small independent encoders in Python.
+loquet_link_quickly()
 add_library(lq_golden STATIC golden_helpers.c)
 target_link_libraries(lq_golden PUBLIC lq_test PkgConfig::JANSSON)
 add_executable(check_client_codec check_client_codec.c)

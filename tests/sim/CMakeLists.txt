@@ -8,6 +8,9 @@ target_link_libraries(lq_sim PUBLIC lq_replica lq_test)
 add_executable(loquet_sim sim_main.c sim_parallel_seeds.c sim_failover_benchmark.c)
 target_link_libraries(loquet_sim PRIVATE lq_sim)
 
+# Only the simulator runs long enough to repay LTO.
+loquet_link_quickly()
+
 # Tests the checker with handwritten histories, using stubs for the world and the replicas.
 add_library(lq_sim_checks_alone OBJECT sim_client_key_names.c
     sim_checks.c sim_check_log.c sim_reference_model.c sim_reference_model_state.c sim_check_leases.c
