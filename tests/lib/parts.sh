@@ -73,10 +73,16 @@ with_tool() {
     "${@:2}"
 }
 
+# compiling COMMAND...: runs the command with a heap that grows in large steps and uses huge pages. Otherwise, a compiler
+# spends a sixth of its short life on page faults.
+compiling() {
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=$((64 << 20)):glibc.malloc.trim_threshold=$((256 << 20)) "$@"
+}
+
 # build PRESET [quick | bench]: builds the targets that the preset's tests need. "quick" builds only what the quick run
 # needs, and "bench" adds the load generators.
 build() {
-    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF) targets=() file
+    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF) targets=() file
     case $* in
     *quick)
         options+=(-DLOQUET_BENCH=OFF)
@@ -101,7 +107,7 @@ build() {
         ;;
     esac
     cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
-    cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
+    compiling cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
 }
 
 # ---- Tests in C, run by ctest.
@@ -329,7 +335,7 @@ workflows() {
 }
 
 tidy() {
-    tests/static/check_tidy.py "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
+    compiling tests/static/check_tidy.py "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
 }
 
 # ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
@@ -396,7 +402,7 @@ cluster() {
 
 # Builds the previous releases for the upgrade tests.
 released() {
-    tests/upgrade/build_past_releases.sh "$out/released"
+    compiling tests/upgrade/build_past_releases.sh "$out/released"
 }
 
 upgrade() {

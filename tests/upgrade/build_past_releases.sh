@@ -56,6 +56,7 @@ build_release() {
     mkdir -p "$prefix/source"
     git archive "$commit" | tar -x -C "$prefix/source"
     step cmake -S "$prefix/source" -B "$work/$version" "${flags[@]}" -DLOQUET_TESTS=OFF -DLOQUET_WERROR=OFF \
+        -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF \
         -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib
     step cmake --build "$work/$version" -j "${LQ_JOBS:-2}"
     step cmake --install "$work/$version"
