@@ -9,13 +9,16 @@ LQ_JOBS files are checked at the same time, 2 if not set.
 """
 
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
 import pathlib
 import shlex
+import shutil
 import subprocess
 import sys
+import tempfile
 
 import tree
 import junit
@@ -36,29 +39,46 @@ def commands(build_folders):
     return found
 
 
-def stamp_of(path, arguments, folder):
+def scan_includes(known, jobs):
+    """{path: the files that compiling it reads}, without the paths that do not preprocess.
+
+    One process scans all files, in a tenth of the time that starting a compiler for each would take."""
+    scanner = pathlib.Path(shutil.which("clang-tidy") or "").resolve().with_name("clang-scan-deps")
+    entries = [{"file": str(tree.ROOT / path), "arguments": words, "directory": where} for path, (_, words, where) in known.items()]
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8") as database:
+        json.dump(entries, database)
+        database.flush()
+        result = subprocess.run([scanner, f"-j={jobs}", "--compilation-database", database.name], capture_output=True, text=True)
+    rules = [shlex.split(line.partition(": ")[2]) for line in result.stdout.replace("\\\n", " ").splitlines()]
+    return {os.path.relpath(names[0], tree.ROOT): names for names in rules if names}
+
+
+@functools.cache
+def digest_of(file):
+    return hashlib.sha256(file.read_bytes()).digest()
+
+
+def stamp_of(arguments, folder, sources):
     """A name for all that the result depends on."""
-    plain = [a for i, a in enumerate(arguments) if a not in ("-o", "-c") and arguments[i - 1] != "-o"]
-    result = subprocess.run([*plain, "-MM"], cwd=folder, capture_output=True, text=True)
-    headers = result.stdout.replace("\\\n", " ").partition(":")[2].split()
     digest = hashlib.sha256(json.dumps(arguments + BUDGET).encode())
-    for name in [tree.ROOT / ".clang-tidy", tree.ROOT / "tests/.clang-tidy", tree.ROOT / path, *headers]:
-        digest.update(pathlib.Path(folder, name).read_bytes())
+    for name in [tree.ROOT / ".clang-tidy", tree.ROOT / "tests/.clang-tidy", *sources]:
+        digest.update(digest_of(pathlib.Path(folder, name)))
     return digest.hexdigest()
 
 
-def check(path, known, stamps):
+def check(path, known, includes, stamps):
     if path not in known:
         return ["no build compiles it, so nothing checks it"]
     folder, arguments, where = known[path]
-    stamp = stamps / stamp_of(path, arguments, where)
-    if stamp.exists():
+    stamp = stamps / stamp_of(arguments, where, includes[path]) if path in includes else None
+    if stamp and stamp.exists():
         return []
     result = subprocess.run(
         ["clang-tidy", "--quiet", *BUDGET, "-p", folder, str(path)], cwd=tree.ROOT, capture_output=True, text=True
     )
     if result.returncode == 0:
-        stamp.touch()
+        if stamp:
+            stamp.touch()
         return []
     lines = (result.stdout + result.stderr).splitlines()
     return [line for line in lines if " error: " in line or " warning: " in line] or lines or ["clang-tidy failed"]
@@ -71,8 +91,10 @@ def main():
     known = commands(sys.argv[2:])
     paths = [str(path) for path in tree.with_suffix(".c")]
     tally = junit.Report("tidy")
-    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("LQ_JOBS", "2"))) as pool:
-        for path, faults in zip(paths, pool.map(lambda path: check(path, known, stamps), paths)):
+    jobs = int(os.environ.get("LQ_JOBS", "2"))
+    includes = scan_includes(known, jobs)
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        for path, faults in zip(paths, pool.map(lambda path: check(path, known, includes, stamps), paths)):
             tally.add(path, faults)
     return tally.close()
 
