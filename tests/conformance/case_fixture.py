@@ -29,6 +29,7 @@ POLL = 0.03
 ROUND_TRIP = 0.1  # seconds within which a scripted server's response reaches the client, unless the machine stalls
 LEVEL_3 = {"level": 3, "instance": 7}  # the traits of a server that supports every frame but those of claims
 LEVEL_4 = {"level": 4, "instance": 7}
+LEVEL_5 = {"level": 5, "instance": 7}
 
 CASES = {}
 
@@ -246,7 +247,7 @@ class Scene:
         await asyncio.sleep(seconds)
         seen = self.seen(kind)
         # Elapsed time decides when a client pings or makes the next attempt of a claim, but permits no other extra request.
-        untimed = [request for request in seen if request.op != "P" and (request.op != "Q" or request.attempt == 1)]
+        untimed = [request for request in seen if request.op != "P" and (request.op not in "QJ" or request.attempt == 1)]
         need(len(seen) == count, f"{kind} was sent {len(seen)} times, not {count}", Failure if len(untimed) > count else Late)
 
     # Responses

@@ -106,7 +106,9 @@ class Connection(asyncio.Protocol):
         need(request.op not in "XVOU" or self.level >= 3, f"{request.op} was sent before an INFO frame announced feature level 3")
         need(request.op not in "QZH" or self.level >= 4, f"{request.op} was sent before an INFO frame announced feature level 4")
         need(request.op not in "ASV" or self.first_level < 4, f"{request.op} was sent instead of Q at feature level 4")
-        if request.op in "QZ":
+        need(request.op not in "JY" or self.level >= 5, f"{request.op} was sent before an INFO frame announced feature level 5")
+        need(request.op != "Q" or not request.pool or self.first_level < 5, "Q with a pool was sent instead of J at feature level 5")
+        if request.op in "QJZ":
             self.scene.ledger.enter(request)
         self.scene.requests.append(request)
         if request.op == "O" and request.mode != frames.ONCE:

@@ -5,4 +5,4 @@ from . import idleness, many_waits, racing, stalls, tls_defaults, two_clusters  
 from . import campaigns, early_notice, key_sets, observers, real_elections, values  # noqa: F401
 from . import claims, claims_abandon, claims_pings, real_claims  # noqa: F401
 from . import many_locks, max_hold, never_connected, releases  # noqa: F401
-from . import pools, real_pools, token_checks  # noqa: F401
+from . import pool_lists, pools, real_pools, token_checks  # noqa: F401

@@ -37,8 +37,8 @@ async def next_attempt(s, earlier):
     request = await s.next("A")
     need(request.claim == earlier.claim, "the next attempt has another claim")
     need(request.attempt == earlier.attempt + 1, f"attempt {request.attempt} follows attempt {earlier.attempt}")
-    need((request.lease, request.limit, request.value) == (earlier.lease, earlier.limit, earlier.value) and request.wait,
-         f"the next attempt has other arguments: {request}")
+    need((request.lease, request.limit, request.value) == (earlier.lease, earlier.limit, earlier.value)
+         and bool(request.wait) == bool(earlier.wait), f"the next attempt has other arguments: {request}")
     return request
 
 

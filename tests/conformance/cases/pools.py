@@ -41,11 +41,13 @@ WRONG_GRANTS = {  # name -> (driver fields, response)
 }
 
 
-async def has_slot(call, token, slot):
+async def has_slot(call, token, *slots):
     await call.gives("ok")
-    item = call.asked["items"][slot] if "items" in call.asked else None
-    found = call["token"], call["slot"], call.fields.get("item")
-    need(found == (token, slot, item), f"the token, slot and item are {found}, not {(token, slot, item)}")
+    items = [call.asked["items"][slot] for slot in slots] if "items" in call.asked else []
+    found, expected = (call["token"], call["slot"], call.fields.get("item")), (token, slots[0], items[0] if items else None)
+    need(found == expected, f"the token, slot and item are {found}, not {expected}")
+    found, expected = (call.fields.get("slots"), call.fields.get("items", "")), (",".join(map(str, slots)), "\n".join(items))
+    need(found == expected, f"the slots and items are {found}, not {expected}")
     return call
 
 

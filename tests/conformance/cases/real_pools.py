@@ -1,10 +1,14 @@
-"""Pools and token checks against a real server."""
+"""Pools, reservations and token checks against a real server."""
 
-from driver_process import need
+import asyncio
+
+from driver_process import TIMEOUT, need
 from lqproxy import Proxy
 from case_fixture import case
 
+from .pool_lists import described
 from .pools import GPUS, has_slot
+from .real_elections import serve_with_admin
 from .real_server import Observer, serve
 from .token_checks import reports
 
@@ -46,3 +50,36 @@ async def lost_grant(s):
     await call.gives("ok")
     await has_slot(call, call["token"], 1)
     await reports(others.check_token(call["token"]), 1, 1)
+
+
+@case("A list grows while it is used, and a count is granted together")
+async def growth(s):
+    address = await serve(s)
+    observer, client = await Observer().connect(s, address), await s.client([address])
+    locks = await fill(client)
+    longer = [*GPUS, "gpu3"]
+    call = client.acquire(wait=20, items=longer, count=2)
+    await observer.wait_until("a waiter", lambda seen: seen.waiters == 1)
+    await client.release(locks[1]).gives("ok")
+    await has_slot(call, (await call.gives("ok"))["token"], 1, 3)
+    refused = await client.acquire(items=["gpu0", "other"]).gives("mismatch")
+    need("gpu1" in refused.text, f"the message does not say where the lists differ: {refused.text!r}")
+    for lock in locks[::2]:
+        await client.release(lock).gives("ok")
+    holder = await client.who().gives("ok")
+    need(described(holder) == ["1,3", "gpu1\ngpu3", ""], f"the holder is {holder.fields}")
+
+
+@case("A reserved item is not granted, and the holder query and the error give the reason")
+async def reservation(s):
+    server = await serve_with_admin(s)
+    client = await s.client([server.address])
+    status, body = await asyncio.to_thread(server.ask, "POST", "/v1/lock/reserve?key=job",
+                                           {"item": "gpu1", "pool": GPUS, "reason": "broken fan"}, TIMEOUT)
+    need(status == 200, f"the reservation failed: {body}")
+    holder = await client.who().gives("ok")
+    need(described(holder) == ["1", "gpu1", "broken fan"], f"the holder is {holder.fields}")
+    refused = await client.acquire(items=GPUS, count=3).gives("held")
+    need("reserved" in refused.text and refused.text.count("broken fan") == 1, f"the message is {refused.text!r}")
+    lock = await client.acquire(items=GPUS, count=2).gives("ok")
+    await has_slot(lock, lock["token"], 0, 2)

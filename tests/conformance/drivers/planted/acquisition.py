@@ -10,21 +10,30 @@ from time import monotonic as now
 from links import TICK, poll
 
 FINAL = {1: "denied", 2: "invalid", 3: "invalid"}
-SUPERSEDED, SILENT, OTHER_POOL = 14, 15, 16
+SUPERSEDED, SILENT, OTHER_POOL, UNKNOWN_LIST = 14, 15, 16, 17
 
 
 class CallFailed(Exception):
     """Its arguments are the result to report to the suite, such as "unknown", and optionally a message."""
 
 
+def slots_of(grant):
+    return [grant.slot] if grant.op == "G" else [slot for slot, in struct.iter_unpack(">H", grant.value)]
+
+
+def asks_for_list(response):
+    return response.op == "F" and response.code == UNKNOWN_LIST
+
+
 class Acquisition:
-    def __init__(self, client, key, wait, lease, limit, value, digest):
+    def __init__(self, client, key, wait, lease, limit, value, slots):
         self.client, self.has, self.pool = client, client.has, client.pool
         self.key, self.wait, self.lease, self.limit, self.value = key, wait, lease, limit, value
         self.deadline = now() + (wait or (2 if self.has("impatient") else 8 if self.has("too_patient") else 5))
         self.claim = b"the same 16 byte" if self.has("one_claim") else uuid.uuid4().bytes if self.has("uuid_claim") else os.urandom(16)
         self.attempt, self.sent, self.instance = 0, None, 0
-        self.digest, self.slot = digest, None
+        self.slots, self.digest, self.granted = slots, slots.digest if slots else 0, []
+        self.list = slots.list if slots and self.has("eager_list") else b""
         self.unknown_on = None  # the link of an unknown attempt
 
     async def run(self):
@@ -46,12 +55,17 @@ class Acquisition:
         while True:
             link = await self._link()
             response = await self._attempt(link)
-            if response and response.op in "AG" and not self._fits(response):
+            if response and not self._fits(response):
                 link.close()
                 response = None
-            if response and response.op in "AG":
-                self.instance, self.slot = link.instance, getattr(response, "slot", None)
+            if response and response.op in "AGJ":
+                self.instance, self.granted = link.instance, slots_of(response)
                 return response.token
+            if response and asks_for_list(response) and (self.wait or not self.has("list_needs_wait")):
+                self.list = self.slots.list
+                self.unknown_on = None if self.has("list_forgets_unknown") else self.unknown_on
+                continue
+            self.list = b"" if self.has("list_once") else self.list
             self._judge(link, response)
             await asyncio.sleep(0.1)
             if self.has("new_deadline"):
@@ -59,10 +73,15 @@ class Acquisition:
             if self.has("new_claim"):
                 self.claim = os.urandom(16)
 
-    def _fits(self, grant):
-        if grant.op == "A":
+    def _fits(self, response):
+        if asks_for_list(response):
+            return self.slots.list and not self.list or self.has("endless_list")
+        if response.op == "A":
             return not self.digest or self.has("takes_no_slot")
-        return self.digest and (grant.slot < self.limit or self.has("takes_any_slot"))
+        if response.op not in "GJ" or self.has("takes_any_slot"):
+            return True
+        slots = slots_of(response)
+        return self.digest and len(slots) == self.slots.count and slots == sorted(set(slots)) and slots[-1] < self.limit
 
     async def _link(self):
         link = now() < self.deadline and await self.pool.get_probed(self.deadline, self.wait > 0)
@@ -75,6 +94,8 @@ class Acquisition:
             raise CallFailed("unknown")
         if self.digest and link.level < 4 and not self.has("pool_is_semaphore"):
             raise CallFailed("invalid", "pools need feature level 4")
+        if self.digest and self.slots.count > 1 and link.level < 5 and not self.has("ignores_count"):
+            raise CallFailed("invalid", "a count needs feature level 5")
         return link
 
     def _is_same_cluster(self, link):
@@ -87,7 +108,11 @@ class Acquisition:
         if link.level >= 4 and not self.has("no_claim"):
             self.attempt = 1 if self.has("same_attempt") else self.attempt + 1
             digest = 0 if self.attempt > 1 and self.has("forgets_pool") else self.digest
-            return b"Q" + numbers + struct.pack(">16sIQ", self.claim, self.attempt, digest) + value
+            numbers += struct.pack(">16sIQ", self.claim, self.attempt, digest)
+            if digest and link.level >= 5 and not self.has("never_J"):
+                numbers += struct.pack(">BBHH", self.slots.count, bool(self.slots.list), len(self.list), len(self.value))
+                return b"J" + numbers + self.list + self.value
+            return b"Q" + numbers + value
         if self.value:
             return b"V" + numbers + value
         if max(left, self.lease) > 255 or self.limit > 1:
@@ -143,8 +168,9 @@ class Acquisition:
             raise CallFailed("held" if response.op == "T" or self.has("busy_is_held") else "busy")
         elif reason == SILENT and now() >= self.deadline and not self.has("late_silent_is_outage"):
             raise CallFailed("held")
-        elif reason == OTHER_POOL and not self.has("retries_mismatch"):
-            raise CallFailed("mismatch", "other clients use a different pool, and the order counts")
+        elif (reason == OTHER_POOL or response.op == "M") and not self.has("retries_mismatch"):
+            text = "" if self.has("hides_difference") else response.value.decode()
+            raise CallFailed("mismatch", f"other clients use a different pool, and the order counts: {text}")
         elif reason in FINAL and not self.has("nothing_is_final"):
             raise CallFailed(FINAL[reason])
         elif now() >= self.deadline and self.has("unavailable_is_held"):

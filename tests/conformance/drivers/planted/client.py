@@ -103,9 +103,9 @@ class Client:
         elapsed = 0 if self.has("check_counts_from_answer") else now() - sent[-1]
         return (max(0, 0.9 * response.left / 1000 - elapsed), response.slot) if response.held else None
 
-    async def acquire(self, key, wait, lease, limit=1, value=b"", digest=0):
+    async def acquire(self, key, wait, lease, limit=1, value=b"", slots=None):
         first = 60 if lease > 255 and not self.has("long_at_once") else lease
-        acquisition = Acquisition(self, key, wait, first, limit, value, digest)
+        acquisition = Acquisition(self, key, wait, first, limit, value, slots)
         try:
             lock = Lock(self, key, await acquisition.run(), acquisition.instance)
         except CallFailed as failure:
@@ -114,7 +114,7 @@ class Client:
                 raise CallFailed("held", "the key is held by this client; locks are not reentrant") from None
             raise
         lock.count(acquisition.sent, first)
-        lock.slot = 0 if self.has("first_slot") else acquisition.slot
+        lock.slots = [0] if self.has("first_slot") else acquisition.granted
         lock.held_from = acquisition.sent if self.has("holds_from_the_send") else now()
         if first != lease:
             await lock.renew(lease)

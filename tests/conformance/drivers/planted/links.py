@@ -11,10 +11,11 @@ TICK = 0.02  # seconds between polls
 RESPONSES = {
     "A": ("QQ", "token number"), "E": ("B", "code"), "I": ("BB", "level ready"), "F": ("cBQ", "failed code number"),
     "G": ("QQH", "token number slot"), "H": ("QBIH", "number held left slot"),
+    "J": ("QQH", "token number value_len"), "M": ("QH", "number value_len"),
     "W": ("HHHIQIB", "number holders limit waiters held left name_len"),
     "O": ("QQQHBH", "number instance revision holders name_len value_len"), **dict.fromkeys("TBRNKXPDZ", ("Q", "number")),
 }
-KINDS = {"G": "A", "S": "A", "V": "A", "Q": "A", "T": "A", "B": "A", "L": "K", "X": "K", "R": "K", "N": "K"}  # These share their numbers.
+KINDS = {**dict.fromkeys("GJMSVQTB", "A"), **dict.fromkeys("LXRN", "K")}  # These share their numbers.
 PROBES = b"Ploquet?3\nPloquet?2\n"
 
 

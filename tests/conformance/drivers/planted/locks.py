@@ -14,7 +14,7 @@ class Lock:
         self.client, self.has, self.key, self.token = client, client.has, key, token
         self.ends, self.lease, self.tasks = 0, 0, []
         self.longest = float("inf")  # the shortest lease of an unanswered renewal that may still shorten this one
-        self.is_hinted, self.instance, self.held_from, self.slot = False, instance, 0, None
+        self.is_hinted, self.instance, self.held_from, self.slots = False, instance, 0, []
 
     def count(self, sent, lease):
         self.lease = lease

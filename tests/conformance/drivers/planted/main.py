@@ -32,9 +32,12 @@ async def acquire(client, verb, fields):
         return {"tokens": ",".join(str(key_set.locks[each].token) for each in keys)}
     if "pool" in fields or "items" in fields:
         slots = Slots(fields, client.has)
-        lock = locks[fields["lock"]] = await client.acquire(key, wait, lease, slots.size, value, slots.digest)
-        item = {"item": slots.items[lock.slot or 0]} if (lock.slot or 0) < len(slots.items) else {}
-        return {"token": lock.token, "slot": lock.slot, **item}
+        lock = locks[fields["lock"]] = await client.acquire(key, wait, lease, slots.size, value, slots)
+        items = [slots.items[slot] for slot in lock.slots if slot < len(slots.items)]
+        named = {"item": items[0], "items": "\n".join(items)} if items else {}
+        return {"token": lock.token, "slot": min(lock.slots, default=None), "slots": ",".join(map(str, lock.slots)), **named}
+    if "count" in fields:
+        raise CallFailed("invalid", "a count needs a pool")
     call = client.campaign(key, lease, value) if verb == "campaign" else client.acquire(key, wait, lease, int(fields["limit"]), value)
     lock = locks[fields["lock"]] = await call
     keep(lock)

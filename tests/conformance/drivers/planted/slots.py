@@ -14,7 +14,12 @@ class Slots:
         has_other_limit = (int(fields.get("limit", self.size)) != self.size or fields.get("limit") == "65535") and not has("ignores_limit")
         if is_repeated or is_malformed or has_other_limit or self.size > 65535:
             raise CallFailed("invalid")
+        self.count = int(fields.get("count", 1))
+        if self.count > min(self.size, 64) and not has("any_count"):
+            raise CallFailed("invalid", "the count is too large")
         text = "".join(item + "\n" for item in (sorted(self.items) if has("sorts_items") else self.items))
+        fits = len(self.items) <= 256 and len(text if has("counts_characters") else text.encode()) <= 16384
+        self.list = text.encode() if fits else b""
         self.digest = 0xcbf29ce484222325
         for byte in self.size.to_bytes(2, "little" if has("little_endian_size") else "big") + text.encode():
             self.digest = (self.digest ^ byte) * 0x100000001b3 % 2**64
