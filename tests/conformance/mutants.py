@@ -148,7 +148,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("endless_list", "pool_lists.asked_again,wait=0", "a next attempt without a wait"),
     ("takes_any_slot", "pool_lists.wrong_response,response=too_few", "gave ok"),
     ("hides_difference", "pool_lists.mismatch", "lacks the server's text"),
-    ("any_count", "pool_lists.wrong_count", "gave ok"),
+    ("any_count", "pool_lists.wrong_count", "out of range"),
     ("ignores_count", "pool_lists.count_moves", "A was sent 2 times"),
     # 33. Never guess a check
     ("checks_own_locks", "token_checks.own_lock,state=held", "the check gave held and slot (1"),

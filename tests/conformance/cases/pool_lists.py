@@ -29,7 +29,7 @@ WRONG_RESPONSES = {  # name -> (driver fields, response)
     "repeated": (PAIR, lambda request: frames.slots_grant(request, 7, [1, 1])),
     "descending": (PAIR, lambda request: frames.slots_grant(request, 7, [1, 0])),
     "at_the_limit": (PAIR, lambda request: frames.slots_grant(request, 7, [0, 3])),
-    "F17_for_a_size": ({"pool": 3}, lambda request: frames.failure(request, frames.UNKNOWN_LIST)),
+    "F17_for_a_size": ({"pool": 3}, lambda request: frames.failure(request, frames.NEEDS_LIST)),
 }
 
 
@@ -42,7 +42,7 @@ async def grant_slots(s, call, request, *slots):
 async def ask_for_list(s, request, items=GPUS):
     """Responds with F 17, and returns the next attempt."""
     need(request.has_list and not request.list, f"a list is offered, and not sent before it is asked for: {request}")
-    s.fail(request, frames.UNKNOWN_LIST)
+    s.fail(request, frames.NEEDS_LIST)
     return has_list(await next_attempt(s, request), items)
 
 
@@ -115,7 +115,7 @@ async def asked_too_late(s):
     request = await s.next("A")
     await s.next("C")
     await sleep_until(request.at + 1)
-    s.fail(request, frames.UNKNOWN_LIST)
+    s.fail(request, frames.NEEDS_LIST)
     await call.gives("unavailable")
     await s.only(1, "A", 0.1)
 
@@ -127,7 +127,7 @@ async def asked_while_cancelling(s):
     request = await s.next("A")
     await client.cancel(call)
     await until("C, or the end of the call", lambda: s.seen("C") or call.word)
-    s.fail(request, frames.UNKNOWN_LIST)
+    s.fail(request, frames.NEEDS_LIST)
     await call.gives("cancelled", "unknown")
     await s.only(1, "A")
 
@@ -136,7 +136,7 @@ async def asked_while_cancelling(s):
 async def asked_again(s, wait):
     call = (await s.start(**LEVEL_5)).acquire(wait=wait, items=GPUS)
     second = await ask_for_list(s, await s.next("A"))
-    s.on["A"] = lambda request: s.fail(request, frames.UNKNOWN_LIST)
+    s.on["A"] = lambda request: s.fail(request, frames.NEEDS_LIST)
     s.take(second)
     await unknown(s, call)
     need(len(s.seen("A")) <= (100 if wait else 2), f"the client made {len(s.seen('A'))} attempts")
@@ -260,7 +260,7 @@ async def holder(s):
                             ([(0, ""), (1, "")], ["0,1", "", ""]), ([(0, "a"), (1, "")], ["0,1", "", ""])):
         call = await s.start_call(client, "W")
         request = await s.next("W")
-        need((request.op, request.list_kind) == ("Y", 0), f"unexpected query: {request}")
+        need((request.op, request.of_reservation) == ("Y", 0), f"unexpected query: {request}")
         request.conn.send(frames.holder(request, items=[(slot, item.encode()) for slot, item in items]))
         await call.gives("ok")
         need(described(call) == expected and call.fields["name"].endswith(frames.OTHER_HOLDER), f"the holder is {call.fields}")

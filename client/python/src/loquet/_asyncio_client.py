@@ -44,13 +44,14 @@ class AsyncClient(BaseClient):
     _driver: AsyncDriver | None = None
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
-             renew: bool = True, value: Value | None = None, max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
+             count: int | None = None, renew: bool = True, value: Value | None = None,
+             max_hold: Seconds | None = None) -> Acquiring[AsyncLock]:
         """Like `Client.lock`, for use with `async with` or `await`.
 
         If the call is cancelled, it leaves the server's queue and releases any grant that arrives late.
         """
         async def acquire() -> AsyncLock:
-            lock, operation, began = self._prepare(key, wait, lease, limit, pool, renew, value, max_hold)
+            lock, operation, began = self._prepare(key, wait, lease, limit, pool, count, renew, value, max_hold)
             return await lock._obtain(operation, began)
 
         return Acquiring(acquire())
@@ -58,9 +59,10 @@ class AsyncClient(BaseClient):
     acquire = lock
 
     async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
-                       renew: bool = True, value: Value | None = None, max_hold: Seconds | None = None) -> AsyncLock | None:
+                       count: int | None = None, renew: bool = True, value: Value | None = None,
+                       max_hold: Seconds | None = None) -> AsyncLock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, operation, began = self._prepare(key, wait, lease, limit, pool, renew, value, max_hold)
+        lock, operation, began = self._prepare(key, wait, lease, limit, pool, count, renew, value, max_hold)
         operation.names_holder = False
         try:
             return await lock._obtain(operation, began)
@@ -69,11 +71,11 @@ class AsyncClient(BaseClient):
 
     try_acquire = try_lock
 
-    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, renew: bool,
+    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, count: int | None, renew: bool,
                  value: Value | None, max_hold: Seconds | None) -> tuple[AsyncLock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            limit, slots = limit_and_slots(limit, pool)
+            limit, slots = limit_and_slots(limit, pool, count)
             lock = AsyncLock(self, key, lease, limit, renew, max_hold)
             lock._lease.slots = slots
             acquire = Acquire(lock._lease, wait_ms, limit, began)
@@ -112,7 +114,7 @@ class AsyncClient(BaseClient):
         return Acquiring(adopt())
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int | None = None, pool: Items = None, value: Value | None = None,
+               lease: Seconds = 30, limit: int | None = None, pool: Items = None, count: int | None = None, value: Value | None = None,
                max_hold: Seconds | None = None) -> Callable[[F], F]:
         """Like `Client.locked`, for an `async def`."""
         def decorate(function: F) -> F:
@@ -124,7 +126,8 @@ class AsyncClient(BaseClient):
             @functools.wraps(function)
             async def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
-                async with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, value=value, max_hold=max_hold) as lock:
+                async with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, count=count, value=value,
+                                     max_hold=max_hold) as lock:
                     with as_current(lock):
                         return await function(*args, **kwargs)
 
@@ -132,7 +135,7 @@ class AsyncClient(BaseClient):
 
         source = KeySource(fixed_key, key, template)
         milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold)
-        pool = frozen(limit, pool)
+        pool = frozen(limit, pool, count)
         return decorate
 
     async def check(self, key: str, token: int | str) -> TokenCheck:

@@ -49,17 +49,18 @@ class Client(BaseClient):
     """
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
-             renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> Lock:
+             count: int | None = None, renew: bool = True, on_lost: OnLost = None, value: Value | None = None,
+             max_hold: Seconds | None = None) -> Lock:
         """Acquires the key as one of at most `limit` holders (default 1). Raises Held if others still hold it after `wait` seconds.
 
         Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
         `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread. Observers
         of the key see `value`. After `max_hold` seconds, the lock is reported lost and no longer renewed.
 
-        `pool` is a list of items or a size, and sets the limit. The lock's `slot` and `item` say which one it got.
-        Raises PoolMismatch if other clients of the key use a different pool.
+        `pool` is a list of items or a size, and sets the limit. The lock gets `count` slots (default 1), and has
+        them in `slots` and `items`. Raises PoolMismatch if the pool does not agree with those of the key's other clients.
         """
-        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, renew, on_lost, value, max_hold)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, count, renew, on_lost, value, max_hold)
         try:
             lock._obtain(acquire, began)
             return lock
@@ -72,9 +73,10 @@ class Client(BaseClient):
     acquire = lock
 
     def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int | None = None, pool: Items = None,
-                 renew: bool = True, on_lost: OnLost = None, value: Value | None = None, max_hold: Seconds | None = None) -> Lock | None:
+                 count: int | None = None, renew: bool = True, on_lost: OnLost = None, value: Value | None = None,
+                 max_hold: Seconds | None = None) -> Lock | None:
         """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
-        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, renew, on_lost, value, max_hold)
+        lock, acquire, began = self._prepare(key, wait, lease, limit, pool, count, renew, on_lost, value, max_hold)
         acquire.names_holder = False
         try:
             lock._obtain(acquire, began)
@@ -89,11 +91,11 @@ class Client(BaseClient):
 
     try_acquire = try_lock
 
-    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, renew: bool, on_lost: OnLost,
-                 value: Value | None, max_hold: Seconds | None) -> tuple[Lock, Acquire, float]:
+    def _prepare(self, key: str, wait: Seconds, lease: Seconds, limit: int | None, pool: Items, count: int | None, renew: bool,
+                 on_lost: OnLost, value: Value | None, max_hold: Seconds | None) -> tuple[Lock, Acquire, float]:
         try:
             began, wait_ms = now(), milliseconds("wait", wait, 0)
-            limit, slots = limit_and_slots(limit, pool)
+            limit, slots = limit_and_slots(limit, pool, count)
             lock = Lock(self, key, lease, limit, renew, on_lost, max_hold)
             lock._lease.slots = slots
             acquire = Acquire(lock._lease, wait_ms, limit, began)
@@ -141,8 +143,8 @@ class Client(BaseClient):
             raise
 
     def locked(self, fixed_key: Key = None, /, *, key: Key = None, template: str | None = None, wait: Seconds = 0,
-               lease: Seconds = 30, limit: int | None = None, pool: Items = None, on_lost: OnLost = None, value: Value | None = None,
-               max_hold: Seconds | None = None) -> Callable[[F], F]:
+               lease: Seconds = 30, limit: int | None = None, pool: Items = None, count: int | None = None, on_lost: OnLost = None,
+               value: Value | None = None, max_hold: Seconds | None = None) -> Callable[[F], F]:
         """Returns a decorator that runs each call of a function under a lock. `loquet.current_lock()` returns that lock.
 
         A str key is used as it is. To derive the key from the call, pass a `template` such as "users/{user_id}", or as
@@ -157,7 +159,7 @@ class Client(BaseClient):
             @functools.wraps(function)
             def guarded(*args: Any, **kwargs: Any) -> Any:
                 name = key_for(*args, **kwargs)
-                with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, on_lost=on_lost, value=value,
+                with self.lock(name, wait=wait, lease=lease, limit=limit, pool=pool, count=count, on_lost=on_lost, value=value,
                                max_hold=max_hold) as lock:
                     with as_current(lock):
                         result = function(*args, **kwargs)
@@ -168,7 +170,7 @@ class Client(BaseClient):
 
         source = KeySource(fixed_key, key, template)
         milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), value_of(value), hold_seconds(max_hold)
-        pool = frozen(limit, pool)
+        pool = frozen(limit, pool, count)
         return decorate
 
     def check(self, key: str, token: int | str) -> TokenCheck:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import inf
 
 from ._wire import Response
 
@@ -27,18 +28,24 @@ def _format_duration(seconds: float) -> str:
 
 @dataclass(frozen=True)
 class Holder:
-    """One holder of a key. Durations are in seconds."""
+    """One holder of a key, or a reservation of a key that has no holder. Durations are in seconds."""
 
     name: str  #: the name that the holder chose; not authenticated
     identity: str  #: the name in the holder's certificate, or else its address, as seen by the server
     held_for: float | None  #: the time since the grant; None if the server does not know it
-    remaining: float  #: the time left on the holder's lease
+    remaining: float  #: the time left on the holder's lease; infinite for a reservation
     holders: int  #: the number of holders of the key, including this holder
     limit: int  #: the smallest limit among those holders
     waiters: int
     remote_address: str | None = None  #: the holder's address, if `identity` is the name in its certificate
+    slots: tuple[int, ...] = ()  #: the holder's slots in a pool; this and the next two fields need feature level 5
+    items: tuple[str, ...] = ()  #: the items for `slots`; empty if the server does not know them
+    reservation: str | None = None  #: the reason, if this is a reservation; `identity` is then the operator's
 
     def __str__(self) -> str:
+        if self.reservation:
+            what = ", ".join(self.items or [f"slot {slot}" for slot in self.slots]) or "the key"
+            return printable(f"{self.identity or 'an operator'}, who reserved {what}: {self.reservation}")
         text = printable(self.name or self.identity or "another client")
         if self.held_for is not None:
             text += f" for {_format_duration(self.held_for)}"
@@ -113,9 +120,11 @@ def parse_state(event: Response) -> ElectionState:
 
 
 def parse_status(response: Response) -> Status:
-    """Builds a Status from a holder-query (W) response."""
-    index, holders, limit, waiters, held_ms, left_ms, _ = response.numbers
+    """Builds a Status from a holder-query (W or Y) response."""
+    index, holders, limit, waiters, held_ms, left_ms = response.numbers[:6]
     name, identity, address = _split_name(response.name)
     held_for = None if held_ms == 2**64 - 1 else held_ms / 1000
-    holder = Holder(name, identity, held_for, left_ms / 1000, holders, limit, waiters, address)
+    reason = response.value.decode(errors="replace") or None
+    holder = Holder(name, identity, held_for, inf if reason else left_ms / 1000, holders, limit, waiters, address,
+                    response.slots, response.items if all(response.items) else (), reason)
     return Status(holders, waiters, holder if index < holders else None)

@@ -55,14 +55,24 @@ class BaseLock:
         return self._lease.token
 
     @property
+    def slots(self) -> tuple[int, ...]:
+        """The numbers, from 0 and ascending, that no other holder of the pool has. Empty if the lock was adopted or has no pool."""
+        return self._lease.granted
+
+    @property
+    def items(self) -> tuple[str, ...]:
+        """The pool's items for `slots`. Empty unless the pool is a list."""
+        return self._lease.slots.items_of(self._lease.granted) if self._lease.slots else ()
+
+    @property
     def slot(self) -> int | None:
-        """The number, from 0, that no other holder of the pool has. None if the lock was adopted or acquired without a pool."""
-        return self._lease.slot
+        """The first of `slots`, or None."""
+        return next(iter(self.slots), None)
 
     @property
     def item(self) -> str | None:
-        """The pool's item for `slot`. None unless the pool is a list."""
-        return self._lease.slots.item(self._lease.slot) if self._lease.slots else None
+        """The first of `items`, or None."""
+        return next(iter(self.items), None)
 
     @property
     def held(self) -> bool:

@@ -10,7 +10,7 @@ from time import monotonic as now
 from links import TICK, poll
 
 FINAL = {1: "denied", 2: "invalid", 3: "invalid"}
-SUPERSEDED, SILENT, OTHER_POOL, UNKNOWN_LIST = 14, 15, 16, 17
+SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST = 14, 15, 16, 17
 
 
 class CallFailed(Exception):
@@ -22,7 +22,7 @@ def slots_of(grant):
 
 
 def asks_for_list(response):
-    return response.op == "F" and response.code == UNKNOWN_LIST
+    return response.op == "F" and response.code == NEEDS_LIST
 
 
 class Acquisition:

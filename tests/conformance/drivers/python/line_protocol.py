@@ -65,7 +65,7 @@ def acquire_call(client, word, fields):
     if word == "adopt":
         return client.adopt, {**common, "key": fields["key"], "token": fields["token"]}
     common.update(wait=int(fields.get("wait", 0)) / 1000, value=value(fields))
-    common.update({name: int(fields[name]) for name in ("limit", "pool") if name in fields})
+    common.update({name: int(fields[name]) for name in ("limit", "pool", "count") if name in fields})
     if "items" in fields:
         common["pool"] = fields["items"].split("\n")
     if word == "acquire_all":
@@ -76,7 +76,11 @@ def acquire_call(client, word, fields):
 def lock_fields(lock, fields):
     if "keys" in fields:
         return {"tokens": ",".join(str(lock.tokens[key]) for key in fields["keys"].split("\n"))}
-    return present(token=lock.token, slot=lock.slot, item=lock.item)
+    return present(token=lock.token, slot=lock.slot, item=lock.item, **pool_fields(lock))
+
+
+def pool_fields(holder):
+    return {"slots": ",".join(map(str, holder.slots)), "items": "\n".join(holder.items)}
 
 
 def present(**fields):
@@ -107,5 +111,6 @@ def held_fields(locks):
 
 
 def status_fields(status):
-    holder = {"limit": status.holder.limit, "name": status.holder.name} if status.holder else {}
-    return {"holders": status.holders, "waiters": status.waiters, **holder}
+    holder = status.holder
+    details = present(limit=holder.limit, name=holder.name, reservation=holder.reservation, **pool_fields(holder)) if holder else {}
+    return {"holders": status.holders, "waiters": status.waiters, **details}

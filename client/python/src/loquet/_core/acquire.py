@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING
 from .. import _limits as limits
 from .._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
 from .._holder import Holder, parse_status, quoted
-from .._wire import LIMITS, encode
+from .._wire import ATTEMPTS, LIMITS, encode
 from .idempotent import IdempotentRequest
 from .instance_conflict import INSTANCE_CONFLICT, check_instances
 from .lease import Lease, fits_basic_frame
+from .refusals import NEEDS_LIST
 from .request import Request, RetryPolicy
 from .scheduler import Backoff, Operation, Steps
 
@@ -34,6 +35,7 @@ class Acquire(Operation):
     value = b""
     names_holder = True  # Whether to query the holder for the Held error.
     _cancelled = False
+    _sends_list = False
     _requeued_at = -inf  # when a working connection last ended an attempt
     _backoff: Backoff | None = None
 
@@ -64,7 +66,7 @@ class Acquire(Operation):
             request.lease_ms, request.limit, request.waits, request.value = lease_ms, self._limit, waits, self.value
             request.policy, request.claim = _UNLESS_DENIED if waits else _ONE_ROUND, claim
             if lease.slots:
-                request.digest = lease.slots.digest
+                request.slots, request.sends_list = lease.slots, self._sends_list
             self._request = request
             core.pool.submit(request)
             while request.is_open and scheduler.now < deadline:
@@ -80,7 +82,7 @@ class Acquire(Operation):
         wanted_ms = lease.lease_ms
         lease.token, lease.lease_ms = request.response.numbers[0], lease_ms
         if lease.slots:
-            lease.slot = request.response.numbers[2]
+            lease.granted = request.response.slots
         lease.count_from(request)
         if wanted_ms > lease_ms or scheduler.now - request.sent_at > lease_ms / 2000:
             yield from self._confirm(wanted_ms)
@@ -116,6 +118,9 @@ class Acquire(Operation):
         """Raises the error for a failed attempt, unless another should follow."""
         failure = request.failure
         assert failure
+        if failure is NEEDS_LIST and self.scheduler.now < self._deadline:
+            self._sends_list = True  # The "validate a pool" rule. It applies once, because a second F 17 is a protocol error.
+            return
         if failure is INSTANCE_CONFLICT:
             try:
                 yield from check_instances(self.scheduler, self.lease.core.pool.connections, self._deadline)
@@ -124,7 +129,7 @@ class Acquire(Operation):
             return
         # Only a claim may follow an acquire that may have been executed (the "never resend an acquire" and "supersede an
         # unknown attempt" rules). Otherwise retry only if no server was available (the "prefer a ready server" rule).
-        may_retry = failure.error is Unavailable or (failure.error is Unknown and request.op == "Q")
+        may_retry = failure.error is Unavailable or (failure.error is Unknown and request.op in ATTEMPTS)
         if not (may_retry and self._wait_ms and self.scheduler.now < self._deadline):
             raise _error(request, failure.error, failure.text)
         if request.connection and request.connection.usable:
@@ -222,7 +227,7 @@ class _Withdrawal(Operation):
         assert request.connection
         request.operation = self
         request.connection.write(encode("C", request.key, request.number))
-        if (claim := request.claim) and request.op == "Q":
+        if (claim := request.claim) and request.op in ATTEMPTS:
             # An abandon works through any server, and closing the client leaves little time for it.
             if not claim.unknown:
                 yield from _wait(request, limits.RESPONSE_MIN)

@@ -14,7 +14,7 @@ from .._errors import Invalid, TlsError, Unavailable, Unknown
 from .._holder import printable
 from .claim import Claim
 from .instance_conflict import INSTANCE_CONFLICT, OTHER_INSTANCE, are_unrelated, conflict
-from .refusals import CLOSE_REASONS, NOT_READY, REASONS, request_failure
+from .refusals import CLOSE_REASONS, NOT_READY, REASONS, pool_mismatch, request_failure
 from .request import Failure, Request, RetryPolicy, WatchRequest
 from .servers import Server
 
@@ -22,17 +22,23 @@ if TYPE_CHECKING:
     from .pool import Pool
 
 _REQUEST_OPS_BY_RESPONSE = {"A": wire.ACQUIRES, "T": wire.ACQUIRES, "B": wire.ACQUIRES,
-                            "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O", "Z": "Z", "G": "Q", "H": "H"}
-_NUMBER_INDEXES = {"W": 0, "O": 0, "H": 0, "G": 1}  # where a header has the number that it echoes, if not last
+                            "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W", "O": "O", "Z": "Z", "G": "Q", "H": "H",
+                            "J": "J", "M": "J", "Y": "Y"}
+_NUMBER_INDEXES = {"W": 0, "Y": 0, "O": 0, "H": 0, "M": 0, "G": 1, "J": 1}  # where a header has the number that it echoes, if not last
 _MOVED = Failure(Unavailable, "the watch is moving to another connection")
 
 
 def _checked(request: Request, response: wire.Response) -> wire.Response:
-    """Raises ProtocolError if the response does not fit the pool. Returns G as an A whose third number is the slot."""
-    op, numbers = response.op, response.numbers
-    if op == "A" or (op == "G" and (not request.digest or numbers[2] >= request.limit)):
-        raise wire.ProtocolError("a grant whose slot does not fit the request")
-    return response._replace(op="A") if op == "G" else response
+    """Raises ProtocolError if the response does not fit the pool. Returns G and J as an A with `slots`."""
+    op, numbers, pool = response.op, response.numbers, request.slots
+    if op in "AGJ":
+        slots = numbers[2:] if op == "G" else response.slots
+        if not pool or len(slots) != pool.wanted or slots[-1] >= pool.size or list(slots) != sorted(set(slots)):
+            raise wire.ProtocolError("a grant whose slots do not fit the request")
+        return wire.Response("A", numbers, response.key, "", b"", slots)
+    if op == "F" and numbers[1] == wire.F_NEEDS_LIST and request.op == "J" and (request.sends_list or not (pool and pool.encoded)):
+        raise wire.ProtocolError("a request for a list that it has, or that was not offered")
+    return response
 
 
 class Connection:
@@ -200,7 +206,7 @@ class Connection:
         self.suspect, self.usable = True, False
 
     def has_waiting_claim(self) -> bool:
-        return any(each.waits and each.op == "Q" and not each.abandoned for requests in self._sent.values() for each in requests)
+        return any(each.waits and each.op in wire.ATTEMPTS and not each.abandoned for requests in self._sent.values() for each in requests)
 
     def doubtful_at(self) -> float:
         """Returns when a waiting claim should look for another connection, by the running clock."""
@@ -226,7 +232,9 @@ class Connection:
             request.fail(Failure(Invalid, obstacle))
         elif request.granted_by and are_unrelated(self, request.granted_by):
             request.fail(OTHER_INSTANCE)
-        elif self.level < 4 and (request.digest or request.op == "H"):
+        elif self.level < 5 and request.slots and request.slots.wanted > 1:
+            self._refuse_as_too_old(request)
+        elif self.level < 4 and (request.slots or request.op == "H"):
             self._refuse_as_too_old(request)
         elif self.level < 3 and request.op in ("VO" if self.has_info else "VOSLW"):
             self._refuse_as_too_old(request)
@@ -239,6 +247,8 @@ class Connection:
                 request.op, request.lease_ms = "X", request.extend_ms
             elif self.level >= 4 and request.op in wire.ACQUIRES:
                 self._make_attempt(request)
+            elif self.level >= 5 and request.op == "W":
+                request.op = "Y"
             if not self.load:
                 self.silent_since = scheduler.running
                 pool.sweep_soon()
@@ -259,12 +269,14 @@ class Connection:
                 self._random = wire.split_claims(self._pool.config.urandom(limits.CLAIMS_PER_DRAW * wire.CLAIM_BYTES))
             claim = request.claim = Claim(self._random.pop(), self)
         claim.attempt += 1
-        claim.connection, request.op = self, "Q"
+        claim.connection, request.op = self, "J" if request.slots and self.level >= 5 else "Q"
         if request.waits and self._pool.monitor.when == inf:
             self._pool.monitor.check_in(limits.WAIT_PING)
 
     def _refuse_as_too_old(self, request: Request) -> None:
-        if request.digest or request.op == "H":
+        if request.slots and request.slots.wanted > 1:
+            text = "does not support a count above 1, which requires feature level 5: upgrade all servers, then raise the level"
+        elif request.slots or request.op == "H":
             text = "does not support pools and token checks, which require feature level 4: upgrade all servers, then raise the level"
         elif request.op in "VO":
             text = "does not support values and watches, which require feature level 3: upgrade all servers, then raise the level"
@@ -383,7 +395,7 @@ class Connection:
             self.fail(f"closed the connection with error {code}: {text}")
 
     def _handle_response(self, response: wire.Response) -> None:
-        op, numbers, key, _, _ = response
+        op, numbers, key, _, _, _, _ = response
         ops = chr(numbers[0]) if op == "F" else _REQUEST_OPS_BY_RESPONSE[op]
         place = numbers[_NUMBER_INDEXES.get(op, -1)], key
         requests = self._sent.get(place, [])
@@ -396,16 +408,18 @@ class Connection:
             elif not self._interrupted:
                 raise wire.ProtocolError("a response that matches no request")
             return
-        if request.digest or op == "G":
+        if request.slots or op == "G":
             response = _checked(request, response)
             op = response.op
         if request.is_open and not request.abandoned:
             self.load -= 1
-        if op == "F" and request.op == "Q" and numbers[1] == wire.F_SILENT and self._scheduler.now >= request.deadline:
+        if op == "F" and request.op in wire.ATTEMPTS and numbers[1] == wire.F_SILENT and self._scheduler.now >= request.deadline:
             # No time is left for another attempt, and the key was held for as long as this one waited.
             op, response = "T", wire.Response("T", numbers[-1:], key, "")
         if op == "F" and not (request.op in wire.ACQUIRES and numbers[1] in wire.LIMITS):
             self._handle_failed(request, numbers[1])
+        elif op == "M":
+            request.fail(pool_mismatch(key, response.name))
         else:
             if request.unwanted and op == "A":
                 self._pool.release_unwanted(key, numbers[0], request.lease_ms, self)

@@ -46,7 +46,7 @@ def renewal_op(lease_ms: int) -> str:
 class Lease(Timer):
     __slots__ = ("core", "scheduler", "key", "lease_ms", "renews", "token", "holder", "handle", "group", "limit", "max_hold", "when",
                  "until", "renew_at", "hold_until", "_notice_at", "confirmed_by", "loss", "released", "settled", "monitored",
-                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "slots", "slot")
+                 "renewal", "attempt", "unanswered_ms", "capped", "hinted", "last_error", "slots", "granted")
 
     def __init__(self, core: Core, key: bytes, lease_ms: int, renews: bool) -> None:
         self.core, self.scheduler = core, core.scheduler
@@ -59,7 +59,7 @@ class Lease(Timer):
         self.group: LeaseSet | None = None
         self.limit = 1  # the limit of the grant, or more if it is unknown
         self.slots: Slots | None = None  # the pool that the acquire asks for
-        self.slot: int | None = None
+        self.granted: tuple[int, ...] = ()  # the slots of the grant
         self.max_hold = inf  # in seconds
         self.when = self.renew_at = inf
         self.until = inf  # when the lock will be declared lost

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from .. import _wire as wire
 from .._errors import Busy, Denied, Invalid, PoolMismatch, Unavailable, Unknown
-from .._holder import quoted
+from .._holder import printable, quoted
 from .request import Failure, Request
 
 NOT_READY = "has no leader, or is stopping"
@@ -17,12 +17,21 @@ CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leade
                  wire.E_CERTIFICATE: "no longer accepts the certificate of this connection",
                  wire.E_CONNECTION_QUOTA: "closed the connection: "
                                           "this client's identity has reached its connection quota (connection_quota)"}
+NEEDS_LIST = Failure(Unavailable, "the server asked for the pool's list, but no time was left to send it", reached=True)
+
+
+def pool_mismatch(key: bytes, difference: str = "") -> Failure:
+    """`difference` is the text of an M."""
+    text = f"pool mismatch: other clients of {quoted(key)} use a different list of items"
+    if difference:
+        return Failure(PoolMismatch, f"{text}, and the order counts: {printable(difference)}")
+    return Failure(PoolMismatch, f"{text} or a different size; the order of the items counts")
 
 
 def request_failure(request: Request, reason: int, describe: Callable[[str], str], identity: str | None) -> Failure | None:
     """Returns the failure for a reason that concerns only the request, or None if the reason is the server's state."""
     if reason == wire.F_NO_RIGHT:
-        right = "see" if request.op in "WO" else "lock"
+        right = "see" if request.op in "WYO" else "lock"
         return Failure(Denied, f"{identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}")
     if reason == wire.F_MAX_WATCHES and request.op == "O":
         return Failure(Busy, describe(f"has reached its limit on watches and cannot watch {quoted(request.key)}"))
@@ -34,11 +43,12 @@ def request_failure(request: Request, reason: int, describe: Callable[[str], str
         return Failure(Invalid, describe(f"does not allow a lease of {request.lease_ms / 1000:g} s (see max_lease)"))
     if reason == wire.F_LEVEL:
         return Failure(Invalid, "the cluster's feature level is too low: upgrade all servers, then raise the level")
-    if reason == wire.F_SUPERSEDED and request.op == "Q":
+    if reason == wire.F_SUPERSEDED and request.op in wire.ATTEMPTS:
         return Failure(Unknown, describe("reports that the attempt was superseded"), reached=True)
-    if reason == wire.F_SILENT and request.op == "Q":
+    if reason == wire.F_SILENT and request.op in wire.ATTEMPTS:
         return Failure(Unavailable, describe("ended the wait, because this client was silent for too long"), reached=True)
-    if reason == wire.F_OTHER_POOL and request.op == "Q":
-        return Failure(PoolMismatch, f"pool mismatch: other clients of {quoted(request.key)} use a different list of items "
-                                     "or a different size; the order of the items counts")
+    if reason == wire.F_OTHER_POOL and request.op in wire.ATTEMPTS:
+        return pool_mismatch(request.key)
+    if reason == wire.F_NEEDS_LIST and request.op == "J":
+        return NEEDS_LIST
     return None

@@ -15,9 +15,10 @@ from math import ceil, inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from .._errors import LoquetError, Unknown
-from .._wire import WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_attempt
+from .._wire import ATTEMPTS, WATCH_ONCE, Response, encode, encode_acquire, encode_release, pack_attempt
 from .claim import Claim
 from .scheduler import Timer
+from .slots import Slots
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -44,8 +45,9 @@ class RetryPolicy(enum.Enum):
 class Request:
     __slots__ = ("operation", "op", "number", "key", "deadline", "lease_ms", "limit", "extend_ms", "waits", "policy", "queued_at",
                  "sent_at", "sent_running", "connection", "response", "failure", "is_open", "unwanted", "abandoned", "value", "claim",
-                 "granted_by", "digest", "token")
+                 "granted_by", "slots", "sends_list", "token")
     value: bytes  # set only for acquires
+    sends_list: bool  # set only for acquires; whether a server has asked for the pool's list
     token: int  # set only for idempotent requests; the token that a check asks about
     streams = False  # Whether the request has any number of responses.
 
@@ -59,11 +61,11 @@ class Request:
         # Parameters. The creator sets those that apply to the opcode.
         self.lease_ms = 0
         self.limit = 1
-        self.digest = 0  # of an acquire's pool
+        self.slots: Slots | None = None  # an acquire's pool
         # The lease to request in an EXTEND_ONLY frame. If set, a renewal uses that frame on servers at feature level 3.
         self.extend_ms: int | None = None
         self.waits = False
-        self.claim: Claim | None = None  # for Z, and for an acquire once an attempt of its call has been sent as Q
+        self.claim: Claim | None = None  # for Z, and for an acquire once an attempt of its call has been sent as Q or J
         self.granted_by: Connection | None = None  # for a release that only the granting cluster instance may get
         self.policy: RetryPolicy | None = None
         # State.
@@ -82,14 +84,21 @@ class Request:
         # Send only the part of the wait that is left now (the "recompute the wait" rule).
         left_ms = max(1, ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if claim and op == "Q":
-            header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, self.digest, len(self.value))
+            digest = self.slots.digest if self.slots else 0
+            header = pack_attempt(left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt, digest, len(self.value))
             return b"Q" + header + self.value + self.key + b"\n"
+        if claim and op == "J" and (slots := self.slots):
+            items = slots.encoded if self.sends_list else b""
+            return encode(op, items + self.value + self.key, left_ms, self.lease_ms, self.limit, self.number, claim.bits, claim.attempt,
+                          slots.digest, slots.wanted, bool(slots.encoded), len(items), len(self.value))
         if claim and op == "Z":
             return encode(op, self.key, self.number, claim.bits, claim.attempt)
         if op == "A":
             return encode_acquire(self.key, (left_ms + 999) // 1000, self.lease_ms // 1000, self.number)
         if op == "W":
             return encode(op, self.key, self.number)
+        if op == "Y":
+            return encode(op, self.key, 0, self.number)
         if op == "H":
             return encode(op, self.key, self.token, self.number)
         if op in "KLX":
@@ -102,7 +111,7 @@ class Request:
 
     def fail(self, failure: Failure) -> None:
         if self.is_open:
-            if self.claim and self.op == "Q" and failure.error is Unknown:
+            if self.claim and self.op in ATTEMPTS and failure.error is Unknown:
                 self.claim.unknown = failure.text
             self.failure = failure
             self.is_open = False

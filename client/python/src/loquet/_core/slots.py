@@ -9,6 +9,8 @@ class Slots(NamedTuple):
     size: int
     items: tuple[str, ...]  # empty if the pool is only a size
     digest: int
+    encoded: bytes  # the `list` of a J; empty if there are no items, or more than a server keeps
+    wanted: int  # the count
 
-    def item(self, slot: int | None) -> str | None:
-        return self.items[slot] if self.items and slot is not None else None
+    def items_of(self, slots: tuple[int, ...]) -> tuple[str, ...]:
+        return tuple(self.items[slot] for slot in slots) if self.items else ()

@@ -29,7 +29,7 @@ from .._pool_arguments import Items, limit_and_slots
 from .._reporter import OnEvent
 from ._network import MemoryNetwork, MemoryNetworkFactory
 from ._session import LOST_RESPONSE, State
-from ._table import Acquisition
+from ._table import Acquisition, Pool
 
 __all__ = ["FakeServer", "FakeHolder", "Hold"]
 
@@ -43,6 +43,7 @@ class FakeHolder:
     limit: int
     value: bytes = b""
     slot: int | None = None
+    slots: tuple[int, ...] = ()
 
 
 class Hold:
@@ -50,8 +51,9 @@ class Hold:
 
     def __init__(self, state: State, key: bytes, acquisition: Acquisition, slots: Slots | None) -> None:
         self._state, self._key, self._acquisition = state, key, acquisition
-        self.token, self.slot = acquisition.token, acquisition.slot
-        self.item = slots.item(self.slot) if slots else None
+        self.token, self.slots = acquisition.token, acquisition.slots
+        self.items = slots.items_of(self.slots) if slots else ()
+        self.slot, self.item = next(iter(self.slots), None), next(iter(self.items), None)
 
     def release(self) -> None:
         with self._state.mutex:
@@ -84,12 +86,15 @@ class FakeServer:
     def async_client(self, *, name: str | None = None, on_event: OnEvent = None) -> AsyncClient:
         return self._connect(AsyncClient("fake", name=name, tls=False, on_event=on_event))
 
-    def hold(self, key: str, *, name: str = "other", limit: int | None = None, pool: Items = None, lease: Seconds | None = None,
-             value: Value | None = None) -> Hold:
+    def hold(self, key: str, *, name: str = "other", limit: int | None = None, pool: Items = None, count: int | None = None,
+             lease: Seconds | None = None, value: Value | None = None) -> Hold:
         """Acquires the key as another client, or raises Held or PoolMismatch. Without `lease`, the lock lasts until it is released."""
         data, seconds = key_of(key), inf if lease is None else milliseconds("lease", lease, 0) / 1000
-        limit, slots = limit_and_slots(limit, pool)
-        acquisition = Acquisition(name, limit, seconds, bool, value_of(value), pool=slots.digest if slots else 0)
+        limit, slots = limit_and_slots(limit, pool, count)
+        acquisition = Acquisition(name, limit, seconds, bool, value_of(value))
+        if slots:
+            acquisition.pool = Pool(slots.digest, None if slots.items and not slots.encoded else slots.items)
+            acquisition.count = slots.wanted
         with self._state.mutex:
             if not self._state.table.entry(data, now()).accepts(acquisition.pool):
                 error: LoquetError = PoolMismatch(f"cannot hold {quoted(data)}: other clients use a different pool")
@@ -146,7 +151,8 @@ class FakeServer:
         """Returns the holders of the key, oldest first."""
         with self._state.mutex:
             acquisitions = self._state.table.entry(key_of(key), now()).holders
-            return [FakeHolder(each.name, each.token, each.limit, each.value, each.slot) for each in acquisitions]
+            return [FakeHolder(each.name, each.token, each.limit, each.value, min(each.slots, default=None), each.slots)
+                    for each in acquisitions]
 
     def waiters(self, key: str) -> int:
         with self._state.mutex:

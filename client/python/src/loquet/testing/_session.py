@@ -11,9 +11,10 @@ from typing import Any
 from .. import _wire as wire
 from .._clock import now
 from .._errors import Busy, Unknown
-from ._table import Acquisition, Entry, Table
+from .._pool_arguments import digest_and_list
+from ._table import Acquisition, Entry, Pool, Table
 
-_LEVEL = 4
+_LEVEL = 5
 IDENTITY = "127.0.0.1"
 LOST_RESPONSE = object()  # a fault: the acquire is executed, and its connection breaks in place of the response
 
@@ -27,6 +28,7 @@ class State:
         self.available = True
         self.faults: deque[object] = deque()  # for each of the next acquires: Busy, Unknown or LOST_RESPONSE
         self.failing: set[bytes] = set()  # the claims that must end unknown, so that their later attempts are refused
+        self.lists: dict[int, tuple[str, ...]] = {}  # by digest
         self.sessions: list[Session] = []
         self.instance, self.revision = int.from_bytes(os.urandom(8), "big") | 1, 1
 
@@ -77,7 +79,10 @@ class Session:
             op = chr(data[at])
             header = wire.REQUESTS[op]
             numbers, value_at = header.unpack_from(data, at + 1), at + 1 + header.size
-            key_at = value_at + (numbers[-1] if op in "VQ" else 0)
+            if op == "J" and numbers[-2]:
+                self._state.lists[numbers[6]] = tuple(data[value_at:value_at + numbers[-2] - 1].decode().split("\n"))
+                value_at += numbers[-2]
+            key_at = value_at + (numbers[-1] if op in "VQJ" else 0)
             end = data.index(b"\n", key_at)
             self._handle(op, numbers, data[key_at:end], data[value_at:key_at])
             at = end + 1
@@ -110,8 +115,8 @@ class Session:
             table.remove(key, [acquisition] if acquisition else [], now())
         elif op == "H":
             self._check(key, *numbers)
-        elif op == "W":
-            self._describe(key, numbers[0])
+        elif op == "Y":
+            self._describe(key, numbers[1])
         elif op == "O":
             self.send_event(numbers[1], key, table.entry(key, now()))
             if numbers[0] != wire.WATCH_ONCE:
@@ -124,30 +129,34 @@ class Session:
             self._renew(op, key, numbers[1], numbers[0] if op == "K" else numbers[0] / 1000)
 
     def _acquire(self, op: str, key: bytes, numbers: tuple[Any, ...], value: bytes) -> None:
-        def respond(response: str, *fields: int) -> None:
+        def respond(response: str, *fields: int, part: bytes = b"") -> None:
             self.waits.pop((owner, key), None)
             if fault is LOST_RESPONSE:
                 self._hang_up()
             else:
-                self._respond(response, key, *fields)
+                self._respond(response, part + key, *fields)
 
         def fail(reason: int) -> None:
             respond("F", ord(op), reason, owner)
 
         def grant() -> None:
-            if new.slot is None:
-                respond("A", new.token, owner)
+            if new.slots:
+                respond("J", new.token, owner, 2 * len(new.slots), part=b"".join(slot.to_bytes(2, "big") for slot in new.slots))
             else:
-                respond("G", new.token, owner, new.slot)
+                respond("A", new.token, owner)
 
         state, fault = self._state, None
         wait, lease_ms, limit, owner = (numbers[0], numbers[1] * 1000, 1, numbers[2]) if op == "A" else numbers[:4]
-        claim, attempt, pool = numbers[4:7] if op == "Q" else (b"", 0, 0)
-        new = Acquisition(self._name, limit, lease_ms / 1000, grant, value, claim, attempt, lambda: fail(wire.F_SUPERSEDED), pool)
+        claim, attempt = numbers[4:6] if op in wire.ATTEMPTS else (b"", 0)
+        digest, count, has_list = numbers[6:9] if op == "J" else (0, 1, 0)
+        pool = Pool(digest, () if digest == digest_and_list(limit, ())[0] else state.lists.get(digest)) if digest else None
+        new = Acquisition(self._name, limit, lease_ms / 1000, grant, value, claim, attempt, lambda: fail(wire.F_SUPERSEDED), pool, count)
         if new.lease > state.max_lease:
             fail(wire.F_RANGE)
         elif claim and attempt <= state.table.latest_attempt(key, claim, now()):
             fail(wire.F_SUPERSEDED)
+        elif has_list and digest not in state.lists:
+            fail(wire.F_NEEDS_LIST)
         elif claim in state.failing or (fault := state.faults.popleft() if state.faults else None) is Busy:
             respond("B", owner)
         elif fault is Unknown:
@@ -155,7 +164,7 @@ class Session:
                 state.failing.add(claim)
             self.close()
         elif not state.table.entry(key, now()).accepts(pool):
-            fail(wire.F_OTHER_POOL)
+            respond("M", owner, 0)
         else:
             self.waits[owner, key] = new
             if not state.table.acquire(key, new, wait > 0, now()):
@@ -187,16 +196,20 @@ class Session:
     def _check(self, key: bytes, token: int, owner: int) -> None:
         time = now()
         if holder := self._state.table.holder(key, token, time):
-            self._respond("H", key, owner, 1, self._left_ms(holder, time), wire.NO_SLOT if holder.slot is None else holder.slot)
+            self._respond("H", key, owner, 1, self._left_ms(holder, time), min(holder.slots, default=wire.NO_SLOT))
         else:
             self._respond("H", key, owner, 0, 0, wire.NO_SLOT)
 
     def _describe(self, key: bytes, index: int) -> None:
         time = now()
         entry = self._state.table.entry(key, time)
-        name, limit, held_ms, left_ms = b"", 0, 0, 0
+        name, items, limit, held_ms, left_ms = b"", b"", 0, 0, 0
         if index < len(entry.holders):
             holder, limit = entry.holders[index], min(each.limit for each in entry.holders)
             name = _full_name(holder)
             held_ms, left_ms = int((time - holder.granted_at) * 1000), self._left_ms(holder, time)
-        self._respond("W", name + key, index, len(entry.holders), limit, len(entry.waiters), held_ms, left_ms, len(name))
+            for slot in holder.slots:
+                item = holder.pool.items[slot].encode() if holder.pool and holder.pool.items else b""
+                items += slot.to_bytes(2, "big") + bytes([len(item)]) + item
+        self._respond("Y", name + items + key, index, len(entry.holders), limit, len(entry.waiters), held_ms, left_ms,
+                      0, len(name), 0, len(items))

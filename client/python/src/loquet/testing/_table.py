@@ -5,9 +5,20 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from math import inf
 from typing import NamedTuple
 
 _RECORD_SECONDS, _RECORDS_MAX = 300, 16_384  # the limits of a real server for one identity
+
+
+class Pool(NamedTuple):
+    digest: int
+    items: tuple[str, ...] | None  # empty for a size; None if the list is too large for the server to know
+
+    def agrees(self, other: Pool) -> bool:
+        if self.digest == other.digest or self.items == other.items == ():
+            return True
+        return bool(self.items and other.items and all(mine == theirs for mine, theirs in zip(self.items, other.items)))
 
 
 @dataclass(eq=False)
@@ -19,16 +30,22 @@ class Acquisition:
     lease: float
     on_grant: Callable[[], object]
     value: bytes = b""
-    claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no Q
+    claim: bytes = field(default=b"", repr=False)  # empty if the acquire was no Q or J
     attempt: int = 0
     on_superseded: Callable[[], object] = bool  # called when a later attempt or an abandon removes the waiter
-    pool: int = 0  # the digest
-    slot: int | None = None
+    pool: Pool | None = None
+    count: int = 1
+    slots: tuple[int, ...] = ()
     arrival: int = 0  # Waiters are ordered by this number.
     renewed = False
     token: int = 0
     granted_at: float = 0
     expires_at: float = 0
+
+    @property
+    def reach(self) -> float:
+        """The lowest slot onto which a request may pass this waiter."""
+        return self.limit if self.pool else inf
 
 
 class Record(NamedTuple):
@@ -49,12 +66,23 @@ class Entry:
         self.changed |= len(holders) < len(self.holders)
         self.holders = holders
 
-    def admits(self, acquisition: Acquisition) -> bool:
-        return len(self.holders) < min(each.limit for each in [acquisition, *self.holders])
+    def slots_for(self, new: Acquisition, lowest: float) -> tuple[int, ...] | None:
+        """Returns the slots of a grant, or None if there can be none yet. `lowest` is the largest reach of the waiters ahead."""
+        holders = [*self.holders, new]
+        if plain := [each.limit for each in holders if not each.pool]:
+            largest = max((each.limit for each in holders if each.pool), default=inf)
+            if lowest or sum(each.count for each in holders) > min(largest, *plain):
+                return None
+        if not new.pool:
+            return ()
+        taken = {slot for each in self.holders for slot in each.slots}
+        free = (slot for slot in range(int(min(lowest, new.limit)), new.limit) if slot not in taken)
+        slots = tuple(itertools.islice(free, new.count))
+        return slots if len(slots) == new.count else None
 
-    def accepts(self, pool: int) -> bool:
-        """Returns False if a holder or waiter has another pool."""
-        return not pool or all(each.pool in (0, pool) for each in self.holders + self.waiters)
+    def accepts(self, pool: Pool | None) -> bool:
+        """Returns False if the pool of a holder or waiter does not agree."""
+        return not pool or all(pool.agrees(other) for other in {each.pool for each in self.holders + self.waiters} if other)
 
 
 class Table:
@@ -69,8 +97,13 @@ class Table:
         """Returns the current state of a key, after expiring its holders and granting it to its waiters."""
         entry = self._entries.get(key) or Entry()
         entry.keep([each for each in entry.holders if each.expires_at > now])
-        while entry.waiters and entry.admits(entry.waiters[0]):
-            self._grant(entry, entry.waiters.pop(0), now)
+        lowest: float = 0
+        for waiter in list(entry.waiters):
+            if waiter.limit > lowest and (slots := entry.slots_for(waiter, lowest)) is not None:
+                entry.waiters.remove(waiter)
+                self._grant(entry, waiter, slots, now)
+            elif (lowest := max(lowest, waiter.reach)) == inf:
+                break
         if not entry.holders:
             self._entries.pop(key, None)
         if entry.changed:
@@ -91,15 +124,16 @@ class Table:
         if new.attempt > 1:
             self._remember(key, new.claim, new.attempt, 0, now)
         earlier = self._end_attempt(entry, new.claim, new.attempt)
-        replaces_grant = earlier and earlier.token and earlier.limit == new.limit
+        replaces_grant = earlier and earlier.token and (earlier.limit, earlier.pool, earlier.count) == (new.limit, new.pool, new.count)
         if earlier and not earlier.token:
             new.arrival = earlier.arrival
         elif earlier and not replaces_grant:
             entry = self.entry(key, now)
         self._entries[key] = entry
         position = sum(each.arrival < new.arrival for each in entry.waiters)
-        if replaces_grant or (position == 0 and entry.admits(new)):
-            self._grant(entry, new, now)
+        lowest = max((each.reach for each in entry.waiters[:position]), default=0)
+        if (slots := earlier.slots if earlier and replaces_grant else entry.slots_for(new, lowest)) is not None:
+            self._grant(entry, new, slots, now)
         elif waits:
             entry.waiters.insert(position, new)
         self.entry(key, now)
@@ -148,11 +182,9 @@ class Table:
         if len(self._records) > _RECORDS_MAX:
             del self._records[next(iter(self._records))]
 
-    def _grant(self, entry: Entry, acquisition: Acquisition, now: float) -> None:
+    def _grant(self, entry: Entry, acquisition: Acquisition, slots: tuple[int, ...], now: float) -> None:
         acquisition.token, acquisition.granted_at, acquisition.expires_at = next(self._tokens), now, now + acquisition.lease
-        if acquisition.pool:
-            taken = {each.slot for each in entry.holders}
-            acquisition.slot = next(slot for slot in itertools.count() if slot not in taken)
+        acquisition.slots = slots
         entry.holders.append(acquisition)
         entry.changed = True
         acquisition.on_grant()
