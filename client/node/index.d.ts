@@ -97,20 +97,23 @@ export interface AcquireOptions extends AdoptOptions {
   /** Shown to observers of the key while this grant is its oldest. Needs feature level 3 unless it is empty. */
   value?: Value | undefined;
   /**
-   * Up to 65,535 distinct items, or a size. It sets the limit, and the lock's `slot` and `item` say which one it got. All
-   * clients of the key must use the same pool, in the same order. Needs feature level 4.
+   * Up to 65,535 distinct items, or a size. It sets the limit, and the lock's `slots` and `items` say what it got. Needs
+   * feature level 4, at which all clients of the key must use the same pool. At level 5 it may grow at its end.
    */
   pool?: readonly string[] | number | undefined;
+  /** How many slots of the pool to acquire together, up to 64. Above 1, it needs feature level 5. Default: 1. */
+  count?: number | undefined;
 }
 
 /** What is known of a token that held its key at one moment during a check. */
 export interface TokenCheck {
   /** The time left on the lease when the response arrived, unless the holder releases or shortens it. */
   remaining: number;
-  /** The holder's slot, if it acquired the key with a pool. */
+  /** The holder's lowest slot, if it acquired the key with a pool. */
   slot?: number;
 }
 
+/** One holder of a key, or a reservation of a key that has no holder. */
 export interface Holder {
   /** The name in the holder's certificate, or else its address, as seen by the servers. */
   identity: string;
@@ -120,10 +123,16 @@ export interface Holder {
   name: string;
   /** The time since the grant, or null if unknown. */
   heldFor: number | null;
-  /** The time left on the holder's lease. */
+  /** The time left on the holder's lease; Infinity for a reservation. */
   remaining: number;
   /** The smallest limit among all holders of the key. */
   limit: number;
+  /** The holder's slots in a pool. This and the next two fields need feature level 5. */
+  slots: number[];
+  /** The items for `slots`. Empty if the server does not know them. */
+  items: string[];
+  /** The reason, if this is a reservation. `identity` is then the operator's. */
+  reservation: string | null;
 }
 
 export interface KeyState {
@@ -139,9 +148,13 @@ export interface Lock {
   readonly key: string;
   /** The fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects. */
   readonly token: bigint;
-  /** The number, from 0, that no other holder of the pool has. Undefined for a lock that was adopted or has no pool. */
+  /** The numbers, from 0 and ascending, that no other holder of the pool has. Empty if the lock was adopted or has no pool. */
+  readonly slots: readonly number[];
+  /** The pool's items for `slots`. Empty unless the pool is an array. */
+  readonly items: readonly string[];
+  /** The first of `slots`. */
   readonly slot: number | undefined;
-  /** The pool's item for `slot`. Undefined unless the pool is an array. */
+  /** The first of `items`. */
   readonly item: string | undefined;
   /**
    * Aborted with a {@link LostError} when the lock is lost. Inside `using`, it is also aborted when the caller's signal
@@ -174,7 +187,10 @@ export interface Lock {
    */
   detach(): Promise<bigint>;
   /** Returns a snapshot, with the token as a string. */
-  toJSON(): { key: string; token: string; slot?: number; item?: string; held: boolean; remaining: number };
+  toJSON(): {
+    key: string; token: string; slot?: number; item?: string; slots?: readonly number[]; items?: readonly string[];
+    held: boolean; remaining: number;
+  };
   /** Releases the lock. Rejects only if the lock was lost, with a {@link LostError}. */
   [Symbol.asyncDispose](): Promise<void>;
 }

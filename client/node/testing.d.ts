@@ -15,6 +15,7 @@ export interface HoldOptions {
   shared?: boolean | undefined;
   value?: Value | undefined;
   pool?: readonly string[] | number | undefined;
+  count?: number | undefined;
 }
 
 export interface FakeHolder {
@@ -24,8 +25,10 @@ export interface FakeHolder {
   limit: number;
   /** Absent if the holder has no value. */
   value?: Uint8Array;
-  /** Absent if the holder has no pool. */
+  /** The first of `slots`. */
   slot?: number;
+  /** Absent if the holder has no pool. */
+  slots?: number[];
 }
 
 /**
@@ -40,7 +43,9 @@ export class FakeServer {
   /** Returns a real client of this server. The options `endpoints` and `tls` are ignored. */
   client(options?: ClientOptions): Client;
   /** Holds a key as another client would. Throws a `HeldError` or `PoolMismatchError` if it cannot do so at once. */
-  hold(key: string, options?: HoldOptions): { token: bigint; slot?: number; item?: string; release(): void };
+  hold(key: string, options?: HoldOptions): {
+    token: bigint; slot?: number; item?: string; slots?: readonly number[]; items?: readonly string[]; release(): void;
+  };
   /** Ends the leases of all holders of a key, and returns their number. Their locks are lost before the call returns. */
   expire(key: string): number;
   /** Releases a key as an operator would. For its holders, this is the same as `expire`. */

@@ -34,6 +34,8 @@ class Acquisition {
   #isLong;
   /** Whether an unanswered renewal may still be executed and shorten the lease. */
   #mayShorten = false;
+  /** Whether a server has asked for the list of the pool. */
+  #sendsList = false;
   /** When a working connection last ended an attempt. */
   #requeuedAt = -Infinity;
   /** @type {Backoff | undefined} */ #backoff;
@@ -76,9 +78,9 @@ class Acquisition {
       this.#throwIfLate(Infinity);
       const since = this.#mustConfirm(response.token, sentAt) ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
-      const { token, slot } = response;
+      const { token, slots } = response;
       return new Lease(this.#pool, this.#params,
-        { token, slot, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
+        { token, slots, sentAt: since, mayShorten: this.#mayShorten, connection: this.connection });
     } catch (error) {
       this.#releaseInBackground(response.token);
       throw error;
@@ -174,9 +176,13 @@ class Acquisition {
         this.connection = request.connection;
         const outcome = request.outcome ?? await this.#cancel(request, owner);
         if (outcome.response) return { response: this.#checkResponse(outcome.response), sentAt: request.sentAt };
-        const claim = request.frame?.op === 'Q' ? request.claim : undefined;
+        const claim = request.isAttempt ? request.claim : undefined;
         if (claim && request.outcome?.uncertain) claim.unknown = outcome.failure;
         this.#throwIfAborted();
+        if (outcome.failure === failures.NEEDS_LIST && now() < this.#deadline) {
+          this.#sendsList = true; // The "validate a pool" rule. It applies once, because a second F 17 is a protocol error.
+          continue;
+        }
         if (outcome.failure === failures.INSTANCE_CONFLICT) {
           await this.#checkInstances();
           continue;
@@ -196,12 +202,13 @@ class Acquisition {
 
   /** @param {bigint} owner */
   #submit(owner) {
-    const { key, wait, limit, value, slots } = this.#params;
+    const { key, wait, limit, value, slots, count } = this.#params;
     const lease = this.#firstLease;
+    const sendsList = this.#sendsList;
     const request = new Request(
       // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
       (time, level) => acquireFrame(key, owner,
-        { wait: Math.min(wait, this.#deadline - time), lease, limit, value, pool: slots?.digest }, level),
+        { wait: Math.min(wait, this.#deadline - time), lease, limit, value, slots, count, sendsList }, level),
       this.#deadline, wait > 0 ? 'wait' : 'once', 'acquire');
     request.claim = this.#request?.claim;
     this.#request = request;
@@ -269,7 +276,7 @@ class Acquisition {
     const giveUpAt = request.kind === 'wait' ? now() + MARGIN_MS : this.#deadline;
     const { claim } = request;
     // An abandon works through any server, and closing the client leaves little time for it.
-    if (claim && request.frame?.op === 'Q' && !claim.unknown) {
+    if (claim && request.isAttempt && !claim.unknown) {
       await request.until(now() + RESPONSE_MIN_MS);
       if (!request.outcome) this.#pool.leave(connection.server);
       if (!request.outcome || request.outcome.uncertain) {

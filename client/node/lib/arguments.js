@@ -4,18 +4,21 @@
 const { buffer: { Buffer }, util: { inspect, types } } = require('./builtins').builtins();
 const { InvalidError, LoquetError } = require('./errors');
 const {
-  DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, ITEM_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX,
+  COUNT_MAX, DAY_MS, ENDPOINTS_MAX, HOLD_MAX_MS, ITEM_MAX, KEYS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX, VALUE_MAX,
 } = require('./limits');
-const { digestOf } = require('./pool-digest');
+const { digestOf, listOf } = require('./pool-digest');
 
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
  * @typedef {ReturnType<typeof checkParams>} AcquireParams
- * @typedef {{size: number, items: string[], digest: bigint}} Slots a pool; `items` is empty if it is only a size
+ * @typedef {{size: number, items: string[], digest: bigint, list: string}} Slots a pool; `items` is empty if it is only a
+ *   size, and `list` unless a server can keep it
  */
 
 /** @type {WeakMap<object, Slots>} Validating and hashing a long list takes much longer than an acquire. */
 const knownPools = new WeakMap();
+/** @type {Slots | undefined} for callers that build an equal array for each acquire */
+let lastPool;
 
 /** @param {string} name @param {string} rule @param {unknown} value */
 function invalid(name, rule, value) {
@@ -153,26 +156,26 @@ function checkItems(items) {
 function checkPool(pool) {
   if (typeof pool === 'number') {
     const size = checkCount('the size of a pool', pool, 1, LIMIT_MAX);
-    return { size, items: [], digest: digestOf(size, []) };
+    return { size, items: [], digest: digestOf(size, []), list: '' };
   }
   if (typeof pool === 'string') {
     const hint = /^\s*\d+\s*$/.test(pool) ? 'convert a size with Number()' : "write ['a', 'b'] instead of 'a,b'";
     throw invalid('pool', `an array of strings or a number (${hint})`, pool);
   }
   if (!Array.isArray(pool)) throw invalid('pool', 'an array of strings or a number', pool);
-  let slots = knownPools.get(pool);
+  let slots = knownPools.get(pool) ?? lastPool;
   if (slots?.size !== pool.length || slots.items.some((item, index) => item !== pool[index])) {
     const items = checkItems(pool);
-    slots = { size: items.length, items, digest: digestOf(items.length, items) };
-    knownPools.set(pool, slots);
+    slots = { size: items.length, items, digest: digestOf(items.length, items), list: listOf(items) };
+    knownPools.set(pool, lastPool = slots);
   }
   return slots;
 }
 
 /** @param {string} key @param {import('../index').AcquireOptions} options */
 function checkParams(key, options) {
-  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold', 'pool']);
-  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold, pool } = options;
+  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal', 'value', 'maxHold', 'pool', 'count']);
+  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal, value, maxHold, pool, count } = options;
   if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
   if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
   if (shared && limit !== undefined) throw new InvalidError('set either shared or limit, not both');
@@ -181,12 +184,14 @@ function checkParams(key, options) {
   if (slots && (limit === LIMIT_MAX || (limit ?? slots.size) !== slots.size)) { // LIMIT_MAX is a read lock.
     throw new InvalidError(`a pool of ${slots.size} sets the limit to ${slots.size}: remove the limit option`);
   }
+  if (!slots && count !== undefined) throw new InvalidError('count needs a pool: set pool to a list of items or a size');
   return {
     key: checkKey(key),
     wait: checkTime('wait', wait, 0),
     lease: checkLease(lease),
     limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? slots?.size ?? 1, 1, LIMIT_MAX),
     slots,
+    count: slots && count !== undefined ? checkCount('count', count, 1, Math.min(slots.size, COUNT_MAX)) : 1,
     renew,
     signal: checkSignal(signal),
     value: checkValue(value),

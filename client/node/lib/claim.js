@@ -26,7 +26,7 @@ class Claim {
     this.connection = connection;
   }
 
-  /** @param {import('./wire').Frame} frame a Q or Z, which then names the last attempt */
+  /** @param {import('./wire').Frame} frame a Q, J or Z, which then names the last attempt */
   fillIn(frame) {
     frame.claim = this.#bits;
     frame.attempt = this.attempt;

@@ -18,7 +18,7 @@ const { acquireAll } = require('./lock-set');
 const { trackNesting, warnIfNested } = require('./nesting');
 const { Pool } = require('./pool');
 const { now } = require('./time');
-const { NO_SLOT } = require('./wire');
+const { NO_SLOT, whoFrame } = require('./wire');
 
 /** @import * as api from '../index' */
 
@@ -200,7 +200,7 @@ class Client {
   async who(key, index = 0) {
     checked(key, () => args.checkKey(key));
     const id = BigInt(checked(key, () => args.checkCount('index', index, 0, INDEX_MAX)));
-    const { response, failure } = await sendIdempotent(this.#pool, { op: 'W', text: key, id });
+    const { response, failure } = await sendIdempotent(this.#pool, (level) => whoFrame(key, id, level));
     if (failure) throw errorOf(key, 'looked up', { failure });
     return stateOf(response);
   }

@@ -139,7 +139,7 @@ class Connection {
   }
 
   get hasWaitingClaim() {
-    for (const { kind, frame } of this.awaited) if (kind === 'wait' && frame?.op === 'Q') return true;
+    for (const { kind, isAttempt } of this.awaited) if (kind === 'wait' && isAttempt) return true;
     return false;
   }
 
@@ -194,8 +194,8 @@ class Connection {
       request.settle({ failure });
       return;
     }
-    if (frame.op === 'Q') this.#startAttempt(request, time);
-    if (frame.op === 'Q' || frame.op === 'Z') request.claim?.fillIn(frame);
+    if (request.isAttempt) this.#startAttempt(request, time);
+    if (request.isAttempt || frame.op === 'Z') request.claim?.fillIn(frame);
     this.writtenAt = time;
     if (!this.#isBusy) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
@@ -206,6 +206,7 @@ class Connection {
 
   /** @param {wire.Frame} frame @returns {Failure | undefined} */
   #whyNotSend({ op }) {
+    if (this.level < 5 && op === 'J') return failures.belowLevel(this.label, 5, 'counts above 1');
     if (this.level < 4 && 'QH'.includes(op)) return failures.belowLevel(this.label, 4, 'pools and token checks');
     if (!this.hasInfo && 'SLW'.includes(op)) return failures.tooOld(this.label);
     if (this.level < 3 && 'VO'.includes(op)) {
@@ -479,8 +480,10 @@ class Connection {
       return;
     }
     const { frame } = request;
-    if (response.op === 'G') response = { ...response, op: 'A' }; // From here on, a grant with a slot is like any other.
-    const wasSilent = response.op === 'F' && frame.op === 'Q' && response.reason === failures.SILENT_WAITER;
+    // From here on, a grant with slots is like any other.
+    if (response.op === 'G') response = { ...response, op: 'A', slots: [response.slot] };
+    if (response.op === 'J') response = { ...response, op: 'A' };
+    const wasSilent = response.op === 'F' && request.isAttempt && response.reason === failures.SILENT_WAITER;
     if (wasSilent && now() >= request.deadline) {
       // No time is left for another attempt, and the key was held for as long as this one waited.
       response = { op: 'T', id: response.id, text: response.text };
@@ -488,7 +491,7 @@ class Connection {
     if (response.op !== 'F' || (wire.ACQUIRES.includes(frame.op) && failures.LIMITS.has(response.reason))) {
       this.hasResponded = true;
       this.#pool.onResponse(this);
-      request.settle({ response });
+      request.settle(response.op === 'M' ? { failure: failures.poolMismatch(response.name) } : { response });
       return;
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);

@@ -4,6 +4,7 @@
 const {
   BusyError, ClosedError, DeniedError, InvalidError, PoolMismatchError, TlsError, UnavailableError,
 } = require('./errors');
+const wire = require('./wire');
 
 /**
  * @typedef {object} Failure
@@ -96,6 +97,17 @@ const belowLevel = (server, level, features) => ({
   unsent: true,
 });
 
+/** @type {Failure} */
+const NEEDS_LIST = unreachable("the server asked for the pool's list, but no time was left to send it");
+
+/** @param {string} text from another client or a server. Makes it safe to show in a terminal or log. */
+const printable = (text) => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
+
+/** @param {string} difference the text of an M */
+const poolMismatch = (difference = '') => final(PoolMismatchError,
+  `pool mismatch: other clients of this key use a different list of items${difference
+    ? `, and the order counts: ${printable(difference)}` : ' or a different size; the order of the items counts'}`);
+
 /**
  * @param {number} reason the reason in a FAILED frame
  * @param {import('./wire').Frame} request
@@ -103,17 +115,16 @@ const belowLevel = (server, level, features) => ({
  * @param {string} identity the name in the client's certificate
  */
 function ofReason(reason, { op, text }, server, identity) {
-  const isRead = op === 'W' || op === 'O';
-  if (op === 'Q' && reason === 14) {
+  const isRead = 'WYO'.includes(op);
+  const isAttempt = wire.ATTEMPTS.includes(op);
+  if (isAttempt && reason === 14) {
     return { ...unreachable(`${server} reports that the attempt was superseded`), superseded: true };
   }
-  if (op === 'Q' && reason === SILENT_WAITER) {
+  if (isAttempt && reason === SILENT_WAITER) {
     return unreachable(`${server} ended the wait, because this client was silent for too long`);
   }
-  if (op === 'Q' && reason === 16) {
-    return final(PoolMismatchError, 'pool mismatch: other clients of this key use a different list of items '
-      + 'or a different size; the order of the items counts');
-  }
+  if (isAttempt && reason === 16) return poolMismatch();
+  if (op === 'J' && reason === wire.NEEDS_LIST) return NEEDS_LIST;
   if (op === 'H' && reason === 2) return final(InvalidError, `${server} does not accept this token`);
   switch (reason) {
     case 1: return final(DeniedError, `${identity} lacks the right '${isRead ? 'see' : 'lock'}' on '${text}'`);
@@ -171,6 +182,6 @@ function ofSocket(error, server) {
 const blocked = (ms) => `this process was blocked for ${(ms / 1000).toFixed(1)} s`;
 
 module.exports = {
-  CLOSED, INSTANCE_CONFLICT, LIMITS, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld, belowLevel,
-  otherInstance, ofReason, ofError, ofSocket, blocked,
+  CLOSED, INSTANCE_CONFLICT, LIMITS, NEEDS_LIST, SILENT_WAITER, unreachable, insecure, timedOut, noLeader, tooOld,
+  belowLevel, otherInstance, poolMismatch, printable, ofReason, ofError, ofSocket, blocked,
 };

@@ -2,9 +2,11 @@
 'use strict';
 
 const { HeldError } = require('./errors');
+const { printable } = require('./failures');
 const { HOLDER_QUERY_MS } = require('./limits');
 const { Request } = require('./request');
 const { now } = require('./time');
+const { whoFrame } = require('./wire');
 
 /** @import {KeyState} from '../index' */
 
@@ -19,10 +21,13 @@ function splitName(text) {
 
 /** @param {import('./wire').Response | undefined} response @returns {KeyState} */
 function stateOf(response) {
-  if (response?.op !== 'W') return { holder: null, holders: 0, waiters: 0 };
-  const { holders, limit, waiters, held, left } = response;
+  if (response?.op !== 'W' && response?.op !== 'Y') return { holder: null, holders: 0, waiters: 0 };
+  const { holders, limit, waiters, held, left, slots = [], items = [], reservation } = response;
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
-  const holder = { ...splitName(response.name), heldFor, remaining: left, limit };
+  const holder = {
+    ...splitName(response.name), heldFor, remaining: reservation ? Infinity : left, limit,
+    slots, items: items.includes('') ? [] : items, reservation: reservation || null,
+  };
   return { holder: response.id < holders ? holder : null, holders, waiters };
 }
 
@@ -35,7 +40,11 @@ function duration(ms) {
 /** @param {KeyState} state */
 function describe({ holder, holders, waiters }) {
   if (!holder) return 'another client';
-  const { identity, name, heldFor } = holder;
+  const { identity, name, heldFor, slots, items, reservation } = holder;
+  if (reservation) {
+    const what = items.join(', ') || slots.map((slot) => `slot ${slot}`).join(', ') || 'the key';
+    return printable(`${identity || 'an operator'}, who reserved ${what}: ${reservation}`);
+  }
   let text = name ? `${name} (${identity})` : identity || 'another client';
   if (heldFor !== null) text += ` for ${duration(heldFor)}`;
   if (holders > 1) text += ` and by ${holders - 1} ${holders === 2 ? 'other' : 'others'}`;
@@ -60,7 +69,7 @@ function heldError(pool, key, state = stateOf(undefined)) {
  * @param {import('./connection').Connection | undefined} connection
  */
 async function queryHolder(key, connection) {
-  const request = new Request(() => ({ op: 'W', text: key, id: 0n }), now() + HOLDER_QUERY_MS, 'once');
+  const request = new Request((_, level) => whoFrame(key, 0n, level), now() + HOLDER_QUERY_MS, 'once');
   if (connection?.usable) {
     connection.put(request, now());
     connection.flush();

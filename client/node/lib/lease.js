@@ -24,6 +24,15 @@ const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 /** Leaks name different keys, so this many are logged per period. */
 const LEAKS_LOGGED = 10;
 
+/** @type {readonly never[]} */
+const NONE = Object.freeze([]);
+
+/** @param {{slots: readonly number[], items: readonly string[]}} grant Returns only the fields that it has. */
+const placeInPool = ({ slots, items }) => ({
+  ...(slots.length > 0 && { slot: slots[0], slots }),
+  ...(items.length > 0 && { item: items[0], items }),
+});
+
 class Lease {
   #pool;
   #validity;
@@ -54,14 +63,14 @@ class Lease {
    * @param {import('./pool').Pool} pool
    * @param {{key: string, lease: number, limit: number, renew: boolean, maxHold: number,
    *   slots?: import('./arguments').Slots}} params
-   * @param {{token: bigint, slot?: number, sentAt: number, mayShorten: boolean,
+   * @param {{token: bigint, slots?: number[], sentAt: number, mayShorten: boolean,
    *   connection?: import('./connection').Connection}} grant
    */
   constructor(pool, { key, lease, limit, renew: renews, maxHold, slots }, grant) {
     this.key = key;
     this.token = grant.token;
-    this.slot = grant.slot;
-    this.item = grant.slot === undefined ? undefined : slots?.items[grant.slot];
+    this.slots = grant.slots ? Object.freeze(grant.slots) : NONE;
+    this.items = slots?.items.length ? Object.freeze(this.slots.map((slot) => slots.items[slot])) : NONE;
     this.#pool = pool;
     this.#renews = renews;
     this.isExclusive = limit === 1;
@@ -108,8 +117,8 @@ class Lease {
   }
 
   toJSON() {
-    const { key, token, slot, item, held, remaining } = this;
-    return { key, token: String(token), ...(slot !== undefined && { slot }), ...(item && { item }), held, remaining };
+    const { key, token, held, remaining } = this;
+    return { key, token: String(token), ...placeInPool(this), held, remaining };
   }
 
   /** @param {{lease?: number}} options */
@@ -394,4 +403,4 @@ class Lease {
   }
 }
 
-module.exports = { Lease, asyncDispose };
+module.exports = { Lease, asyncDispose, placeInPool };

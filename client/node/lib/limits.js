@@ -8,6 +8,10 @@ module.exports = {
   CLAIM_BYTES: 16,
   LIMIT_MAX: 65_535,
   ITEM_MAX: 255,
+  COUNT_MAX: 64,
+  /** The longest list that a server keeps, in items and bytes. */
+  LIST_ITEMS_MAX: 256,
+  LIST_MAX: 16_384,
   INDEX_MAX: 999,
   LEASE_MIN_MS: 1000,
   /** The longest wait or lease of the frames that every server supports. */

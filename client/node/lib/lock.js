@@ -18,12 +18,20 @@ class Lock {
     this.#lease = lease;
   }
 
+  get slots() {
+    return this.#lease.slots;
+  }
+
+  get items() {
+    return this.#lease.items;
+  }
+
   get slot() {
-    return this.#lease.slot;
+    return this.slots.at(0);
   }
 
   get item() {
-    return this.#lease.item;
+    return this.items.at(0);
   }
 
   get held() {

@@ -1,7 +1,8 @@
-// Computes the digest by which the server compares pools (docs/protocol.md, "Pools").
+// Computes the digest by which the server compares pools, and the list that it may ask for (docs/protocol.md, "Pools").
 'use strict';
 
 const { Buffer } = require('./builtins').builtins().buffer;
+const { LIST_ITEMS_MAX, LIST_MAX } = require('./limits');
 
 /** @param {number} size @param {string[]} items */
 function digestOf(size, items) {
@@ -18,4 +19,10 @@ function digestOf(size, items) {
   return (BigInt(high) << 32n | BigInt(low)) || 1n;
 }
 
-module.exports = { digestOf };
+/** @param {string[]} items Returns the `list` of a J, or '' if it is longer than a server keeps. */
+function listOf(items) {
+  const list = items.length > LIST_ITEMS_MAX ? '' : `${items.join('\n')}\n`;
+  return Buffer.byteLength(list) > LIST_MAX ? '' : list;
+}
+
+module.exports = { digestOf, listOf };

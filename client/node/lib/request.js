@@ -5,6 +5,7 @@
 const { otherInstance } = require('./failures');
 const { areUnrelated } = require('./instance-conflict');
 const { Alarm, now, onAbort } = require('./time');
+const { ATTEMPTS } = require('./wire');
 
 /**
  * @import {Response, Frame} from './wire'
@@ -20,7 +21,7 @@ const { Alarm, now, onAbort } = require('./time');
 class Request {
   /** @type {import('./connection').Connection | undefined} set once any byte may have been sent */ connection;
   /** @type {Outcome | undefined} */ outcome;
-  /** @type {import('./claim').Claim | undefined} set for a Z, and once an attempt of the call has been sent as Q */
+  /** @type {import('./claim').Claim | undefined} set for a Z, and once an attempt of the call has been sent as Q or J */
   claim;
   /** @type {import('./connection').Connection | undefined} set for a release that only its cluster instance may get */
   grantedBy;
@@ -49,6 +50,11 @@ class Request {
     this.purpose = purpose;
     /** When the caller expects to give up. It is before `deadline` if a timeout in running time applies too. */
     this.wantedBy = deadline;
+  }
+
+  /** Whether it was rendered as an attempt of a claim. */
+  get isAttempt() {
+    return this.frame !== undefined && ATTEMPTS.includes(this.frame.op);
   }
 
   /** @param {import('./connection').Connection} connection Returns why its server must not get this request, if so. */

@@ -22,7 +22,7 @@ for (const [kind, setUp] of Object.entries({ real: serve, fake })) {
     const take = () => client.tryAcquire('k', { pool });
     const locks = [await take(), await take(), await take()];
     assert.deepEqual(locks.map(({ slot, item }) => [slot, item]), [...pool.entries()]);
-    assert.match(JSON.stringify(locks[0]), /"slot":0,"item":"gpu0"/);
+    assert.match(JSON.stringify(locks[0]), /"slot":0,"slots":\[0\],"item":"gpu0","items":\["gpu0"\]/);
     assert.equal(await take(), null);
     await Promise.all([locks[2].release(), locks[0].release()]);
     assert.equal((await take()).item, 'gpu0');
@@ -61,6 +61,31 @@ for (const [kind, setUp] of Object.entries({ real: serve, fake })) {
     assert.equal((await client.acquire('k', { pool: 3 })).slot, 0);
   });
 
+  test(`${kind}: a count waits for all its slots, and is passed only onto slots beyond its pool`, async (t) => {
+    const { client } = await setUp(t);
+    const first = await client.acquire('k', { pool, count: 2 });
+    const waiting = client.acquire('k', { pool, count: 3, wait });
+    await until(async () => (await client.who('k')).waiters === 1);
+    assert.equal(await client.tryAcquire('k', { pool }), null);
+    const passing = await client.acquire('k', { pool: [...pool, 'gpü3', 'gpu4'], count: 2 });
+    assert.deepEqual([passing.slot, passing.item, passing.slots, passing.items], [3, 'gpü3', [3, 4], ['gpü3', 'gpu4']]);
+    const { slots, items, reservation } = (await client.who('k', 1)).holder;
+    assert.deepEqual([slots, items, reservation], [[3, 4], ['gpü3', 'gpu4'], null]);
+    await first.release();
+    assert.deepEqual((await waiting).items, pool);
+  });
+
+  test(`${kind}: sizes agree, a count counts as holders, and a list that the server cannot keep does not grow`, async (t) => {
+    const { client } = await setUp(t);
+    await client.acquire('k', { pool: 2, count: 2 });
+    assert.equal(await client.tryAcquire('k', { limit: 9 }), null);
+    assert.deepEqual((await client.acquire('k', { pool: 3 })).slots, [2]);
+    const many = Array.from({ length: 257 }, (_, n) => `${n}`);
+    await client.acquire('many', { pool: many });
+    assert.deepEqual((await client.who('many')).holder.items, []);
+    await assert.rejects(client.acquire('many', { pool: [...many, 'x'] }), PoolMismatchError);
+  });
+
   test(`${kind}: a check resolves to null unless the token holds the key`, async (t) => {
     const { client } = await setUp(t);
     const [plain, pooled] = [await client.acquire('k', { limit: 3, lease: 20_000 }), await client.acquire('k', { pool })];
@@ -84,6 +109,8 @@ test('a test can hold a slot', async (t) => {
   assert.equal((await client.check('k', token)).slot, 0);
   release();
   assert.equal(await client.check('k', token), null);
+  assert.deepEqual(server.hold('k', { pool, count: 2 }).items, ['gpu0', 'gpu2']);
+  assert.deepEqual(server.holders('k').map((holder) => holder.slots), [[1], [0, 2]]);
 });
 
 test('a lost grant does not keep its slot', async (t) => {
@@ -124,6 +151,7 @@ test('an invalid pool is refused with advice', async (t) => {
     [{ pool: [0, 1] }, /pass a size/], [{ pool: new Array(2) }, /pool\[0\] must be a string, not undefined/],
     [{ pool: ['a', 'b', 'a'] }, /'a' twice/], [{ pool: 'a,,b'.split(',') }, /pool\[1\] must be 1 to 255 bytes/],
     [{ pool: ['a\n'] }, /control characters/], [{ pool: ['\ud800'] }, /UTF-8/], [{ pool: ['é'.repeat(128)] }, /255 bytes/],
+    [{ count: 1 }, /count needs a pool/], ...[0, 1.5, 4, '2'].map((count) => [{ pool, count }, /count must be .* 1 to 3/]),
     [{ pool, limit: 1 }, /remove the limit/], [{ pool, shared: true }, /either shared or pool/],
   ]) {
     await assert.rejects(client.acquire('k', options), { code: 'LOQUET_INVALID', key: 'k', message });

@@ -9,6 +9,7 @@ const { ROOT } = require('./helpers');
 
 const NAMES = {
   owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease', is_held: 'isHeld',
+  has_list: 'hasList',
 };
 const BIGINTS = ['id', 'token', 'held', 'instance', 'revision', 'pool'];
 const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/, 13: /value that is too long/ };
@@ -16,13 +17,14 @@ const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/, 
 function ours(golden) {
   const frame = { text: '' };
   for (const [field, value] of Object.entries(golden)) {
-    const isId = (field === 'token' && !'AGH'.includes(golden.op)) || (field === 'instance' && golden.op === 'D');
-    const name = isId ? 'id' : NAMES[field] ?? field;
+    const isId = (field === 'token' && !'AGHJ'.includes(golden.op)) || (field === 'instance' && golden.op === 'D');
+    const name = isId ? 'id' : NAMES[field] ?? (field === 'text' && golden.op === 'M' ? 'name' : field);
     if (field === 'index') frame.id = BigInt(value);
     else if (field === 'failed') frame.failed = value.charCodeAt(0);
     else if (field === 'value' || field === 'claim') frame[field] = Buffer.from(value, 'hex');
     else frame[name] = BIGINTS.includes(name) ? BigInt(`0x${value}`) : value;
-    if (field === 'name') frame.nameSize = Buffer.byteLength(value);
+    if (name === 'name' || name === 'reservation') frame[`${name}Size`] = Buffer.byteLength(value);
+    if (name === 'slots') frame.slotsSize = 2 * value.length + Buffer.byteLength(golden.items?.map((s) => `.${s}`).join('') ?? '');
     if (field === 'value') frame.valueSize = frame.value.length;
   }
   return frame;
@@ -36,13 +38,21 @@ function expect({ name, hex, frame, error }, bytes, at) {
   return found?.end;
 }
 
+test('parts of J, M and Y that are too long or incomplete', () => {
+  const header = (op, size, last) => Buffer.concat([Buffer.from(op), Buffer.alloc(size - 3), Buffer.from(last, 'hex')]);
+  for (const bytes of [header('J', 19, '0082'), header('J', 19, '0001006b0a'), header('M', 11, '0401'),
+    header('Y', 29, '4081'), header('Y', 29, '000200006b0a'), header('Y', 29, '0004000002616b0a')]) {
+    assert.ok(decode(bytes, 0).malformed, bytes.toString('hex'));
+  }
+});
+
 test('the digests of pools', () => {
   const { pools } = require(`${ROOT}/tests/golden/requests_pools.json`);
   assert.ok(pools.length > 0);
   for (const { name, limit, items, pool } of pools) assert.equal(digestOf(limit, items), BigInt(`0x${pool}`), name);
 });
 
-for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', '_pools']) {
+for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', '_pools', '_lists']) {
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);

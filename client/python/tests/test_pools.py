@@ -38,7 +38,7 @@ class Scenarios:
 
     def test_a_holder_or_waiter_with_another_pool(self):
         def refused():
-            for pool in (GPUS[::-1], GPUS[:2], 3):
+            for pool in (GPUS[::-1], GPUS[1:], 3):
                 with self.assertRaisesRegex(loquet.PoolMismatch, "'k' use a different list.*order") as raised:
                     self.client.try_lock("k", pool=pool, wait=TIMEOUT)
                 self.assertEqual(pickle.loads(pickle.dumps(raised.exception)).key, "k")
@@ -50,6 +50,28 @@ class Scenarios:
         with waiting.result():
             refused()
         self.assertEqual(self.client.lock("k", pool=GPUS[::-1]).item, "gpu2")
+
+    def test_a_count_waits_for_all_its_slots_and_is_passed_only_beyond_its_pool(self):
+        with ThreadPoolExecutor() as threads, self.other.lock("k", pool=GPUS, count=2):
+            waiting = threads.submit(self.other.lock, "k", pool=GPUS, count=3, wait=TIMEOUT)
+            until(lambda: self.other.status("k").waiters == 1)
+            self.assertIsNone(self.client.try_lock("k", pool=GPUS))
+            lock = self.client.try_lock("k", pool=[*GPUS, "gpü3", "gpu4"], count=2)
+            self.assertEqual((lock.slot, lock.item, lock.slots, lock.items), (3, "gpü3", (3, 4), ("gpü3", "gpu4")))
+            holder = self.client.who("k", 1)
+            self.assertEqual((holder.slots, holder.items, holder.reservation), (lock.slots, lock.items, None))
+        self.assertEqual(waiting.result().items, tuple(GPUS))
+
+    def test_sizes_agree_and_a_count_counts_as_holders(self):
+        self.other.lock("k", pool=2, count=2)
+        self.assertIsNone(self.client.try_lock("k", limit=9))
+        self.assertEqual(self.client.lock("k", pool=3).slots, (2,))
+
+    def test_a_list_that_the_server_cannot_keep_does_not_grow(self):
+        many = [str(number) for number in range(257)]
+        self.other.lock("k", pool=many)
+        self.assertEqual(self.client.who("k").items, ())
+        self.assertRaises(loquet.PoolMismatch, self.client.lock, "k", pool=[*many, "x"])
 
     def test_check(self):
         plain, pooled = self.other.lock("k", limit=3, lease=20), self.other.lock("k", pool=GPUS)
@@ -67,15 +89,17 @@ class Scenarios:
             return [loquet.current_lock().item, *(items(depth - 1) if depth else [])]
 
         self.assertEqual((items(2), items(0)), (GPUS, ["gpu0"]))
+        self.assertEqual(self.client.locked("k", pool=3, count=2)(lambda: loquet.current_lock().slots)(), (0, 1))
 
     def test_asyncio(self):
         async def main():
             async with self.open_async() as client, client.lock("k", pool=GPUS) as first:
-                @client.locked("k", pool=iter(GPUS))
-                async def item():
-                    return loquet.current_lock().item
+                @client.locked("k", pool=iter(GPUS), count=2)
+                async def items():
+                    return loquet.current_lock().items
 
-                self.assertEqual((first.item, await item(), await item()), ("gpu0", "gpu1", "gpu1"))
+                self.assertEqual((first.item, await items(), await items()), ("gpu0", ("gpu1", "gpu2"), ("gpu1", "gpu2")))
+                self.assertIsNone(await client.try_lock("k", pool=GPUS, count=3))
                 self.assertEqual((await client.check("k", first.token)).slot, 0)
                 self.assertFalse(await client.check("other", first.token))
                 with self.assertRaises(loquet.PoolMismatch):
@@ -103,6 +127,8 @@ class Fake(Scenarios, unittest.TestCase):
             self.assertRaises(loquet.PoolMismatch, self.server.hold, "k", pool=3)
             self.assertTrue(self.client.check("k", hold.token))
         self.assertFalse(self.client.check("k", hold.token))
+        self.assertEqual(self.server.hold("k", pool=GPUS, count=2).items, ("gpu0", "gpu2"))
+        self.assertEqual([holder.slots for holder in self.server.holders("k")], [(1,), (0, 2)])
 
     def test_a_lost_grant_does_not_keep_its_slot(self):
         self.server.lose_next_response()
@@ -136,6 +162,11 @@ class Fake(Scenarios, unittest.TestCase):
                     self.client.lock("k", pool=pool)
                 self.assertEqual(raised.exception.key, "k")
                 self.assertRaisesRegex(loquet.Invalid, message, self.client.locked, "k", pool=pool)
+
+    def test_invalid_counts(self):
+        for arguments in ({"count": 1}, *({"pool": GPUS, "count": count} for count in (0, True, 1.0, 4))):
+            for call in (self.client.lock, self.client.locked):
+                self.assertRaisesRegex(loquet.Invalid, "count (needs a pool|must be .* 1 to 3)", call, "k", **arguments)
 
     def test_a_pool_sets_the_limit(self):
         for limit in (1, 4, loquet.SHARED):

@@ -5,6 +5,7 @@ const { buffer: { Buffer }, crypto: { randomBytes } } = require('../builtins').b
 const args = require('../arguments');
 const { Client, SIMULATION } = require('../client');
 const { HeldError, PoolMismatchError } = require('../errors');
+const { placeInPool } = require('../lease');
 const { Session } = require('./session');
 const { Table } = require('./table');
 const { settledAfterFakeTime } = require('./timers');
@@ -31,7 +32,9 @@ class FakeServer {
     args.checkOptions(options, ['maxLease']);
     const maxLease = args.checkLease(options.maxLease ?? MAX_LEASE_MS);
     const instance = randomBytes(8).readBigUInt64BE() | 1n;
-    this.#state = { table: this.#table, available: true, nextFailures: [], failing: new Set(), maxLease, instance };
+    this.#state = {
+      table: this.#table, available: true, nextFailures: [], failing: new Set(), lists: new Map(), maxLease, instance,
+    };
   }
 
   /** @param {import('../../index').ClientOptions} options */
@@ -56,20 +59,19 @@ class FakeServer {
 
   /** @param {string} key @param {api.HoldOptions} options */
   hold(key, options = {}) {
-    args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value', 'pool']);
+    args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value', 'pool', 'count']);
     const { name = 'another client', ...rest } = options;
-    const { limit, lease, value, slots } = args.checkParams(key, rest);
-    const pool = slots?.digest;
+    const { limit, lease, value, slots, count } = args.checkParams(key, rest);
+    const pool = slots && { digest: slots.digest, items: slots.list || slots.items.length === 0 ? slots.items : undefined };
     if (!this.#table.accepts({ key, pool })) {
       throw new PoolMismatchError(`cannot hold '${key}': other clients use a different pool`, { key });
     }
     const grant = this.#table.tryAcquire({
-      key, name: args.checkName(name), limit, value, pool, lease: rest.lease ? lease : Infinity,
+      key, name: args.checkName(name), limit, value, pool, count, lease: rest.lease ? lease : Infinity,
     });
     if (!grant) throw new HeldError(`cannot hold '${key}': it is already held`, { key });
-    const { token, slot } = grant;
-    const item = slot === undefined ? undefined : slots?.items[slot];
-    return { token, ...(slots && { slot }), ...(item && { item }), release: () => this.#table.remove(grant) };
+    const items = slots?.items.length ? grant.slots.map((slot) => slots.items[slot]) : [];
+    return { token: grant.token, ...placeInPool({ slots: [...grant.slots], items }), release: () => this.#table.remove(grant) };
   }
 
   /** @param {string} key */
@@ -112,7 +114,7 @@ class FakeServer {
     return grants.map((grant) => ({
       key: grant.key, token: grant.token, name: grant.name, limit: grant.limit,
       ...(grant.value && { value: Buffer.from(grant.value) }),
-      ...(grant.slot !== undefined && { slot: grant.slot }),
+      ...(grant.pool && { slot: grant.slots[0], slots: [...grant.slots] }),
     }));
   }
 

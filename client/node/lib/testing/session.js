@@ -4,6 +4,7 @@
 
 const { buffer: { Buffer }, events: { EventEmitter } } = require('../builtins').builtins();
 const failures = require('../failures');
+const { digestOf } = require('../pool-digest');
 const { soon } = require('../real-timers');
 const { now } = require('../time');
 const wire = require('../wire');
@@ -11,18 +12,17 @@ const wire = require('../wire');
 /**
  * @import {Table, Waiter} from './table'
  * @typedef {{op: string, text: string, id: bigint, wait: number, lease: number, limit: number, mode: number,
- *   value?: Uint8Array, claim: string, attempt: number, pool: bigint, token: bigint}} Request times in ms; `claim`
- *   includes the key
+ *   value?: Uint8Array, claim: string, attempt: number, pool: bigint, token: bigint, count?: number, hasList?: number,
+ *   list?: string[]}} Request times in ms; `claim` includes the key
  * @typedef {{table: Table, available: boolean, nextFailures: ('busy' | 'unknown' | 'lost')[], failing: Set<string>,
- *   maxLease: number, instance: bigint}} State `failing` has the claims that must end unknown, so that their later
- *   attempts are refused
+ *   lists: Map<bigint, string[]>, maxLease: number, instance: bigint}} State `failing` has the claims that must end
+ *   unknown, so that their later attempts are refused; `lists` are by digest
  */
 
-const LEVEL = 4;
+const LEVEL = 5;
 const OUT_OF_RANGE = 2;
 const NO_LEADER = 4;
 const SUPERSEDED = 14;
-const OTHER_POOL = 16;
 const IDENTITY = '127.0.0.1';
 
 /**
@@ -37,9 +37,10 @@ function* decodeRequests(bytes) {
     for (const { name, size } of wire.REQUESTS.get(request.op)?.fields ?? []) {
       if (name === 'claim') request.claim = bytes.toString('hex', at, at + size);
       else if (size === 8) request[name] = bytes.readBigUInt64BE(at);
-      else request[name] = bytes.readUIntBE(at, size) * (size === 1 && name !== 'mode' ? 1000 : 1); // seconds in one byte
+      else request[name] = bytes.readUIntBE(at, size) * (size === 1 && name === 'lease' ? 1000 : 1); // seconds in a K
       at += size;
     }
+    if (request.listSize) request.list = bytes.toString('utf8', at, at += request.listSize).split('\n').slice(0, -1);
     if (request.valueSize) request.value = Buffer.from(bytes.subarray(at, at += request.valueSize));
     const end = bytes.indexOf('\n', at);
     const text = bytes.toString('utf8', at, end);
@@ -146,22 +147,28 @@ class Session extends EventEmitter {
     else if (op === 'U') this.#watches.delete(id);
     else if (!this.#state.available) this.#fail(request, NO_LEADER);
     else if (lease > this.#state.maxLease) this.#fail(request, OUT_OF_RANGE);
-    else if (op === 'Q') this.#acquire(request);
+    else if (wire.ATTEMPTS.includes(op)) this.#acquire(request);
     else if (op === 'Z') this.#abandon(request);
     else if (op === 'O') this.#watch(request);
     else if (op === 'H') this.#check(request);
-    else if (op === 'W') this.#who(request);
+    else if (op === 'Y') this.#who(request);
     else this.#releaseOrRenew(request);
   }
 
   /** @param {Request} request A wait needs no timer, because the client cancels it at its deadline. */
   #acquire(request) {
-    const { table, nextFailures, failing } = this.#state;
-    const { id, text: key, wait, lease, limit, value, claim, attempt, pool } = request;
+    const { table, nextFailures, failing, lists } = this.#state;
+    const { id, text: key, wait, lease, limit, value, claim, attempt, pool: digest, count } = request;
     if (attempt <= table.latestAttempt(key, claim)) {
       this.#fail(request, SUPERSEDED);
       return;
     }
+    if (request.list) lists.set(digest, request.list);
+    if (request.hasList && !lists.has(digest)) {
+      this.#fail(request, wire.NEEDS_LIST);
+      return;
+    }
+    const pool = digest ? { digest, items: digest === digestOf(limit, []) ? [] : lists.get(digest) } : undefined;
     const failure = failing.has(claim) ? 'busy' : nextFailures.shift();
     const end = (/** @type {() => void} */ respond) => {
       this.#waiting.delete(id);
@@ -170,14 +177,14 @@ class Session extends EventEmitter {
     };
     /** @type {Waiter} */
     const waiter = {
-      key, name: this.#name, limit, lease, value, claim, attempt, pool,
-      onGrant: ({ token, slot }) => end(() => this.#respond(request, pool ? 'G' : 'A', { token, slot })),
+      key, name: this.#name, limit, lease, value, claim, attempt, pool, count,
+      onGrant: ({ token, slots }) => end(() => this.#respond(request, pool ? 'J' : 'A', { token, slots })),
       onSuperseded: () => end(() => this.#fail(request, SUPERSEDED)),
     };
     this.#waiting.set(id, { request, waiter });
     if (failure === 'unknown') failing.add(claim);
     if (failure === 'busy' || failure === 'unknown') end(() => this.#respond(request, 'B'));
-    else if (!table.accepts(waiter)) end(() => this.#fail(request, OTHER_POOL));
+    else if (!table.accepts(waiter)) end(() => this.#respond(request, 'M'));
     else if (!table.acquire(waiter, wait > 0)) end(() => this.#respond(request, 'T'));
   }
 
@@ -240,7 +247,7 @@ class Session extends EventEmitter {
   /** @param {Request} request */
   #check(request) {
     const grant = this.#state.table.find(request.text, request.token);
-    this.#respond(request, 'H', { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot: grant?.slot ?? wire.NO_SLOT });
+    this.#respond(request, 'H', { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot: grant?.slots[0] ?? wire.NO_SLOT });
   }
 
   /** @param {Request} request */
@@ -249,7 +256,7 @@ class Session extends EventEmitter {
     const holders = table.holders(key);
     const holder = holders.at(Number(id));
     this.#send({
-      op: 'W',
+      op: 'Y',
       id,
       holders: holders.length,
       limit: holder ? Math.min(...holders.map(({ limit }) => limit)) : 0,
@@ -257,6 +264,10 @@ class Session extends EventEmitter {
       held: BigInt(holder ? Math.floor(now() - holder.grantedAt) : 0),
       left: this.#leftOf(holder),
       name: nameOf(holder),
+      reservations: 0,
+      reservationSize: 0,
+      slots: holder?.slots,
+      items: holder?.slots.map((slot) => holder.pool?.items?.[slot] ?? ''),
       text: key,
     });
   }

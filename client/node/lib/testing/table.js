@@ -6,9 +6,10 @@ const { now } = require('../time');
 const { afterAnyTime } = require('./timers');
 
 /**
+ * @typedef {{digest: bigint, items?: string[]}} Pool `items` is empty for a size, and absent if the list is too large
  * @typedef {{key: string, name: string, limit: number, lease: number, value?: Uint8Array, claim?: string,
- *   attempt?: number, pool?: bigint}} Terms what an acquire asks for; `claim` is set for a Q, and includes the key
- * @typedef {Terms & {token: bigint, slot?: number, grantedAt: number, endsAt: number, stopTimer?: () => void,
+ *   attempt?: number, pool?: Pool, count?: number}} Terms what an acquire asks for; `claim` includes the key
+ * @typedef {Terms & {token: bigint, slots: number[], grantedAt: number, endsAt: number, stopTimer?: () => void,
  *   isOverdue?: boolean, isImmune?: boolean}} Grant `isOverdue` means that the lease's timer has fired, but the grant
  *   was spared. `isImmune` means that its client has renewed it, so its claim cannot end it.
  * @typedef {Terms & {onGrant: (grant: Grant) => void, onSuperseded: () => void, arrival?: number}} Waiter
@@ -21,13 +22,15 @@ const { afterAnyTime } = require('./timers');
 const RECORD_MS = 300_000;
 const RECORDS_MAX = 16_384;
 
-/** @param {Grant[]} holders */
-function lowestFreeSlot(holders) {
-  const taken = new Set(holders.map(({ slot }) => slot));
-  let slot = 0;
-  while (taken.has(slot)) slot++;
-  return slot;
+/** @param {Pool} one @param {Pool} other */
+function agree({ digest, items }, { digest: otherDigest, items: others }) {
+  if (digest === otherDigest) return true;
+  if (!items || !others || (items.length === 0) !== (others.length === 0)) return false;
+  return items.every((item, slot) => item === (others[slot] ?? item));
 }
+
+/** @param {number} lowest @param {Terms} waiter Raises the lowest slot onto which a request may pass the waiters ahead. */
+const reach = (lowest, { pool, limit }) => Math.max(lowest, pool ? limit : Infinity);
 
 class Table {
   /** @type {Map<string, ClaimRecord>} by claim, oldest first */ #records = new Map();
@@ -68,15 +71,16 @@ class Table {
     return this.#keys.get(key)?.holders.find((holder) => holder.token === token);
   }
 
-  /** @param {{key: string, pool?: bigint}} terms Returns false if a holder or waiter of the key has another pool. */
+  /** @param {{key: string, pool?: Pool}} terms Returns false if the pool of a holder or waiter does not agree. */
   accepts({ key, pool }) {
-    return !pool || [...this.holders(key), ...this.#waitersOf(key)].every((other) => !other.pool || other.pool === pool);
+    return !pool || [...this.holders(key), ...this.#waitersOf(key)].every((other) => !other.pool || agree(pool, other.pool));
   }
 
   /** @param {Terms} terms Returns the grant, or undefined if the acquire would have to wait. */
   tryAcquire(terms) {
-    if (this.waiterCount(terms.key) > 0 || !this.#admits(terms)) return undefined;
-    const grant = this.#grant(terms);
+    const slots = this.#slotsFor(terms, this.#waitersOf(terms.key).reduce(reach, 0));
+    if (!slots) return undefined;
+    const grant = this.#grant(terms, slots);
     this.#changed({ key: terms.key });
     return grant;
   }
@@ -93,26 +97,27 @@ class Table {
    * @param {boolean} waits
    */
   acquire(waiter, waits) {
-    const { key, claim, attempt = 0, limit } = waiter;
+    const { key, claim, attempt = 0, limit, pool, count } = waiter;
     const earlier = this.#grantOf(key, claim);
     const arrival = this.#supersedeWaiter(key, claim) ?? this.#recordOf(claim)?.arrival ?? ++this.#lastArrival;
     const before = this.#lastToken;
     if (attempt > 1) this.#remember(waiter, undefined);
-    if (earlier?.limit === limit) this.#drop(earlier);
+    const replaces = earlier?.limit === limit && earlier.pool?.digest === pool?.digest && earlier.count === count;
+    if (replaces) this.#drop(earlier);
     else if (earlier) this.remove(earlier);
     const queue = this.#waitersOf(key);
     const position = queue.filter((other) => (other.arrival ?? 0) < arrival).length;
-    const isGranted = earlier?.limit === limit || (position === 0 && this.#admits(waiter));
+    const slots = replaces ? earlier.slots : this.#slotsFor(waiter, queue.slice(0, position).reduce(reach, 0));
     const state = this.#keys.get(key);
-    if (isGranted) {
-      waiter.onGrant(this.#grant(waiter));
+    if (slots) {
+      waiter.onGrant(this.#grant(waiter, slots));
     } else if (waits && state) {
       waiter.arrival = arrival;
       state.waiters = new Set([...queue.slice(0, position), waiter, ...queue.slice(position)]);
     }
     this.#grantWaiters(key);
     if (this.#lastToken > before) this.#changed({ key });
-    return isGranted || waits;
+    return slots !== undefined || waits;
   }
 
   /** @param {string} key @param {string} claim @param {number} attempt */
@@ -208,19 +213,29 @@ class Table {
     if (lease < Infinity) grant.stopTimer = afterAnyTime(() => this.#onLeaseEnd(grant), lease);
   }
 
-  /** @param {Terms} terms */
-  #admits({ key, limit }) {
-    const holders = this.#keys.get(key)?.holders ?? [];
-    return holders.length < limit && holders.every((holder) => holders.length < holder.limit);
+  /** @param {Terms} terms @param {number} lowest Returns the slots of a grant, or undefined if there can be none yet. */
+  #slotsFor(terms, lowest) {
+    if (lowest >= terms.limit) return undefined;
+    const holders = this.holders(terms.key);
+    const all = [...holders, terms];
+    if (all.some(({ pool }) => !pool)) {
+      const used = all.reduce((sum, { count = 1 }) => sum + count, 0);
+      const largest = all.reduce((size, { pool, limit }) => Math.max(size, pool ? limit : 0), 0) || Infinity;
+      if (lowest > 0 || used > largest || all.some(({ pool, limit }) => !pool && used > limit)) return undefined;
+    }
+    const taken = new Set(holders.flatMap(({ slots }) => slots));
+    const count = terms.pool ? terms.count ?? 1 : 0;
+    const slots = [];
+    for (let slot = lowest; slot < terms.limit && slots.length < count; slot++) if (!taken.has(slot)) slots.push(slot);
+    return slots.length === count ? slots : undefined;
   }
 
-  /** @param {Terms} terms */
-  #grant({ key, name, limit, lease, value, claim, attempt, pool }) {
+  /** @param {Terms} terms @param {number[]} slots */
+  #grant({ key, name, limit, lease, value, claim, attempt, pool, count }, slots) {
     const state = this.#keys.get(key) ?? { holders: /** @type {Grant[]} */ ([]), waiters: new Set() };
-    const slot = pool ? lowestFreeSlot(state.holders) : undefined;
     /** @type {Grant} */
     const grant = {
-      key, name, limit, lease, value, claim, attempt, pool, slot, token: ++this.#lastToken, grantedAt: now(), endsAt: 0,
+      key, name, limit, lease, value, claim, attempt, pool, count, slots, token: ++this.#lastToken, grantedAt: now(), endsAt: 0,
     };
     this.#keys.set(key, state);
     state.holders.push(grant);
@@ -232,10 +247,16 @@ class Table {
   #grantWaiters(key) {
     const state = this.#keys.get(key);
     if (!state) return;
+    let lowest = 0;
     for (const waiter of state.waiters) {
-      if (!this.#admits(waiter)) return;
+      const slots = this.#slotsFor(waiter, lowest);
+      if (!slots) {
+        lowest = reach(lowest, waiter);
+        if (lowest === Infinity) return;
+        continue;
+      }
       state.waiters.delete(waiter);
-      const grant = this.#grant(waiter);
+      const grant = this.#grant(waiter, slots);
       // A synchronous jump in fake time must not use up the lease before the waiter has had a chance to run.
       grant.stopTimer?.();
       soon(() => this.find(key, grant.token) && this.renew(grant, grant.lease));

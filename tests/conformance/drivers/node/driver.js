@@ -24,6 +24,8 @@ function decode(value) {
   }
 }
 
+const poolOf = ({ slots, items }) => ({ slots: slots.join(), items: items.join('\n') });
+
 function remember(lock, { lock: name, keep, keys }) {
   if (!lock) return ['none'];
   const { signal, token, tokens, slot, item } = lock;
@@ -31,7 +33,8 @@ function remember(lock, { lock: name, keep, keys }) {
   locks.set(name, lock);
   if (signal.aborted) setImmediate(reportLoss);
   else signal.addEventListener('abort', reportLoss);
-  return ['ok', tokens ? { tokens: keys.split('\n').map((key) => tokens.get(key)).join() } : { token, slot, item }];
+  if (tokens) return ['ok', { tokens: keys.split('\n').map((key) => tokens.get(key)).join() }];
+  return ['ok', { token, slot, item, ...poolOf(lock) }];
 }
 
 const holdOf = (fields) => ({ maxHold: Number(fields.max_hold) || undefined });
@@ -39,7 +42,7 @@ const leaseOf = (fields) => ({ lease: Number(fields.lease), renew: fields.keep =
 const valueOf = ({ value = '' }) => Buffer.from(value, 'hex');
 const optionsOf = (fields) => ({
   ...leaseOf(fields), wait: Number(fields.wait), limit: fields.limit && Number(fields.limit), value: valueOf(fields),
-  pool: fields.items?.split('\n') ?? (fields.pool && Number(fields.pool)),
+  pool: fields.items?.split('\n') ?? (fields.pool && Number(fields.pool)), count: fields.count && Number(fields.count),
 });
 const electionOf = ({ client, key, lease, ...fields }) => clients.get(client)
   .election(key, { lease: lease && Number(lease), ...holdOf(fields) });
@@ -109,7 +112,8 @@ const commands = {
   },
   async who({ client, key }) {
     const { holder, ...counts } = await clients.get(client).who(key);
-    return ['ok', holder ? { ...counts, ...holder, name: nameOf(holder) } : counts];
+    if (!holder) return ['ok', counts];
+    return ['ok', { ...counts, ...holder, ...poolOf(holder), name: nameOf(holder), reservation: holder.reservation ?? '' }];
   },
   async pairs({ client, key, callers, time }) {
     const end = performance.now() + Number(time);
