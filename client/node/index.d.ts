@@ -376,7 +376,7 @@ export class DeniedError extends LoquetError { readonly code: 'LOQUET_DENIED'; }
 export class TlsError extends LoquetError { readonly code: 'LOQUET_TLS'; }
 /** The request was not executed: an argument is invalid, or the servers do not allow or support it. */
 export class InvalidError extends LoquetError { readonly code: 'LOQUET_INVALID'; }
-/** The lock was not acquired because a holder or waiter of the key uses a different pool. */
+/** The lock was not acquired because its pool does not agree with that of a holder, waiter or reserved item. */
 export class PoolMismatchError extends LoquetError { readonly code: 'LOQUET_POOL_MISMATCH'; }
 /** The client was closed. */
 export class ClosedError extends LoquetError { readonly code: 'LOQUET_CLOSED'; }

@@ -54,7 +54,7 @@ class Invalid(LoquetError, ValueError):
 
 
 class PoolMismatch(LoquetError):
-    """The lock was not acquired because a holder or waiter of the key uses a different pool."""
+    """The lock was not acquired because its pool does not agree with that of a holder, waiter or reserved item."""
 
 
 class Canceled(LoquetError):

@@ -71,7 +71,7 @@ class TokenCheck:
 
     held: bool
     remaining: float = 0.0  #: the seconds left on the lease when the response arrived, unless the holder releases or shortens it
-    slot: int | None = None  #: the holder's slot, if it acquired the key with a pool
+    slot: int | None = None  #: the holder's lowest slot, if it acquired the key with a pool
 
     def __bool__(self) -> bool:
         return self.held
