@@ -59,7 +59,8 @@ const REQUESTS = layoutsOf({
   V: { wait: 4, lease: 4, limit: 2, id: 8, valueSize: 2 },
   Q: { wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, valueSize: 2 },
   J: {
-    wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, count: 1, hasList: 1, listSize: 2, valueSize: 2,
+    wait: 4, lease: 4, limit: 2, id: 8, claim: CLAIM_BYTES, attempt: 4, pool: 8, count: 1, hasList: 1,
+    listSize: 2, valueSize: 2,
   },
   Z: { id: 8, claim: CLAIM_BYTES, attempt: 4 },
   H: { token: 8, id: 8 },
@@ -128,7 +129,8 @@ function encode(frame, layouts = REQUESTS) {
   const valueSize = frame.value?.length ?? 0;
   const part = frame.list ? Buffer.from(frame.list) : frame.slots && encodeSlots(frame.slots, frame.items);
   const partSize = part?.length ?? 0;
-  const bytes = Buffer.allocUnsafe(layout.headerSize + nameSize + partSize + valueSize + Buffer.byteLength(frame.text) + 1);
+  const bodySize = nameSize + partSize + valueSize + Buffer.byteLength(frame.text);
+  const bytes = Buffer.allocUnsafe(layout.headerSize + bodySize + 1);
   let at = bytes.writeUInt8(frame.op.charCodeAt(0));
   for (const { name, size } of layout.fields) {
     let value = Reflect.get(frame, name);
@@ -242,7 +244,8 @@ function acquireFrame(text, id, { wait, lease, limit, value, slots, count, sends
   const pool = slots?.digest ?? 0n;
   if (slots && (level >= 5 || count > 1)) {
     const list = sendsList ? slots.list : '';
-    return { op: 'J', text, id, wait: Math.ceil(wait), lease, limit, value, pool, count, hasList: slots.list ? 1 : 0, list };
+    const hasList = slots.list ? 1 : 0;
+    return { op: 'J', text, id, wait: Math.ceil(wait), lease, limit, value, pool, count, hasList, list };
   }
   if (level >= 4 || pool) {
     return { op: 'Q', text, id, wait: Math.ceil(wait), lease, limit, value, claim: undefined, attempt: 0, pool };

@@ -64,7 +64,7 @@ for (const [name, output] of Object.entries({
   'events.mjs': /^acquired nightly \d+ ms\nreleased nightly \d+ ms\n$/,
   'report.test.mjs': /^(#|ℹ) pass 2$/m,
   'transfer.mjs': /^accounts\/alice \d+\naccounts\/bob \d+\n$/,
-  'gpus.mjs': /^training on gpu0\nstill held: true\n$/,
+  'gpus.mjs': /^training on gpu0,gpu1\nstill held: true\n$/,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
 

@@ -75,7 +75,7 @@ for (const [kind, setUp] of Object.entries({ real: serve, fake })) {
     assert.deepEqual((await waiting).items, pool);
   });
 
-  test(`${kind}: sizes agree, a count counts as holders, and a list that the server cannot keep does not grow`, async (t) => {
+  test(`${kind}: sizes agree, a count counts as holders, and a list that is too large does not grow`, async (t) => {
     const { client } = await setUp(t);
     await client.acquire('k', { pool: 2, count: 2 });
     assert.equal(await client.tryAcquire('k', { limit: 9 }), null);

@@ -24,7 +24,8 @@ function ours(golden) {
     else if (field === 'value' || field === 'claim') frame[field] = Buffer.from(value, 'hex');
     else frame[name] = BIGINTS.includes(name) ? BigInt(`0x${value}`) : value;
     if (name === 'name' || name === 'reservation') frame[`${name}Size`] = Buffer.byteLength(value);
-    if (name === 'slots') frame.slotsSize = 2 * value.length + Buffer.byteLength(golden.items?.map((s) => `.${s}`).join('') ?? '');
+    if (name === 'slots') frame.slotsSize = value.length * (golden.items ? 3 : 2);
+    if (name === 'items') frame.slotsSize += Buffer.byteLength(value.join(''));
     if (field === 'value') frame.valueSize = frame.value.length;
   }
   return frame;

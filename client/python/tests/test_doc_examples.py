@@ -13,7 +13,7 @@ from support import Case
 EXAMPLES = blocks("python")
 OUTPUTS = {"quick_start": r"working with token \d+", "api": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up",
-           "pools_and_token_checks": "training on gpu0\nstill held",
+           "pools_and_token_checks": "training on gpu0,gpu1\nstill held",
            "test_your_application": "held: False", "several_keys": r"tokens: \{'accounts/a': \d+, 'accounts/b': \d+\}"}
 
 

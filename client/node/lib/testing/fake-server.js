@@ -62,7 +62,8 @@ class FakeServer {
     args.checkOptions(options, ['name', 'lease', 'limit', 'shared', 'value', 'pool', 'count']);
     const { name = 'another client', ...rest } = options;
     const { limit, lease, value, slots, count } = args.checkParams(key, rest);
-    const pool = slots && { digest: slots.digest, items: slots.list || slots.items.length === 0 ? slots.items : undefined };
+    const isTooLarge = slots?.items.length && !slots.list;
+    const pool = slots && { digest: slots.digest, items: isTooLarge ? undefined : slots.items };
     if (!this.#table.accepts({ key, pool })) {
       throw new PoolMismatchError(`cannot hold '${key}': other clients use a different pool`, { key });
     }

@@ -247,7 +247,8 @@ class Session extends EventEmitter {
   /** @param {Request} request */
   #check(request) {
     const grant = this.#state.table.find(request.text, request.token);
-    this.#respond(request, 'H', { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot: grant?.slots[0] ?? wire.NO_SLOT });
+    const slot = grant?.slots[0] ?? wire.NO_SLOT;
+    this.#respond(request, 'H', { isHeld: grant ? 1 : 0, left: this.#leftOf(grant), slot });
   }
 
   /** @param {Request} request */

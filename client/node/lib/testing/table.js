@@ -71,9 +71,9 @@ class Table {
     return this.#keys.get(key)?.holders.find((holder) => holder.token === token);
   }
 
-  /** @param {{key: string, pool?: Pool}} terms Returns false if the pool of a holder or waiter does not agree. */
+  /** @param {{key: string, pool?: Pool}} terms Returns whether the pool agrees with all that use the key. */
   accepts({ key, pool }) {
-    return !pool || [...this.holders(key), ...this.#waitersOf(key)].every((other) => !other.pool || agree(pool, other.pool));
+    return !pool || [...this.holders(key), ...this.#waitersOf(key)].every((each) => !each.pool || agree(pool, each.pool));
   }
 
   /** @param {Terms} terms Returns the grant, or undefined if the acquire would have to wait. */
@@ -213,7 +213,7 @@ class Table {
     if (lease < Infinity) grant.stopTimer = afterAnyTime(() => this.#onLeaseEnd(grant), lease);
   }
 
-  /** @param {Terms} terms @param {number} lowest Returns the slots of a grant, or undefined if there can be none yet. */
+  /** @param {Terms} terms @param {number} lowest Returns the slots of a grant, or undefined if it must wait. */
   #slotsFor(terms, lowest) {
     if (lowest >= terms.limit) return undefined;
     const holders = this.holders(terms.key);
