@@ -149,7 +149,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("takes_any_slot", "pool_lists.wrong_response,response=too_few", "gave ok"),
     ("hides_difference", "pool_lists.mismatch", "lacks the server's text"),
     ("any_count", "pool_lists.wrong_count", "out of range"),
-    ("ignores_count", "pool_lists.count_moves", "A was sent 2 times"),
+    ("ignores_count", "pool_lists.count_moves", "does not abandon"),
     # 33. Never guess a check
     ("checks_own_locks", "token_checks.own_lock,state=held", "the check gave held and slot (1"),
     ("one_check_owner", "token_checks.encoding", "an owner was used for two checks"),

@@ -7,8 +7,8 @@ from loquet import _wire as wire
 from loquet._pool_arguments import limit_and_slots
 from doc_examples import ROOT
 
-ORDER = ("failed reason number code level ready mode kind id instance revision wait wait_ms lease lease_ms index holders limit waiters held "
-         "token owner is_held left slot nonce attempt pool count has_list reservations").split()
+ORDER = ("failed reason number code level ready mode kind id instance revision wait wait_ms lease lease_ms index holders limit waiters "
+         "held token owner is_held left slot nonce attempt pool count has_list reservations").split()
 
 
 def files(kind):
