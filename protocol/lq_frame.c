@@ -1,8 +1,9 @@
 /* A table-driven frame codec. Each opcode has a layout string that lists its header fields in wire
  * order:
  *
- *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len, M mode, H is_held
- *   u16   m limit, x index, h holders, V value_len, s slot
+ *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len, M mode, H is_held,
+ *         k count, K has_list, D kind, e reason_len
+ *   u16   m limit, x index, h holders, V value_len, s slot, B list_len, R reservations
  *   u32   q waiters, W wait_ms, L lease_ms
  *   u64   o owner, t token, d held_ms, i instance, r revision, p pool
  *   20 B  C claim
@@ -25,6 +26,10 @@ enum body {
     BODY_NAMED_KEY, /* a name, whose length is the last header byte, followed by a key */
     BODY_VALUE_KEY, /* a value, whose length is the last two header bytes, followed by a key */
     BODY_NAMED_VALUE_KEY, /* like BODY_VALUE_KEY, after a name whose length precedes the value's */
+    BODY_LIST_VALUE_KEY,  /* like BODY_VALUE_KEY, after a list whose length precedes the value's */
+    BODY_SLOTS_KEY,       /* like BODY_VALUE_KEY, with slots in place of the value */
+    BODY_TEXT_KEY,        /* like BODY_VALUE_KEY, with a text in place of the value */
+    BODY_DETAILS_KEY,     /* a name, a reason and items, whose lengths end the header, and a key */
 };
 
 struct layout {
@@ -51,6 +56,8 @@ static const struct layout requests[] = {
     {LQ_OP_CLAIM, 49, BODY_VALUE_KEY, "WLmoCpV"},
     {LQ_OP_ABANDON, 29, BODY_KEY, "oC"},
     {LQ_OP_CHECK, 17, BODY_KEY, "to"},
+    {LQ_OP_POOL, 53, BODY_LIST_VALUE_KEY, "WLmoCpkKBV"},
+    {LQ_OP_DETAILS, 4, BODY_KEY, "Dx"},
 };
 
 static const struct layout responses[] = {
@@ -71,6 +78,9 @@ static const struct layout responses[] = {
     {LQ_OP_ABANDON, 9, BODY_KEY, "o"},
     {LQ_OP_SLOT, 19, BODY_KEY, "tos"},
     {LQ_OP_CHECK, 16, BODY_KEY, "oHLs"},
+    {LQ_OP_POOL, 19, BODY_SLOTS_KEY, "toB"},
+    {LQ_OP_MISMATCH, 11, BODY_TEXT_KEY, "oB"},
+    {LQ_OP_DETAILS, 29, BODY_DETAILS_KEY, "xhmqdLRneB"},
 };
 
 /* The frame layouts of one direction: requests or responses. */
@@ -84,7 +94,7 @@ static const struct grammar response_grammar = {responses, sizeof responses / si
 
 static const struct layout *find(const struct grammar *grammar, uint8_t op)
 {
-#pragma GCC unroll 17
+#pragma GCC unroll 20
     for (size_t i = 0; i < grammar->n; i++) {
         if (grammar->layouts[i].op == op) {
             return &grammar->layouts[i];
@@ -110,6 +120,12 @@ static enum lq_decoded bad(struct lq_frame *ret_frame, uint8_t op, enum lq_wire_
     FIELD('n', name_len, 8)                                                                        \
     FIELD('M', mode, 8)                                                                            \
     FIELD('H', is_held, 8)                                                                         \
+    FIELD('k', count, 8)                                                                           \
+    FIELD('K', has_list, 8)                                                                        \
+    FIELD('D', kind, 8)                                                                            \
+    FIELD('e', reason_len, 8)                                                                      \
+    FIELD('B', list_len, 16)                                                                       \
+    FIELD('R', reservations, 16)                                                                   \
     FIELD('s', slot, 16)                                                                           \
     FIELD('m', limit, 16)                                                                          \
     FIELD('x', index, 16)                                                                          \
@@ -173,23 +189,53 @@ static int lease_is_zero(const struct layout *layout, const uint8_t *bytes, size
 
 static bool has_value(const struct layout *layout)
 {
-    return layout->body == BODY_VALUE_KEY || layout->body == BODY_NAMED_VALUE_KEY;
+    return layout->body == BODY_VALUE_KEY || layout->body == BODY_NAMED_VALUE_KEY ||
+           layout->body == BODY_LIST_VALUE_KEY;
 }
 
-/* Returns the length of the name that precedes the key. `bytes` must hold the complete header. */
-static size_t name_len_of(const struct layout *layout, const uint8_t *bytes)
+/* Returns the maximum length of the list, slots, text or items, or 0 if the layout has none. */
+static size_t list_max(const struct layout *layout)
 {
-    if (layout->body == BODY_NAMED_VALUE_KEY) {
-        return bytes[layout->header_len - 3];
+    return layout->body == BODY_LIST_VALUE_KEY ? LQ_LIST_BYTES_MAX
+           : layout->body == BODY_SLOTS_KEY    ? 2 * LQ_POOL_COUNT_MAX
+           : layout->body == BODY_TEXT_KEY     ? LQ_MISMATCH_TEXT_MAX
+           : layout->body == BODY_DETAILS_KEY  ? LQ_ITEMS_BYTES_MAX
+                                               : 0;
+}
+
+/* The lengths of the parts that precede the key, in wire order. */
+struct parts {
+    size_t name, reason, list, value;
+};
+
+static size_t u16_at(const uint8_t *bytes)
+{
+    return (size_t)bytes[0] << 8 | bytes[1];
+}
+
+/* `end` is the end of the complete header. */
+static struct parts parts_of(const struct layout *layout, const uint8_t *end)
+{
+    switch (layout->body) {
+    case BODY_KEY:
+    case BODY_NONE:
+    case BODY_TEXT:
+        break;
+    case BODY_NAMED_KEY:
+        return (struct parts){.name = end[-1]};
+    case BODY_VALUE_KEY:
+        return (struct parts){.value = u16_at(end - 2)};
+    case BODY_NAMED_VALUE_KEY:
+        return (struct parts){.name = end[-3], .value = u16_at(end - 2)};
+    case BODY_LIST_VALUE_KEY:
+        return (struct parts){.list = u16_at(end - 4), .value = u16_at(end - 2)};
+    case BODY_SLOTS_KEY:
+    case BODY_TEXT_KEY:
+        return (struct parts){.list = u16_at(end - 2)};
+    case BODY_DETAILS_KEY:
+        return (struct parts){.name = end[-4], .reason = end[-3], .list = u16_at(end - 2)};
     }
-    return layout->body == BODY_NAMED_KEY ? bytes[layout->header_len - 1] : 0;
-}
-
-/* Like name_len_of, for the value. */
-static size_t value_len_of(const struct layout *layout, const uint8_t *bytes)
-{
-    const uint8_t *end = bytes + layout->header_len;
-    return has_value(layout) ? (size_t)end[-2] << 8 | end[-1] : 0;
+    return (struct parts){0};
 }
 
 /* Returns the maximum length of the key or text. */
@@ -239,7 +285,8 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
 {
     struct lq_reader reader = lq_reader_of(bytes, len);
     const uint8_t *body, *end;
-    size_t room, max, name_len, value_len, key_at, skip, body_len;
+    size_t room, max, key_at, skip, body_len;
+    struct parts parts;
     enum lq_wire_error fault;
 
     if (layout == NULL || is_no_check_result(layout, bytes, len)) {
@@ -251,15 +298,14 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
     if (len < layout->header_len) {
         return LQ_DECODED_MORE;
     }
-    name_len = name_len_of(layout, bytes);
-    value_len = value_len_of(layout, bytes);
-    if (value_len > LQ_VALUE_MAX) {
+    body = bytes + layout->header_len;
+    parts = parts_of(layout, body);
+    if (parts.value > LQ_VALUE_MAX || parts.list > list_max(layout)) {
         return bad(ret_frame, bytes[0], LQ_WIRE_VALUE_TOO_LONG);
     }
-    body = bytes + layout->header_len;
     room = len - layout->header_len;
-    key_at = name_len + value_len;
-    skip = has_value(layout) ? key_at : 0; /* a value may contain line feeds */
+    key_at = parts.name + parts.reason + parts.list + parts.value;
+    skip = layout->body == BODY_NAMED_KEY ? 0 : key_at; /* other parts may contain line feeds */
     if (room <= skip) {
         return LQ_DECODED_MORE;
     }
@@ -269,16 +315,20 @@ static enum lq_decoded decode(const struct layout *layout, const uint8_t *bytes,
         return room > max ? bad(ret_frame, bytes[0], LQ_WIRE_KEY_TOO_LONG) : LQ_DECODED_MORE;
     }
     body_len = (size_t)(end - body);
-    fault = check_body(layout->body, body, body_len, name_len, key_at);
+    fault = check_body(layout->body, body, body_len, parts.name, key_at);
     if (fault != LQ_WIRE_OK) {
         return bad(ret_frame, bytes[0], fault);
     }
     *ret_frame = (struct lq_frame){.key_len = (uint16_t)(body_len - key_at),
                                    .key = body + key_at,
-                                   .name = name_len > 0 ? body : NULL,
-                                   .value = value_len > 0 ? body + name_len : NULL};
+                                   .name = parts.name > 0 ? body : NULL,
+                                   .list = parts.list > 0 ? body + parts.name + parts.reason : NULL,
+                                   .value = parts.value > 0 ? body + key_at - parts.value : NULL};
+    if (parts.reason > 0) {
+        ret_frame->reason = body + parts.name;
+    }
     ret_frame->op = lq_read_u8(&reader);
-#pragma GCC unroll 7
+#pragma GCC unroll 10
     for (size_t i = 0, n = strlen(layout->fields); i < n; i++) {
         read_field(&reader, layout->fields[i], ret_frame);
     }
@@ -301,6 +351,13 @@ static size_t encode(const struct layout *layout, const struct lq_frame *frame, 
     }
     if (frame->name_len > 0) {
         lq_write_bytes(&writer, frame->name, frame->name_len);
+    }
+    if (layout->body == BODY_DETAILS_KEY) {
+        lq_write_bytes(&writer, frame->reason, frame->reason_len);
+    }
+    if (list_max(layout) > 0) {
+        LQ_CHECK(frame->list_len <= list_max(layout));
+        lq_write_bytes(&writer, frame->list, frame->list_len);
     }
     if (has_value(layout) && frame->value_len > 0) {
         LQ_CHECK(frame->value_len <= LQ_VALUE_MAX);
@@ -325,6 +382,8 @@ lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame, 
         return decode(find(&request_grammar, LQ_OP_ACQUIRE), bytes, len, ret_frame, ret_used);
     case LQ_OP_CLAIM:
         return decode(find(&request_grammar, LQ_OP_CLAIM), bytes, len, ret_frame, ret_used);
+    case LQ_OP_POOL:
+        return decode(find(&request_grammar, LQ_OP_POOL), bytes, len, ret_frame, ret_used);
     case LQ_OP_RELEASE:
         return decode(find(&request_grammar, LQ_OP_RELEASE), bytes, len, ret_frame, ret_used);
     default:
@@ -340,6 +399,8 @@ __attribute__((flatten)) size_t lq_response_encode(const struct lq_frame *frame,
         return encode(find(&response_grammar, LQ_OP_ACQUIRE), frame, ret_bytes, cap);
     case LQ_OP_SLOT:
         return encode(find(&response_grammar, LQ_OP_SLOT), frame, ret_bytes, cap);
+    case LQ_OP_POOL:
+        return encode(find(&response_grammar, LQ_OP_POOL), frame, ret_bytes, cap);
     case LQ_OP_RELEASE:
         return encode(find(&response_grammar, LQ_OP_RELEASE), frame, ret_bytes, cap);
     default:
@@ -366,7 +427,7 @@ const char *lq_wire_error_text(uint8_t code)
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
         return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W, X, V, O, U, "
-               "Q, Z or H";
+               "Q, Z, H, J or Y";
     case LQ_WIRE_EMPTY_KEY:
         return "empty key: a key must have 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:
@@ -390,7 +451,7 @@ const char *lq_wire_error_text(uint8_t code)
     case LQ_WIRE_CONNECTION_QUOTA:
         return "this client's identity has reached its connection quota (see connection_quota)";
     case LQ_WIRE_VALUE_TOO_LONG:
-        return "value too long: a value must have at most 1024 bytes";
+        return "value too long: a value must have at most 1024 bytes, and a list 16384";
     }
     return "unknown error code";
 }

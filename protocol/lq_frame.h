@@ -1,6 +1,6 @@
 /* Encoding and decoding of the client protocol's requests and responses, as specified in
  * docs/protocol.md. This module does no I/O. A frame consists of a fixed-size header, a body (a
- * key, a text or nothing) and a line feed. In some frames, a name or a value precedes the key. */
+ * key, a text or nothing) and a line feed. In some frames, parts such as a name precede the key. */
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 
@@ -42,13 +42,24 @@ enum lq_op {
     LQ_OP_ABANDON = 'Z',  /* request: gives up an attempt of a claim; as a response: done */
     LQ_OP_SLOT = 'G',     /* response: a CLAIM with a pool was granted */
     LQ_OP_CHECK = 'H',    /* request and response: whether a token holds its key */
+    /* Request: like CLAIM, for `count` slots of a pool. Response: granted with `slots`. */
+    LQ_OP_POOL = 'J',
+    LQ_OP_MISMATCH =
+        'M',             /* response to POOL: not granted, the key has a pool that does not agree */
+    LQ_OP_DETAILS = 'Y', /* request and response: like WHO, with items and reservations */
 };
 
 /* Returns true if a response with this opcode grants an acquire. */
 static inline bool lq_op_is_grant(uint8_t op)
 {
-    return op == LQ_OP_ACQUIRE || op == LQ_OP_SLOT;
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SLOT || op == LQ_OP_POOL;
 }
+
+/* What the `index` of a DETAILS request selects. */
+enum lq_details_kind {
+    LQ_DETAILS_HOLDER = 0,
+    LQ_DETAILS_RESERVATION = 1,
+};
 
 /* Which events a watch delivers after its first, which is the key's current state. */
 enum lq_watch_mode {
@@ -72,7 +83,7 @@ enum lq_wire_error {
     LQ_WIRE_NEEDS_TLS = 10,
     LQ_WIRE_CERTIFICATE = 11,      /* the connection's certificate is no longer accepted */
     LQ_WIRE_CONNECTION_QUOTA = 12, /* sent only in response to LQ_PROBE_3_NONCE */
-    LQ_WIRE_VALUE_TOO_LONG = 13,
+    LQ_WIRE_VALUE_TOO_LONG = 13,   /* or a list, or another part whose length is in the header */
 };
 
 /* Reason codes of the FAILED frame. Later versions may add codes. Every code means that the request
@@ -96,10 +107,11 @@ enum lq_wire_reason {
     LQ_REASON_MAX_STATE_BYTES = 11,
     LQ_REASON_MAX_REQUESTS = 12,
     LQ_REASON_MAX_WATCHES = 13, /* only for WATCH */
-    /* Reasons 14 to 16 are only for CLAIM. */
+    /* Reasons 14 to 17 are only for CLAIM and POOL. */
     LQ_REASON_SUPERSEDED = 14, /* the claim already had this attempt, or has moved past it */
     LQ_REASON_SILENT = 15,     /* the client stopped pinging, so its waiter left the queue */
     LQ_REASON_OTHER_POOL = 16, /* a holder or waiter of the key has another pool digest */
+    LQ_REASON_NEEDS_LIST = 17, /* the server does not know the list of a POOL request */
 };
 
 /* Returns true if a FAILED frame with this reason has the meaning of BUSY. */
@@ -125,7 +137,8 @@ static inline bool lq_reason_is_limit(uint64_t reason)
 #define LQ_HELD_UNKNOWN UINT64_MAX
 
 /* A decoded request or response. Fields that its opcode does not use are 0. VALUE has all the fields
- * of SHARE, and CLAIM all those of VALUE. */
+ * of SHARE, CLAIM all those of VALUE, and the POOL request all those of CLAIM. DETAILS has all those
+ * of WHO. */
 struct lq_frame {
     uint8_t op;      /* enum lq_op; any byte value if decoding failed */
     uint8_t wait_s;  /* ACQUIRE request: how long to wait for the lock */
@@ -139,8 +152,17 @@ struct lq_frame {
     uint8_t mode;      /* WATCH request: an enum lq_watch_mode, unless it is out of range */
     uint8_t is_held;   /* CHECK response: 1 if the token holds the key, and otherwise 0 */
     uint8_t name_len;  /* length of `name` */
-    uint16_t key_len;  /* length of `key` */
-    uint16_t value_len; /* length of `value`, at most LQ_VALUE_MAX */
+    uint8_t count;     /* POOL request: how many slots */
+    uint8_t has_list;  /* POOL request: 1 if the client has sent `list`, or would if asked */
+    uint8_t kind;      /* DETAILS request: an enum lq_details_kind, unless it is out of range */
+    uint8_t reason_len; /* length of `reason` */
+    uint16_t key_len;   /* length of `key` */
+    /* Lengths in bytes. A frame has at most one of these parts. */
+    union {
+        uint16_t list_len, slots_len, text_len, items_len;
+    };
+    uint16_t reservations; /* DETAILS response: number of the key's reservations */
+    uint16_t value_len;    /* length of `value`, at most LQ_VALUE_MAX */
     uint16_t limit; /* SHARE: maximum number of holders. WHO response: the holders' lowest limit */
     uint16_t index; /* WHO: index of the holder; 0 is the oldest */
     uint16_t slot;  /* SLOT and CHECK responses; the latter may have LQ_NO_SLOT */
@@ -151,21 +173,31 @@ struct lq_frame {
     /* In SHARE, EXTEND and EXTEND_ONLY: the requested lease. A renewal passes 0 to reuse the
      * current duration. In WHO and CHECK responses: the remaining lease. */
     uint32_t lease_ms;
-    uint64_t held_ms; /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
-    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON, SLOT, CHECK: the correlation id. PING: the nonce.
-     * WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
+    struct lq_claim claim; /* CLAIM and ABANDON requests */
+    uint64_t held_ms;      /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
+    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL, ABANDON, SLOT, CHECK, POOL, MISMATCH: the correlation id.
+     * PING: the nonce. WATCH, UNWATCH: the watch's id. FAILED: the owner, token or id of the failed request.
      * INSTANCE: the instance id, or 0 if there is none. */
     uint64_t owner;
     /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY, the CHECK request and grants.
      */
     uint64_t token;
-    uint64_t instance;     /* WATCH response: the history in which `revision` is a position */
-    uint64_t revision;     /* WATCH response */
-    uint64_t pool;         /* CLAIM: the digest of the pool, or 0 */
-    struct lq_claim claim; /* CLAIM and ABANDON requests */
+    uint64_t instance; /* WATCH response: the history in which `revision` is a position */
+    uint64_t revision; /* WATCH response */
+    uint64_t pool;     /* CLAIM: the digest of the pool, or 0 */
     /* WHO and WATCH responses: the holder's name (lq_holder_name.h); not owned. */
     const uint8_t *name;
-    const uint8_t *value; /* VALUE request and WATCH response; not owned */
+    /* The decoder checks only the lengths of the following parts. None is owned. */
+    union {
+        const uint8_t *value;  /* VALUE request and WATCH response */
+        const uint8_t *reason; /* DETAILS response: why the key or item is reserved */
+    };
+    union {
+        const uint8_t *list;  /* POOL request (lq_pool_digest.h) */
+        const uint8_t *slots; /* POOL response: a u16 for each slot */
+        const uint8_t *text;  /* MISMATCH */
+        const uint8_t *items; /* DETAILS response: slot u16, length u8 and name for each slot */
+    };
     /* Not owned: points into the decoded bytes or to the caller's memory. ERROR and INFO frames
      * carry their text here. */
     const uint8_t *key;
@@ -183,7 +215,7 @@ enum lq_decoded {
  *   exceeds LQ_FRAME_MAX bytes.
  * - LQ_DECODED_BAD: only `code` and `op` of `ret_frame` are set.
  * The result does not depend on how the input was split across reads. If a frame has several
- * errors, the earliest is reported: unknown opcode, then a lease of 0 or a value that is too
+ * errors, the earliest is reported: unknown opcode, then a lease of 0 or a value or list that is too
  * long, then an invalid key. */
 enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                                   size_t *ret_used);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Room for a few maximum-size frames, or over a hundred typical ones. */
+/* Room for a few frames of LQ_SHORT_FRAME_MAX bytes, or over a hundred typical ones. */
 #define CHUNK_BYTES 8192
 
 /* The pool grows to this many chunks for the first frames of buffers. Beyond that, such a frame gets
@@ -17,12 +17,13 @@
 struct lq_chunk {
     struct lq_chunk *next;
     size_t len;
-    size_t cap;      /* CHUNK_BYTES if the chunk belongs to the pool, and otherwise less */
+    size_t cap;      /* CHUNK_BYTES exactly if the chunk belongs to the pool */
     size_t n_grants; /* number of grant frames in this chunk */
     uint8_t bytes[];
 };
 
-_Static_assert(LQ_FRAME_MAX < CHUNK_BYTES, "a chunk's size must reveal where it came from");
+/* A frame with more bytes of items may not fit a chunk of the pool. */
+#define POOLED_ITEMS_MAX (CHUNK_BYTES - LQ_SHORT_FRAME_MAX)
 
 void lq_outbuf_pool_init(struct lq_pool *pool, size_t keep)
 {
@@ -68,11 +69,14 @@ static void add_chunk(struct lq_outbuf *out, struct lq_chunk *chunk, size_t cap)
     out->last = chunk;
 }
 
-static size_t put_in_own_chunk(struct lq_outbuf *out, const struct lq_frame *answer)
+/* Not inlined, so that other frames do not pay for its large stack frame. */
+__attribute__((noinline)) static size_t put_in_own_chunk(struct lq_outbuf *out,
+                                                         const struct lq_frame *answer)
 {
     uint8_t bytes[LQ_FRAME_MAX];
     size_t len = lq_response_encode(answer, bytes, sizeof bytes);
-    add_chunk(out, lq_malloc(sizeof(struct lq_chunk) + len), len);
+    size_t cap = len + (len == CHUNK_BYTES);
+    add_chunk(out, lq_malloc(sizeof(struct lq_chunk) + cap), cap);
     memcpy(out->last->bytes, bytes, len);
     return len;
 }
@@ -86,7 +90,9 @@ size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_pool *pool, const struct l
     } else if (pool->n_idle == 0 && pool->n_used >= FIRST_CHUNKS_MAX) {
         len = put_in_own_chunk(out, answer);
     }
-    if (len == 0) {
+    if (len == 0 && answer->items_len > POOLED_ITEMS_MAX) {
+        len = put_in_own_chunk(out, answer);
+    } else if (len == 0) {
         add_chunk(out, lq_pool_get(pool), CHUNK_BYTES);
         len = lq_response_encode(answer, out->last->bytes, CHUNK_BYTES);
     }

@@ -64,7 +64,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
                      KEEP_REQUESTS >> i);
     }
     lq_outbuf_pool_init(&hub->chunks, KEEP_CHUNKS);
-    lq_pool_init(&hub->carries, LQ_FRAME_MAX, KEEP_CARRIES);
+    lq_pool_init(&hub->carries, LQ_SHORT_FRAME_MAX, KEEP_CARRIES);
     return hub;
 }
 

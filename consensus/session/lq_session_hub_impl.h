@@ -128,7 +128,7 @@ struct lq_hub {
     struct lq_hub_watches watches;
     struct lq_pool requests[REQUEST_SIZES];
     struct lq_pool chunks;
-    struct lq_pool carries; /* input buffers of LQ_FRAME_MAX bytes each */
+    struct lq_pool carries; /* input buffers of LQ_SHORT_FRAME_MAX bytes each */
     uint8_t scratch[LQ_SCRATCH_BYTES];
 };
 
@@ -151,6 +151,9 @@ static inline uint8_t lq_op_level(uint8_t op)
     case LQ_OP_ABANDON:
     case LQ_OP_CHECK:
         return LQ_CLAIM_LEVEL;
+    case LQ_OP_POOL:
+    case LQ_OP_DETAILS:
+        return LQ_LIST_LEVEL;
     default:
         return 1;
     }

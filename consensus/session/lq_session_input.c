@@ -175,14 +175,15 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
 }
 
 /* Saves unconsumed input. This is usually a partial frame, which fits a pooled buffer. The input is
- * longer if complete frames had to be postponed. */
+ * longer if it has a list, or if complete frames had to be postponed. */
 static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     LQ_CHECK(session->carry == NULL);
     if (len == 0) {
         return;
     }
-    session->carry = len <= LQ_FRAME_MAX ? lq_pool_get(&session->hub->carries) : lq_malloc(len);
+    session->carry =
+        len <= LQ_SHORT_FRAME_MAX ? lq_pool_get(&session->hub->carries) : lq_malloc(len);
     memcpy(session->carry, bytes, len);
     session->carry_len = len;
 }
@@ -192,7 +193,7 @@ void lq_session_free_carry(struct lq_session *session)
     if (session->carry == NULL) {
         return;
     }
-    if (session->carry_len <= LQ_FRAME_MAX) {
+    if (session->carry_len <= LQ_SHORT_FRAME_MAX) {
         lq_pool_put(&session->hub->carries, session->carry);
     } else {
         lq_free(session->carry);

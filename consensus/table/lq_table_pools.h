@@ -3,6 +3,7 @@
 #ifndef LQ_TABLE_POOLS_H
 #define LQ_TABLE_POOLS_H
 
+#include "lq_limits.h"
 #include "lq_table.h"
 
 /* The `cause` of LQ_OUTCOME_RESERVATION. The numeric values are sent between nodes. */
@@ -12,8 +13,8 @@ enum lq_reservation_result {
     LQ_RESERVATION_CHANGED = 0,
     LQ_RESERVATION_UNCHANGED = 1, /* it was reserved with this operator and reason, or not at all */
     /* The remaining results refuse a RESERVE. */
-    LQ_RESERVATION_NO_LIST = 2,    /* the command has no pool, and the table does not know the key's */
-    LQ_RESERVATION_NO_ITEM = 3,    /* the key's pool has no such item */
+    LQ_RESERVATION_NO_LIST = 2, /* the command has no pool, and the table does not know the key's */
+    LQ_RESERVATION_NO_ITEM = 3, /* the key's pool has no such item */
     LQ_RESERVATION_OTHER_POOL = 4, /* the command's pool does not agree with the key's */
     LQ_RESERVATION_TOO_MANY = 5,   /* there are LQ_RESERVATIONS_MAX already */
 };
@@ -63,7 +64,6 @@ size_t lq_table_count_reservations(const struct lq_table *table);
  * differ, and which reservation pins the key's. Reads only the command's key, limit, pool and list.
  * Writes one line of UTF-8 without a final period and without a NUL, and returns its length. The text
  * is exact right after the command was refused, and general if the pools agree by now. */
-#define LQ_MISMATCH_TEXT_MAX 1024
 size_t lq_table_explain_mismatch(const struct lq_table *table, const struct lq_command *command,
                                  char ret_text[LQ_MISMATCH_TEXT_MAX]);
 

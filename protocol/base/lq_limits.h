@@ -47,9 +47,19 @@
 #define LQ_MARGIN_MIN_MS 20
 #define LQ_MARGIN_MAX_MS 2000
 
-/* Size of the largest frame in either direction: a WATCH response, which has a header of 30 bytes,
- * a name (whose length is a one-byte field), a value and a key. */
-#define LQ_FRAME_MAX (30 + 255 + LQ_VALUE_MAX + LQ_KEY_MAX + 1)
+/* Maximum length in bytes of the text that explains a pool mismatch, and of the items of one holder:
+ * a slot, a length and a name for each. */
+#define LQ_MISMATCH_TEXT_MAX 1024
+#define LQ_ITEMS_BYTES_MAX   (LQ_POOL_COUNT_MAX * (3 + LQ_POOL_ITEM_MAX))
+
+/* Size of the largest frame in either direction: a POOL request, which has a header of 53 bytes, a
+ * list, a value and a key. */
+#define LQ_FRAME_MAX (53 + LQ_LIST_BYTES_MAX + LQ_VALUE_MAX + LQ_KEY_MAX + 1)
+
+/* Size of the largest frame without a list or items: a WATCH response, which has a header of 30 bytes,
+ * a name (whose length is a one-byte field), a value and a key. Buffers that every connection has
+ * are sized for this. */
+#define LQ_SHORT_FRAME_MAX (30 + 255 + LQ_VALUE_MAX + LQ_KEY_MAX + 1)
 
 /* ACQUIRE and RENEW frames encode `wait` and `lease` in seconds, as one byte each. */
 #define LQ_SECONDS_MAX 255

@@ -12,7 +12,8 @@ set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/requests.json ${CMAKE_CURRENT_SOURCE_DIR
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_level_3.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_level_3.json
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_watch.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_watch.json
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_claims.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_claims.json
-            ${CMAKE_CURRENT_SOURCE_DIR}/requests_pools.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_pools.json)
+            ${CMAKE_CURRENT_SOURCE_DIR}/requests_pools.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_pools.json
+            ${CMAKE_CURRENT_SOURCE_DIR}/requests_lists.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_lists.json)
 set(messages ${CMAKE_CURRENT_SOURCE_DIR}/messages.json ${CMAKE_CURRENT_SOURCE_DIR}/messages_hello.json)
 add_test(NAME golden.protocol COMMAND check_client_codec ${vectors})
 add_test(NAME golden.files COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_golden.py ${vectors})

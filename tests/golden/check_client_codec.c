@@ -44,10 +44,38 @@ static struct lq_claim claim_of(const json_t *frame)
     return claim;
 }
 
-/* Returns the frame that `json` describes. Its value is valid until the next call. */
+static void write_text(struct lq_writer *writer, const json_t *text)
+{
+    lq_write_bytes(writer, json_string_value(text), json_string_length(text));
+}
+
+/* Encodes the frame's list, slots, items or explanation of a mismatch. */
+static void read_list(const json_t *frame, struct golden_bytes *ret_bytes)
+{
+    struct lq_writer writer = lq_writer_of(ret_bytes->at, sizeof ret_bytes->at);
+    const json_t *item;
+    size_t i;
+
+    write_text(&writer, json_object_get(frame, "list"));
+    if (json_object_get(frame, "key") != NULL) {
+        write_text(&writer, json_object_get(frame, "text"));
+    }
+    json_array_foreach(json_object_get(frame, "slots"), i, item)
+    {
+        const json_t *name = json_array_get(json_object_get(frame, "items"), i);
+        lq_write_u16(&writer, (uint16_t)json_integer_value(item));
+        if (name != NULL) {
+            lq_write_u8(&writer, (uint8_t)json_string_length(name));
+            write_text(&writer, name);
+        }
+    }
+    ret_bytes->len = sizeof ret_bytes->at - writer.left;
+}
+
+/* Returns the frame that `json` describes. Its value and list are valid until the next call. */
 static struct lq_frame frame_of(const json_t *json)
 {
-    static struct golden_bytes value;
+    static struct golden_bytes value, list;
     const json_t *name = json_object_get(json, "name");
     const json_t *key = json_object_get(json, "key");
     const json_t *failed = json_object_get(json, "failed");
@@ -75,6 +103,12 @@ static struct lq_frame frame_of(const json_t *json)
         .pool = number_of(json, "pool"),
         .slot = (uint16_t)count_of(json, "slot"),
         .is_held = byte_of(json, "is_held"),
+        .reason = (const uint8_t *)json_string_value(json_object_get(json, "reservation")),
+        .reason_len = (uint8_t)json_string_length(json_object_get(json, "reservation")),
+        .count = byte_of(json, "count"),
+        .has_list = byte_of(json, "has_list"),
+        .kind = byte_of(json, "kind"),
+        .reservations = (uint16_t)count_of(json, "reservations"),
         /* A frame has at most one of these four JSON fields, so OR yields the value that is
          * present. */
         .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |
@@ -91,6 +125,9 @@ static struct lq_frame frame_of(const json_t *json)
         frame.value = value.at;
         frame.value_len = (uint16_t)value.len;
     }
+    read_list(json, &list);
+    frame.list = list.at;
+    frame.list_len = (uint16_t)list.len;
     if (key == NULL) {
         key = json_object_get(json, "text");
     }

@@ -30,6 +30,8 @@ REQUESTS = {
     "Q": (">cIIHQ16sIQ", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "pool"), "key"),
     "Z": (">cQ16sI", ("owner", "claim", "attempt"), "key"),
     "H": (">cQQ", ("token", "owner"), "key"),
+    "J": (">cIIHQ16sIQBB", ("wait_ms", "lease_ms", "limit", "owner", "claim", "attempt", "pool", "count", "has_list"), "key"),
+    "Y": (">cBH", ("kind", "index"), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -49,13 +51,20 @@ ANSWERS = {
     "Z": (">cQ", ("owner",), "key"),
     "G": (">cQQH", ("token", "owner", "slot"), "key"),
     "H": (">cQBIH", ("owner", "is_held", "left", "slot"), "key"),
+    "J": (">cQQ", ("token", "owner"), "key"),
+    "M": (">cQ", ("owner",), "key"),
+    "Y": (">cHHHIQIH", ("index", "holders", "limit", "waiters", "held", "left", "reservations"), "key"),
 }
+# The parts that precede the key. Their lengths end the header, in the same order.
+REQUEST_PARTS = {"V": ("value",), "Q": ("value",), "J": ("list", "value")}
+ANSWER_PARTS = {"W": ("name",), "O": ("name", "value"), "J": ("slots",), "M": ("text",), "Y": ("name", "reservation", "items")}
+PART_MAXIMA = {"name": 255, "reservation": 255, "value": 1024, "list": 16384, "slots": 128, "text": 1024, "items": 16512}
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far
 LONG = ("owner", "token", "nonce", "number", "held", "instance", "id", "revision", "pool")
-MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535, "slot": 65535}  # u16; those of u32:
+MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535, "slot": 65535, "reservations": 65535}  # u16; those of u32:
 MAXIMA.update(dict.fromkeys(("wait_ms", "lease_ms", "waiters", "left", "attempt"), (1 << 32) - 1))
-KEY_MAX = VALUE_MAX = 1024
+KEY_MAX = 1024
 
 
 class Wrong(Exception):
@@ -83,24 +92,31 @@ def number(field, value):
     return value
 
 
+def encode_part(frame, part):
+    if part == "items":
+        items = [item.encode("utf-8") for item in frame["items"]]
+        return b"".join(struct.pack(">HB", slot, len(item)) + item for slot, item in zip(frame["slots"], items, strict=True))
+    if part == "slots":
+        return b"".join(struct.pack(">H", slot) for slot in frame["slots"])
+    return bytes.fromhex(frame[part]) if part == "value" else frame[part].encode("utf-8")
+
+
 def encode(table, frame):
     expect(frame.get("op") in table, "op of another direction")
     layout, fields, body = table[frame["op"]]
-    named = table is ANSWERS and frame["op"] in "WO"  # a name precedes the key, and its length is in the header
-    valued = frame["op"] in ("O" if table is ANSWERS else "VQ")  # likewise a value
-    names = {"op", *fields} | ({body} if body else set()) | ({"name"} if named else set())
-    names |= {"value"} if valued else set()
+    parts = (ANSWER_PARTS if table is ANSWERS else REQUEST_PARTS).get(frame["op"], ())
+    names = {"op", *fields, *parts} | ({body} if body else set()) | ({"slots"} if "items" in parts else set())
     expect(set(frame) == names, f"fields are {sorted(frame)}, not {sorted(names)}")
     header = struct.pack(layout, frame["op"].encode(), *(number(f, frame[f]) for f in fields))
-    name = frame["name"].encode("utf-8") if named else b""
     text = frame[body].encode("utf-8") if body else b""
     expect(len(text) <= KEY_MAX and b"\n" not in text, "key or text too long, or with a line feed")
     expect(text or body != "key", "a frame without its key")
     expect(frame.get("lease", 1) > 0, "a frame with lease 0")
-    value = bytes.fromhex(frame["value"]) if valued else b""
-    expect(len(value) <= VALUE_MAX, "value too long")
-    lengths = (struct.pack(">B", len(name)) if named else b"") + (struct.pack(">H", len(value)) if valued else b"")
-    return header + lengths + name + value + text + b"\n"
+    encoded = {part: encode_part(frame, part) for part in parts}
+    for part, data in encoded.items():
+        expect(len(data) <= PART_MAXIMA[part], f"{part} too long")
+        header += struct.pack(">B" if PART_MAXIMA[part] == 255 else ">H", len(data))
+    return header + b"".join(encoded.values()) + text + b"\n"
 
 
 def check_vector(table, vector):

@@ -6,9 +6,9 @@ import struct
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
-MAX_WATCHES, SUPERSEDED, SILENT, OTHER_POOL = 13, 14, 15, 16  # more such reasons
+MAX_WATCHES, SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST = 13, 14, 15, 16, 17  # more such reasons
 EVERY_CHANGE, FORCED_RELEASES, ONCE = range(3)  # modes of a watch
-VALUE_MAX = 1024
+VALUE_MAX, LIST_MAX = 1024, 16384
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
 EXPIRED = 2  # the readiness in an INFO frame
 OTHER_HOLDER = "web-3/4711 rollout"
@@ -18,7 +18,8 @@ HEADERS = {
     "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
     "X": (">IQ", "lease number"), "V": (">IIHQH", "wait lease limit number value_len"), "O": (">BQ", "mode number"), "U": (">Q", "number"),
     "Q": (">IIHQ16sIQH", "wait lease limit number claim attempt pool value_len"), "Z": (">Q16sI", "number claim attempt"),
-    "H": (">QQ", "token number"),
+    "H": (">QQ", "token number"), "Y": (">BH", "of_reservation number"),
+    "J": (">IIHQ16sIQBBHH", "wait lease limit number claim attempt pool count has_list list_len value_len"),
 }
 
 
@@ -49,6 +50,10 @@ class Request:
     attempt: int = 0
     pool: int = 0
     token: int = 0  # of a check
+    count: int = 1
+    has_list: int = 0
+    list: bytes = b""  # as sent: each item is followed by a line feed
+    of_reservation: int = 0  # the `kind` of a Y
     conn: object = None
     at: float = 0
 
@@ -57,9 +62,15 @@ class Request:
         return len(self.value)
 
     @property
+    def list_len(self):
+        return len(self.list)
+
+    @property
     def kind(self):
-        """The opcode with variants folded together: "A" for any acquire (A, S, V, Q) and "K" for any renewal (K, L, X)."""
-        return {"S": "A", "V": "A", "Q": "A", "L": "K", "X": "K"}.get(self.op, self.op)
+        """The opcode with variants folded together: "A" for any acquire (A, S, V, Q, J), "K" for any renewal (K, L, X)
+        and "W" for any holder query (W, Y).
+        """
+        return {"S": "A", "V": "A", "Q": "A", "J": "A", "L": "K", "X": "K", "Y": "W"}.get(self.op, self.op)
 
     def __str__(self):
         shown = self.but(claim=self.claim.hex())
@@ -80,14 +91,16 @@ def take(buffer):
     if len(buffer) < size:
         return None
     fields = dict(zip(names.split(), struct.unpack_from(layout, buffer, 1)))
-    key_at = size + fields.pop("value_len", 0)
-    need(key_at - size <= VALUE_MAX, f"a value of {key_at - size} bytes")
+    value_at = size + fields.pop("list_len", 0)
+    key_at = value_at + fields.pop("value_len", 0)
+    need(value_at - size <= LIST_MAX, f"a list of {value_at - size} bytes")
+    need(key_at - value_at <= VALUE_MAX, f"a value of {key_at - value_at} bytes")
     end = buffer.find(b"\n", key_at)
     if end < 0:
         return None
-    request = Request(op, bytes(buffer[key_at:end]), value=bytes(buffer[size:key_at]), **fields)
+    request = Request(op, bytes(buffer[key_at:end]), list=bytes(buffer[size:value_at]), value=bytes(buffer[value_at:key_at]), **fields)
     del buffer[:end + 1]
-    if op in "SVQLX":
+    if op in "SVQJLX":
         request.wait, request.lease = request.wait / 1000, request.lease / 1000
     _check(request)
     return request
@@ -98,7 +111,11 @@ def _check(request):
     need(least <= len(request.key) <= most, f"{request.op} with {len(request.key)} bytes after its header")
     need(request.lease or request.op not in "AK", f"{request.op} with the lease 0")
     need(request.mode <= ONCE, f"a watch with the mode {request.mode}")
-    if request.op in "QZ":
+    need(request.of_reservation <= 1, f"a holder query of the kind {request.of_reservation}")
+    if request.op == "J":
+        need(request.pool and 1 <= request.count <= min(64, request.limit), f"a field is out of range: {request}")
+        need(request.has_list == 1 or not (request.has_list or request.list), f"a field is out of range: {request}")
+    if request.op in "QJZ":
         need(any(request.claim) and request.attempt, f"a field is out of range: {request}")
     if request.op != "I":
         try:
@@ -111,6 +128,14 @@ def slot_grant(request, token, slot):
     return struct.pack(">cQQH", b"G", token, request.number, slot) + request.key + b"\n"
 
 
+def slots_grant(request, token, slots):
+    return struct.pack(f">cQQH{len(slots)}H", b"J", token, request.number, 2 * len(slots), *slots) + request.key + b"\n"
+
+
+def mismatch(request, text):
+    return struct.pack(">cQH", b"M", request.number, len(text)) + text + request.key + b"\n"
+
+
 def verdict(request, left, slot=None, held=1):
     """Encodes the response to a check. `left` is in seconds, or None if the token does not hold the key."""
     fields = (0, 0) if left is None else (held, round(left * 1000))
@@ -118,6 +143,8 @@ def verdict(request, left, slot=None, held=1):
 
 
 def grant(request, token):
+    if request.op == "J":
+        return slots_grant(request, token, range(request.count))
     if request.pool:
         return slot_grant(request, token, 0)
     return struct.pack(">cQQ", b"A", token, request.number) + request.key + b"\n"
@@ -134,8 +161,14 @@ def failure(request, reason):
     return struct.pack(">ccBQ", b"F", request.op.encode(), reason, request.number) + request.key + b"\n"
 
 
-def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=1, waiters=0, held=720_000, left=9000):
-    return struct.pack(">cHHHIQIB", b"W", request.number, holders, limit, waiters, held, left, len(name)) + name + request.key + b"\n"
+def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=1, waiters=0, held=720_000, left=9000,
+           reservations=0, reason=b"", items=()):
+    """Encodes the response to a W or Y. Only Y has the last three arguments; `items` are pairs of a slot and its name."""
+    header = struct.pack(">cHHHIQI", request.op.encode(), request.number, holders, limit, waiters, held, left)
+    if request.op == "W":
+        return header + bytes([len(name)]) + name + request.key + b"\n"
+    packed = b"".join(struct.pack(">HB", slot, len(item)) + item for slot, item in items)
+    return header + struct.pack(">HBBH", reservations, len(name), len(reason), len(packed)) + name + reason + packed + request.key + b"\n"
 
 
 def event(watch, instance, revision, holders=1, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), value=b""):

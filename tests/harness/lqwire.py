@@ -47,6 +47,7 @@ REASON_MAX_WATCHES = 13
 REASON_SUPERSEDED = 14
 REASON_SILENT = 15
 REASON_OTHER_POOL = 16
+REASON_NEEDS_LIST = 17
 
 NO_SLOT = 65535  # in H: the holder has no slot, or there is no holder
 
@@ -130,6 +131,22 @@ def pool_digest(limit, items=()):
     return digest or 1
 
 
+def pool_frame(key, owner, claim, pool, count=1, attempt=1, wait_ms=0, lease_ms=30000, value=b"", sends_list=True):
+    """J wait(u32) lease(u32) limit(u16) owner(u64) claim(16 bytes) attempt(u32) pool(u64) count(u8) has_list(u8)
+    list_len(u16) value_len(u16) list value key LF. `pool` is a size, or a list of items as bytes."""
+    limit, items = (pool, ()) if isinstance(pool, int) else (len(pool), pool)
+    listed = b"".join(item + b"\n" for item in items)
+    has_list = 0 < len(items) <= 256 and len(listed) <= 16384
+    listed = listed if has_list and sends_list else b""
+    numbers = (wait_ms, lease_ms, limit, owner, claim, attempt, pool_digest(limit, items), count, has_list)
+    return b"J" + struct.pack(">IIHQ16sIQBBHH", *numbers, len(listed), len(value)) + listed + value + key + b"\n"
+
+
+def details_frame(key, index=0, kind=0):
+    """Y kind(u8) index(u16) key LF"""
+    return b"Y" + struct.pack(">BH", kind, index) + key + b"\n"
+
+
 def check_frame(key, token, owner):
     """H token(u64) owner(u64) key LF"""
     return b"H" + struct.pack(">QQ", token, owner) + key + b"\n"
@@ -171,6 +188,8 @@ class Answer(NamedTuple):
     W: index, holders, limit, waiters, held, left (ms), name, key
     O: owner (the ID of the watch), instance, revision, holders, name, value, key
     G: token, owner, slot, key    H: owner, held (0 or 1), left (ms), slot, key
+    J: token, owner, slots, slot (the lowest), key    M: owner, text, key
+    Y: those of W, and reservations, reason, slots, items
     """
 
     op: str
@@ -194,6 +213,10 @@ class Answer(NamedTuple):
     revision: Optional[int] = None
     value: Optional[bytes] = None
     slot: Optional[int] = None
+    slots: Optional[tuple] = None
+    items: Optional[tuple] = None
+    reservations: Optional[int] = None
+    reason: Optional[bytes] = None
 
 
 def granted(key, owner, token):
@@ -226,9 +249,9 @@ def pong(nonce):
 
 def not_done(op, reason, number, key):
     """F: `number` is the owner of an acquire, the ID of a watch, the index of a question, the token of anything else."""
-    if op in "ASVQZOH":
+    if op in "ASVQJZOH":
         return Answer("F", failed=op, code=reason, owner=number, key=key)
-    if op == "W":
+    if op in "WY":
         return Answer("F", failed=op, code=reason, index=number, key=key)
     return Answer("F", failed=op, code=reason, token=number, key=key)
 
@@ -238,7 +261,9 @@ class AnswerParser:
 
     # op byte -> size of the binary header with it; a byte of the header may be 0A, so it is consumed by its size
     HEADER_BYTES = {0x41: 17, 0x54: 9, 0x42: 9, 0x52: 9, 0x4E: 9, 0x4B: 9, 0x50: 9, 0x45: 2, 0x49: 3, 0x46: 11,
-                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9, 0x47: 19, 0x48: 16}  # fmt: skip
+                    0x57: 24, 0x44: 9, 0x4F: 30, 0x5A: 9, 0x47: 19, 0x48: 16, 0x4A: 19, 0x4D: 11, 0x59: 29}  # fmt: skip
+    # op byte -> the lengths that end the header, of the parts that precede the key
+    PART_LENGTHS = {0x57: ">B", 0x4F: ">BH", 0x4A: ">H", 0x4D: ">H", 0x59: ">BBH"}
 
     def __init__(self):
         self._buffer = bytearray()
@@ -257,10 +282,9 @@ class AnswerParser:
             header = self.HEADER_BYTES.get(buffer[start])
             if header is None:
                 raise ProtocolViolation("no answer begins with %r" % bytes(buffer[start : start + 40]))
-            if buffer[start] == 0x57 and len(buffer) - start >= header:
-                header += buffer[start + header - 1]  # a name stands before the key
-            elif buffer[start] == 0x4F and len(buffer) - start >= header:
-                header += sum(struct.unpack_from(">BH", buffer, start + 27))  # a name and a value precede the key
+            lengths = self.PART_LENGTHS.get(buffer[start])
+            if lengths and len(buffer) - start >= header:
+                header += sum(struct.unpack_from(lengths, buffer, start + header - struct.calcsize(lengths)))
             end = buffer.find(b"\n", start + header)
             if end < 0:
                 if len(buffer) - start - header > MAX_KEY_BYTES:
@@ -300,6 +324,13 @@ class AnswerParser:
         if op == "G":
             owner, slot = struct.unpack(">QH", header[9:])
             return Answer("G", token=number, owner=owner, slot=slot, key=tail)
+        if op == "J":
+            slots = struct.unpack(">%dH" % (len(header[19:]) // 2), header[19:])
+            return Answer("J", token=number, owner=int.from_bytes(header[9:17], "big"), slots=slots, slot=slots[0], key=tail)
+        if op == "M":
+            return Answer("M", owner=number, text=header[11:], key=tail)
+        if op == "Y":
+            return AnswerParser._decode_details(header, tail)
         if op == "H":
             held, left, slot = struct.unpack(">BIH", header[9:])
             return Answer("H", owner=number, held=held, left=left, slot=slot, key=tail)
@@ -317,6 +348,19 @@ class AnswerParser:
             raise ProtocolViolation("O with the header %r and a key of %d bytes" % (header, len(key)))
         return Answer("O", owner=watch_id, instance=instance, revision=revision, holders=holders, name=name,
                       value=value, key=key)  # fmt: skip
+
+    @staticmethod
+    def _decode_details(header, key):
+        reservations, name_len, reason_len = struct.unpack_from(">HBB", header, 23)
+        reason_at = 29 + name_len
+        at, items = reason_at + reason_len, {}
+        while at < len(header):
+            slot, size = struct.unpack_from(">HB", header, at)
+            items[slot] = header[at + 3 : at + 3 + size]
+            at += 3 + size
+        return AnswerParser._decode_holder(header[:24] + header[29:reason_at], key)._replace(
+            op="Y", reservations=reservations, reason=header[reason_at : reason_at + reason_len],
+            slots=tuple(items), items=tuple(items.values()))  # fmt: skip
 
     @staticmethod
     def _decode_holder(header, key):

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZH", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWXVOUQZHJY", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZGH", lq_response_decode,
+const struct lq_direction lq_responses = {"answer", "ARTBNKPEIFWXDOZGHJMY", lq_response_decode,
                                           lq_response_encode};
 
 /* ---- Generating random frames. */
@@ -68,13 +68,26 @@ static void draw_value(struct lq_rand *rand, struct lq_frame *frame)
     frame->value = values + lq_rand_below(rand, LQ_VALUE_MAX);
 }
 
+/* Sets a list, slots, a text or items of at most `max` bytes, which are rich in line feeds. */
+static void draw_list(struct lq_rand *rand, struct lq_frame *frame, size_t max)
+{
+    static const uint8_t bytes[LQ_ITEMS_BYTES_MAX] = "a\n\nb\n";
+    frame->list_len = (uint16_t)(lq_rand_below(rand, 16) == 0 ? max : draw_len(rand, 0) % max);
+    frame->list = bytes;
+}
+
 static void draw_claim(struct lq_rand *rand, struct lq_frame *frame)
 {
     for (size_t i = 0; i < LQ_CLAIM_ID_LEN; i++) {
         frame->claim.id[i] = draw_u8(rand, 0);
     }
     frame->claim.attempt = (uint32_t)draw_u64(rand);
-    frame->pool = frame->op == 'Q' ? draw_u64(rand) : 0;
+    frame->pool = frame->op == 'Z' ? 0 : draw_u64(rand);
+    if (frame->op == 'J') {
+        frame->count = draw_u8(rand, 0);
+        frame->has_list = draw_u8(rand, 0);
+        draw_list(rand, frame, LQ_LIST_BYTES_MAX);
+    }
 }
 
 /* Sets the fields of a response that has a slot: SLOT or CHECK. */
@@ -87,7 +100,7 @@ static void draw_slot(struct lq_rand *rand, struct lq_frame *frame)
     }
 }
 
-/* Sets the fields of a response that describes a holder: WHO or WATCH. */
+/* Sets the fields of a response that describes a holder: WHO, DETAILS or WATCH. */
 static void draw_holder(struct lq_rand *rand, struct lq_frame *frame)
 {
     frame->holders = (uint16_t)draw_u64(rand);
@@ -98,6 +111,12 @@ static void draw_holder(struct lq_rand *rand, struct lq_frame *frame)
         frame->revision = draw_u64(rand);
         draw_value(rand, frame);
         return;
+    }
+    if (frame->op == 'Y') {
+        frame->reservations = (uint16_t)draw_u64(rand);
+        frame->reason_len = (uint8_t)lq_rand_below(rand, 7);
+        frame->reason = (const uint8_t *)"broken";
+        draw_list(rand, frame, LQ_ITEMS_BYTES_MAX);
     }
     frame->limit = (uint16_t)draw_u64(rand);
     frame->waiters = (uint32_t)draw_u64(rand);
@@ -110,6 +129,7 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
 {
     uint8_t op = (uint8_t)direction->ops[lq_rand_below(rand, strlen(direction->ops))];
     bool is_request = direction == &lq_requests;
+    bool is_claim = op == 'Q' || (op == 'J' && is_request);
     struct lq_frame frame = {.op = op, .key = ret_key};
 
     if (is_request && op == 'A') {
@@ -128,35 +148,38 @@ struct lq_frame lq_props_random_frame(const struct lq_direction *direction, stru
         frame.level = draw_u8(rand, 0);
         frame.ready = draw_u8(rand, 0);
     }
-    if (op == 'S' || op == 'V' || op == 'Q') {
+    if (op == 'S' || op == 'V' || is_claim) {
         frame.limit = (uint16_t)draw_u64(rand);
         frame.wait_ms = (uint32_t)draw_u64(rand);
     }
-    if (op == 'S' || op == 'V' || op == 'Q' || op == 'L' || (op == 'X' && is_request)) {
+    if (op == 'S' || op == 'V' || is_claim || op == 'L' || (op == 'X' && is_request)) {
         frame.lease_ms = (uint32_t)draw_u64(rand);
     }
-    if (op == 'W') {
+    if (op == 'W' || op == 'Y') {
         frame.index = (uint16_t)draw_u64(rand);
     }
-    if ((op == 'W' || op == 'O') && !is_request) {
+    if (strchr("WYO", op) != NULL && !is_request) {
         draw_holder(rand, &frame);
     }
-    if (op == 'O' && is_request) {
-        frame.mode = draw_u8(rand, 0);
+    if ((op == 'O' || op == 'Y') && is_request) {
+        *(op == 'O' ? &frame.mode : &frame.kind) = draw_u8(rand, 0);
     }
-    if (op == 'V' || op == 'Q') {
+    if (op == 'M' || (op == 'J' && !is_request)) {
+        draw_list(rand, &frame, op == 'M' ? LQ_MISMATCH_TEXT_MAX : 2 * LQ_POOL_COUNT_MAX);
+    }
+    if (op == 'V' || is_claim) {
         draw_value(rand, &frame);
     }
-    if (op == 'Q' || (op == 'Z' && is_request)) {
+    if (is_claim || (op == 'Z' && is_request)) {
         draw_claim(rand, &frame);
     }
     if (op == 'G' || (op == 'H' && !is_request)) {
         draw_slot(rand, &frame);
     }
-    if (strchr("ACPTBFSDVOUQZGH", op) != NULL) {
+    if (strchr("ACPTBFSDVOUQZGHJM", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
-    if (strchr("RKNLXG", op) != NULL || op == (is_request ? 'H' : 'A')) {
+    if (strchr(is_request ? "RKLXH" : "ARKNXGJ", op) != NULL) {
         frame.token = draw_u64(rand);
     }
     if (op != 'P' && op != 'D') {
@@ -174,7 +197,12 @@ bool lq_props_equal(const struct lq_frame *a, const struct lq_frame *b)
            a->waiters == b->waiters && a->wait_ms == b->wait_ms && a->lease_ms == b->lease_ms &&
            a->held_ms == b->held_ms && a->name_len == b->name_len && a->mode == b->mode &&
            a->instance == b->instance && a->revision == b->revision && a->pool == b->pool &&
-           a->slot == b->slot && a->is_held == b->is_held &&
+           a->slot == b->slot && a->is_held == b->is_held && a->count == b->count &&
+           a->has_list == b->has_list && a->kind == b->kind && a->reservations == b->reservations &&
+           a->list_len == b->list_len &&
+           (a->list_len == 0 || memcmp(a->list, b->list, a->list_len) == 0) &&
+           a->reason_len == b->reason_len &&
+           (a->reason_len == 0 || memcmp(a->reason, b->reason, a->reason_len) == 0) &&
            lq_claim_matches(&a->claim, &b->claim) && a->claim.attempt == b->claim.attempt &&
            a->value_len == b->value_len &&
            (a->value_len == 0 || memcmp(a->value, b->value, a->value_len) == 0) &&
@@ -198,7 +226,7 @@ struct result {
 };
 
 /* Decodes a copy of the bytes placed at the very end of a buffer, so that a sanitizer detects
- * overreads. In the result, `frame.key` points into the original bytes. */
+ * overreads. In the result, the frame points into the original bytes. */
 static struct result decode_copy(const struct lq_direction *direction, const uint8_t *bytes,
                                  size_t len)
 {
@@ -214,14 +242,12 @@ static struct result decode_copy(const struct lq_direction *direction, const uin
     result.decoded = direction->decode(copy, len, &result.frame, &result.used);
     result.touched_used = result.used != SIZE_MAX;
     result.touched_frame = result.frame.key != bytes || !lq_props_equal(&result.frame, &untouched);
-    if (result.decoded == LQ_DECODED_FRAME && result.frame.key != NULL) {
-        size_t at = (size_t)(result.frame.key - copy);
-        result.frame.key = at <= len ? bytes + at : NULL;
-        if (result.frame.name != NULL && result.frame.key != NULL) {
-            result.frame.name = result.frame.key - result.frame.value_len - result.frame.name_len;
-        }
-        if (result.frame.value != NULL && result.frame.key != NULL) {
-            result.frame.value = result.frame.key - result.frame.value_len;
+    if (result.decoded == LQ_DECODED_FRAME) {
+        const uint8_t **parts[] = {&result.frame.name, &result.frame.list, &result.frame.value,
+                                   &result.frame.key};
+        for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+            size_t at = *parts[i] == NULL ? SIZE_MAX : (size_t)(*parts[i] - copy);
+            *parts[i] = at <= len ? bytes + at : NULL;
         }
     }
     if (len > sizeof block) {

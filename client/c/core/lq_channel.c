@@ -317,11 +317,11 @@ static void keep_fixed(struct lq_channel *channel)
 bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *frame)
 {
     /* Every frame except a PING must leave room for one more frame, so that a PING still fits. */
-    size_t spare = frame->op == LQ_OP_PING ? 0 : LQ_FRAME_MAX;
+    size_t spare = frame->op == LQ_OP_PING ? 0 : LQ_SHORT_FRAME_MAX;
     size_t len;
 
     keep_fixed(channel);
-    if (sizeof channel->out - channel->out_len < spare + LQ_FRAME_MAX) {
+    if (sizeof channel->out - channel->out_len < spare + LQ_SHORT_FRAME_MAX) {
         return false;
     }
     len = lq_request_encode(frame, channel->out + channel->out_len,

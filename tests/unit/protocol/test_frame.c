@@ -9,6 +9,7 @@
 #define LEN(literal)   (sizeof(literal) - 1)
 #define BYTES(literal) (const uint8_t *)(literal), LEN(literal)
 #define KEY(literal)   .key = (const uint8_t *)(literal), .key_len = LEN(literal)
+#define LIST(literal)  .list = (const uint8_t *)(literal), .list_len = LEN(literal)
 #define VALUE(literal) .value = (const uint8_t *)(literal), .value_len = LEN(literal)
 
 static const struct lq_direction *const directions[] = {&lq_requests, &lq_responses};
@@ -68,6 +69,39 @@ static const struct example examples[] = {
     {&lq_responses,
      BYTES("G\1\2\3\4\5\6\7\10\0\0\0\0\0\0\0\7\3\4key\n"),
      {.op = 'G', .token = NUMBER, .owner = 7, .slot = 0x0304, KEY("key")}},
+    {&lq_requests,
+     BYTES("J\0\0\0\5\0\0\3\xE8\0\2\1\2\3\4\5\6\7\10\n\1\2\3\0\0\0\0\0\0\0\0\0\0\0\17\0\0\0\n\0\0\0"
+           "\0\0\0\0\7\2\1\0\4\0\1a\nb\nvkey\n"),
+     {.op = 'J',
+      .wait_ms = 5,
+      .lease_ms = 1000,
+      .limit = 2,
+      .owner = NUMBER,
+      .claim = {{CLAIM_ID}, 10},
+      .pool = 7,
+      .count = 2,
+      .has_list = 1,
+      LIST("a\nb\n"),
+      VALUE("v"),
+      KEY("key")}},
+    {&lq_responses,
+     BYTES("J\1\2\3\4\5\6\7\10\0\0\0\0\0\0\0\7\0\4\0\n\1\0key\n"),
+     {.op = 'J', .token = NUMBER, .owner = 7, LIST("\0\n\1\0"), KEY("key")}},
+    {&lq_responses,
+     BYTES("M\1\2\3\4\5\6\7\10\0\3whykey\n"),
+     {.op = 'M', .owner = NUMBER, LIST("why"), KEY("key")}},
+    {&lq_requests, BYTES("Y\1\2\3key\n"), {.op = 'Y', .kind = 1, .index = 0x0203, KEY("key")}},
+    {&lq_responses,
+     BYTES("Y\1\2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\3\4\2\3\0\4mewhy\0\n\1gkey\n"),
+     {.op = 'Y',
+      .index = 0x0102,
+      .reservations = 0x0304,
+      .name_len = 2,
+      .name = (const uint8_t *)"me",
+      .reason_len = 3,
+      .reason = (const uint8_t *)"why",
+      LIST("\0\n\1g"),
+      KEY("key")}},
     {&lq_requests, BYTES("I\n"), {.op = 'I', KEY("")}},
     {&lq_responses,
      BYTES("A\1\2\3\4\5\6\7\10\x11\x12\x13\x14\x15\x16\x17\x18key\n"),
@@ -168,7 +202,7 @@ static const struct example examples[] = {
  * is written past the buffer or the frame. */
 static void encode_into_every_buffer_size(const struct example *example)
 {
-    uint8_t bytes[64];
+    uint8_t bytes[80];
 
     for (size_t cap = 0; cap <= example->len + 1; cap++) {
         size_t expected = cap < example->len ? 0 : example->len;
@@ -250,6 +284,9 @@ static const struct fault faults[] = {
     {&lq_responses, BYTES("B" ZEROS "\xF4\x90\x80\x80\n"), LQ_WIRE_KEY_NOT_UTF8},
     {&lq_requests, BYTES("V" ZEROS "\0\1" ZEROS "\4\1"), LQ_WIRE_VALUE_TOO_LONG},
     {&lq_requests, BYTES("V" ZEROS "\0\1" ZEROS "\0\1\n\n"), LQ_WIRE_EMPTY_KEY},
+    {&lq_responses, BYTES("J" ZEROS ZEROS "\0\x81"), LQ_WIRE_VALUE_TOO_LONG},
+    {&lq_responses, BYTES("M" ZEROS "\4\1"), LQ_WIRE_VALUE_TOO_LONG},
+    {&lq_responses, BYTES("Y" ZEROS ZEROS ZEROS "\0\0\x40\x81"), LQ_WIRE_VALUE_TOO_LONG},
     {&lq_responses, BYTES("O" ZEROS ZEROS ZEROS "\0\1\0\xFF\xFF"), LQ_WIRE_VALUE_TOO_LONG},
     {&lq_responses, BYTES("O" ZEROS ZEROS ZEROS "\0\1\1\0\0\nk\n"), LQ_WIRE_KEY_NOT_UTF8},
 };

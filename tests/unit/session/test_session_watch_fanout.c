@@ -106,7 +106,8 @@ LQ_TEST(a_slow_reader_gets_the_latest_state_from_a_bounded_buffer)
     }
     lq_rig_send_text(a, "A 0 200 1 k");
     lq_rig_advance(rig, 2000 * LQ_UNREAD_TIMEOUT_S_DEFAULT);
-    ck_assert_uint_lt(slow->answers.len - slow->delivered, LQ_WATCH_UNREAD_BYTES + LQ_FRAME_MAX);
+    ck_assert_uint_lt(slow->answers.len - slow->delivered,
+                      LQ_WATCH_UNREAD_BYTES + LQ_SHORT_FRAME_MAX);
     lq_rig_set_window(slow, LQ_RIG_OPEN_WINDOW);
     lq_rig_run_until_idle(rig);
     while (lq_rig_next(slow, &event)) {
