@@ -100,7 +100,7 @@ struct lq_command {
     /* ACQUIRE with a claim: the digest of its pool (lq_slot.h), or 0. RESERVE of an item: the same, if
      * the operator gave the pool. `limit` is then its size, and `index` the item's slot. */
     uint64_t pool;
-    uint64_t wall_ms; /* RESERVE: Unix time on the submitting node */
+    uint64_t wall_ms;      /* RESERVE: Unix time on the submitting node */
     struct lq_claim claim; /* ABANDON; optional in ACQUIRE */
     const uint8_t *key;    /* not owned */
     /* ACQUIRE, RELEASE, renewals, FORCE_RELEASE, ABANDON, RESERVE, UNRESERVE: the client's name
@@ -128,6 +128,17 @@ static inline bool lq_command_is_from_origin(uint8_t type)
 static inline uint8_t lq_command_count(const struct lq_command *command)
 {
     return command->count > 0 ? command->count : 1;
+}
+
+/* These functions check what the lock table requires of the pool in an untrusted command: an ACQUIRE
+ * with a pool, and a RESERVE or UNRESERVE. A RESERVE needs a reason, and with a pool its item must be
+ * that of its slot. */
+bool lq_command_is_valid_pool_acquire(const struct lq_command *command);
+bool lq_command_is_valid_reservation(const struct lq_command *command);
+
+static inline bool lq_command_is_reservation(uint8_t type)
+{
+    return type == LQ_COMMAND_RESERVE || type == LQ_COMMAND_UNRESERVE;
 }
 
 static inline bool lq_command_is_renewal(uint8_t type)

@@ -10,6 +10,34 @@
 #define SEGMENT_COMMANDS_AT 24
 #define SEGMENT_LEN_AT      28
 
+/* Writes a field that feature level 5 added. */
+static void write_pool_field(struct lq_writer *writer, char field, const struct lq_command *command)
+{
+    switch (field) {
+    case 'N':
+        lq_write_u8(writer, command->count);
+        lq_write_u8(writer, command->has_list);
+        break;
+    case 'B':
+        lq_write_u16(writer, command->list_len);
+        lq_write_bytes(writer, command->list, command->list_len);
+        break;
+    case 'I':
+        lq_write_u8(writer, (uint8_t)command->value_len);
+        lq_write_bytes(writer, command->value, command->value_len);
+        break;
+    case 'T':
+        lq_write_u64(writer, command->wall_ms);
+        break;
+    case 'P':
+        lq_write_u64(writer, command->pool);
+        lq_write_u16(writer, command->limit);
+        break;
+    default:
+        LQ_BUG("unknown command field");
+    }
+}
+
 static void write_field(struct lq_writer *writer, char field, const struct lq_command *command)
 {
     switch (field) {
@@ -68,7 +96,7 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
         lq_write_u64(writer, command->origin.incarnation);
         break;
     default:
-        LQ_BUG("unknown command field");
+        write_pool_field(writer, field, command);
     }
 }
 
@@ -123,7 +151,7 @@ struct lq_segment_writer lq_segment_begin(struct lq_buffer *out, enum lq_segment
 void lq_segment_add(struct lq_buffer *out, struct lq_segment_writer *at,
                     const struct lq_command *command)
 {
-    size_t room = LQ_COMMAND_BYTES(command->key_len + command->value_len), len;
+    size_t room = LQ_COMMAND_BYTES(lq_command_len(command)), len;
     struct lq_writer writer = lq_writer_of(lq_buffer_extend(out, room), room);
     uint8_t *header = out->bytes + at->position;
     uint8_t type = type_byte_of(command);

@@ -19,6 +19,9 @@
  *               EXTEND_ONLY, CONFIRM        lease_ms u32, token u64, name, key
  *               QUARANTINE                  action u8
  *               ABANDON                     claim, name, key
+ *               RESERVE                     wall_ms u64, digest u64, limit u16, index u16, list,
+ *                                           name, reason, item, key
+ *               UNRESERVE                   name, item, key
  *             or, with bit 7 of the type set, in its long form:
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
  *                                           name, key
@@ -29,10 +32,15 @@
  *             a claim possibly a pool (bit 4):
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
  *                                           [claim], [pool], name, [value], key
+ *             or, in its long form with bit 4 but not bit 5, if it has a count above 1 or a list:
+ *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64, claim,
+ *                                           pool, count u8, has_list u8, list, name, [value], key
  *   claim     id u8[16] | attempt u32; neither is 0
  *   pool      digest u64; never 0
  *   key       len u16 | bytes
  *   value     len u16 | bytes; never empty
+ *   list      len u16 | bytes; may be empty
+ *   item      len u8 | bytes; may be empty
  *   name      len u8 | bytes; len 255 repeats the previous name in this segment
  *   reason    len u8 | bytes
  *   trailer   version 3: `overrides_len` bytes of overrides of the lock quota (lq_quota.h)
@@ -45,7 +53,7 @@
  * only if the short form cannot represent it. EXTEND_ONLY, QUARANTINE, values and version 3 require
  * feature level 3. Version 3 is written only if the leader has a lock quota. Its trailer has only
  * the overrides of the identities that acquire a lock in the entry. Claims, pools, ABANDON, SUSPEND
- * and CONFIRM require feature level 4.
+ * and CONFIRM require feature level 4. Counts, lists, RESERVE and UNRESERVE require feature level 5.
  *
  * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
  * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the
@@ -68,10 +76,18 @@
 #define LQ_ENTRY_HEADER_3 64
 #define LQ_SEGMENT_HEADER 32
 
-/* Upper bound on the encoded size of a command whose key and value have `len` bytes together. Apart
- * from those, the largest command is a FORCE_RELEASE with the longest name and reason. */
+/* Upper bound on the encoded size of a command whose key, value and list have `len` bytes together.
+ * Apart from those, the largest command is a FORCE_RELEASE with the longest name and reason. */
 #define LQ_COMMAND_BYTES(len) (13 + 2 * LQ_NAME_MAX + (size_t)(len))
-#define LQ_COMMAND_MAX        LQ_COMMAND_BYTES(LQ_KEY_MAX + LQ_VALUE_MAX)
+#define LQ_COMMAND_MAX        LQ_COMMAND_BYTES(LQ_KEY_MAX + LQ_VALUE_MAX + LQ_LIST_BYTES_MAX)
+
+/* Returns the `len` of a command for LQ_COMMAND_BYTES. A RESERVE has 15 bytes of other fields more
+ * than a FORCE_RELEASE, but its item is much shorter than the longest value. */
+static inline size_t lq_command_len(const struct lq_command *command)
+{
+    return (size_t)command->key_len + command->value_len + command->list_len +
+           (command->type == LQ_COMMAND_RESERVE ? 15 : 0);
+}
 
 /* Upper bound on the encoded size of an EXPIRE or ADMIT with a key of `key_len` bytes. */
 #define LQ_EXPIRE_BYTES(key_len) (11 + (size_t)(key_len))

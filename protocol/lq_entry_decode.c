@@ -125,6 +125,45 @@ static void read_action(struct lq_reader *reader, struct lq_command *command)
     }
 }
 
+/* Reads a field that feature level 5 added. has_valid_pool checks these fields together. */
+static void read_pool_field(struct lq_reader *reader, char field, struct lq_command *command)
+{
+    uint8_t has_list;
+    switch (field) {
+    case 'N':
+        command->count = lq_read_u8(reader);
+        has_list = lq_read_u8(reader);
+        command->has_list = has_list == 1;
+        reader->failed = reader->failed || has_list > 1;
+        break;
+    case 'B':
+        command->list_len = lq_read_u16(reader);
+        command->list = command->list_len == 0 ? NULL : lq_read_bytes(reader, command->list_len);
+        break;
+    case 'I':
+        command->value_len = lq_read_u8(reader);
+        command->value = command->value_len == 0 ? NULL : lq_read_bytes(reader, command->value_len);
+        break;
+    case 'T':
+        command->wall_ms = lq_read_u64(reader);
+        break;
+    case 'P':
+        command->pool = lq_read_u64(reader);
+        command->limit = lq_read_u16(reader);
+        break;
+    default:
+        LQ_BUG("unknown command field");
+    }
+}
+
+static bool has_valid_pool(uint8_t type, const struct lq_command *command)
+{
+    if (is_counted_form(type)) {
+        return needs_counted_form(command) && lq_command_is_valid_pool_acquire(command);
+    }
+    return !lq_command_is_reservation(type) || lq_command_is_valid_reservation(command);
+}
+
 static void read_field(struct lq_reader *reader, char field, struct lq_command *command)
 {
     switch (field) {
@@ -183,7 +222,7 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
         command->origin.incarnation = lq_read_u64(reader);
         break;
     default:
-        LQ_BUG("unknown command field");
+        read_pool_field(reader, field, command);
     }
 }
 
@@ -205,7 +244,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
         command->seq = segment->first_seq + (segment->n_commands - commands->commands_left);
     }
     (void)lq_read_u8(&reader); /* the type */
-#pragma GCC unroll 8
+#pragma GCC unroll 10
     for (size_t i = 0, n = strlen(fields); i < n; i++) {
         if (fields[i] == 'n') {
             read_name(commands, &reader, command);
@@ -213,7 +252,7 @@ static bool read_command_as(uint8_t type, struct lq_commands *commands, struct l
             read_field(&reader, fields[i], command);
         }
     }
-    if (reader.failed || (is_long && !needs_long_form(command))) {
+    if (reader.failed || (is_long && !needs_long_form(command)) || !has_valid_pool(type, command)) {
         /* Also reject a long form where the short form would do, so that each command has exactly
          * one valid encoding. */
         return false;
@@ -238,6 +277,8 @@ __attribute__((flatten)) static bool read_command(struct lq_commands *commands,
         return read_command_as(LONG | CLAIMED | LQ_COMMAND_ACQUIRE, commands, command);
     case LONG | CLAIMED | POOLED | LQ_COMMAND_ACQUIRE:
         return read_command_as(LONG | CLAIMED | POOLED | LQ_COMMAND_ACQUIRE, commands, command);
+    case LONG | POOLED | LQ_COMMAND_ACQUIRE:
+        return read_command_as(LONG | POOLED | LQ_COMMAND_ACQUIRE, commands, command);
     case LONG | LQ_COMMAND_RELEASE:
         return read_command_as(LONG | LQ_COMMAND_RELEASE, commands, command);
     default:

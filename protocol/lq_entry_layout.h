@@ -10,7 +10,7 @@
 #define LONG 0x80
 
 /* Bits of the type byte that add a value, a claim and a pool to the long form of an ACQUIRE. A pool
- * needs a claim. */
+ * always has a claim, so POOLED without CLAIMED is free to add a count and a list to both. */
 #define VALUED  0x40
 #define CLAIMED 0x20
 #define POOLED  0x10
@@ -20,7 +20,8 @@
 
 /* In a layout, each letter is a field, in encoding order: w wait and l lease (seconds), W
  * wait and L lease (milliseconds), m limit, x index, o owner, t token, g target, n name, r reason,
- * v value, k key, i origin, a action, c claim, p pool. */
+ * v value, k key, i origin, a action, c claim, p pool, N count and has_list, B list, I item, T
+ * wall_ms, P the optional pool and limit of a RESERVE. */
 
 static inline const char *fields_of(uint8_t type)
 {
@@ -50,6 +51,10 @@ static inline const char *fields_of(uint8_t type)
         return "a";
     case LQ_COMMAND_ABANDON:
         return "cnk";
+    case LQ_COMMAND_RESERVE:
+        return "TPxBnrIk";
+    case LQ_COMMAND_UNRESERVE:
+        return "nIk";
     }
     return NULL;
 }
@@ -69,6 +74,10 @@ static inline const char *long_fields_of(uint8_t type)
         return "WLmocpnk";
     case POOLED | CLAIMED | VALUED | LQ_COMMAND_ACQUIRE:
         return "WLmocpnvk";
+    case POOLED | LQ_COMMAND_ACQUIRE:
+        return "WLmocpNBnk";
+    case POOLED | VALUED | LQ_COMMAND_ACQUIRE:
+        return "WLmocpNBnvk";
     case LQ_COMMAND_RELEASE:
         return "tnk";
     case LQ_COMMAND_FORCE_RELEASE:
@@ -116,24 +125,41 @@ static inline bool needs_long_form(const struct lq_command *command)
     }
 }
 
+static inline bool needs_counted_form(const struct lq_command *command)
+{
+    return command->count > 0 || command->has_list;
+}
+
 static inline uint8_t type_byte_of(const struct lq_command *command)
 {
-    bool is_claimed = command->type == LQ_COMMAND_ACQUIRE && lq_claim_is_set(&command->claim);
-    return (uint8_t)(command->type | (needs_long_form(command) ? LONG : 0) |
-                     (command->value_len > 0 ? VALUED : 0) | (is_claimed ? CLAIMED : 0) |
-                     (command->pool != 0 ? POOLED : 0));
+    uint8_t type = command->type | (needs_long_form(command) ? LONG : 0);
+    if (command->type == LQ_COMMAND_ACQUIRE) {
+        bool is_claimed = lq_claim_is_set(&command->claim) && !needs_counted_form(command);
+        type |= (uint8_t)((command->value_len > 0 ? VALUED : 0) | (is_claimed ? CLAIMED : 0) |
+                          (command->pool != 0 ? POOLED : 0));
+    }
+    return type;
+}
+
+/* Returns true if a valid type byte is that of an ACQUIRE with a count and a list. */
+static inline bool is_counted_form(uint8_t type)
+{
+    return (type & (LONG | CLAIMED | POOLED)) == (LONG | POOLED);
 }
 
 /* Returns the command type in a valid type byte. */
 static inline uint8_t plain_type_of(uint8_t type)
 {
-    return type & (uint8_t) ~(LONG | VALUED | CLAIMED | POOLED);
+    return (type & LONG) != 0 ? type & (uint8_t) ~(LONG | VALUED | CLAIMED | POOLED) : type;
 }
 
 /* Returns the feature level that a valid type byte requires. */
 static inline uint8_t level_of(uint8_t type)
 {
     uint8_t plain = plain_type_of(type);
+    if (plain >= LQ_COMMAND_RESERVE || is_counted_form(type)) {
+        return LQ_LIST_LEVEL;
+    }
     if (plain >= LQ_COMMAND_ABANDON || (type & CLAIMED) != 0) {
         return LQ_CLAIM_LEVEL;
     }

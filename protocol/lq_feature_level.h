@@ -11,6 +11,7 @@
  *       of the token that it names, and removes one; ORIGIN_CLOSE drops a limited number of
  *       waiters; lock quotas; addresses in the names of mTLS clients; values
  *   4   claims; the token floor; revocations; pools; token checks
+ *   5   lists of items; pools of different sizes on one key; counts; reservations
  *
  * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
  * support the new level (docs/operations.md, "Rolling upgrade"). The entry also raises the last
@@ -30,7 +31,7 @@
 #include <stdint.h>
 
 /* The highest feature level that this build supports. */
-#define LQ_LEVEL_MAX 4
+#define LQ_LEVEL_MAX 5
 
 /* From this level, each term advances the token counter to the wall clocks of a quorum. */
 #define LQ_TOKEN_FLOOR_LEVEL 4

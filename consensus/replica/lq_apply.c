@@ -118,7 +118,7 @@ static void on_command(void *context, const struct lq_stamp *stamp,
     for (size_t i = 0; i < outcomes->count; i++) {
         route(replica, &outcomes->items[i]);
     }
-    replica->n_commands++;
+    replica->n_commands += 1 + (uint64_t)command->list_len / LQ_ITERATION_LIST_BYTES;
     if (LQ_PLANTED(LQ_PLANT_REBASE) && replica->clock.is_leading) {
         replica->clock.base_ms = stamp->time_ms;
         replica->clock.base_own_ms = replica->now_ms;

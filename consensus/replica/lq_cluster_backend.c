@@ -46,13 +46,14 @@ static int64_t backend_room(const struct lq_backend *backend)
 
 static void hold(struct lq_replica *replica, struct lq_request *request)
 {
+    bool is_patient = lq_request_is_change(request) || lq_request_is_reservation(request);
     request->backend_state = LQ_PROPOSER_HELD;
     lq_list_append(&replica->proposer.held, &request->in_held);
     replica->proposer.n_held++;
     lq_proposer_set_timer(replica, request,
-                          lq_request_is_change(request) ? LQ_PROPOSER_TIMER_CHANGE
-                          : request->wait_ms == 0       ? LQ_PROPOSER_TIMER_BUSY
-                                                        : LQ_PROPOSER_NO_TIMER);
+                          is_patient              ? LQ_PROPOSER_TIMER_CHANGE
+                          : request->wait_ms == 0 ? LQ_PROPOSER_TIMER_BUSY
+                                                  : LQ_PROPOSER_NO_TIMER);
 }
 
 static void unhold(struct lq_replica *replica, struct lq_request *request)

@@ -16,7 +16,7 @@ static bool may_drop(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_RELEASE || command->type == LQ_COMMAND_FORCE_RELEASE ||
            lq_command_is_cancel(command->type) || command->type == LQ_COMMAND_ABANDON ||
-           command->claim.attempt > 1;
+           lq_command_is_reservation(command->type) || command->claim.attempt > 1;
 }
 
 bool lq_drop_budget_charge(struct lq_drop_budget *budget, const struct lq_command *command,

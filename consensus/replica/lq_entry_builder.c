@@ -37,10 +37,10 @@ static size_t entry_max(const struct lq_replica *replica)
 
 /* Returns an upper bound on the combined size of a client command and the `n_expires` EXPIRE
  * commands that precede it. */
-static size_t command_bytes(size_t key_len, size_t value_len, size_t n_expires)
+static size_t command_bytes(const struct lq_command *command, size_t n_expires)
 {
-    return 2 * LQ_SEGMENT_HEADER + n_expires * LQ_EXPIRE_BYTES(key_len) +
-           LQ_COMMAND_BYTES(key_len + value_len);
+    return 2 * LQ_SEGMENT_HEADER + n_expires * LQ_EXPIRE_BYTES(command->key_len) +
+           LQ_COMMAND_BYTES(lq_command_len(command));
 }
 
 /* The entry that is being built. */
@@ -252,12 +252,12 @@ static bool charge_bulk(struct draft *draft, const struct lq_expired *expired)
     return true;
 }
 
-/* With the smallest journal segments, an acquire with a long key and a long value may not fit even
- * into an empty entry. This raises the hard limit by what is missing. Values require feature level
+/* With small journal segments, a command with a long value or list may not fit even
+ * into an empty entry. This raises the hard limit by what is missing. Both require at least feature level
  * 3, so every node can store the entry, in a journal file of its own. */
 static void make_room_for_value(struct draft *draft, const struct lq_command *command)
 {
-    size_t needed = draft->empty_len + command_bytes(command->key_len, command->value_len, 1);
+    size_t needed = draft->empty_len + command_bytes(command, 1);
     draft->len_max = needed > draft->len_max ? needed : draft->len_max;
 }
 
@@ -272,15 +272,13 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
     struct lq_expired expired;
     size_t spare;
     make_room_for_value(draft, command);
-    spare =
-        draft->len_max - draft->empty_len - command_bytes(command->key_len, command->value_len, 0);
+    spare = draft->len_max - draft->empty_len - command_bytes(command, 0);
     if (!lq_expiry_plan(&draft->expiry, command, spare / LQ_EXPIRE_BYTES(command->key_len),
                         &expired)) {
         draft->needs_barrier = true;
         return false;
     }
-    if (!fits(draft, command_bytes(command->key_len, command->value_len, expired.n)) ||
-        !charge_bulk(draft, &expired) ||
+    if (!fits(draft, command_bytes(command, expired.n)) || !charge_bulk(draft, &expired) ||
         !lq_drop_budget_charge(&draft->drops, command, expired.n)) {
         return false;
     }
@@ -379,8 +377,8 @@ static void fill(struct draft *draft, uint64_t time_ms)
     draft->len_max =
         entry_max(draft->replica) - draft->replica->options.limits.lock_quota.overrides_len;
     draft->empty_len = lead->entry.len;
-    /* Every command without a value fits into an empty entry, even with the smallest journal segments. */
-    LQ_CHECK(fits(draft, command_bytes(LQ_KEY_MAX, 0, 1)));
+    /* Every command without a value or list fits into an empty entry, even with the smallest journal segments. */
+    LQ_CHECK(fits(draft, command_bytes(&(struct lq_command){.key_len = LQ_KEY_MAX}, 1)));
     add_controls(draft);
     if (draft->needs_barrier || draft->replica->applied < lead->barrier_index ||
         lq_dead_origins_block_commands(draft->replica)) {

@@ -39,7 +39,7 @@ static bool depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
            command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO ||
-           command->type == LQ_COMMAND_ABANDON;
+           command->type == LQ_COMMAND_ABANDON || lq_command_is_reservation(command->type);
 }
 
 bool lq_expiry_plan(const struct lq_expiry *expiry, const struct lq_command *command, size_t max,

@@ -117,17 +117,13 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
         return;
     }
     while (lq_message_next_outcome(message, &item)) {
-        if (item.kind == LQ_OUTCOME_WHO) {
-            /* a holder query takes its result from the local table, not from the leader */
-            continue;
-        }
-        lq_proposer_outcome(replica, &(struct lq_outcome){.kind = item.kind,
-                                                          .slot = item.slot,
-                                                          .lease_ms = item.lease_ms,
-                                                          .origin = proposer->id,
-                                                          .seq = item.seq,
-                                                          .token = item.token,
-                                                          .stamp_ms = item.stamp_ms});
+        lq_proposer_leader_outcome(replica, &(struct lq_outcome){.kind = item.kind,
+                                                                 .slot = item.slot,
+                                                                 .lease_ms = item.lease_ms,
+                                                                 .origin = proposer->id,
+                                                                 .seq = item.seq,
+                                                                 .token = item.token,
+                                                                 .stamp_ms = item.stamp_ms});
     }
     lq_proposer_applied(replica, message->through);
 }

@@ -258,12 +258,17 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
 
 /* Handles the outcome of a granted acquire, or of the renewal that confirm() sent for it. If the
  * outcome is recent, responds to the client. Otherwise renews the lock first. If the client has
- * disconnected, no renewal is sent, and the session hub releases the lock at once. */
+ * disconnected, no renewal is sent, and the session hub releases the lock at once.
+ *
+ * If a message with some of the grant's slots was lost, this node's own table will report it again. */
 static void granted(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
-    if (outcome->kind == LQ_OUTCOME_GRANTED) {
-        request->slot = outcome->slot;
+    if (request->count > 0 && outcome->kind == LQ_OUTCOME_GRANTED) {
+        lq_request_set_slot(request, 0, outcome->slot);
+        if (!lq_request_has_all_slots(request)) {
+            return;
+        }
     }
     if (!lq_request_can_respond(request) || is_fresh(replica, outcome)) {
         finish(replica, request, LQ_ANSWER_GRANTED, outcome->token);
@@ -306,6 +311,15 @@ static void answer_query(struct lq_replica *replica, struct lq_request *request)
     finish(replica, request, LQ_ANSWER_FOUND, 0);
 }
 
+static void finish_with_cause(struct lq_replica *replica, struct lq_request *request,
+                              enum lq_answer_kind kind, const struct lq_outcome *outcome)
+{
+    if (lq_request_needs_mismatch(request, outcome)) {
+        lq_request_fill_mismatch(request, replica->table);
+    }
+    finish(replica, request, kind, outcome->cause);
+}
+
 /* Handles a command that the lock table refused. The command may be a renewal that confirm() sent
  * on behalf of a client's request. That request has already taken effect, so it cannot be reported
  * as refused. Its outcome is reported as unknown instead. */
@@ -322,6 +336,7 @@ static void on_queued(struct lq_replica *replica, struct lq_request *request)
 {
     if (!request->was_queued && request->wait_ms > 0) {
         request->was_queued = true;
+        lq_request_drop_list(request);
         lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0);
     }
 }
@@ -338,10 +353,14 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
     if (request->op == LQ_OP_ABANDON) {
         return kind == LQ_OUTCOME_ABANDONED;
     }
+    if (lq_request_is_reservation(request)) {
+        return kind == LQ_OUTCOME_RESERVATION;
+    }
     switch (kind) {
     case LQ_OUTCOME_SUPERSEDED:
         return is_acquire && lq_claim_is_set(&request->claim);
     case LQ_OUTCOME_GRANTED:
+    case LQ_OUTCOME_SLOT:
     case LQ_OUTCOME_TIMEOUT:
     case LQ_OUTCOME_BUSY:
     case LQ_OUTCOME_CANCELLED:
@@ -379,11 +398,17 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
     case LQ_OUTCOME_GRANTED:
         granted(replica, request, outcome);
         break;
+    case LQ_OUTCOME_SLOT:
+        lq_request_set_slot(request, outcome->lease_ms, outcome->slot);
+        break;
     case LQ_OUTCOME_TIMEOUT:
         finish(replica, request, LQ_ANSWER_TIMEOUT, 0);
         break;
     case LQ_OUTCOME_BUSY:
-        finish(replica, request, LQ_ANSWER_BUSY, outcome->cause);
+        finish_with_cause(replica, request, LQ_ANSWER_BUSY, outcome);
+        break;
+    case LQ_OUTCOME_RESERVATION:
+        finish_with_cause(replica, request, LQ_ANSWER_RESERVATION, outcome);
         break;
     case LQ_OUTCOME_RELEASED:
         finish(replica, request, LQ_ANSWER_RELEASED, 0);
@@ -434,6 +459,16 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
     }
 }
 
+void lq_proposer_leader_outcome(struct lq_replica *replica, const struct lq_outcome *outcome)
+{
+    const struct lq_request *request =
+        outcome->kind == LQ_OUTCOME_BUSY ? find(&replica->proposer, outcome->seq) : NULL;
+    if (outcome->kind != LQ_OUTCOME_WHO && outcome->kind != LQ_OUTCOME_RESERVATION &&
+        (request == NULL || !lq_request_needs_mismatch(request, outcome))) {
+        lq_proposer_outcome(replica, outcome);
+    }
+}
+
 /* ---- Operations on all submitted requests. */
 
 struct request_array {
@@ -473,6 +508,16 @@ void lq_proposer_drop_numbered(struct lq_replica *replica)
     lq_free(all.items);
 }
 
+static void read_slots(const struct lq_table *table, struct lq_request *request, uint64_t token)
+{
+    struct lq_holder holder;
+    if (lq_table_grant(table, request->key, request->key_len, token, &holder)) {
+        for (uint32_t i = 0; i < holder.n_slots; i++) {
+            lq_request_set_slot(request, i, holder.slots[i]);
+        }
+    }
+}
+
 /* Resolves a request whose outcome this node missed, because it installed a snapshot instead of
  * applying the log entries. For an acquire, the lock table shows whether it is waiting or holds the
  * lock. Any other outcome will never be known. */
@@ -485,8 +530,13 @@ static void resolve_from_table(struct lq_replica *replica, struct lq_request *re
                                        request->key, request->key_len, &outcome);
     }
     if (fate == LQ_ACQUIRE_HOLDING) {
+        read_slots(replica->table, request, outcome.token);
+    }
+    if (fate == LQ_ACQUIRE_WAITING) {
+        lq_request_drop_list(request);
+    } else if (fate == LQ_ACQUIRE_HOLDING && lq_request_has_all_slots(request)) {
         granted(replica, request, &outcome);
-    } else if (fate == LQ_ACQUIRE_GONE) {
+    } else {
         lq_proposer_give_up(replica, request);
     }
 }

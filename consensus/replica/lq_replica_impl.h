@@ -397,6 +397,10 @@ bool lq_proposer_is_stalled(const struct lq_replica *replica);
  * table or from the leader. */
 void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
+/* Like lq_proposer_outcome, for an outcome that the leader sent. Ignores those whose response is read
+ * from this node's table: a holder query, a mismatch, and a change of a reservation. */
+void lq_proposer_leader_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
+
 /* Records that the commands up to `seq` were applied, here or on the leader. */
 void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 

@@ -478,7 +478,7 @@ struct lq_replica {
      * ignores newer reports until it has applied `leader_commit`. */
     uint64_t leader_commit, leader_commit_ms;
     uint64_t applied_bytes; /* total size of all entries applied */
-    uint64_t n_commands;    /* commands applied, plus their lq_table_extra_work */
+    uint64_t n_commands;    /* commands applied, plus their lists and lq_table_extra_work */
     /* Limits for `n_commands` and `applied`. Once either is reached, no more entries are applied
      * until the next event loop iteration. */
     uint64_t n_commands_limit, applied_limit;

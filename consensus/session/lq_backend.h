@@ -23,6 +23,7 @@ enum lq_answer_kind {
     LQ_ANSWER_WITHDRAWN,
     LQ_ANSWER_SUPERSEDED, /* acquire: not granted, because its claim has moved past it */
     LQ_ANSWER_ABANDONED,
+    LQ_ANSWER_RESERVATION, /* an operator's change of a reservation was applied; see `cause` */
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
@@ -47,7 +48,9 @@ struct lq_answer {
     enum lq_answer_kind kind;
     union {
         uint64_t token;
-        uint64_t cause; /* BUSY and WITHDRAWN: an enum lq_wire_reason; 0 if unknown */
+        /* BUSY and WITHDRAWN: an enum lq_wire_reason; 0 if unknown. RESERVATION: an enum
+         * lq_reservation_result. */
+        uint64_t cause;
     };
 };
 

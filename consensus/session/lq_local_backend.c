@@ -65,8 +65,28 @@ static struct lq_request *request_for(struct lq_local *local, const struct lq_ou
 static void on_granted(struct lq_local *local, struct lq_request *request,
                        const struct lq_outcome *outcome)
 {
-    request->slot = outcome->slot;
+    if (request->count > 0) {
+        lq_request_set_slot(request, 0, outcome->slot);
+    }
     lq_local_answer(local, request, LQ_ANSWER_GRANTED, outcome->token);
+}
+
+static void on_slot(struct lq_local *local, const struct lq_outcome *outcome,
+                    struct lq_request *submitted)
+{
+    bool is_submitted = submitted != NULL && outcome->seq == submitted->seq;
+    struct lq_request *request = is_submitted ? submitted : find_queued(local, outcome->seq);
+    LQ_CHECK(request != NULL);
+    lq_request_set_slot(request, outcome->lease_ms, outcome->slot);
+}
+
+static void answer_with_cause(struct lq_local *local, struct lq_request *request,
+                              enum lq_answer_kind kind, const struct lq_outcome *outcome)
+{
+    if (lq_request_needs_mismatch(request, outcome)) {
+        lq_request_fill_mismatch(request, local->table);
+    }
+    lq_local_answer(local, request, kind, outcome->cause);
 }
 
 static void on_looked(struct lq_local *local, struct lq_request *request)
@@ -87,8 +107,12 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_GRANTED:
         on_granted(local, request_for(local, outcome, submitted), outcome);
         break;
+    case LQ_OUTCOME_SLOT:
+        on_slot(local, outcome, submitted);
+        break;
     case LQ_OUTCOME_QUEUED:
         LQ_CHECK(submitted != NULL);
+        lq_request_drop_list(submitted);
         submitted->was_queued = true;
         lq_map_insert(&local->by_seq, &submitted->by_seq, lq_map_hash_u64(submitted->seq));
         lq_local_answer(local, submitted, LQ_ANSWER_OPEN, 0);
@@ -97,7 +121,10 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
         lq_local_answer(local, submitted, LQ_ANSWER_TIMEOUT, 0);
         break;
     case LQ_OUTCOME_BUSY:
-        lq_local_answer(local, submitted, LQ_ANSWER_BUSY, outcome->cause);
+        answer_with_cause(local, submitted, LQ_ANSWER_BUSY, outcome);
+        break;
+    case LQ_OUTCOME_RESERVATION:
+        answer_with_cause(local, submitted, LQ_ANSWER_RESERVATION, outcome);
         break;
     case LQ_OUTCOME_RELEASED:
         lq_local_answer(local, submitted, LQ_ANSWER_RELEASED, 0);

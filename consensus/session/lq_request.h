@@ -8,28 +8,22 @@
 #include "lq_caller_name.h"
 #include "lq_command.h"
 #include "lq_deadlines.h"
-#include "lq_force_release.h"
 #include "lq_frame.h"
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_mem.h"
+#include "lq_operator_request.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
+struct lq_outcome;
 struct lq_session;
 struct lq_table;
+struct lq_who_result;
 
-/* The result of a WHO query, which asks who holds a key. */
-struct lq_who_result {
-    uint16_t n_holders, limit; /* a CHECK counts only the holder of its token */
-    uint16_t slot;             /* CHECK */
-    uint32_t n_waiters;
-    uint32_t left_ms;
-    uint64_t held_ms; /* how long the lock has been held, or LQ_HELD_UNKNOWN */
-    uint8_t name_len;
-    uint8_t name[];
-};
+/* Values of `op` for an operator's requests that have no frame. */
+enum { LQ_REQUEST_RESERVE = 1, LQ_REQUEST_UNRESERVE = 2 };
 
 /* See lq_request_margin.c. */
 enum lq_margin_state {
@@ -43,19 +37,23 @@ enum lq_margin_state {
 struct lq_request {
     /* ---- Copied from the request frame. These fields never change, with one exception: an acquire
      * whose grant cannot be delivered is turned into a release. */
-    /* An enum lq_op. SHARE, VALUE and CLAIM are stored as ACQUIRE, EXTEND and EXTEND_ONLY as RENEW, and
-     * WATCH and CHECK as WHO. */
+    /* An enum lq_op. SHARE, VALUE, CLAIM and POOL are stored as ACQUIRE, EXTEND and EXTEND_ONLY as RENEW, and
+     * DETAILS, WATCH and CHECK as WHO. */
     uint8_t op;
     uint8_t frame_op; /* the frame's original opcode */
     /* A renewal with an out-of-range lease. It is queued only so that its rejection stays in
      * order with other responses. */
     bool has_invalid_lease;
+    uint8_t count; /* how many slots it asks for; 0 unless it is an acquire with a pool */
     uint16_t key_len;
     uint16_t limit;
     uint16_t index; /* WHO: which holder to report */
     uint16_t value_len;
     uint32_t wait_ms;
     uint32_t lease_ms;
+    uint16_t list_len; /* length of `list`; 0 once that is dropped */
+    bool has_list;
+    bool wants_reservation; /* DETAILS: `index` selects a reservation */
     uint64_t owner;
     uint64_t token;
     uint64_t pool;
@@ -71,12 +69,12 @@ struct lq_request {
     /* Selects the response to an acquire that was successfully canceled. LQ_REASON_NONE selects
      * TIMEOUT. Any other value selects a FAILED frame with that reason. */
     uint8_t cancel_reason;
-    uint8_t margin_state;           /* an enum lq_margin_state */
-    struct lq_session *session;     /* NULL if no response is to be sent */
-    struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
-    struct lq_force_release *force; /* NULL unless this is a forced release */
-    struct lq_request *undoes;      /* the acquire whose grant this release takes back, or NULL */
-    uint64_t submitted_ms;          /* when the request was submitted to the backend */
+    uint8_t margin_state;       /* an enum lq_margin_state */
+    struct lq_session *session; /* NULL if no response is to be sent */
+    struct lq_caller *caller;   /* the client's name; NULL if unknown or at feature level 1 */
+    struct lq_operator_request *operation; /* NULL unless an operator made this request */
+    struct lq_request *undoes; /* the acquire whose grant this release takes back, or NULL */
+    uint64_t submitted_ms;     /* when the request was submitted to the backend */
     /* Node in session->requests or session->cancelling, or in hub->orphans if the request has no
      * session. */
     struct lq_list in_session;
@@ -104,15 +102,32 @@ struct lq_request {
     bool is_overdue; /* the backend has reported a timeout, but the outcome may still arrive */
     /* Set on a renewal once the same session has sent a later request for the same token. */
     bool is_followed;
-    uint16_t slot;               /* of the grant, if the request has a pool */
-    struct lq_who_result *found; /* the result of a WHO query; freed with the request */
+    /* A request has at most one of these at a time. It is freed with the request. */
+    union {
+        struct lq_who_result *found; /* the result of a WHO query */
+        uint8_t *list;               /* the items of the pool, until the lock table has seen them */
+        char *mismatch;              /* why the pool was refused */
+        void *attachment;
+    };
 
-    uint8_t key[]; /* the key, followed by the value */
+    uint8_t key[]; /* the key, followed by the value and by `count` slots of two bytes */
 };
+
+/* Returns the offset of the slots in `key`. */
+static inline size_t lq_request_slots_at(const struct lq_request *request)
+{
+    return (size_t)request->key_len + request->value_len;
+}
+
+static inline bool lq_request_is_reservation(const struct lq_request *request)
+{
+    return request->op == LQ_REQUEST_RESERVE || request->op == LQ_REQUEST_UNRESERVE;
+}
 
 static inline bool lq_op_is_acquire(uint8_t op)
 {
-    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM;
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM ||
+           op == LQ_OP_POOL;
 }
 
 static inline bool lq_op_renews_in_ms(uint8_t op)
@@ -151,7 +166,7 @@ lq_request_prefetch(const struct lq_request *request)
 }
 
 /* Builds the command for `request`, which must not be a cancel. The command borrows the request's
- * key, value and name. The backend must set `origin` and `seq`. */
+ * key, value, list and name. The backend must set `origin` and `seq`. */
 struct lq_command lq_request_command(const struct lq_request *request);
 
 /* Builds the command that cancels a waiting acquire, like lq_request_command. */
@@ -160,6 +175,20 @@ struct lq_command lq_request_cancel_command(const struct lq_request *request);
 /* Fills `request->found` for a WHO query. Call right after its command has been applied with
  * LQ_OUTCOME_WHO, before any other command. */
 void lq_request_fill_holder(struct lq_request *request, const struct lq_table *table);
+
+/* Frees the request's list, if it has one. Call it when its acquire has been queued. */
+void lq_request_drop_list(struct lq_request *request);
+
+/* Records the slot at `index` of a grant. Ignores an index that the request has not asked for. */
+void lq_request_set_slot(struct lq_request *request, uint32_t index, uint16_t slot);
+
+/* Returns true if all slots of a grant have been recorded, given that the first has. */
+bool lq_request_has_all_slots(const struct lq_request *request);
+
+/* Returns true if the answer for `outcome` needs `request->mismatch`. Fill that right after this node
+ * has applied the command, before any other. */
+bool lq_request_needs_mismatch(const struct lq_request *request, const struct lq_outcome *outcome);
+void lq_request_fill_mismatch(struct lq_request *request, const struct lq_table *table);
 
 /* Returns true if a response to `request` can still be sent. */
 bool lq_request_can_respond(const struct lq_request *request);

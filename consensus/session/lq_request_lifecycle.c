@@ -8,7 +8,6 @@
  * Each connection may have only a limited number of unanswered requests. Cancels do not count
  * toward that limit. */
 #include "lq_check.h"
-#include "lq_holder_name.h"
 #include "lq_limits.h"
 #include "lq_planted_faults.h"
 #include "lq_request.h"
@@ -39,6 +38,9 @@ static void detach(struct lq_hub *hub, struct lq_request *request)
     struct lq_session *session = request->session;
     close_request(hub, request);
     lq_list_remove(&request->in_session);
+    if (request->list_len > 0) {
+        lq_request_drop_list(request);
+    }
     if (session != NULL) {
         request->session = NULL;
         session->n_changes -= lq_op_is_change(request->frame_op);
@@ -79,6 +81,7 @@ static uint8_t answer_op(enum lq_answer_kind kind)
     case LQ_ANSWER_SUPERSEDED:
     case LQ_ANSWER_BUSY:
     case LQ_ANSWER_FOUND:
+    case LQ_ANSWER_RESERVATION:
     case LQ_ANSWER_OPEN:
     case LQ_ANSWER_WITHDRAWN:
     case LQ_ANSWER_REFUSED:
@@ -103,42 +106,16 @@ static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_a
                                                                   : LQ_REASON_NO_LEADER;
 }
 
-static void put_found(const struct lq_request *request)
-{
-    const struct lq_who_result *found = request->found;
-    size_t name_len = request->session->supports_level_3
-                          ? found->name_len
-                          : lq_name_len_without_address(found->name, found->name_len);
-    lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_WHO,
-                                                        .index = request->index,
-                                                        .holders = found->n_holders,
-                                                        .limit = found->limit,
-                                                        .waiters = found->n_waiters,
-                                                        .held_ms = found->held_ms,
-                                                        .lease_ms = found->left_ms,
-                                                        .name_len = (uint8_t)name_len,
-                                                        .name = found->name,
-                                                        .key = request->key,
-                                                        .key_len = request->key_len});
-}
-
-static void put_checked(const struct lq_request *request)
-{
-    const struct lq_who_result *found = request->found;
-    lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_CHECK,
-                                                        .owner = request->owner,
-                                                        .is_held = found->n_holders > 0,
-                                                        .lease_ms = found->left_ms,
-                                                        .slot = found->slot,
-                                                        .key = request->key,
-                                                        .key_len = request->key_len});
-}
-
 static void put_answer(const struct lq_request *request, const struct lq_answer *answer)
 {
     uint8_t op = answer_op(answer->kind);
     if (answer->kind == LQ_ANSWER_CANCELLED && request->cancel_reason != LQ_REASON_NONE) {
         lq_session_refuse(request->session, request, (enum lq_wire_reason)request->cancel_reason);
+    } else if (answer->kind == LQ_ANSWER_GRANTED && request->count > 0) {
+        lq_request_put_slots(request, answer->token);
+    } else if (answer->kind == LQ_ANSWER_BUSY && answer->cause == LQ_REASON_OTHER_POOL &&
+               request->frame_op == LQ_OP_POOL) {
+        lq_request_put_mismatch(request);
     } else if (answer->kind == LQ_ANSWER_BUSY) {
         lq_session_put_busy(request->session,
                             &(struct lq_frame){.op = request->frame_op,
@@ -149,14 +126,13 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     } else if (op != 0) {
         bool is_grant = answer->kind == LQ_ANSWER_GRANTED;
         lq_session_put(request->session,
-                       &(struct lq_frame){.op = is_grant && request->pool != 0 ? LQ_OP_SLOT : op,
-                                          .slot = request->slot,
+                       &(struct lq_frame){.op = op,
                                           .owner = request->owner,
                                           .token = is_grant ? answer->token : request->token,
                                           .key = request->key,
                                           .key_len = request->key_len});
     } else if (answer->kind == LQ_ANSWER_FOUND) {
-        (request->frame_op == LQ_OP_CHECK ? put_checked : put_found)(request);
+        lq_request_put_found(request);
     } else {
         lq_session_refuse(request->session, request, reason_of(request, answer->kind));
     }
@@ -211,7 +187,7 @@ static bool is_undeliverable(const struct lq_request *request, const struct lq_a
            (!can_respond(session) || (request->was_queued && lq_session_is_drained(session)));
 }
 
-/* Records an outcome in the latency histograms, or in the state of a forced release. */
+/* Records an outcome in the latency histograms, or in the state of an operator's request. */
 static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
 {
     const struct lq_request *request = answer->request;
@@ -220,8 +196,8 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
         lq_histogram_add(answer->kind == LQ_ANSWER_GRANTED ? &counters->until_granted
                                                            : &counters->until_not_granted,
                          1000 * (hub->now_ms - request->submitted_ms));
-    } else if (request->force != NULL) {
-        lq_force_release_complete(request->force, answer->kind);
+    } else if (request->operation != NULL) {
+        lq_operator_request_complete(answer);
     }
 }
 
@@ -342,6 +318,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_UNCHANGED:
     case LQ_ANSWER_NOT_HELD:
     case LQ_ANSWER_FOUND:
+    case LQ_ANSWER_RESERVATION:
     case LQ_ANSWER_REFUSED:
     case LQ_ANSWER_TOO_LONG:
     case LQ_ANSWER_QUARANTINED:

@@ -53,8 +53,9 @@ struct lq_request *lq_requests_release_unsent(struct lq_session *session,
                                               const struct lq_frame *grant)
 {
     struct lq_hub *hub = session->hub;
-    struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
-    request->op = LQ_OP_RELEASE;
+    struct lq_frame release = {
+        .op = LQ_OP_RELEASE, .token = grant->token, .key = grant->key, .key_len = grant->key_len};
+    struct lq_request *request = lq_request_new(hub, &release, caller_of(session));
     hub->counters.taken_back++;
     lq_requests_add_orphan(hub, request);
     return request;

@@ -156,7 +156,8 @@ static bool is_busy(const struct lq_frame *answer)
 {
     return answer->op == LQ_OP_BUSY ||
            (lq_op_is_acquire(answer->failed_op) && answer->code != LQ_REASON_SUPERSEDED &&
-            answer->code != LQ_REASON_SILENT && answer->code != LQ_REASON_OTHER_POOL);
+            answer->code != LQ_REASON_SILENT && answer->code != LQ_REASON_OTHER_POOL &&
+            answer->code != LQ_REASON_NEEDS_LIST);
 }
 
 static void count_answer(struct lq_hub *hub, const struct lq_frame *answer)

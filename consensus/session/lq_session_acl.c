@@ -15,7 +15,7 @@ void lq_session_set_names(struct lq_session *session, const char *names, const c
 
 static struct lq_need need_of(uint8_t op, const uint8_t *key, size_t key_len)
 {
-    bool is_read = op == LQ_OP_WHO || op == LQ_OP_WATCH;
+    bool is_read = op == LQ_OP_WHO || op == LQ_OP_DETAILS || op == LQ_OP_WATCH;
     return (struct lq_need){.right = is_read ? LQ_RIGHT_SEE : LQ_RIGHT_LOCK,
                             .kind = LQ_NEED_KEY,
                             .key = key,
@@ -46,6 +46,12 @@ bool lq_session_is_authorized(const struct lq_session *session, const struct lq_
 {
     struct lq_need need = need_of(frame->op, frame->key, frame->key_len);
     return frame->op == LQ_OP_CANCEL || is_allowed(session, &need);
+}
+
+bool lq_session_may_see(const struct lq_session *session, const uint8_t *key, size_t key_len)
+{
+    struct lq_need need = need_of(LQ_OP_WHO, key, key_len);
+    return is_allowed(session, &need);
 }
 
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)

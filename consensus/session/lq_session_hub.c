@@ -30,10 +30,10 @@
 #define KEEP_CHUNKS   512
 #define KEEP_CARRIES  512
 
-/* The maximum length of key plus value for each size class of requests. The lengths double, so at
+/* The maximum length of key, value and slots for each size class of requests. The lengths double, so at
  * most half of a long key's space is wasted. */
-static const size_t request_key_len[REQUEST_SIZES] = {64,  128,        256,
-                                                      512, LQ_KEY_MAX, LQ_KEY_MAX + LQ_VALUE_MAX};
+static const size_t request_key_len[REQUEST_SIZES] = {
+    64, 128, 256, 512, LQ_KEY_MAX, LQ_KEY_MAX + LQ_VALUE_MAX + 2 * LQ_POOL_COUNT_MAX};
 
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)
 {

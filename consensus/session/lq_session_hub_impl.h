@@ -98,6 +98,7 @@ struct lq_hub {
     bool is_shutting_down; /* set by lq_hub_announce_shutdown */
     uint64_t instance;     /* ID of the cluster instance, as last reported to clients */
     uint64_t unread_total;
+    uint32_t list_bytes; /* see LQ_PENDING_LISTS_BYTES */
     /* True if, in the latest event loop iteration, `unread_total` had reached its limit.
      * `unread_total` is the total size of the responses that clients have not read. */
     bool is_over_total;
@@ -109,13 +110,13 @@ struct lq_hub {
     struct lq_admission admission;
     /* Requests submitted since the last event loop iteration that had room for cancellations. */
     uint64_t n_since_cancels;
-    /* Release requests that belong to no session: forced releases, and releases of locks whose
+    /* Requests that belong to no session: those of operators, and releases of locks whose
      * grant could not be delivered. */
     struct lq_list orphans;
     struct lq_admission_group orphan_group; /* orphans are admitted like one more client */
     struct lq_admission_queue orphan_queue;
     /* Estimated cost of the input since the last event loop iteration: 1 per frame, plus 1 per 16
-     * bytes of client name. */
+     * bytes of client name, plus that of lists. */
     uint64_t input_work;
     struct lq_map by_owner;
     struct lq_list unindexed; /* waiting acquires that are not in `by_owner` yet, oldest first */
@@ -209,13 +210,24 @@ void lq_margin_track(struct lq_hub *hub, struct lq_request *request);
  * has ended. */
 bool lq_margin_advance(struct lq_hub *hub, struct lq_request *request);
 
+/* ---- lq_request_pool.c and lq_request_query.c: pools and holder queries. */
+
+/* Accounts for the list of an acquire that is about to be added, until lq_request_drop_list. Returns
+ * false if there is no room for it. */
+bool lq_session_charge_list(struct lq_session *session, size_t len);
+
+/* These functions respond with a grant of slots, a mismatch, and the result of a query. */
+void lq_request_put_slots(const struct lq_request *request, uint64_t token);
+void lq_request_put_mismatch(const struct lq_request *request);
+void lq_request_put_found(const struct lq_request *request);
+
 /* ---- lq_request_queue.c: requests that await admission. */
 
 /* Creates a request from a decoded frame and queues it. The hub owns the result. */
 struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
                                    const struct lq_frame *frame);
 
-/* Queues a release that belongs to no session. */
+/* Queues a request that belongs to no session. */
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
 
 /* Releases a lock whose grant never reached the client. `grant` is the frame that was not sent. The
@@ -230,10 +242,10 @@ void lq_requests_submit_ended(struct lq_hub *hub);
 /* Submits as many queued requests as admission allows. */
 void lq_requests_submit(struct lq_hub *hub);
 
-/* ---- lq_force_release.c */
+/* ---- lq_operator_request.c */
 
-/* Records the backend's final answer as the outcome of a forced release. */
-void lq_force_release_complete(struct lq_force_release *force, enum lq_answer_kind kind);
+/* Records the backend's final answer as the outcome of an operator's request. */
+void lq_operator_request_complete(const struct lq_answer *answer);
 
 /* ---- lq_session.c */
 
@@ -333,6 +345,8 @@ bool lq_session_check_watch_quota(const struct lq_session *session);
 /* ---- lq_session_acl.c: checking requests against the ACL. */
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
+
+bool lq_session_may_see(const struct lq_session *session, const uint8_t *key, size_t key_len);
 
 /* Reports to the I/O layer that the ACL denies `frame`. */
 void lq_session_report_denial(const struct lq_session *session, const struct lq_frame *frame);

@@ -55,6 +55,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (lq_op_level(frame->op) > 1) {
         enum lq_wire_reason fault = validate(hub, frame);
         session->supports_failed = true;
+        hub->input_work += frame->list_len / LQ_ITERATION_LIST_BYTES;
         if (fault != LQ_REASON_NONE) {
             return refuse(session, frame, fault);
         }
@@ -62,6 +63,8 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (session->n_pending < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
         if (frame->op == LQ_OP_WATCH) {
             lq_watch_start(session, frame);
+        } else if (frame->list_len > 0 && !lq_session_charge_list(session, frame->list_len)) {
+            lq_session_put_busy(session, frame, LQ_REASON_NONE);
         } else {
             (void)lq_requests_add(hub, session, frame);
         }

@@ -135,11 +135,13 @@ static uint64_t request_id(const struct lq_frame *frame)
     case LQ_OP_SHARE:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_POOL:
     case LQ_OP_ABANDON:
     case LQ_OP_WATCH:
     case LQ_OP_CHECK:
         return frame->owner;
     case LQ_OP_WHO:
+    case LQ_OP_DETAILS:
         return frame->index;
     default:
         return frame->token;

@@ -110,6 +110,11 @@
 /* Maximum number of pending requests per connection. */
 #define LQ_REQUESTS_DEFAULT 65536
 
+/* Maximum size of the lists of pools in acquires that the lock table has yet to see, per server and per
+ * identity. A further acquire with a list is busy. The latter allows 1,024 of the largest lists. */
+#define LQ_PENDING_LISTS_BYTES              (64 << 20)
+#define LQ_PENDING_LISTS_BYTES_PER_IDENTITY (16 << 20)
+
 /* The server stops reading from a connection when the client has this many bytes of unread
  * responses. */
 #define LQ_UNREAD_BYTES_DEFAULT (UINT64_C(64) << 20)
@@ -193,6 +198,9 @@
 
 /* Estimated cost of one system call (read, write, accept or close), in units of work. */
 #define LQ_ITERATION_CALL_COST 8
+
+/* Validating this many bytes of a pool's list costs one unit of work. */
+#define LQ_ITERATION_LIST_BYTES 128
 
 /* Maximum number of bytes per read from a connection. One read holds at most 819 requests, so an
  * event loop iteration can exceed LQ_ITERATION_WORK by that many. */

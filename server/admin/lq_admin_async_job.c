@@ -34,7 +34,7 @@ void lq_admin_job_free(struct lq_admin_job *job)
     if (job != NULL) {
         stop(job);
         lq_buffer_done(&job->search.found);
-        lq_force_release_drop(job->force);
+        lq_operator_request_drop(job->force);
         lq_admin_scan_free(job->scan);
         lq_admin_snapshot_drop(job);
         lq_free(job);

@@ -15,16 +15,16 @@
 static bool submit(void *context, const struct lq_grant_match *match)
 {
     struct lq_admin_scan *scan = context;
-    lq_force_release_add(scan->force, scan->view->sessions, match->key, match->key_len,
-                         match->holder.token);
+    lq_operator_release(scan->force, scan->view->sessions, match->key, match->key_len,
+                        match->holder.token);
     scan->release.batch_bytes += match->key_len;
-    return scan->force->counts[LQ_FORCE_RELEASE_PENDING] < BATCH_GRANTS &&
+    return scan->force->counts[LQ_OPERATOR_PENDING] < BATCH_GRANTS &&
            scan->release.batch_bytes < BATCH_KEY_BYTES;
 }
 
-static uint64_t count_unknown(const struct lq_force_release *force)
+static uint64_t count_unknown(const struct lq_operator_request *force)
 {
-    return force->counts[LQ_FORCE_RELEASE_UNKNOWN] + force->counts[LQ_FORCE_RELEASE_PENDING];
+    return force->counts[LQ_OPERATOR_UNKNOWN] + force->counts[LQ_OPERATOR_PENDING];
 }
 
 /* Logs one line for the whole request. The lines for individual grants are rate-limited, so they
@@ -32,9 +32,9 @@ static uint64_t count_unknown(const struct lq_force_release *force)
 static void audit(const struct lq_admin_scan *scan)
 {
     const struct lq_grant_filter *filter = &scan->grants.filter;
-    const struct lq_force_release *force = scan->force;
+    const struct lq_operator_request *force = scan->force;
     const struct lq_caller *by = force->caller;
-    uint64_t released = force->counts[LQ_FORCE_RELEASE_RELEASED];
+    uint64_t released = force->counts[LQ_OPERATOR_RELEASED];
     if (released + count_unknown(force) > 0) {
         lq_log(LQ_LOG_WARN, "locks were released by force", LQ_NUMBER("released", released),
                LQ_NUMBER("unknown", count_unknown(force)), LQ_NUMBER("up_to", filter->max_token),
@@ -50,12 +50,12 @@ static void audit(const struct lq_admin_scan *scan)
 static struct lq_admin_response respond(const struct lq_admin_scan *scan,
                                         const struct lq_grant_cursor *next, const char *problem)
 {
-    const struct lq_force_release *force = scan->force;
+    const struct lq_operator_request *force = scan->force;
     struct lq_admin_response response = lq_admin_success(LQ_STATUS_OK, problem != NULL ? "stopped"
                                                                        : next != NULL  ? "more"
                                                                                       : "released");
-    lq_json_set_number(response.json, "released", force->counts[LQ_FORCE_RELEASE_RELEASED]);
-    lq_json_set_number(response.json, "not_held", force->counts[LQ_FORCE_RELEASE_NOT_HELD]);
+    lq_json_set_number(response.json, "released", force->counts[LQ_OPERATOR_RELEASED]);
+    lq_json_set_number(response.json, "not_held", force->counts[LQ_OPERATOR_NOT_HELD]);
     lq_json_set_number(response.json, "unknown", count_unknown(force));
     lq_admin_scan_set_next(response.json, next);
     lq_json_set_text(response.json, "message", problem == NULL ? "" : problem);
@@ -74,10 +74,10 @@ static struct lq_admin_response collect(struct lq_admin_job *job, const struct l
 {
     struct lq_admin_scan *scan = job->scan;
     const uint64_t *counts = scan->force->counts;
-    if (counts[LQ_FORCE_RELEASE_PENDING] > 0) {
+    if (counts[LQ_OPERATOR_PENDING] > 0) {
         return (struct lq_admin_response){0};
     }
-    if (counts[LQ_FORCE_RELEASE_REFUSED] + counts[LQ_FORCE_RELEASE_UNKNOWN] > 0) {
+    if (counts[LQ_OPERATOR_REFUSED] + counts[LQ_OPERATOR_UNKNOWN] > 0) {
         return respond(scan, &scan->release.batch_start, "the node lost contact with the leader");
     }
     job->is_waiting = false;

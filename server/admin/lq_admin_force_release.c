@@ -51,19 +51,20 @@ static bool is_still_shown(const struct lq_admin_job *job, const struct lq_node_
 static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     switch (job->force->outcome) {
-    case LQ_FORCE_RELEASE_RELEASED:
+    case LQ_OPERATOR_RELEASED:
         if (is_still_shown(job, view)) {
             break;
         }
         return lq_admin_success(LQ_STATUS_OK, "released");
-    case LQ_FORCE_RELEASE_NOT_HELD:
+    case LQ_OPERATOR_NOT_HELD:
         return lq_admin_error(LQ_STATUS_CONFLICT, "not_held",
                               "nothing was released: that token does not currently hold the key");
-    case LQ_FORCE_RELEASE_REFUSED:
+    case LQ_OPERATOR_REFUSED:
         return unavailable("the request did not reach a leader");
-    case LQ_FORCE_RELEASE_UNKNOWN:
+    case LQ_OPERATOR_UNKNOWN:
         return lq_admin_force_unknown();
-    case LQ_FORCE_RELEASE_PENDING:
+    case LQ_OPERATOR_DECIDED:
+    case LQ_OPERATOR_PENDING:
         break;
     }
     return (struct lq_admin_response){0};
@@ -74,7 +75,7 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
 /* Parses one body field. The strings in `params` point into the body. The token must be a string,
  * because a JSON number may have been rounded to a neighboring token. */
 static void parse_field(struct lq_admin_query *query, const char *name, const json_t *value,
-                        struct lq_force_release_params *params, uint64_t *ret_token)
+                        struct lq_operator_params *params, uint64_t *ret_token)
 {
     const char *text = json_string_value(value);
     if (ret_token != NULL && strcmp(name, "token") == 0) {
@@ -121,13 +122,13 @@ static struct lq_admin_response check_server(const struct lq_admin_request *requ
     return (struct lq_admin_response){0};
 }
 
-struct lq_force_release *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token)
+struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token)
 {
     const struct lq_admin_request *request = query->request;
     const char *requester = request->names != NULL ? request->names : request->address, *name;
     char who[LQ_NAME_MAX + 1];
-    struct lq_force_release_params params = {.address = who, .by = request->by, .reason = ""};
-    struct lq_force_release *force = NULL;
+    struct lq_operator_params params = {.address = who, .by = request->by, .reason = ""};
+    struct lq_operator_request *force = NULL;
     struct lq_admin_response error;
     json_t *body = lq_admin_body(request, &error), *value;
     if (body == NULL) {
@@ -145,7 +146,7 @@ struct lq_force_release *lq_admin_force_begin(struct lq_admin_query *query, uint
     }
     if (lq_admin_query_end(query)) {
         query->fault = check_server(request);
-        force = query->fault.status == 0 ? lq_force_release_new(&params) : NULL;
+        force = query->fault.status == 0 ? lq_operator_request_new(&params) : NULL;
     }
     json_decref(body);
     return force;
@@ -160,6 +161,6 @@ struct lq_admin_response lq_admin_force(const struct lq_admin_request *request)
     if (job.force == NULL) {
         return query.fault;
     }
-    lq_force_release_add(job.force, request->view->sessions, job.key, job.key_len, job.token);
+    lq_operator_release(job.force, request->view->sessions, job.key, job.key_len, job.token);
     return lq_admin_defer(&job);
 }

@@ -134,7 +134,7 @@ void lq_admin_scan_free(struct lq_admin_scan *scan)
     if (scan != NULL) {
         json_decref(scan->rows);
         json_decref(scan->identities);
-        lq_force_release_drop(scan->force);
+        lq_operator_request_drop(scan->force);
         lq_free(scan);
     }
 }

@@ -34,8 +34,8 @@ struct lq_admin_scan {
             bool is_scanned; /* the latest batch is the last one */
         } release;
     };
-    json_t *identities;             /* summary: the number of grants of each identity */
-    struct lq_force_release *force; /* release: the outcomes */
+    json_t *identities;                /* summary: the number of grants of each identity */
+    struct lq_operator_request *force; /* release: the outcomes */
 };
 
 /* Consumes the parameter `holder`. An empty value is an error rather than "any holder", because it
@@ -73,8 +73,8 @@ json_t *lq_admin_match_row(const struct lq_node_view *view, const struct lq_gran
 /* Parses the body of a forced release, and starts it without any grants (lq_admin_force_release.c).
  * `ret_token` receives the required field "token"; if it is NULL, that field is not allowed. Ends
  * the query, and returns NULL with the error in `query->fault` if it is invalid or the server cannot
- * release locks now. The caller must pass the result to lq_force_release_drop. */
-struct lq_force_release *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token);
+ * release locks now. The caller must pass the result to lq_operator_request_drop. */
+struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token);
 
 /* Returns why this server cannot submit a forced release now, or NULL if it can. */
 const char *lq_admin_force_obstacle(const struct lq_node_view *view);

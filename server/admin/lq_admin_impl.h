@@ -32,7 +32,6 @@
 #include "lq_address.h"
 #include "lq_admin.h"
 #include "lq_eviction.h"
-#include "lq_force_release.h"
 #include "lq_handshaker.h"
 #include "lq_http_head.h"
 #include "lq_http_parser.h"
@@ -41,6 +40,7 @@
 #include "lq_link_tiebreak_backoff.h"
 #include "lq_list.h"
 #include "lq_listing.h"
+#include "lq_operator_request.h"
 #include "lq_stream.h"
 #include "lq_web_guard.h"
 
@@ -298,7 +298,7 @@ struct lq_admin_job {
     struct lq_history_search search; /* for /v1/history */
     const char *names;               /* for /v1/activity: the requester's certificate names */
     struct lq_moment as_of;
-    struct lq_force_release *force;     /* for a forced release; owned by the job */
+    struct lq_operator_request *force;  /* for a forced release; owned by the job */
     struct lq_admin_download *download; /* for /v1/snapshot; owned by the job */
 
     struct lq_admin *admin;

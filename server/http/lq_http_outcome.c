@@ -69,6 +69,7 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
         return lq_http_fail(
             ret_error, LQ_HTTP_UNKNOWN, "",
             "this attempt was already received, superseded or abandoned; " NEXT_ATTEMPT);
+    case LQ_REASON_NEEDS_LIST:
     case LQ_REASON_OTHER_POOL:
         return lq_http_fail(
             ret_error, LQ_HTTP_POOL_MISMATCH, "pool",

@@ -1,6 +1,6 @@
 /* Admin commands other than membership changes (sim_operator.c) and raising the feature level
  * (sim_upgrade.c). Like the command line, each repeats its request until it is done or refused. */
-#include "lq_force_release.h"
+#include "lq_operator_request.h"
 #include "lq_revocation_log.h"
 #include "sim_checks.h"
 #include "sim_client_key_names.h"
@@ -84,9 +84,9 @@ static bool request_backup(struct sim *sim, const struct sim_command *command)
 /* Frees a grant that its client never received. Any other holder would rightly fail the checks. */
 static bool request_force_release(struct sim *sim, const struct sim_command *command)
 {
-    static const struct lq_force_release_params params = {.address = "ops", .by = "", .reason = ""};
+    static const struct lq_operator_params params = {.address = "ops", .by = "", .reason = ""};
     const struct lq_replica *replica = reach(sim, command->node);
-    struct lq_force_release *force;
+    struct lq_operator_request *force;
     uint8_t name[SIM_KEY_NAME];
     uint64_t token;
     uint32_t key;
@@ -97,10 +97,9 @@ static bool request_force_release(struct sim *sim, const struct sim_command *com
     if (!sim_checks_find_lost_grant(sim->checks, &key, &token)) {
         return false;
     }
-    force = lq_force_release_new(&params);
-    lq_force_release_add(force, sim->nodes[command->node].hub, name, sim_key_name(key, name),
-                         token);
-    lq_force_release_drop(force);
+    force = lq_operator_request_new(&params);
+    lq_operator_release(force, sim->nodes[command->node].hub, name, sim_key_name(key, name), token);
+    lq_operator_request_drop(force);
     return true;
 }
 

@@ -192,6 +192,9 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
     case LQ_OP_FAILED:
+    case LQ_OP_POOL:
+    case LQ_OP_MISMATCH:
+    case LQ_OP_DETAILS:
     case LQ_OP_INSTANCE:
         return 0;
     }

@@ -34,6 +34,9 @@ uint64_t lq_operation_match_id(const struct lq_operation *request)
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
+    case LQ_OP_MISMATCH:
+    case LQ_OP_DETAILS:
     case LQ_OP_UNWATCH:
         LQ_BUG("this opcode is not a request step");
     }

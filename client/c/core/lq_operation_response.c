@@ -339,6 +339,9 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_CHECK:
         checked(core, request, frame, now_ms);
         break;
+    case LQ_OP_POOL:
+    case LQ_OP_MISMATCH:
+    case LQ_OP_DETAILS:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
     case LQ_OP_UNWATCH:

@@ -4,7 +4,7 @@
  * no matter which earlier entries are still uncommitted when the leader builds the entry. Each test
  * runs at every feature level that has shared locks. */
 #include "lq_feature_level.h"
-#include "lq_force_release.h"
+#include "lq_operator_request.h"
 #include "lq_test.h"
 #include "support/replica_fixture.h"
 
@@ -47,7 +47,7 @@ enum request { ACQUIRE, WHO, RELEASE, FORCE_RELEASE, N_REQUESTS };
  * `n_live` holders remain. */
 static void assert_gone(enum request request, unsigned token, unsigned n_live)
 {
-    struct lq_force_release *force = NULL;
+    struct lq_operator_request *force = NULL;
     struct lq_frame answer;
     if (request == ACQUIRE) {
         lq_rig_send_text(other, "S 0 5000 %u 99 key", n_live + 1);
@@ -56,14 +56,14 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
     } else if (request == RELEASE) {
         lq_rig_send_text(other, "R %u key", token);
     } else {
-        force = lq_force_release_new(&(struct lq_force_release_params){"operator", "", ""});
-        lq_force_release_add(force, nodes.nodes[1].hub, (const uint8_t *)"key", 3,
-                             nodes.wall_us + token);
+        force = lq_operator_request_new(&(struct lq_operator_params){"operator", "", ""});
+        lq_operator_release(force, nodes.nodes[1].hub, (const uint8_t *)"key", 3,
+                            nodes.wall_us + token);
     }
     resume_commits();
     if (force != NULL) {
-        ck_assert_int_eq(force->outcome, LQ_FORCE_RELEASE_NOT_HELD);
-        lq_force_release_drop(force);
+        ck_assert_int_eq(force->outcome, LQ_OPERATOR_NOT_HELD);
+        lq_operator_request_drop(force);
         return;
     }
     ck_assert(lq_rig_next(other, &answer));

@@ -3,8 +3,8 @@
  * cases. */
 #include "lq_engine.h"
 #include "lq_feature_level.h"
-#include "lq_force_release.h"
 #include "lq_journal.h"
+#include "lq_operator_request.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
 #include "support/replica_fixture.h"
@@ -204,12 +204,12 @@ static void force_release(const struct grant *grant)
 {
     char text[LQ_NAME_MAX + 1];
     const char *key = key_text(grant->key);
-    struct lq_force_release *force;
+    struct lq_operator_request *force;
     (void)snprintf(text, sizeof text, "%0*d", LQ_NAME_MAX, 1);
-    force = lq_force_release_new(&(struct lq_force_release_params){"operator", text, text});
-    lq_force_release_add(force, nodes.nodes[PICK(1, 2, 3)].hub, (const uint8_t *)key, strlen(key),
-                         nodes.wall_us + grant->token);
-    lq_force_release_drop(force);
+    force = lq_operator_request_new(&(struct lq_operator_params){"operator", text, text});
+    lq_operator_release(force, nodes.nodes[PICK(1, 2, 3)].hub, (const uint8_t *)key, strlen(key),
+                        nodes.wall_us + grant->token);
+    lq_operator_request_drop(force);
 }
 
 /* Makes one request for each recorded grant, newest first: a release, a forced release, a holder

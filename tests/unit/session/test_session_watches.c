@@ -1,6 +1,6 @@
 /* Tests watches with the standalone backend: their events, and the ways in which they end. */
-#include "lq_force_release.h"
 #include "lq_limits.h"
+#include "lq_operator_request.h"
 #include "lq_test.h"
 #include "support/session_scripted_backend.h"
 
@@ -74,8 +74,8 @@ LQ_TEST(a_grant_after_a_cancel_causes_an_event)
 
 LQ_TEST(only_mode_0_and_1_report_a_forced_release)
 {
-    struct lq_force_release *force =
-        lq_force_release_new(&(struct lq_force_release_params){"", "", ""});
+    struct lq_operator_request *force =
+        lq_operator_request_new(&(struct lq_operator_params){"", "", ""});
     send(b, "O 1 7 k; O 2 8 k; O 3 9 k");
     LQ_RECEIVES(b, "F O 2 9 k; O 7 0 '' '' k; O 8 0 '' '' k");
     send(a, "A 0 9 1 k; R 1 k; A 0 1 2 k");
@@ -83,8 +83,8 @@ LQ_TEST(only_mode_0_and_1_report_a_forced_release)
     send(a, "A 0 9 3 k");
     send(c, "O 0 5 k");
     LQ_RECEIVES(b, "");
-    lq_force_release_add(force, rig->hub, (const uint8_t *)"k", 1, 3);
-    lq_force_release_drop(force);
+    lq_operator_release(force, rig->hub, (const uint8_t *)"k", 1, 3);
+    lq_operator_request_drop(force);
     lq_rig_run_until_idle(rig);
     LQ_RECEIVES(b, "O 7 0 '' '' k");
     LQ_RECEIVES(c, "O 5 1 '' '' k; O 5 0 '' '' k");

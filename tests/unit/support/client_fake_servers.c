@@ -386,6 +386,9 @@ void serve(int index, const struct lq_frame *frame)
         serve_check(conn, frame);
         break;
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
+    case LQ_OP_MISMATCH:
+    case LQ_OP_DETAILS:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:

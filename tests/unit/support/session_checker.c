@@ -135,6 +135,7 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
         return check_grant(watch, watched, request, answer);
     case LQ_OP_RELEASE:
         lq_grants_released(&watch->grants, answer->token);
@@ -150,6 +151,7 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
                    : "EXTEND_ONLY response to another request, or out of order";
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
+    case LQ_OP_MISMATCH:
     case LQ_OP_NOT_HELD:
     case LQ_OP_PING:
     case LQ_OP_CANCEL:
@@ -165,6 +167,8 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     case LQ_OP_INSTANCE:
     case LQ_OP_WATCH:
     case LQ_OP_UNWATCH:
+        break;
+    case LQ_OP_DETAILS: /* pools of different sizes may have more holders than the smallest has slots */
         break;
     case LQ_OP_WHO:
         return answer->index < answer->holders && answer->holders > answer->limit

@@ -4,6 +4,7 @@
 
 #include "lq_check.h"
 #include "lq_limits.h"
+#include "lq_pool_digest.h"
 #include "lq_request.h"
 #include "word_parser.h"
 
@@ -46,6 +47,27 @@ static void share(const char **at, struct lq_frame *frame)
         frame->value_len = (uint16_t)(*at - (const char *)frame->value);
     }
     key(at, frame);
+}
+
+/* Parses the pool of a POOL request. Its list is valid until the next call. */
+static void pool(const char **at, struct lq_frame *frame)
+{
+    static uint8_t list[LQ_LIST_BYTES_MAX];
+    const char *word = lq_words_next(at), *items = word + (*word == '?');
+    size_t len = (size_t)(*at - items);
+    frame->has_list = items[len - 1] == ',';
+    if (!frame->has_list) {
+        frame->limit = (uint16_t)strtoul(word, NULL, 10);
+        frame->pool = lq_pool_size_digest(frame->limit);
+        return;
+    }
+    for (size_t i = 0; i < len; i++) {
+        frame->limit = (uint16_t)(frame->limit + (items[i] == ','));
+        list[i] = items[i] == ',' ? '\n' : (uint8_t)items[i];
+    }
+    frame->pool = lq_pool_list_digest(list, len, frame->limit);
+    frame->list = list;
+    frame->list_len = items == word ? (uint16_t)len : 0;
 }
 
 static struct lq_frame request_of(const char **at)
@@ -92,6 +114,15 @@ static struct lq_frame request_of(const char **at)
     case LQ_OP_CLAIM:
         share(at, &frame);
         break;
+    case LQ_OP_POOL:
+        frame.wait_ms = (uint32_t)lq_words_number(at);
+        frame.lease_ms = (uint32_t)lq_words_number(at);
+        frame.count = (uint8_t)lq_words_number(at);
+        frame.owner = lq_words_number(at);
+        frame.claim = lq_words_claim(at);
+        pool(at, &frame);
+        key(at, &frame);
+        break;
     case LQ_OP_ABANDON:
         frame.owner = lq_words_number(at);
         frame.claim = lq_words_claim(at);
@@ -104,6 +135,8 @@ static struct lq_frame request_of(const char **at)
         key(at, &frame);
         break;
     case LQ_OP_WHO:
+    case LQ_OP_DETAILS:
+        frame.kind = frame.op == LQ_OP_DETAILS ? (uint8_t)lq_words_number(at) : 0;
         frame.index = (uint16_t)lq_words_number(at);
         key(at, &frame);
         break;
@@ -113,6 +146,7 @@ static struct lq_frame request_of(const char **at)
         key(at, &frame);
         break;
     case LQ_OP_SLOT:
+    case LQ_OP_MISMATCH:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
@@ -157,7 +191,8 @@ static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {
     bool is_about_token = answer->op == LQ_OP_FAILED && !lq_op_is_acquire(answer->failed_op) &&
                           answer->failed_op != LQ_OP_WHO && answer->failed_op != LQ_OP_WATCH &&
-                          answer->failed_op != LQ_OP_ABANDON && answer->failed_op != LQ_OP_CHECK;
+                          answer->failed_op != LQ_OP_ABANDON && answer->failed_op != LQ_OP_CHECK &&
+                          answer->failed_op != LQ_OP_DETAILS;
     if (answer->token > token_base) {
         answer->token -= token_base;
     }
@@ -196,6 +231,38 @@ __attribute__((format(printf, 2, 3))) static void append_text(struct lq_rig_byte
     lq_rig_append(text, script, (size_t)len);
 }
 
+/* Returns the slots of a POOL response or the items of a DETAILS response, until the next call. */
+static const char *slots_of(const struct lq_frame *answer)
+{
+    static char text[2 * LQ_ITEMS_BYTES_MAX];
+    struct lq_reader reader = lq_reader_of(answer->slots, answer->slots_len);
+    size_t len = 0;
+    text[0] = '\0';
+    while (reader.left > 0 && !reader.failed) {
+        len += (size_t)sprintf(text + len, "%s%u", len > 0 ? "," : "", lq_read_u16(&reader));
+        if (answer->op == LQ_OP_DETAILS) {
+            uint8_t item_len = lq_read_u8(&reader);
+            len += (size_t)sprintf(text + len, "=%.*s", item_len,
+                                   (const char *)lq_read_bytes(&reader, item_len));
+        }
+    }
+    return text;
+}
+
+static void write_holder(struct lq_rig_bytes *text, const struct lq_frame *answer)
+{
+    char details[LQ_FRAME_MAX] = "";
+    if (answer->op == LQ_OP_DETAILS) {
+        (void)snprintf(details, sizeof details, "%u '%.*s' %s%s", answer->reservations,
+                       answer->reason_len, (const char *)answer->reason, slots_of(answer),
+                       answer->items_len > 0 ? " " : "");
+    }
+    append_text(text, "%c %u %u %u %u %" PRId64 " %u '%.*s' %s%.*s", answer->op, answer->index,
+                answer->holders, answer->limit, answer->waiters, (int64_t)answer->held_ms,
+                answer->lease_ms, answer->name_len, (const char *)answer->name, details,
+                answer->key_len, (const char *)answer->key);
+}
+
 static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answer)
 {
     int len = answer->key_len;
@@ -208,6 +275,14 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_SLOT:
         append_text(text, "G %" PRIu64 " %" PRIu64 " %u %.*s", answer->token, answer->owner,
                     answer->slot, len, start);
+        break;
+    case LQ_OP_POOL:
+        append_text(text, "J %" PRIu64 " %" PRIu64 " %s %.*s", answer->token, answer->owner,
+                    slots_of(answer), len, start);
+        break;
+    case LQ_OP_MISMATCH:
+        append_text(text, "M %" PRIu64 " '%.*s' %.*s", answer->owner, answer->text_len,
+                    (const char *)answer->text, len, start);
         break;
     case LQ_OP_CHECK:
         append_text(text, "H %" PRIu64 " %u %u %u %.*s", answer->owner, answer->is_held,
@@ -247,9 +322,8 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
         append_text(text, "E %u", answer->code);
         break;
     case LQ_OP_WHO:
-        append_text(text, "W %u %u %u %u %" PRId64 " %u '%.*s' %.*s", answer->index,
-                    answer->holders, answer->limit, answer->waiters, (int64_t)answer->held_ms,
-                    answer->lease_ms, answer->name_len, (const char *)answer->name, len, start);
+    case LQ_OP_DETAILS:
+        write_holder(text, answer);
         break;
     case LQ_OP_WATCH:
         append_text(text, "O %" PRIu64 " %u '%.*s' '%.*s' %.*s", answer->owner, answer->holders,

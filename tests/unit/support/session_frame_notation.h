@@ -19,6 +19,10 @@
  * An attempt of a claim is "Q wait_ms lease_ms limit owner claim key", and an abandon "Z owner claim
  * key" with the response "Z owner key". See lq_words_claim.
  * With a pool, the claim is followed by "#digest", and the grant is "G token owner slot key".
+ * A pool's acquire is "J wait_ms lease_ms count owner claim pool key". The pool is a size, or items that
+ * each end in a comma, after "?" if the list is not sent. The responses are "J token owner slots key" and
+ * "M owner 'text' key". "Y kind index key" receives the fields of W, and before the key
+ * "reservations 'reason' slot=item,...".
  * A check is "H token owner key", and its response "H owner held left_ms slot key".
  * A watch is "O mode id key", its end "U id key", and an event "O id holders 'name' 'value' key".
  * "P probe" is the ping that enables INFO and FAILED responses. */

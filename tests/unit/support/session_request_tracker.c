@@ -208,6 +208,8 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
+    case LQ_OP_MISMATCH:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
         return kind == LQ_OP_ACQUIRE && request->frame.owner == answer->owner &&
@@ -227,7 +229,8 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_FAILED:
         return is_failed(request, answer) && has_key(pending, request, answer);
     case LQ_OP_WHO:
-        return kind == LQ_OP_WHO && request->frame.index == answer->index &&
+    case LQ_OP_DETAILS:
+        return kind == answer->op && request->frame.index == answer->index &&
                has_key(pending, request, answer);
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
