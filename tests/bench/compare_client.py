@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """What the blocking client costs: its pairs of acquire and release per second, from one thread, beside those of the
 raw load generator on one connection, one request at a time, in turns on the same server. Prints both medians and the
-median of the ratios; exits with 1 if that is below the goal.
+median of the ratios; exits with 1 if that is below the goal. With --pool, it compares the client's pool of 256 named items with its
+semaphore of 256.
 
-    LOQUETD=path/to/loquetd tests/bench/compare_client.py [--rounds N] [--duration S] [--threads N]
+    LOQUETD=path/to/loquetd tests/bench/compare_client.py [--rounds N] [--duration S] [--threads N] [--pool]
 
 LOQUETD and LQ_BENCH name the programs (bench_client is beside lq_bench); the defaults are those of the release build.
 """
@@ -19,11 +20,12 @@ import lqbench
 import lqserver
 
 GOAL = 0.8
+POOL_GOAL = 0.9
 
 
-def client_pairs(endpoint, options):
+def client_pairs(endpoint, options, *kind):
     program = pathlib.Path(lqbench.find_bench()).with_name("bench_client")
-    command = [str(program), endpoint, str(options.duration), str(options.threads)]
+    command = [str(program), endpoint, str(options.duration), str(options.threads), *kind]
     return int(subprocess.run(command, check=True, capture_output=True, text=True, timeout=600).stdout)
 
 
@@ -37,18 +39,21 @@ def main():
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--duration", type=int, default=2, metavar="S")
     parser.add_argument("--threads", type=int, default=1, metavar="N")
+    parser.add_argument("--pool", action="store_true")
     options = parser.parse_args()
-    raw, client = [], []
+    first, second, goal = ("semaphore", "pool", POOL_GOAL) if options.pool else ("raw", "client", GOAL)
+    results: dict[str, list[float]] = {first: [], second: []}
     with lqserver.Server() as server:
         endpoint = "%s:%d" % server.address
         for number in range(options.rounds):
-            for measure, results in ((raw_pairs, raw), (client_pairs, client))[:: -1 if number % 2 else 1]:
-                results.append(measure(endpoint, options))
+            for name in (first, second)[:: -1 if number % 2 else 1]:
+                kind = [name] if options.pool else []
+                results[name].append(raw_pairs(endpoint, options) if name == "raw" else client_pairs(endpoint, options, *kind))
         server.stop()
-    ratio = statistics.median(a / b for a, b in zip(client, raw))
-    print("raw %.0f pairs/s, client %.0f pairs/s, ratio %.2f (goal %.2f)" % (
-        statistics.median(raw), statistics.median(client), ratio, GOAL))  # fmt: skip
-    return 0 if ratio >= GOAL else 1
+    ratio = statistics.median(a / b for a, b in zip(results[second], results[first]))
+    print("%s %.0f pairs/s, %s %.0f pairs/s, ratio %.2f (goal %.2f)" % (
+        first, statistics.median(results[first]), second, statistics.median(results[second]), ratio, goal))  # fmt: skip
+    return 0 if ratio >= goal else 1
 
 
 if __name__ == "__main__":

@@ -59,6 +59,8 @@ static const struct spec specs[] = {
     {"limit", NUMBER, AT(limit), 1, 65535, "N",
      "above 1, use one key as a semaphore of this size, also for --hold (1)"},
     {"pool", FLAG, AT(pool), 0, 0, NULL, "ask for a slot with each acquire"},
+    {"items", FLAG, AT(items), 0, 0, NULL,
+     "with --pool, give each slot a name of 40 bytes (feature level 5)"},
     {"duration", SECONDS, AT(duration_s), 0, 86400, "S",
      "time to measure; extended until there are as many results as slots (10)"},
     {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "warm-up time before measuring (1)"},
@@ -208,6 +210,10 @@ static int check_together(struct lq_bench_options *o)
     if ((o->limit > 1 || o->pool) && (!o->claims || o->protocol != LQ_BENCH_LOQUET)) {
         (void)fprintf(stderr,
                       "lq_bench: --limit and --pool require --claims and the protocol loquet\n");
+        return LQ_BENCH_USAGE;
+    }
+    if (o->items && (!o->pool || o->limit > LQ_BENCH_MAX_ITEMS)) {
+        (void)fprintf(stderr, "lq_bench: --items requires --pool and a --limit of at most 256\n");
         return LQ_BENCH_USAGE;
     }
     if (o->then_load && o->hold == 0) {

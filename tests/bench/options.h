@@ -32,6 +32,7 @@ enum lq_bench_sharing {
 };
 
 enum {
+    LQ_BENCH_MAX_ITEMS = 256, /* the longest list that a server stores */
     LQ_BENCH_MAX_SERVERS = 8, /* maximum number of server processes whose CPU time is summed */
 };
 
@@ -68,6 +69,7 @@ struct lq_bench_options {
     bool with_value;
     bool claims;
     bool pool;
+    bool items;
     bool then_load;
     bool json;
     bool echo_server;

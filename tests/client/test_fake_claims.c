@@ -2,6 +2,7 @@
 #include "loquet_testing.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
+#include "lq_pool_digest.h"
 #include "lq_test.h"
 #include "lq_transport.h"
 #include "server_process.h"
@@ -45,8 +46,8 @@ struct side {
     uint8_t key[8];
     int responses[N_REQUESTS]; /* the opcode, or for FAILED the reason; 0 for none */
     uint64_t tokens[N_REQUESTS];
-    uint16_t slots[N_REQUESTS]; /* from SLOT and CHECK responses */
-    struct lq_frame state;      /* the latest response to WHO */
+    uint16_t slots[N_REQUESTS]; /* from SLOT, POOL and CHECK responses */
+    struct lq_frame state;      /* the latest response to DETAILS */
 };
 
 static void dial(const struct side *side, struct peer *ret_peer)
@@ -75,7 +76,7 @@ static void send_frame(const struct side *side, const struct peer *peer, struct 
     ck_assert_int_eq(write(peer->fd, bytes, len), (ssize_t)len);
 }
 
-/* The result has no valid key or name. The test's timeout bounds the wait. */
+/* The result has no valid pointer. Its `slot` becomes a hash of any slots or items. The test's timeout bounds the wait. */
 static struct lq_frame receive(const struct peer *peer)
 {
     uint8_t bytes[LQ_FRAME_MAX];
@@ -88,19 +89,22 @@ static struct lq_frame receive(const struct peer *peer)
             ck_abort_msg("the connection ended");
         }
     } while (lq_response_decode(bytes, len, &frame, &used) != LQ_DECODED_FRAME);
-    frame.key = frame.name = frame.value = NULL;
+    for (size_t i = 0; frame.op != LQ_OP_MISMATCH && i < frame.list_len; i++) {
+        frame.slot = (uint16_t)(frame.slot * 31 + frame.list[i] + 1);
+    }
+    frame.key = frame.name = frame.value = frame.list = NULL;
     return frame;
 }
 
-/* Records all responses that a connection is due. A WHO serves as the barrier. */
+/* Records all responses that a connection is due. A query serves as the barrier. */
 static void drain(struct side *side, struct peer *peer)
 {
     struct lq_frame frame;
 
-    send_frame(side, peer, (struct lq_frame){.op = LQ_OP_WHO});
-    while ((frame = receive(peer)).op != LQ_OP_WHO) {
-        bool is_acquire =
-            lq_op_is_grant(frame.op) || frame.op == LQ_OP_TIMEOUT || frame.op == LQ_OP_FAILED;
+    send_frame(side, peer, (struct lq_frame){.op = LQ_OP_DETAILS});
+    while ((frame = receive(peer)).op != LQ_OP_DETAILS) {
+        bool is_acquire = lq_op_is_grant(frame.op) || frame.op == LQ_OP_TIMEOUT ||
+                          frame.op == LQ_OP_FAILED || frame.op == LQ_OP_MISMATCH;
         if (is_acquire) {
             ck_assert(frame.owner < N_REQUESTS && side->responses[frame.owner] == 0);
             side->responses[frame.owner] = frame.op == LQ_OP_FAILED ? frame.code : frame.op;
@@ -117,7 +121,7 @@ static void drain(struct side *side, struct peer *peer)
 
 static void request(struct side *side, struct peer *peer, struct lq_frame frame)
 {
-    peer->n_waiting += frame.op == LQ_OP_CLAIM;
+    peer->n_waiting += frame.op == LQ_OP_CLAIM || frame.op == LQ_OP_POOL;
     send_frame(side, peer, frame);
     drain(side, peer);
 }
@@ -138,8 +142,29 @@ static void reconnect(struct side *side, struct peer *peer)
     }
 }
 
-static void operate(struct side *side, struct lq_rand rand, uint64_t owner, bool has_pools)
+/* Gives an acquire a size, or the start of one of two lists. Mostly, the pools of a round agree. */
+static void add_pool(struct lq_frame *frame, struct lq_rand *rand, bool is_named)
 {
+    const uint8_t *list =
+        (const uint8_t *)(lq_rand_below(rand, 8) == 0 ? "a\nb\nx\ny\n" : "a\nb\nc\nd\n");
+
+    is_named ^= lq_rand_below(rand, 12) == 0;
+    frame->limit = (uint16_t)(2 + lq_rand_below(rand, 3));
+    frame->pool =
+        is_named ? lq_pool_list_digest(list, 8, frame->limit) : lq_pool_size_digest(frame->limit);
+    if (frame->op == LQ_OP_CLAIM && lq_rand_below(rand, 4) > 0) {
+        frame->op = LQ_OP_POOL;
+        frame->count = (uint8_t)(1 + lq_rand_below(rand, 2));
+        frame->has_list = is_named;
+        frame->list = list;
+        frame->list_len =
+            is_named && lq_rand_below(rand, 2) == 0 ? (uint16_t)(2 * frame->limit) : 0;
+    }
+}
+
+static void operate(struct side *side, struct lq_rand rand, uint64_t owner, unsigned round)
+{
+    bool has_pools = round % 3 > 0;
     struct peer *peer = &side->peers[lq_rand_below(&rand, N_PEERS)];
     uint64_t choice = lq_rand_below(&rand, 12);
     struct lq_frame frame = {
@@ -154,8 +179,7 @@ static void operate(struct side *side, struct lq_rand rand, uint64_t owner, bool
         frame.op = choice == 1 ? LQ_OP_EXTEND_ONLY : LQ_OP_RELEASE;
     }
     if (has_pools && lq_rand_below(&rand, 5) > 0) {
-        frame.limit = 3;
-        frame.pool = lq_rand_below(&rand, 6) == 0 ? 2 : 1;
+        add_pool(&frame, &rand, round % 3 == 1);
     }
     if (has_pools && choice == 6) {
         frame.op = LQ_OP_CHECK;
@@ -181,8 +205,8 @@ static void compare_round(const char *endpoint, unsigned round)
     }
     for (uint64_t owner = 0; owner < N_REQUESTS; owner++) {
         struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)round * N_REQUESTS + owner);
-        operate(&sides[0], rand, owner, round % 2 == 1);
-        operate(&sides[1], rand, owner, round % 2 == 1);
+        operate(&sides[0], rand, owner, round);
+        operate(&sides[1], rand, owner, round);
         for (size_t i = 0; i <= owner; i++) {
             ck_assert_msg(
                 sides[0].responses[i] == sides[1].responses[i],
@@ -191,6 +215,7 @@ static void compare_round(const char *endpoint, unsigned round)
             ck_assert_uint_eq(sides[0].slots[i], sides[1].slots[i]);
         }
         ck_assert_uint_eq(sides[0].state.holders, sides[1].state.holders);
+        ck_assert_uint_eq(sides[0].state.slot, sides[1].state.slot);
         ck_assert_uint_eq(sides[0].state.waiters, sides[1].state.waiters);
     }
     for (size_t i = 0; i < 2 * (size_t)N_PEERS; i++) {
@@ -203,7 +228,7 @@ LQ_TEST(claims_and_pools_behave_as_on_the_server)
     struct server server = {.is_bare = true};
 
     server_start(&server);
-    for (unsigned round = 0; round < 40; round++) {
+    for (unsigned round = 0; round < 60; round++) {
         compare_round(server.endpoint, round);
     }
     server_kill(&server);

@@ -107,9 +107,9 @@ static void connect_to(const char *address) { if (address != NULL) puts(address)
 static void move_money(uint64_t from, uint64_t to) { printf("%d\n", (int)(from - to)); }
 static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context) {}
 bool may_use_gpu(struct loquet_client *client, uint64_t token, uint32_t slot);
-static void train(const char *gpu, uint64_t token)
+static void train(const char *gpu, const char *second, uint64_t token)
 {
-    printf("%s %d %d\n", gpu, may_use_gpu(shared, token, 0), may_use_gpu(shared, token, 1));
+    printf("%s %s %d %d\n", gpu, second, may_use_gpu(shared, token, 0), may_use_gpu(shared, token, 1));
 }
 EXAMPLES
 static void *lead(void *unused) { run_scheduler(shared, done); return NULL; }
@@ -122,7 +122,7 @@ int main(void)
     follow_scheduler(shared, done);
     pthread_join(thread, NULL);
     transfer(shared, "b", "a");
-    train_on_a_gpu(shared);
+    train_on_two_gpus(shared);
     return loquet_fake_holders(fake, "scheduler", NULL, 0) + loquet_fake_holders(fake, "a", NULL, 0);
 }
 """
@@ -304,7 +304,7 @@ class Programs(unittest.TestCase):
         source = AROUND_EXAMPLES.replace("EXAMPLES", "".join(re.findall(r"```c\n(#include.*?)```", manual, flags=re.S)))
         program = self.folder / "program"
         run("cc", "-Wall", "-Werror", "-x", "c", "-", "-o", program, *self.flags("--cflags", "--libs", "loquet-testing"), input=source)
-        self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}, timeout=60), "web-3:8080\n1\ngpu0 1 0\n")
+        self.assertEqual(run(program, env={"LD_LIBRARY_PATH": str(self.libdir)}, timeout=60), "web-3:8080\n1\ngpu0 gpu1 1 0\n")
 
     def test_released_program_links_without_openssl(self):
         self.compile(("cc",), "blocking.c", (self.libdir / "libloquet.a", "-lunistring", "-pthread"))

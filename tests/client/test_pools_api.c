@@ -3,6 +3,7 @@
 #include "loquet_uv.h"
 #include "lq_test.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define LEASE_MS 200000
@@ -85,6 +86,66 @@ LQ_TEST(a_size_has_no_items_and_an_older_struct_has_no_pool)
     (void)expect_slot(request_for(NULL, 65535), 0, NULL);
 }
 
+LQ_TEST(older_structs_have_no_count_and_no_slots)
+{
+    struct loquet_lock_request request = request_for(gpus, 3);
+    struct loquet_holder holder = {.size = offsetof(struct loquet_holder, count), .count = 99};
+
+    request.size = offsetof(struct loquet_lock_request, count);
+    request.count = 3;
+    (void)expect_slot(request, 0, "gpu0");
+    (void)expect_slot(request, 1, "gpu1");
+    ck_assert_int_eq(loquet_who(client, "gpus", 0, 0, &holder, NULL), LOQUET_ALIVE);
+    ck_assert(holder.holders == 2 && holder.count == 99);
+}
+
+/* More lists are used than the client remembers, and each is an edit of the previous one. */
+LQ_TEST(a_list_may_change_in_place_between_calls)
+{
+    char last[] = "?", key[] = "?";
+    const char *items[] = {"first", last};
+    struct loquet_lock_request request = request_for(items, 2);
+
+    request.key = key;
+    for (int i = 0; i < 20; i++) {
+        key[0] = (char)('a' + i);
+        last[0] = (char)('a' + i % 10);
+        (void)expect_slot(request, 0, "first");
+        (void)expect_slot(request, 1, last);
+    }
+    last[0] = '\t';
+    expect_invalid(request, LOQUET_ERROR_INVALID, "control");
+    items[1] = NULL;
+    expect_invalid(request, LOQUET_ERROR_INVALID, "empty");
+}
+
+LQ_TEST(the_largest_list_is_granted_whole_and_reported_by_name)
+{
+    static char names[LOQUET_COUNT_MAX][256];
+    static struct loquet_items reported;
+    const char *items[LOQUET_COUNT_MAX];
+    struct loquet_lock_request request = request_for(items, LOQUET_COUNT_MAX);
+    struct loquet_holder holder = {.size = sizeof holder};
+    struct loquet_ticket *ticket;
+    size_t n_slots, n_items;
+
+    for (int i = 0; i < LOQUET_COUNT_MAX; i++) {
+        (void)snprintf(names[i], sizeof names[i], "%255d", i);
+        items[i] = names[i];
+    }
+    request.count = LOQUET_COUNT_MAX;
+    ck_assert_int_eq(loquet_lock(client, &request, &ticket, NULL), LOQUET_ACQUIRED);
+    ck_assert_int_eq(loquet_who_items(client, "gpus", 0, 0, &holder, &reported, NULL),
+                     LOQUET_ALIVE);
+    for (size_t i = 0; i < LOQUET_COUNT_MAX; i++) {
+        ck_assert(loquet_ticket_slots(ticket, &n_slots)[i] == i && holder.slots[i] == i);
+        ck_assert_str_eq(loquet_ticket_items(ticket, &n_items)[i], names[i]);
+        ck_assert_str_eq(reported.names[i], names[i]);
+    }
+    ck_assert(n_slots == 64 && n_items == 64 && holder.count == 64 && reported.count == 64);
+    loquet_ticket_free(ticket);
+}
+
 LQ_TEST(an_invalid_pool_is_refused)
 {
     struct loquet_lock_request request = request_for(gpus, 3);
@@ -127,6 +188,16 @@ LQ_TEST(a_lost_response_costs_no_slot)
     (void)expect_slot(request, 1, "gpu1");
 }
 
+LQ_TEST(an_unknown_outcome_holds_its_slot_although_the_list_was_new)
+{
+    const struct loquet_lock_request request = request_for(gpus, 3);
+    struct loquet_ticket *ticket;
+
+    loquet_fake_fail_next(fake, LOQUET_INDETERMINATE);
+    ck_assert_int_eq(loquet_lock(client, &request, &ticket, NULL), LOQUET_INDETERMINATE);
+    (void)expect_slot(request, 1, "gpu1");
+}
+
 LQ_TEST(a_check_tells_held_from_not_held_and_from_a_failure)
 {
     struct loquet_token_info info = {.size = sizeof info}, unsized = {.size = 0};
@@ -166,16 +237,26 @@ static void on_checked(void *context, enum loquet_result result,
     *(struct loquet_token_info *)context = *info;
 }
 
+static void on_told(void *context, enum loquet_result result, const struct loquet_holder *holder,
+                    const struct loquet_why *reason)
+{
+    ck_assert_msg(result == LOQUET_ALIVE, "%s", reason->text);
+    *(struct loquet_holder *)context = *holder;
+}
+
 LQ_TEST(the_libuv_client_copies_the_pool)
 {
     char second[] = "gpu1";
     const char *items[] = {"gpu0", second, "gpu2"};
-    const struct loquet_lock_request request = request_for(items, 3);
+    struct loquet_lock_request request = request_for(items, 3);
     struct loquet_token_info info;
+    struct loquet_holder holder;
+    struct loquet_items reported;
     struct loquet_uv *uv;
     uv_loop_t loop;
 
-    (void)expect_slot(request, 0, "gpu0");
+    (void)expect_slot(request_for(gpus, 1), 0, "gpu0"); /* so the fake asks for the longer list */
+    request.count = 2;
     ck_assert_int_eq(uv_loop_init(&loop), 0);
     uv = loquet_uv_open_transport(&loop, loquet_fake_transport(fake), "me", NULL);
     (void)loquet_uv_lock(uv, &request, on_acquired, NULL);
@@ -184,6 +265,13 @@ LQ_TEST(the_libuv_client_copies_the_pool)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_uint_eq(loquet_uv_ticket_slot(granted), 1);
     ck_assert_str_eq(loquet_uv_ticket_item(granted), "gpu1");
+    ck_assert_uint_eq(loquet_uv_ticket_slots(granted, NULL)[1], 2);
+    ck_assert_str_eq(loquet_uv_ticket_items(granted, NULL)[1], "gpu2");
+
+    loquet_uv_who_items(uv, "gpus", 0, 1, &reported, on_told, &holder);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert(holder.count == 2 && holder.slots[1] == 2 && reported.count == 2);
+    ck_assert_str_eq(reported.names[0], "gpu1");
 
     loquet_uv_check(uv, "gpus", 0, loquet_uv_ticket_token(granted), on_checked, &info);
     (void)uv_run(&loop, UV_RUN_DEFAULT);

@@ -10,10 +10,13 @@
 #include "lq_key_set.h"
 #include "lq_lease.h"
 
+#include <string.h>
+
 #define CALLS_MAX 48
 
 struct call {
     struct lq_request_params params;
+    struct lq_pool_request pool;
     struct lq_holder holder;
     struct lq_key_state state;
     struct lq_client_watch *observer; /* of the call's key, or NULL */
@@ -30,6 +33,7 @@ struct call {
 static struct lq_core *core;
 static struct call calls[CALLS_MAX];
 static struct lq_lease leases[CALLS_MAX];
+static struct loquet_items items; /* shared by all holder queries */
 static size_t n_calls;
 static uint64_t now_ms;
 
@@ -39,7 +43,7 @@ static inline uint64_t owner_of(const struct call *call)
     return call->request != NULL ? call->request->outcome.owner : call->owner;
 }
 
-/* Checks a CLAIM or ABANDON frame once its last byte is written. Campaigns and sets have
+/* Checks a CLAIM, POOL or ABANDON frame once its last byte is written. Campaigns and sets have
  * several claims, some of which may be abandoned. */
 static inline void check_claim(const struct lq_frame *frame)
 {
@@ -51,21 +55,28 @@ static inline void check_claim(const struct lq_frame *frame)
                      call->params.key_set != NULL ||
                      !lq_claim_matches(&call->claim, &frame->claim));
         } else if (call->params.goal == LQ_GOAL_ACQUIRE && owner_of(call) == frame->owner) {
-            LQ_CHECK(call->params.wait_ms > 0 || frame->claim.attempt == 1);
+            LQ_CHECK(call->params.wait_ms > 0 ||
+                     frame->claim.attempt == 1U + (frame->list_len > 0));
+            LQ_CHECK(frame->list_len == 0 || call->responses[LQ_OP_FAILED] > 0);
             call->claim = frame->claim;
         }
     }
 }
 
-/* Turns some calls into the requests of feature levels 3 and 4, campaigns or sets of keys. */
+/* Turns some calls into the requests of feature levels 3 to 5, campaigns or sets of keys. */
 static inline void vary(struct call *call, uint8_t variant)
 {
     static const struct lq_key_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
     struct lq_request_params *params = &call->params;
 
     if (params->goal == LQ_GOAL_ACQUIRE && params->limit == 3 && variant != 3) {
-        params->pool = 1;
+        call->pool = (struct lq_pool_request){.digest = 1,
+                                              .count = params->index >= 6 ? 2 : 1,
+                                              .list = (const uint8_t *)"a\nb\nc\n",
+                                              .list_len = 6};
+        params->pool = &call->pool;
     }
+    params->items = &items;
     if (params->goal == LQ_GOAL_WHO && variant == 1) {
         params->goal = LQ_GOAL_CHECK;
     } else if (params->goal == LQ_GOAL_WHO && variant > 1) {
@@ -107,6 +118,20 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
     return false;
 }
 
+static inline void check_slots(const struct call *call, const struct lq_operation_outcome *outcome)
+{
+    const struct lq_pool_request *pool = call->params.pool;
+
+    if (pool == NULL) {
+        LQ_CHECK(call->responses[LQ_OP_ACQUIRE] > 0 && outcome->slot == LQ_NO_SLOT);
+        return;
+    }
+    LQ_CHECK(call->responses[LQ_OP_POOL] > 0 ||
+             (pool->count == 1 && call->responses[LQ_OP_SLOT] > 0));
+    LQ_CHECK(outcome->slot == pool->slots[0] && pool->slots[pool->count - 1] < call->params.limit);
+    LQ_CHECK(pool->count == 1 || pool->slots[0] < pool->slots[1]);
+}
+
 /* Checks that a server response justifies the outcome. These outcomes need no matching response:
  * - INDETERMINATE;
  * - TIMEOUT, BUSY or CLOSED, if the request was never sent or was rejected with FAILED;
@@ -118,9 +143,7 @@ static inline void check_outcome(const struct call *call,
              outcome->why == LQ_WHY_CANCELED || outcome->why == LQ_WHY_CLIENT_CLOSING);
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
-        LQ_CHECK(call->responses[call->params.pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE] > 0);
-        LQ_CHECK(call->params.pool != 0 ? outcome->slot < call->params.limit
-                                        : outcome->slot == LQ_NO_SLOT);
+        check_slots(call, outcome);
         LQ_CHECK(now_ms < outcome->ends_ms && outcome->sent_ms <= now_ms);
         LQ_CHECK(outcome->ends_ms <= outcome->sent_ms + call->params.lease_ms);
         break;
@@ -153,7 +176,9 @@ static inline void check_outcome(const struct call *call,
             LQ_CHECK(call->state.holder.is_known);
             break;
         }
-        LQ_CHECK(call->responses[call->params.goal == LQ_GOAL_WHO ? LQ_OP_WHO : LQ_OP_PING] > 0);
+        LQ_CHECK(call->params.goal == LQ_GOAL_WHO
+                     ? call->responses[LQ_OP_WHO] + call->responses[LQ_OP_DETAILS] > 0
+                     : call->responses[LQ_OP_PING] > 0);
         LQ_CHECK(call->params.goal != LQ_GOAL_WHO || call->holder.is_known);
         break;
     case LOQUET_INDETERMINATE:
@@ -193,7 +218,11 @@ static inline void take_outcomes(void)
     enum loquet_loss loss;
     while (lq_core_take(core, now_ms, &outcome)) {
         struct call *call = outcome.user;
+        char text[sizeof((struct loquet_why *)NULL)->text];
+
         LQ_CHECK(call->request != NULL);
+        lq_error_text(&outcome, "a server", text, sizeof text);
+        LQ_CHECK(strpbrk(text, "\n\x1b") == NULL);
         call->request = NULL;
         LQ_CHECK(lq_error_text_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING));
         if (!check_repeated(call, &outcome)) {

@@ -3,7 +3,7 @@
  * - Every request has exactly one outcome. The outcome must come from a response to that request,
  *   unless it is INDETERMINATE or reports that nothing was sent.
  * - The client writes only valid requests. It abandons no claim whose grant the caller has
- *   received, and makes one attempt without a wait.
+ *   received, and makes one attempt without a wait, or a second with the list that was asked for.
  * - An observer never goes backwards without a reset.
  * - The client never busy-loops, and it finishes after it is closed.
  *
@@ -98,7 +98,7 @@ static void check_written(struct wire *wire)
             wire->abandon_key_len = frame.key_len;
             wire->abandon_owner = frame.owner;
         }
-        if (frame.op == LQ_OP_CLAIM || frame.op == LQ_OP_ABANDON) {
+        if (frame.op == LQ_OP_CLAIM || frame.op == LQ_OP_POOL || frame.op == LQ_OP_ABANDON) {
             check_claim(&frame);
         }
     }
@@ -256,7 +256,7 @@ static bool is_also_for(const struct call *call, const struct lq_frame *frame)
     if (request == NULL || lq_op_is_grant(op) || op == LQ_OP_TIMEOUT || op == LQ_OP_BUSY) {
         return false;
     }
-    return op == LQ_OP_PING || op == LQ_OP_WHO ||
+    return op == LQ_OP_PING || op == LQ_OP_WHO || op == LQ_OP_DETAILS ||
            (token_of(call, op) == frame->token && request->key_len == frame->key_len &&
             memcmp(request->key, frame->key, frame->key_len) == 0);
 }
@@ -279,13 +279,33 @@ static void respond_to_abandon(struct wire *wire, uint8_t reason)
 /* Turns a grant for a pool into SLOT, and a WHO for a check into CHECK. Either may be out of range. */
 static void adapt_to_level_4(const struct call *call, uint8_t which, struct lq_frame *frame)
 {
-    if (frame->op == LQ_OP_ACQUIRE && call->params.pool != 0) {
+    if (frame->op == LQ_OP_ACQUIRE && call->params.pool != NULL) {
         frame->op = LQ_OP_SLOT;
         frame->slot = which / 64;
     } else if (frame->op == LQ_OP_WHO && call->params.goal == LQ_GOAL_CHECK) {
         frame->op = LQ_OP_CHECK;
         frame->is_held = which % 3;
     }
+}
+
+/* Turns responses to the requests of level 5 into POOL, MISMATCH and DETAILS. Their slots, text or items
+ * are arbitrary bytes. */
+static void adapt_to_level_5(const struct call *call, struct input *input, struct lq_frame *frame)
+{
+    uint8_t sent = call->request != NULL ? call->request->op : 0;
+    size_t len;
+
+    if (sent == LQ_OP_POOL && (frame->op == LQ_OP_SLOT || frame->op == LQ_OP_NOT_HELD)) {
+        frame->op = frame->op == LQ_OP_SLOT ? LQ_OP_POOL : LQ_OP_MISMATCH;
+    } else if (sent == LQ_OP_DETAILS && frame->op == LQ_OP_WHO) {
+        frame->op = LQ_OP_DETAILS;
+        frame->reason = frame->name;
+        frame->reason_len = frame->name_len / 2;
+    } else {
+        return;
+    }
+    frame->list = take_bytes(input, take(input) / (frame->op == LQ_OP_POOL ? 2U : 1U), &len);
+    frame->list_len = (uint16_t)len;
 }
 
 static void respond(struct input *input, struct wire *wire, bool is_corrupted)
@@ -303,7 +323,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .owner = owner_of(call),
                               .token = token_of(call, op),
                               .code = op == LQ_OP_ERROR ? (uint8_t)(1 + which % 11) : 0,
-                              .level = (uint8_t[]){0, 3, 4, 4}[which / 64],
+                              .level = (uint8_t[]){0, 3, 4, 5}[which / 64],
                               .ready = op == LQ_OP_INFO ? which % 3 : 0,
                               .index = call->params.index,
                               .holders = op == LQ_OP_WHO ? which : 0,
@@ -324,6 +344,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
         fill_failed_frame(input, call, &frame);
     }
     adapt_to_level_4(call, which, &frame);
+    adapt_to_level_5(call, input, &frame);
     op = frame.op;
     len = lq_response_encode(&frame, bytes, sizeof bytes);
     if (is_corrupted) {

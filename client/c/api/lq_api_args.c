@@ -6,7 +6,6 @@
 #include "lq_key.h"
 #include "lq_key_set.h"
 #include "lq_limits.h"
-#include "lq_pool_items.h"
 #include "lq_tls_backoff.h"
 
 #include <string.h>
@@ -21,7 +20,7 @@
 #define ENDS_WITH(type, field)                                                                     \
     _Static_assert(offsetof(type, field) + sizeof((type *)NULL)->field == sizeof(type),            \
                    "tail padding")
-ENDS_WITH(struct loquet_lock_request, pool_size);
+ENDS_WITH(struct loquet_lock_request, count);
 ENDS_WITH(struct loquet_token_info, slot);
 ENDS_WITH(struct loquet_election, max_hold_ms);
 ENDS_WITH(struct loquet_keys, failed);
@@ -97,25 +96,6 @@ const char *lq_api_args_read_request(const struct loquet_request *request, uint6
     return problem;
 }
 
-static const char *read_pool(const struct loquet_lock_request *request,
-                             struct lq_request_params *params)
-{
-    struct lq_pool_error error;
-
-    if (request->pool_items == NULL && request->pool_size == 0) {
-        return NULL;
-    }
-    if (!lq_pool_items_digest(request->pool_items, request->pool_size, &params->pool, &error)) {
-        return lq_pool_fault_text(error.fault);
-    }
-    if (request->limit == LOQUET_READER ||
-        (request->limit != 0 && request->limit != request->pool_size)) {
-        return "a pool sets the limit, and cannot be combined with another limit or a read lock";
-    }
-    params->limit = (uint16_t)request->pool_size;
-    return NULL;
-}
-
 const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
                                   struct loquet_lock_request *ret_request,
                                   struct lq_request_params *ret_params)
@@ -142,10 +122,43 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         .value_len = ret_request->value_len,
         .max_hold_ms = ret_request->max_hold_ms,
         .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
-    return problem != NULL ? problem : read_pool(ret_request, ret_params);
+    return problem;
 }
 
-const char *lq_api_args_read_keys(const struct loquet_keys *keys, struct lq_request_params *params,
+static bool has_pool(const struct loquet_lock_request *request)
+{
+    return request->pool_items != NULL || request->pool_size != 0;
+}
+
+_Static_assert(LOQUET_COUNT_MAX == LQ_POOL_COUNT_MAX, "the public limit is that of the protocol");
+
+const char *lq_api_args_read_pool(const struct loquet_lock_request *request,
+                                  struct lq_pool_cache *cache, struct lq_request_params *params)
+{
+    struct lq_pool_error error;
+
+    if (!has_pool(request)) {
+        return request->count != 0 ? "a count needs a pool" : NULL;
+    }
+    if (request->limit == LOQUET_READER ||
+        (request->limit != 0 && request->limit != request->pool_size)) {
+        return "a pool sets the limit, and cannot be combined with another limit or a read lock";
+    }
+    if (request->count > LOQUET_COUNT_MAX || request->count > request->pool_size) {
+        return "the count must be 1 to 64, and at most the size of the pool";
+    }
+    params->pool =
+        lq_pool_cache_new_request(cache, request->pool_items, request->pool_size, &error);
+    if (params->pool == NULL) {
+        return lq_pool_fault_text(error.fault);
+    }
+    params->pool->count = request->count > 0 ? (uint8_t)request->count : 1;
+    params->limit = (uint16_t)request->pool_size;
+    return NULL;
+}
+
+const char *lq_api_args_read_keys(const struct loquet_lock_request *request,
+                                  const struct loquet_keys *keys, struct lq_request_params *params,
                                   size_t **ret_failed)
 {
     struct lq_key_set_key list[LOQUET_KEYS_MAX];
@@ -158,7 +171,7 @@ const char *lq_api_args_read_keys(const struct loquet_keys *keys, struct lq_requ
     if (params->key != NULL) {
         return "the request for several keys must not have a key of its own";
     }
-    if (params->pool != 0) {
+    if (has_pool(request) || request->count != 0) {
         return "a pool cannot be combined with several keys";
     }
     if (known.keys == NULL || known.count < 1 || known.count > LOQUET_KEYS_MAX) {

@@ -6,6 +6,7 @@
 #include "loquet_election.h"
 #include "loquet_set.h"
 #include "lq_core.h"
+#include "lq_pool_cache.h"
 
 /* Converts the request of loquet_acquire. */
 const char *lq_api_args_read_request(const struct loquet_request *request, uint64_t now_ms,
@@ -17,9 +18,15 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
                                   struct loquet_lock_request *ret_request,
                                   struct lq_request_params *ret_params);
 
-/* Adds the keys of loquet_lock_all to the result of lq_api_args_read_lock, and validates all of it.
+/* Adds the pool, if any, to the results of lq_api_args_read_lock. On success, the caller frees
+ * `params->pool` with lq_pool_cache_free_request. */
+const char *lq_api_args_read_pool(const struct loquet_lock_request *request,
+                                  struct lq_pool_cache *cache, struct lq_request_params *params);
+
+/* Adds the keys of loquet_lock_all to the results of lq_api_args_read_lock, and validates all of it.
  * On success, the caller owns `params->key_set`, and `ret_failed` receives the field `failed`. */
-const char *lq_api_args_read_keys(const struct loquet_keys *keys, struct lq_request_params *params,
+const char *lq_api_args_read_keys(const struct loquet_lock_request *request,
+                                  const struct loquet_keys *keys, struct lq_request_params *params,
                                   size_t **ret_failed);
 
 /* Validates an election, and copies it into this version's layout with its `key_len` set. */

@@ -74,10 +74,9 @@ static const struct wording {
                            " reports that the request was duplicated or superseded"},
     [LQ_WHY_SILENT] = {OUTAGE, 100, "",
                        " removed this client from the queue because it was silent"},
-    [LQ_WHY_POOL_MISMATCH] = {DECISION, 0,
-                              "pool mismatch: other clients of this key use a different list of "
-                              "items or a different size; the order of the items counts",
-                              ""},
+    [LQ_WHY_POOL_MISMATCH] = {DECISION, 0, "pool mismatch: other clients ", ""},
+    [LQ_WHY_LIST_WANTED] = {OUTAGE, 100, "",
+                            " asked for the items of the pool when no time was left"},
 };
 _Static_assert(sizeof wordings / sizeof *wordings == LQ_WHY_COUNT, "an error has no message");
 
@@ -130,6 +129,22 @@ const char *lq_error_text_limit(const struct lq_operation_outcome *outcome)
     }
 }
 
+/* The server's text gets most of the room, because only it says where the pools differ. */
+static void add_mismatch(const char *where_they_differ, char *ret_text, size_t cap)
+{
+    size_t len;
+
+    if (where_they_differ[0] == '\0') {
+        (void)snprintf(ret_text, cap,
+                       "of this key use a different list of items or a different size; the order "
+                       "of the items counts");
+        return;
+    }
+    (void)snprintf(ret_text, cap, "use a different list, size or order: ");
+    len = strlen(ret_text);
+    lq_printable_copy(ret_text + len, cap - len, where_they_differ, strlen(where_they_differ));
+}
+
 /* Writes the part of a message that depends on more than `outcome->why`. */
 static void add_details(const struct lq_operation_outcome *outcome, const char *where,
                         char *ret_text, size_t cap)
@@ -159,6 +174,8 @@ static void add_details(const struct lq_operation_outcome *outcome, const char *
         lq_error_text_denied(&outcome->denied, "", ret_text, cap);
     } else if (outcome->why == LQ_WHY_TWO_INSTANCES) {
         lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
+    } else if (outcome->why == LQ_WHY_POOL_MISMATCH) {
+        add_mismatch(outcome->mismatch != NULL ? outcome->mismatch : "", ret_text, cap);
     }
 }
 

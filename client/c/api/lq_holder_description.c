@@ -59,11 +59,19 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap)
 {
-    char shown[LQ_KEY_QUOTED_MAX], whom[400], all[sizeof shown + sizeof whom + 20];
+    char shown[LQ_KEY_QUOTED_MAX], whom[400], slot[16] = "", all[1024];
 
     lq_printable_key(shown, key, key_len);
-    lq_holder_describe(whom, sizeof whom, holder);
-    (void)snprintf(all, sizeof all, "%s is held by %s", shown, whom);
+    if (holder->reason[0] == '\0') {
+        lq_holder_describe(whom, sizeof whom, holder);
+        (void)snprintf(all, sizeof all, "%s is held by %s", shown, whom);
+    } else {
+        if (holder->count > 0) {
+            (void)snprintf(slot, sizeof slot, "slot %d of ", holder->slots[0]);
+        }
+        (void)snprintf(all, sizeof all, "%s%s is reserved by %.*s: %s", slot, shown,
+                       (int)strcspn(holder->name, " "), holder->name, holder->reason);
+    }
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 
@@ -92,6 +100,9 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
         lq_holder_split(holder, all.address, sizeof all.address, &name);
         (void)snprintf(all.name, sizeof all.name, "%s", name);
         memcpy(all.remote_address, holder->remote_address, sizeof all.remote_address);
+        all.count = holder->count;
+        memcpy(all.slots, holder->slots, sizeof all.slots);
+        memcpy(all.reservation, holder->reason, sizeof all.reservation);
     }
     copy_out(ret_holder, all.size, &all, sizeof all);
 }

@@ -15,7 +15,7 @@ void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t c
  * function does not sanitize them. */
 void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder);
 
-/* Writes "'KEY' is held by ...", sanitized for printing. */
+/* Writes "'KEY' is held by ..." or "'KEY' is reserved by ...", sanitized for printing. */
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap);
 

@@ -284,26 +284,40 @@ enum loquet_result loquet_lock(struct loquet_client *client,
     struct loquet_lock_request known;
     struct lq_request_params params;
     const char *problem = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &params);
+    struct lq_call_context call;
+    enum loquet_result result;
 
     if (lq_client_base_refuses(&client->base, problem, ret_why)) {
         return LOQUET_INVALID;
     }
-    return lq_client_acquire(client, params,
-                             &(struct lq_call_context){.cancel = known.cancel,
-                                                       .ret_holder = known.holder,
-                                                       .items = known.pool_items},
-                             ret_ticket, ret_why);
+    problem = lq_api_args_read_pool(&known, &client->base.pools, &params);
+    if (problem != NULL) {
+        return lq_api_args_refuse(problem, ret_why);
+    }
+    call = (struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder};
+    result = lq_client_acquire(client, params, &call, ret_ticket, ret_why);
+    lq_pool_cache_free_request(params.pool);
+    return result;
 }
 
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,
                               uint32_t index, struct loquet_holder *ret_holder,
                               struct loquet_why *ret_why)
 {
+    return loquet_who_items(client, key, key_len, index, ret_holder, NULL, ret_why);
+}
+
+enum loquet_result loquet_who_items(struct loquet_client *client, const char *key, size_t key_len,
+                                    uint32_t index, struct loquet_holder *ret_holder,
+                                    struct loquet_items *ret_items, struct loquet_why *ret_why)
+{
     struct lq_holder holder;
     struct lq_request_params params =
         lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
-    enum loquet_result result = lq_client_query(client, &params, ret_holder->size, ret_why);
+    enum loquet_result result;
 
+    params.items = ret_items;
+    result = lq_client_query(client, &params, ret_holder->size, ret_why);
     if (result == LOQUET_ALIVE) {
         lq_holder_export(&holder, ret_holder);
     }

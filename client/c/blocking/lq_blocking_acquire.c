@@ -43,8 +43,7 @@ enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_req
     struct lq_holder holder = {.is_known = false};
     struct loquet_why unused;
     struct lq_operation_outcome outcome = {.result = LOQUET_TIMEOUT};
-    const struct lq_held_acquire acquire = {&params, &outcome, &client->base, call->ret_holder,
-                                            call->items};
+    const struct lq_held_acquire acquire = {&params, &outcome, &client->base, call->ret_holder};
     uint64_t began_ms = lq_time_now_ms();
     enum loquet_result result = LOQUET_TIMEOUT;
     struct lq_request_params failed;

@@ -90,7 +90,6 @@ struct lq_call_context {
     /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
     struct lq_lock_state *lock_state;
     struct loquet_holder *ret_holder; /* receives the holder of a lock that was not acquired */
-    const char *const *items;         /* of an acquire's pool, or NULL */
     size_t *ret_failed;               /* receives the index of a set's key that was not acquired */
     bool is_legacy; /* called through the API of release 0.1.0, which never returns LOQUET_DENIED */
 };

@@ -221,14 +221,28 @@ uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket)
     return ticket->lock_state.owner;
 }
 
+const uint16_t *loquet_ticket_slots(const struct loquet_ticket *ticket, size_t *ret_count)
+{
+    return lq_lock_state_slots(&ticket->lock_state, ret_count);
+}
+
+const char *const *loquet_ticket_items(const struct loquet_ticket *ticket, size_t *ret_count)
+{
+    return lq_lock_state_items(&ticket->lock_state, ret_count);
+}
+
 uint32_t loquet_ticket_slot(const struct loquet_ticket *ticket)
 {
-    return ticket->lock_state.slot;
+    const uint16_t *slots = loquet_ticket_slots(ticket, NULL);
+
+    return slots != NULL ? slots[0] : LOQUET_NO_SLOT;
 }
 
 const char *loquet_ticket_item(const struct loquet_ticket *ticket)
 {
-    return ticket->lock_state.item;
+    const char *const *items = loquet_ticket_items(ticket, NULL);
+
+    return items != NULL ? items[0] : NULL;
 }
 
 const char *loquet_ticket_key(const struct loquet_ticket *ticket, size_t *ret_len)

@@ -28,7 +28,7 @@ enum loquet_result loquet_lock_all(struct loquet_client *client,
         return LOQUET_INVALID;
     }
     call = (struct lq_call_context){.cancel = known.cancel, .ret_holder = known.holder};
-    problem = lq_api_args_read_keys(keys, &params, &call.ret_failed);
+    problem = lq_api_args_read_keys(&known, keys, &params, &call.ret_failed);
     if (problem != NULL) {
         return lq_api_args_refuse(problem, ret_why);
     }

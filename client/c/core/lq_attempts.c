@@ -29,7 +29,7 @@ void lq_attempts_sent(struct lq_attempts *attempts)
 
 void lq_attempts_answered(struct lq_operation *request)
 {
-    if (request->op == LQ_OP_CLAIM) {
+    if (lq_operation_is_attempt(request)) {
         LQ_CHECK(request->attempts.n_unknown > 0);
         request->attempts.n_unknown--;
     }
@@ -46,7 +46,7 @@ bool lq_attempts_may_supersede(const struct lq_operation *request)
 {
     bool waits = request->wait_ms > 0 || LQ_PLANTED(LQ_PLANT_CLIENT_TRY_TWICE);
 
-    return request->op == LQ_OP_CLAIM && waits && request->phase == LQ_PHASE_SENT &&
+    return lq_operation_is_attempt(request) && waits && request->phase == LQ_PHASE_SENT &&
            !request->attempts.is_disowned && request->attempts.claim.attempt < UINT32_MAX &&
            !LQ_PLANTED(LQ_PLANT_CLIENT_NO_SUPERSEDE);
 }

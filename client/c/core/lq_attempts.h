@@ -1,7 +1,7 @@
 /* The attempts of one acquire, and the claim that ties them together (client rules 24 to 26 of
  * docs/protocol.md). It does no I/O.
  *
- * At feature level 4, the ACQUIRE step is sent as a CLAIM frame. An attempt is unknown from its first
+ * At feature level 4, the ACQUIRE step is sent as a CLAIM frame, or as its variant POOL. An attempt is unknown from its first
  * byte until a response says what became of it. If its connection is lost first, a waiting acquire
  * queues the step again (lq_retry.c), and the next attempt supersedes it.
  *
@@ -33,7 +33,7 @@ struct lq_claim lq_attempts_next(const struct lq_attempts *attempts);
 void lq_attempts_sent(struct lq_attempts *attempts);
 
 /* Records that the server said what became of the request's frame. Does nothing unless that frame was
- * a CLAIM. */
+ * an attempt. */
 void lq_attempts_answered(struct lq_operation *request);
 
 /* Records that a grant was accepted. Nothing may supersede or abandon it from now on. */

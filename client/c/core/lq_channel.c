@@ -3,17 +3,22 @@
 #include "lq_check.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
+#include "lq_key_state.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 
 #include <string.h>
 
+_Static_assert(LQ_CHANNEL_LARGE_MAX >= LQ_FRAME_MAX + 2 * LQ_SHORT_FRAME_MAX, "a frame must fit");
+
 struct lq_channel *lq_channel_new(size_t address)
 {
-    struct lq_channel *channel = lq_malloc(sizeof *channel);
+    struct lq_channel *channel = lq_calloc(1, sizeof *channel);
 
-    /* Zero only the fields before `in`. The 20 KiB of buffers need no initialization. */
-    memset(channel, 0, offsetof(struct lq_channel, in));
+    channel->in_cap = LQ_CHANNEL_IN_MAX;
+    channel->out_cap = LQ_CHANNEL_OUT_MAX;
+    channel->in = lq_malloc(channel->in_cap);
+    channel->out = lq_malloc(channel->out_cap);
     channel->address = address;
     channel->stagger_ms = channel->unready_ms = LQ_NEVER;
     channel->timer.place = LQ_HEAP_OUT;
@@ -27,6 +32,23 @@ struct lq_channel *lq_channel_new(size_t address)
     }
     lq_list_init(&channel->unwatches);
     return channel;
+}
+
+void lq_channel_free(struct lq_channel *channel)
+{
+    if (channel != NULL) {
+        lq_free(channel->in);
+        lq_free(channel->out);
+        lq_free(channel);
+    }
+}
+
+static void enlarge(uint8_t **buffer, size_t *cap)
+{
+    if (*cap < LQ_CHANNEL_LARGE_MAX) {
+        *cap = LQ_CHANNEL_LARGE_MAX;
+        *buffer = lq_realloc(*buffer, *cap, 1);
+    }
 }
 
 bool lq_channel_is_connected(const struct lq_channel *channel)
@@ -99,7 +121,7 @@ static void count(struct lq_channel *channel, const struct lq_operation *request
     if (request->step == LQ_OP_ACQUIRE) {
         channel->n_sent_acquires += (size_t)change;
     }
-    if (request->op == LQ_OP_CLAIM && request->wait_ms > 0 &&
+    if (lq_operation_is_attempt(request) && request->wait_ms > 0 &&
         request->role != LQ_OPERATION_PLACEHOLDER) {
         channel->n_waiting_claims += (size_t)change;
     }
@@ -121,7 +143,8 @@ void lq_channel_remove(struct lq_operation *request)
     LQ_CHECK(channel != NULL);
     if (is_sent(request)) {
         count(channel, request, -1);
-        if (request->op == LQ_OP_CLAIM) { /* a node may learn its instance ID after the handshake */
+        if (lq_operation_is_attempt(
+                request)) { /* a node may learn its instance ID after the handshake */
             request->attempts.instance = channel->instance;
         }
     } else {
@@ -168,6 +191,8 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
+    case LQ_OP_MISMATCH:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
         return LQ_OP_ACQUIRE;
@@ -183,6 +208,8 @@ static uint8_t kind_of(uint8_t op)
         return LQ_OP_PING;
     case LQ_OP_WHO:
         return LQ_OP_WHO;
+    case LQ_OP_DETAILS:
+        return LQ_OP_DETAILS;
     case LQ_OP_WATCH:
         return LQ_OP_WATCH;
     case LQ_OP_CHECK:
@@ -192,9 +219,6 @@ static uint8_t kind_of(uint8_t op)
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
     case LQ_OP_FAILED:
-    case LQ_OP_POOL:
-    case LQ_OP_MISMATCH:
-    case LQ_OP_DETAILS:
     case LQ_OP_INSTANCE:
         return 0;
     }
@@ -205,10 +229,22 @@ static uint8_t kind_of(uint8_t op)
  * ID in `frame->owner`. */
 static uint64_t number_of(const struct lq_frame *frame)
 {
-    if (frame->op == LQ_OP_WHO) {
+    if (frame->op == LQ_OP_WHO || frame->op == LQ_OP_DETAILS) {
         return frame->index;
     }
     return kind_of(frame->op) == LQ_OP_RELEASE ? frame->token : frame->owner;
+}
+
+static bool is_valid_grant(const struct lq_operation *request, const struct lq_frame *grant)
+{
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+
+    if (request->count == 0) {
+        return grant->op == LQ_OP_ACQUIRE;
+    }
+    return grant->op == (request->op == LQ_OP_POOL ? LQ_OP_POOL : LQ_OP_SLOT) &&
+           lq_key_state_read_slots(slots, grant) == request->count &&
+           slots[request->count - 1] < request->limit;
 }
 
 /* Returns whether `frame` is a valid response to the request. A FAILED frame names the opcode that
@@ -216,11 +252,18 @@ static uint64_t number_of(const struct lq_frame *frame)
 static bool is_valid_response(const struct lq_operation *request, const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_FAILED) {
-        return frame->failed_op == request->op;
+        bool wants_list = request->op == LQ_OP_POOL && frame->code == LQ_REASON_NEEDS_LIST;
+        return frame->failed_op == request->op &&
+               (!wants_list || request->list_use == LQ_LIST_WITHHELD);
     }
     if (lq_op_is_grant(frame->op)) {
-        return request->pool == 0 ? frame->op == LQ_OP_ACQUIRE
-                                  : frame->op == LQ_OP_SLOT && frame->slot < request->limit;
+        return is_valid_grant(request, frame);
+    }
+    if (frame->op == LQ_OP_MISMATCH) {
+        return request->op == LQ_OP_POOL;
+    }
+    if (frame->op == LQ_OP_DETAILS) {
+        return lq_key_state_has_valid_items(frame);
     }
     if (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW) {
         return (frame->op == LQ_OP_RELEASE) == (request->op == LQ_OP_RELEASE);
@@ -324,11 +367,11 @@ bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *f
     size_t len;
 
     keep_fixed(channel);
-    if (sizeof channel->out - channel->out_len < spare + LQ_SHORT_FRAME_MAX) {
+    if (channel->out_cap - channel->out_len < spare + LQ_SHORT_FRAME_MAX) {
         return false;
     }
     len = lq_request_encode(frame, channel->out + channel->out_len,
-                            sizeof channel->out - channel->out_len);
+                            channel->out_cap - channel->out_len);
     LQ_CHECK(len > 0);
     channel->out_len += len;
     channel->out_fixed = channel->out_len;
@@ -371,9 +414,13 @@ void lq_channel_begin_output(struct lq_channel *channel)
 bool lq_channel_append(struct lq_channel *channel, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_frame frame = lq_operation_encode(request, now_ms);
-    size_t len = lq_request_encode(&frame, channel->out + channel->out_len,
-                                   sizeof channel->out - channel->out_len);
+    size_t len;
 
+    if (frame.list_len > LQ_CHANNEL_OUT_MAX / 2) {
+        enlarge(&channel->out, &channel->out_cap);
+    }
+    len = lq_request_encode(&frame, channel->out + channel->out_len,
+                            channel->out_cap - channel->out_len);
     if (len == 0) {
         return false;
     }
@@ -426,13 +473,16 @@ uint8_t *lq_core_input_buffer(struct lq_core *core, struct lq_channel *channel, 
     memmove(channel->in, channel->in + channel->in_used, channel->in_len - channel->in_used);
     channel->in_len -= channel->in_used;
     channel->in_used = 0;
-    *ret_cap = sizeof channel->in - channel->in_len;
+    if (channel->in_len == channel->in_cap) { /* it holds the start of a large frame */
+        enlarge(&channel->in, &channel->in_cap);
+    }
+    *ret_cap = channel->in_cap - channel->in_len;
     return channel->in + channel->in_len;
 }
 
 void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms)
 {
-    LQ_CHECK(len <= sizeof channel->in - channel->in_len);
+    LQ_CHECK(len <= channel->in_cap - channel->in_len);
     channel->in_len += len;
     channel->received_ms = channel->heard_ms = now_ms;
     channel->check_by_ms = channel->excused_until_ms = 0;

@@ -94,6 +94,7 @@ enum lq_server_level {
     LQ_SERVER_LEVEL_2 = 2, /* executes them */
     LQ_SERVER_LEVEL_3 = 3, /* EXTEND_ONLY, VALUE and WATCH */
     LQ_SERVER_LEVEL_4 = LQ_CLAIM_LEVEL, /* CLAIM, ABANDON and CHECK */
+    LQ_SERVER_LEVEL_5 = LQ_LIST_LEVEL,  /* POOL and DETAILS */
 };
 
 /* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are
@@ -162,14 +163,16 @@ struct lq_channel {
     size_t n_watches;
     struct lq_list unwatches; /* UNWATCH frames that are not in the output buffer yet */
 
-    size_t in_len, in_used;
-    size_t out_len, out_sent, out_fixed;
-    uint8_t in[LQ_CHANNEL_IN_MAX];
-    uint8_t out[LQ_CHANNEL_OUT_MAX];
+    uint8_t *in, *out; /* each grows to LQ_CHANNEL_LARGE_MAX when a frame first needs that */
+    size_t in_cap, in_len, in_used;
+    size_t out_cap, out_len, out_sent, out_fixed;
 };
 
-/* Allocates a channel in the DIALING phase. Free it with lq_free. */
+/* Allocates a channel in the DIALING phase. */
 struct lq_channel *lq_channel_new(size_t address);
+
+/* `channel` may be NULL. */
+void lq_channel_free(struct lq_channel *channel);
 
 /* Returns whether the channel can send and receive bytes. */
 bool lq_channel_is_connected(const struct lq_channel *channel);

@@ -5,6 +5,7 @@
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_key_state.h"
 #include "lq_lease.h"
 #include "lq_split_brain_guard.h"
 
@@ -133,14 +134,17 @@ static enum lq_why why_not_done(uint8_t reason)
 /* A reason that does not apply to the request counts as unknown. */
 static enum lq_why why_failed(const struct lq_operation *request, uint8_t reason)
 {
-    if (request->op == LQ_OP_CLAIM && reason == LQ_REASON_SUPERSEDED) {
+    if (lq_operation_is_attempt(request) && reason == LQ_REASON_SUPERSEDED) {
         return LQ_WHY_SUPERSEDED;
     }
-    if (request->op == LQ_OP_CLAIM && reason == LQ_REASON_SILENT) {
+    if (lq_operation_is_attempt(request) && reason == LQ_REASON_SILENT) {
         return LQ_WHY_SILENT;
     }
-    if (request->op == LQ_OP_CLAIM && request->pool != 0 && reason == LQ_REASON_OTHER_POOL) {
+    if (lq_operation_is_attempt(request) && request->count > 0 && reason == LQ_REASON_OTHER_POOL) {
         return LQ_WHY_POOL_MISMATCH;
+    }
+    if (request->op == LQ_OP_POOL && reason == LQ_REASON_NEEDS_LIST) {
+        return LQ_WHY_LIST_WANTED;
     }
     return reason == LQ_REASON_MAX_WATCHES && request->step != LQ_OP_WATCH ? LQ_WHY_REFUSED
                                                                            : why_not_done(reason);
@@ -148,7 +152,8 @@ static enum lq_why why_failed(const struct lq_operation *request, uint8_t reason
 
 /* Handles a FAILED frame, which means that the request was definitely not executed.
  * - A superseded attempt is unknown nevertheless, because a copy of it may hold the key.
- * - A non-waiting acquire fails. The channel stays in use, because an election may be about to
+ * - An acquire whose list is wanted is sent again with it.
+ * - Any other non-waiting acquire fails. The channel stays in use, because an election may be about to
  *   finish.
  * - A request that every server would reject also fails.
  * - Any other request moves to another server. If this server is not ready, its channel is
@@ -178,6 +183,17 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
     } else {
         lq_operation_not_executed(core, request, now_ms, &fault);
     }
+}
+
+/* Handles a MISMATCH frame, which is a FAILED frame with a text. */
+static void handle_mismatch(struct lq_core *core, struct lq_channel *channel,
+                            struct lq_operation *request, const struct lq_frame *frame,
+                            uint64_t now_ms)
+{
+    if (request->role != LQ_OPERATION_PLACEHOLDER) {
+        lq_key_state_read_text(request->pool->mismatch, frame->text, frame->text_len);
+    }
+    handle_failed(core, channel, request, LQ_REASON_OTHER_POOL, now_ms);
 }
 
 /* Returns whether a FAILED frame has the meaning of BUSY. */
@@ -257,6 +273,10 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
         return handle_watch_frame(core, channel, frame, now_ms);
     }
     lq_channel_remove(request);
+    if (frame->op == LQ_OP_MISMATCH) {
+        handle_mismatch(core, channel, request, frame, now_ms);
+        return true;
+    }
     if (frame->op == LQ_OP_FAILED && is_timeout(request, frame, now_ms)) {
         request->outcome.maybe_sent = request->sent_before; /* as after any FAILED frame */
         frame = &timeout;
@@ -286,7 +306,7 @@ static bool handle_response(struct lq_core *core, struct lq_channel *channel,
 static enum lq_server_level level_of(const struct lq_frame *info)
 {
     return (enum lq_server_level)lq_earlier(lq_later(info->level, LQ_SERVER_LEVEL_1),
-                                            LQ_SERVER_LEVEL_4);
+                                            LQ_SERVER_LEVEL_5);
 }
 
 static void handle_info(struct lq_core *core, struct lq_channel *channel,

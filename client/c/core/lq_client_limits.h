@@ -113,11 +113,20 @@
  * number is far below a server's listen backlog. */
 #define LQ_CHANNEL_DIALS 16
 
-/* Size of the output buffer. It holds 7 maximum-size frames, or several hundred typical ones. */
+/* The most bytes in one write, and the initial size of the output buffer. That is enough for several
+ * hundred typical frames, and for 7 of the largest without a pool's list. */
 #define LQ_CHANNEL_OUT_MAX 16384
 
-/* Size of the input buffer. It must hold at least one maximum-size frame. */
+/* The initial size of the input buffer. It holds any frame without the names of items. */
 #define LQ_CHANNEL_IN_MAX 4096
+
+/* The size to which either buffer grows when a frame needs it. It holds the largest frame, with room
+ * for control frames behind it. */
+#define LQ_CHANNEL_LARGE_MAX 24576
+
+/* How many lists of items a client remembers (lq_pool_cache.h). A program has few kinds of device,
+ * and may use one list with many keys. */
+#define LQ_POOL_CACHE_LISTS 8
 
 /* TCP connect timeout. It allows for one lost SYN, which the kernel retransmits after 1 s. */
 #define LQ_DIAL_MS 2000

@@ -71,7 +71,7 @@ void lq_core_free(struct lq_core *core)
     lq_heap_done(&core->leases);
     lq_heap_done(&core->due_leases);
     lq_heap_done(&core->paused_watches);
-    lq_free(core->forgotten);
+    lq_channel_free(core->forgotten);
     lq_free(core);
 }
 

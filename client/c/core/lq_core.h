@@ -14,6 +14,9 @@
  * loss of its channel (lq_attempts.h). Attempts that stay unknown are abandoned (lq_abandon.h).
  * Pools and token checks need that level. A pool is granted with SLOT instead of ACQUIRE.
  *
+ * At feature level 5, a pool's ACQUIRE step is sent as POOL, and a WHO step as DETAILS. POOL
+ * carries the pool's list only after a server has asked for it.
+ *
  * Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) are acquires that start again until they
  * have a final outcome. Watches (lq_client_watch.h) have a stream of events instead of an outcome.
  *
@@ -67,6 +70,7 @@
 #include "loquet.h"
 #include "lq_claim.h"
 #include "lq_client_limits.h"
+#include "lq_limits.h"
 #include "lq_slot.h"
 
 #include <stdbool.h>
@@ -131,6 +135,7 @@ enum lq_why {
     LQ_WHY_SUPERSEDED,       /* the claim already had this attempt, which is therefore unknown */
     LQ_WHY_SILENT,           /* the server removed the waiter, because this client sent no pings */
     LQ_WHY_POOL_MISMATCH,    /* a holder or waiter of the key uses another pool */
+    LQ_WHY_LIST_WANTED,      /* the server asked for the pool's list, but no time was left */
     LQ_WHY_COUNT,
 };
 
@@ -145,6 +150,22 @@ struct lq_holder {
     uint16_t name_len; /* 0 if there is no holder at the requested index */
     char name[256];    /* "ADDRESS NAME" of the holder, as NUL-terminated UTF-8 */
     char remote_address[64]; /* the holder's IP address if it has a certificate, or else "" */
+    /* The remaining fields are 0 below feature level 5. */
+    uint16_t reservations; /* number of the key's reservations */
+    uint8_t count;         /* number of `slots` */
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+    char reason[256]; /* "" unless this describes a reservation; untrusted, like `name` */
+};
+
+/* The pool that an acquire asks for, and the server's response. Its size is the request's `limit`. */
+struct lq_pool_request {
+    uint64_t digest;     /* lq_pool_digest.h */
+    uint8_t count;       /* 1 to LQ_POOL_COUNT_MAX, and at most the size */
+    const uint8_t *list; /* from lq_pool_items_list, or NULL */
+    uint16_t list_len;
+    uint16_t slots[LQ_POOL_COUNT_MAX]; /* output for ACQUIRED: `count` slots, ascending */
+    /* Output for LQ_WHY_POOL_MISMATCH: where the pools differ, as untrusted text, or "". */
+    char mismatch[LQ_MISMATCH_TEXT_MAX + 1];
 };
 
 /* The state of a key, as reported by a watch. */
@@ -172,10 +193,13 @@ struct lq_request_params {
     uint32_t lease_ms;
     /* RENEW: if true, the renewal need not shorten a lease that ends later than requested */
     bool extends_only;
-    uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
-    uint16_t limit;    /* ACQUIRE: the maximum number of holders; 0 means 1 */
-    uint64_t pool;     /* ACQUIRE: the digest of a pool of `limit` slots, or 0 (lq_pool_digest.h) */
-    uint16_t index;    /* WHO: which holder to return, from 0 for the oldest */
+    uint32_t wait_ms; /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; determines the deadline */
+    uint16_t limit;   /* ACQUIRE: the maximum number of holders; 0 means 1 */
+    /* ACQUIRE: NULL without a pool. It and its list must stay valid while the outcome is in use. */
+    struct lq_pool_request *pool;
+    uint16_t index; /* WHO: which holder to return, from 0 for the oldest */
+    /* WHO: `index` selects one of the key's reservations instead. That needs feature level 5. */
+    bool is_reservation;
     const void *value; /* ACQUIRE: up to LOQUET_VALUE_MAX bytes that watches report */
     size_t value_len;
     bool is_campaign;           /* ACQUIRE: set by lq_campaign_prepare */
@@ -188,7 +212,8 @@ struct lq_request_params {
      * - ACQUIRE: may be NULL. Otherwise, if another client holds the lock, the core asks the server
      *   who the holder is. That query may delay the outcome by LQ_WHO_MS. */
     struct lq_holder *holder;
-    uint64_t deadline_ms; /* the request's deadline; unused for ACQUIRE */
+    struct loquet_items *items; /* like `holder`, for the names of its slots; may be NULL */
+    uint64_t deadline_ms;       /* the request's deadline; unused for ACQUIRE */
     /* Until this time, the core redials addresses that have failed. If the value is 0, the core
      * tries each address only once. */
     uint64_t redial_until_ms;
@@ -229,7 +254,7 @@ struct lq_operation_outcome {
     uint64_t hold_until_ms; /* ACQUIRED: when the maximum hold time is reached; 0 without one */
     uint64_t instance;      /* the cluster instance that the token belongs to; 0 if unknown */
     uint16_t limit;         /* ACQUIRE: the request's limit, at least 1 */
-    uint16_t slot;          /* ACQUIRED, a held token: the holder's slot, or LQ_NO_SLOT */
+    uint16_t slot;          /* ACQUIRED, a held token: the lowest slot, or LQ_NO_SLOT */
     bool repeated; /* the request was resent, so NOT_HELD may mean that its first copy succeeded */
     bool maybe_sent; /* a server may have received part of the request; never set by a query */
     /* ACQUIRE: an attempt stayed unknown, and the core abandons it in the background. The result is
@@ -244,11 +269,14 @@ struct lq_operation_outcome {
     /* For LQ_WHY_HELD and LQ_WHY_FULL: true if the real cause may be that the cluster has no
      * leader. A server of an old release has no separate response for a missing leader. */
     bool may_lack_leader;
-    uint8_t error_code;          /* for LQ_WHY_ERROR_FRAME: an enum lq_wire_error */
-    int code;                    /* for LQ_WHY_DIAL, LQ_WHY_BROKEN: errno, or 0 for a timeout */
-    size_t address;              /* the address involved or last tried; SIZE_MAX if none */
-    struct lq_denied denied;     /* set for LQ_WHY_NO_PERMISSION */
-    struct lq_conflict conflict; /* set for LQ_WHY_TWO_INSTANCES */
+    uint8_t error_code; /* for LQ_WHY_ERROR_FRAME: an enum lq_wire_error */
+    int code;           /* for LQ_WHY_DIAL, LQ_WHY_BROKEN: errno, or 0 for a timeout */
+    size_t address;     /* the address involved or last tried; SIZE_MAX if none */
+    union {
+        struct lq_denied denied;     /* for LQ_WHY_NO_PERMISSION */
+        struct lq_conflict conflict; /* for LQ_WHY_TWO_INSTANCES */
+        const char *mismatch;        /* for LQ_WHY_POOL_MISMATCH: that of the request's pool */
+    };
     /* ACQUIRE: the latest unknown attempt after which the wait continued */
     struct lq_interruption interruption;
 };

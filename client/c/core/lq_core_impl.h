@@ -35,7 +35,7 @@
  *     lq_operation.c           the timer and phases of one request, and the `done` list
  *     lq_operation_encode.c    encoding of steps as frames
  *     lq_attempts.c            the claim of one acquire, and which of its attempts are unknown
- *     lq_key_state.c           decoding of holders and states
+ *     lq_key_state.c           decoding of slots, holders and states
  *     lq_dial.c                address rotation and backoff
  *     lq_renewal_plan.c        renewal and termination times of a lease */
 #ifndef LQ_CORE_IMPL_H

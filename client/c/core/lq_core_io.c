@@ -4,7 +4,6 @@
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
-#include "lq_mem.h"
 #include "lq_split_brain_guard.h"
 #include "lq_stagger.h"
 
@@ -168,7 +167,7 @@ const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, 
     lq_channel_check(channel);
     channel->encoded_ms = now_ms;
     encode_queued(core, channel, now_ms);
-    *ret_len = channel->out_len;
+    *ret_len = lq_earlier(channel->out_len, LQ_CHANNEL_OUT_MAX);
     lq_channel_pool_refresh(core, channel);
     return channel->out;
 }
@@ -205,7 +204,7 @@ static void close_idle(struct lq_core *core)
 struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 {
     close_idle(core);
-    lq_free(core->forgotten); /* free the channel that the previous call returned */
+    lq_channel_free(core->forgotten); /* free the channel that the previous call returned */
     core->forgotten = NULL;
     if (lq_list_is_empty(&core->closed)) {
         return NULL;

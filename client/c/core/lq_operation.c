@@ -155,7 +155,7 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
     bool is_query = request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO ||
                     request->step == LQ_OP_WATCH || request->step == LQ_OP_CHECK;
 
-    if (request->op == LQ_OP_CLAIM) {
+    if (lq_operation_is_attempt(request)) {
         lq_attempts_sent(&request->attempts);
     }
     if (request->step == LQ_OP_RELEASE && outcome->instance == 0) {

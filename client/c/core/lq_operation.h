@@ -43,6 +43,13 @@ enum lq_phase {
     LQ_PHASE_DONE,      /* the outcome is waiting to be taken */
 };
 
+/* Whether a POOL frame carries the pool's list. It changes only between attempts. */
+enum lq_list_use {
+    LQ_LIST_NONE,     /* there is none that a server would store */
+    LQ_LIST_WITHHELD, /* no server has asked for it */
+    LQ_LIST_INCLUDED,
+};
+
 struct lq_operation {
     struct lq_list link;       /* in a queue, a channel's `sent` list, or the `done` list */
     struct lq_list all;        /* in the core's list of all requests */
@@ -60,8 +67,8 @@ struct lq_operation {
      * RENEW, PING, WHO, WATCH, CHECK, ABANDON or EXTEND. An EXTEND step renews nothing. It only asks
      * whether the servers allow a long lease. */
     enum lq_op step;
-    /* The opcode on the wire. SHARE, VALUE or CLAIM may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
-     * RENEW. */
+    /* The opcode on the wire. SHARE, VALUE, CLAIM or POOL may replace ACQUIRE, EXTEND or EXTEND_ONLY may
+     * replace RENEW, and DETAILS may replace WHO. */
     uint8_t op;
     enum lq_phase phase;
     bool is_given_up;
@@ -103,10 +110,14 @@ struct lq_operation {
     bool is_plain; /* needs only the basic ACQUIRE and RENEW frames, which every server supports */
     uint32_t wait_ms, lease_ms;
     uint64_t max_hold_ms;
-    uint64_t pool;         /* the digest, or 0 */
+    struct lq_pool_request *pool; /* NULL without a pool; invalid in a placeholder */
+    enum lq_list_use list_use;
+    uint8_t count; /* that of the pool, or 0 */
+    bool is_reservation;
     uint32_t requested_ms; /* the lease requested in the current frame */
     uint16_t limit, index;
     struct lq_holder *holder;   /* receives the lock's holder; NULL if not wanted */
+    struct loquet_items *items; /* receives the holder's items; NULL if not wanted */
     struct lq_key_state *state; /* receives the first event of a caller's watch */
     enum lq_watch_mode mode;
     uint8_t *value; /* points behind the key; invalid in a placeholder */
@@ -190,8 +201,14 @@ unsigned lq_operation_required_level(const struct lq_operation *request);
  * Both could grant a lock, and only one of them knows a token. */
 bool lq_operation_needs_one_instance(const struct lq_operation *request);
 
-/* Returns whether a request that is on a channel is to be sent as CLAIM. */
+/* Returns whether a request that is on a channel is to be sent as CLAIM or POOL. */
 bool lq_operation_is_claimed(const struct lq_operation *request);
+
+/* Returns whether the request's most recently encoded frame is an attempt of a claim. */
+static inline bool lq_operation_is_attempt(const struct lq_operation *request)
+{
+    return request->op == LQ_OP_CLAIM || request->op == LQ_OP_POOL;
+}
 
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);

@@ -52,7 +52,10 @@ unsigned lq_operation_required_level(const struct lq_operation *request)
 {
     bool is_acquiring = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
 
-    if (request->step == LQ_OP_CHECK || (is_acquiring && request->pool != 0)) {
+    if (request->is_reservation || (is_acquiring && request->count > 1)) {
+        return LQ_LIST_LEVEL;
+    }
+    if (request->step == LQ_OP_CHECK || (is_acquiring && request->pool != NULL)) {
         return LQ_POOL_LEVEL;
     }
     return request->step == LQ_OP_WATCH || (is_acquiring && request->value_len > 0) ? 3 : 0;
@@ -69,7 +72,7 @@ bool lq_operation_is_claimed(const struct lq_operation *request)
         request->channel->level >= LQ_SERVER_LEVEL_4 && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
 
     /* A pool never becomes a semaphore, whatever the server has reported since it was queued. */
-    return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != 0);
+    return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != NULL);
 }
 
 bool lq_operation_can_shorten(const struct lq_operation *request)
@@ -122,8 +125,15 @@ static uint32_t lease_to_request(const struct lq_operation *request)
 
 static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
 {
+    /* As with a pool, a level that has dropped since the request was queued changes no meaning. */
+    bool is_level_5 = request->channel->level >= LQ_SERVER_LEVEL_5 || request->is_reservation;
+
     if (lq_operation_is_claimed(request)) {
-        return LQ_OP_CLAIM;
+        return request->pool != NULL && (is_level_5 || request->count > 1) ? LQ_OP_POOL
+                                                                           : LQ_OP_CLAIM;
+    }
+    if (request->step == LQ_OP_WHO && is_level_5) {
+        return LQ_OP_DETAILS;
     }
     if (request->step == LQ_OP_ACQUIRE &&
         (!request->is_plain || request->deadline_ms > now_ms + LOQUET_WAIT_MAX)) {
@@ -145,6 +155,7 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
 {
     uint64_t left_ms = request->step == LQ_OP_ACQUIRE ? wait_left(request, now_ms) : 0;
     bool has_nonce = request->step == LQ_OP_PING || request->step == LQ_OP_WATCH;
+    bool has_list = request->op == LQ_OP_POOL && request->list_use == LQ_LIST_INCLUDED;
 
     return (struct lq_frame){
         .op = request->op,
@@ -153,13 +164,18 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .lease_s = request->is_plain ? (uint8_t)(request->requested_ms / 1000) : 0,
         .lease_ms = request->requested_ms,
         .limit = request->limit,
-        .pool = request->pool,
+        .pool = request->pool != NULL ? request->pool->digest : 0,
+        .count = request->count,
+        .has_list = request->list_use != LQ_LIST_NONE,
+        .list = has_list ? request->pool->list : NULL,
+        .list_len = has_list ? request->pool->list_len : 0,
+        .kind = request->is_reservation ? LQ_DETAILS_RESERVATION : LQ_DETAILS_HOLDER,
         .index = request->index,
         .mode = (uint8_t)request->mode,
         .value = request->value,
         .value_len = request->step == LQ_OP_ACQUIRE ? request->value_len : 0,
-        .claim = request->op == LQ_OP_CLAIM ? lq_attempts_next(&request->attempts)
-                                            : request->attempts.claim,
+        .claim = lq_operation_is_attempt(request) ? lq_attempts_next(&request->attempts)
+                                                  : request->attempts.claim,
         .owner = has_nonce ? request->nonce : request->outcome.owner,
         .token = request->outcome.token,
         .key = request->key,

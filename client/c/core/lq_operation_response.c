@@ -103,7 +103,10 @@ static void granted(struct lq_core *core, struct lq_operation *request,
         request->encoded_ms = now_ms;
     }
     outcome->token = grant->token;
-    outcome->slot = grant->op == LQ_OP_SLOT ? grant->slot : LQ_NO_SLOT;
+    if (request->pool != NULL) {
+        (void)lq_key_state_read_slots(request->pool->slots, grant);
+        outcome->slot = request->pool->slots[0];
+    }
     outcome->sent_ms = request->encoded_ms;
     outcome->ends_ms = lease_end(request);
     if (canceling || now_ms >= request->deadline_ms) {
@@ -260,7 +263,7 @@ static void handle_holder(struct lq_core *core, struct lq_operation *request,
                           const struct lq_frame *frame, uint64_t now_ms)
 {
     if (request->holder != NULL) {
-        lq_key_state_read_holder(request->holder, frame);
+        lq_key_state_read_holder(request->holder, request->items, frame);
     }
     if (lq_operation_is_querying_holder(request)) {
         lq_operation_end_holder_query(core, request, now_ms);
@@ -306,6 +309,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     switch ((enum lq_op)frame->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
         granted(core, request, frame, now_ms);
         break;
     case LQ_OP_TIMEOUT:
@@ -330,6 +334,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         succeed(core, request, LOQUET_ALIVE, now_ms);
         break;
     case LQ_OP_WHO:
+    case LQ_OP_DETAILS:
         handle_holder(core, request, frame, now_ms);
         break;
     case LQ_OP_WATCH:
@@ -339,11 +344,9 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
     case LQ_OP_CHECK:
         checked(core, request, frame, now_ms);
         break;
-    case LQ_OP_POOL:
-    case LQ_OP_MISMATCH:
-    case LQ_OP_DETAILS:
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
+    case LQ_OP_MISMATCH: /* handled like FAILED (lq_channel_receive.c) */
     case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:

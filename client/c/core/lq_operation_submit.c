@@ -39,7 +39,7 @@ static bool is_plain(const struct lq_request_params *params)
 {
     bool fits = params->lease_ms % 1000 == 0 && params->lease_ms <= LQ_SECONDS_MAX * 1000 &&
                 (params->wait_ms <= LQ_SECONDS_MAX * 1000 || params->is_campaign) &&
-                params->limit <= 1 && params->value_len == 0 && params->pool == 0;
+                params->limit <= 1 && params->value_len == 0 && params->pool == NULL;
 
     return fits && (params->goal != LQ_GOAL_RENEW || params->lease_ms > 0);
 }
@@ -53,6 +53,15 @@ void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum
     request->failures_seen = core->dial.failures;
     lq_operation_set_timer(core, request);
     lq_channel_pool_enqueue(core, request);
+}
+
+static void init_pool(struct lq_operation *request, struct lq_pool_request *pool)
+{
+    LQ_CHECK(pool->count >= 1 && pool->count <= LQ_POOL_COUNT_MAX && pool->count <= request->limit);
+    request->pool = pool;
+    request->count = pool->count;
+    request->list_use = pool->list != NULL ? LQ_LIST_WITHHELD : LQ_LIST_NONE;
+    pool->mismatch[0] = '\0';
 }
 
 /* Initializes a request, except for its value, and adds it to the core. */
@@ -76,8 +85,8 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .wait_ms = acquire ? params->wait_ms : 0,
         .lease_ms = params->lease_ms,
         .limit = params->limit > 0 ? params->limit : 1,
-        .pool = params->pool,
         .index = params->index,
+        .is_reservation = params->is_reservation,
         .is_plain = is_plain(params),
         .is_campaign = params->is_campaign,
         .is_persistent = params->is_persistent,
@@ -86,6 +95,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,
         .key_set = params->key_set,
         .holder = params->holder,
+        .items = params->items,
         .state = params->state,
         .mode = LQ_WATCH_ONCE,
         .value_len = (uint16_t)params->value_len,
@@ -110,6 +120,9 @@ static void init(struct lq_core *core, struct lq_operation *request,
     if (params->goal == LQ_GOAL_PING || params->goal == LQ_GOAL_WATCH) {
         request->nonce = ++core->nonce;
     }
+    if (params->pool != NULL) {
+        init_pool(request, params->pool);
+    }
     if (params->holder != NULL) {
         *params->holder = (struct lq_holder){.is_known = false};
     }
@@ -123,7 +136,7 @@ struct lq_operation *lq_operation_new(struct lq_core *core, const struct lq_requ
 
     LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
     LQ_CHECK(params->lease_ms <= LQ_LEASE_MAX_MS && params->value_len <= LQ_VALUE_MAX);
-    LQ_CHECK(params->pool == 0 || params->key_set == NULL);
+    LQ_CHECK(params->pool == NULL || params->key_set == NULL);
     core->now_ms = now_ms;
     init(core, request, params, role);
     if (params->value_len > 0) {
@@ -154,6 +167,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
 {
     uint8_t copy[LQ_KEY_MAX], *value = request->value;
     uint64_t backoff_ms = request->backoff_ms;
+    enum lq_list_use list_use = request->list_use;
     const struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
                                              .key = memcpy(copy, key, key_len),
                                              .key_len = key_len,
@@ -166,6 +180,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
                                              .is_campaign = request->is_campaign,
                                              .key_set = request->key_set,
                                              .holder = request->holder,
+                                             .items = request->items,
                                              .redial_until_ms =
                                                  wait_ms == 0 ? 0 : core->now_ms + wait_ms,
                                              .user = request->outcome.user};
@@ -176,6 +191,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
     init(core, request, &params, LQ_OPERATION_CALLER);
     request->value = value;
     request->backoff_ms = backoff_ms;
+    request->list_use = list_use;
     lq_operation_start(core, request, first_step(&params), request->deadline_ms);
 }
 

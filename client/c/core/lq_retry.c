@@ -73,6 +73,8 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
     if (fault->why == LQ_WHY_NO_PERMISSION) {
         request->outcome.denied = lq_denied_of(request->key, request->key_len);
         request->outcome.denied.is_read = is_read(request);
+    } else if (fault->why == LQ_WHY_POOL_MISMATCH) {
+        request->outcome.mismatch = request->pool->mismatch;
     }
 }
 
@@ -141,7 +143,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
         lq_operation_fail(core, request, now_ms);
         return;
     }
-    if (request->op == LQ_OP_CLAIM) {
+    if (lq_operation_is_attempt(request)) {
         request->outcome.interruption = (struct lq_interruption){.why = fault->why,
                                                                  .error_code = fault->error_code,
                                                                  .code = fault->code,
@@ -169,9 +171,11 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
 static bool is_last_try(const struct lq_core *core, const struct lq_operation *request,
                         uint64_t now_ms)
 {
-    return lq_operation_is_single_attempt(request) || lq_operation_is_querying_holder(request) ||
-           lq_why_is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
-           now_ms >= request->step_by_ms || request->attempts.claim.attempt == UINT32_MAX ||
+    return (lq_operation_is_single_attempt(request) &&
+            request->outcome.why != LQ_WHY_LIST_WANTED) ||
+           lq_operation_is_querying_holder(request) || lq_why_is_refusal(request->outcome.why) ||
+           request->phase == LQ_PHASE_CANCELING || now_ms >= request->step_by_ms ||
+           request->attempts.claim.attempt == UINT32_MAX ||
            (request->n_refused >= core->dial.n && request->role != LQ_OPERATION_CLEANUP);
 }
 
@@ -193,6 +197,10 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
         }
         lq_operation_fail(core, request, now_ms);
         return;
+    }
+    if (fault->why == LQ_WHY_LIST_WANTED) {
+        request->list_use = LQ_LIST_INCLUDED;
+        request->outcome.why = LQ_WHY_NOTHING; /* this is no trouble to report */
     }
     queue_again(core, request, now_ms, fault);
 }

@@ -6,6 +6,7 @@
 #include "lq_events.h"
 #include "lq_fork.h"
 #include "lq_poll_driver.h"
+#include "lq_pool_cache.h"
 
 #define LQ_CLIENT_BASE_BUCKETS 256
 
@@ -16,8 +17,9 @@ struct lq_client_base {
     struct lq_list locks; /* the states of all tickets, linked through `in_client` */
     /* those that this client has acquired, to recognize an acquire that fails because of them */
     struct lq_list by_key[LQ_CLIENT_BASE_BUCKETS];
-    int alarm_fd;      /* a timerfd, or -1 if no descriptor was left */
-    uint64_t alarm_ms; /* when the alarm is due; set it to 0 once it has fired */
+    struct lq_pool_cache pools; /* has its own mutex, so an inherited client must not use it */
+    int alarm_fd;               /* a timerfd, or -1 if no descriptor was left */
+    uint64_t alarm_ms;          /* when the alarm is due; set it to 0 once it has fired */
     bool closing;
     uint64_t close_by_ms; /* deadline for closing; LQ_NEVER unless the client is closing */
 };

@@ -3,7 +3,6 @@
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_key_set.h"
-#include "lq_mem.h"
 #include "lq_printable.h"
 
 #include <stdio.h>
@@ -58,9 +57,8 @@ void lq_held_acquire_record(const struct lq_held_acquire *acquire, size_t index,
                             struct lq_lock_state *state, struct lq_lock_state *first)
 {
     lq_lock_state_granted(state, acquire->params->lease_ms, grant_at(acquire, index));
-    if (acquire->items != NULL) {
-        size_t size = strlen(acquire->items[state->slot]) + 1;
-        state->item = memcpy(lq_malloc(size), acquire->items[state->slot], size);
+    if (acquire->params->pool != NULL) {
+        lq_lock_state_set_slots(state, acquire->params->pool);
     }
     if (acquire->outcome->hold_until_ms != 0) { /* for a set, it counts from the last grant */
         state->hold_until_ms = acquire->outcome->hold_until_ms;

@@ -6,13 +6,12 @@
 #include "lq_client_base.h"
 
 struct lq_held_acquire {
-    /* Only the key or key set, `lease_ms` and `holder` are read. A request that was rejected may have
+    /* Only the key or key set, `lease_ms`, `pool` and `holder` are read. A request that was rejected may have
      * no key. */
     const struct lq_request_params *params;
     const struct lq_operation_outcome *outcome;
     struct lq_client_base *base;
     struct loquet_holder *ret_holder; /* the caller's, or NULL */
-    const char *const *items;         /* of the pool, or NULL */
 };
 
 /* Returns the number of distinct keys. */

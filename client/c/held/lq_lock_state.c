@@ -2,6 +2,8 @@
 
 #include "lq_key.h"
 #include "lq_mem.h"
+#include "lq_pool_cache.h"
+#include "lq_pool_items.h"
 
 #include <string.h>
 
@@ -20,7 +22,6 @@ void lq_lock_state_init(struct lq_lock_state *state, const char *key, size_t key
     state->known.stray_ms = state->unanswered_ms = UINT32_MAX;
     state->cap_ms = state->hold_until_ms = LQ_NEVER;
     state->limit = LOQUET_READER;
-    state->slot = LQ_NO_SLOT;
     lq_list_init(&state->in_client);
     lq_list_init(&state->by_key);
     lq_list_init(&state->in_set);
@@ -34,8 +35,12 @@ void lq_lock_state_done(struct lq_lock_state *state)
 {
     lq_list_remove(&state->in_set);
     lq_free(state->key);
-    lq_free(state->item);
-    state->key = state->item = NULL;
+    if (state->slots != NULL) {
+        lq_free(state->slots->items);
+        lq_free(state->slots);
+    }
+    state->key = NULL;
+    state->slots = NULL;
 }
 
 struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state, enum lq_goal goal,
@@ -76,7 +81,6 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
     state->token = outcome->token;
     state->owner = outcome->owner;
     state->limit = outcome->limit;
-    state->slot = outcome->slot;
     state->instance = outcome->instance;
     state->lease_ms = state->longest_ms = lease_ms;
     state->known.sent_ms = outcome->sent_ms;
@@ -84,6 +88,40 @@ void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
     if (outcome->n_stray > 0) {
         record_stray(state, lease_ms);
     }
+}
+
+/* ---- Slots. */
+
+void lq_lock_state_set_slots(struct lq_lock_state *state, const struct lq_pool_request *pool)
+{
+    const char *const *items = lq_pool_cache_items(pool);
+    const char *granted[LQ_POOL_COUNT_MAX];
+
+    state->slots = lq_malloc(sizeof *state->slots + pool->count * sizeof *pool->slots);
+    state->slots->count = pool->count;
+    for (size_t i = 0; i < pool->count; i++) {
+        state->slots->numbers[i] = pool->slots[i];
+        granted[i] = items != NULL ? items[pool->slots[i]] : NULL;
+    }
+    state->slots->items = items != NULL ? lq_pool_items_copy(granted, pool->count) : NULL;
+}
+
+const uint16_t *lq_lock_state_slots(const struct lq_lock_state *state, size_t *ret_count)
+{
+    if (ret_count != NULL) {
+        *ret_count = state->slots != NULL ? state->slots->count : 0;
+    }
+    return state->slots != NULL ? state->slots->numbers : NULL;
+}
+
+const char *const *lq_lock_state_items(const struct lq_lock_state *state, size_t *ret_count)
+{
+    const char *const *items = state->slots != NULL ? state->slots->items : NULL;
+
+    if (ret_count != NULL) {
+        *ret_count = items != NULL ? state->slots->count : 0;
+    }
+    return items;
 }
 
 /* ---- Automatic renewal. */

@@ -10,18 +10,24 @@
 #include "lq_core.h"
 #include "lq_lease.h"
 
+/* What a lock has of its pool. */
+struct lq_lock_slots {
+    const char **items; /* NULL if the pool is only a size */
+    size_t count;
+    uint16_t numbers[];
+};
+
 struct lq_lock_state {
     uint64_t token, owner; /* `owner` is 0 if unknown */
     /* What is known about the lease; `known.ends_ms` is 0 if the expiry is unknown. While automatic
      * renewal runs, the `lease` field below is more up to date. */
     struct lq_lease_info known;
     uint32_t lease_ms;
-    uint32_t longest_ms;    /* the longest lease that was ever requested */
-    uint64_t instance;      /* the cluster instance that granted the lock; 0 if unknown */
-    uint64_t hold_until_ms; /* the maximum hold time, or LQ_NEVER */
-    uint16_t limit;         /* LOQUET_READER if unknown */
-    uint16_t slot;          /* LQ_NO_SLOT without a pool */
-    char *item;             /* the name of the slot, or NULL */
+    uint32_t longest_ms;         /* the longest lease that was ever requested */
+    uint64_t instance;           /* the cluster instance that granted the lock; 0 if unknown */
+    uint64_t hold_until_ms;      /* the maximum hold time, or LQ_NEVER */
+    uint16_t limit;              /* LOQUET_READER if unknown */
+    struct lq_lock_slots *slots; /* NULL without a pool */
     /* The shortest lease requested by any renewal that got no response, or UINT32_MAX if there is
      * none.
      *
@@ -64,6 +70,13 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
 /* Records that the lock was acquired. */
 void lq_lock_state_granted(struct lq_lock_state *state, uint32_t lease_ms,
                            const struct lq_operation_outcome *outcome);
+
+/* Records the slots that were granted. `pool` must come from lq_pool_cache_new_request. */
+void lq_lock_state_set_slots(struct lq_lock_state *state, const struct lq_pool_request *pool);
+
+/* These implement loquet_ticket_slots and loquet_ticket_items. */
+const uint16_t *lq_lock_state_slots(const struct lq_lock_state *state, size_t *ret_count);
+const char *const *lq_lock_state_items(const struct lq_lock_state *state, size_t *ret_count);
 
 /* Starts automatic renewal. Returns false if it is already running, or if the lock is being
  * released or is not held. */

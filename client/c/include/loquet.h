@@ -275,6 +275,7 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 #define LOQUET_VALUE_MAX    1024     /* bytes */
 #define LOQUET_KEYS_MAX     64       /* the most keys for loquet_lock_all */
 #define LOQUET_READER       65535    /* the `limit` for a read lock: any number of readers */
+#define LOQUET_COUNT_MAX    64       /* the most slots of a pool in one lock */
 #define LOQUET_NO_SLOT      65535    /* the slot of a lock without a pool */
 #define LOQUET_UNKNOWN_MS   UINT64_MAX
 
@@ -346,6 +347,18 @@ struct loquet_holder {
     /* With mTLS, `address` is the name in the holder's certificate, and this is its IP address.
      * Otherwise "". Needs feature level 3. */
     char remote_address[64];
+    /* The remaining fields need feature level 5. */
+    size_t count;                     /* number of the holder's slots; 0 without a pool */
+    uint16_t slots[LOQUET_COUNT_MAX]; /* ascending */
+    /* If the key has a reservation and no holder, the reservation is reported as its only holder, and
+     * this is its reason. Otherwise "". The operator is in `address`, and `left_ms` is UINT32_MAX. */
+    char reservation[256];
+};
+
+/* The items of a holder's slots. The struct has 16 KiB, which is why it is not part of the holder. */
+struct loquet_items {
+    size_t count; /* the holder's `count`, or 0 unless the servers know each slot's item */
+    char names[LOQUET_COUNT_MAX][256]; /* in the order of `slots` */
 };
 
 /* The parameters of loquet_lock. */
@@ -375,6 +388,9 @@ struct loquet_lock_request {
      * control characters. A pool needs feature level 4. */
     const char *const *pool_items;
     size_t pool_size;
+    /* How many slots of the pool to acquire together, under one token: at most LOQUET_COUNT_MAX and
+     * `pool_size`. 0 means one. More than one needs feature level 5. */
+    size_t count;
 };
 
 /* Acquires an exclusive lock, a semaphore or a read-write lock. The results and the ticket are the
@@ -385,9 +401,10 @@ struct loquet_lock_request {
  * LOQUET_READER and writers use 1. Requests are granted strictly in order, so readers that arrive
  * after a waiting writer queue behind it.
  *
- * With a pool, each holder gets the lowest free slot (loquet_ticket_slot, loquet_ticket_item). All
- * holders and waiters of a key must use the same size, or the same items in the same order. If they
- * do not, the result is INVALID, with the class LOQUET_ERROR_POOL_MISMATCH.
+ * With a pool, each holder gets the lowest free slots (loquet_ticket_slots, loquet_ticket_items). The
+ * pools of a key's holders and waiters must agree: either all are sizes, or each list is the start of
+ * the longest. Below feature level 5 they must be equal. Otherwise the result is INVALID, with the
+ * class LOQUET_ERROR_POOL_MISMATCH.
  *
  * Setting `holder` adds up to 0.25 s to a failed acquire and does not change the result. A lease
  * longer than 255 s is first acquired for one minute, then extended before the call returns, so
@@ -436,13 +453,18 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
                               uint32_t index, struct loquet_holder *ret_holder,
                               struct loquet_why *ret_why);
 
+/* Like loquet_who. ALIVE also fills in `ret_items`, which may be NULL. */
+enum loquet_result loquet_who_items(struct loquet_client *client, const char *key, size_t key_len,
+                                    uint32_t index, struct loquet_holder *ret_holder,
+                                    struct loquet_items *ret_items, struct loquet_why *ret_why);
+
 /* What loquet_check reports about a token that holds its key. */
 struct loquet_token_info {
     size_t size; /* set to sizeof(struct loquet_token_info) before the call */
     /* The remaining lease, less 2% and the duration of the call. It may be 0. A release can end the
      * lock sooner. */
     uint32_t left_ms;
-    uint32_t slot; /* the holder's slot, or LOQUET_NO_SLOT */
+    uint32_t slot; /* the holder's lowest slot, or LOQUET_NO_SLOT */
 };
 
 /* Asks the cluster whether a token holds a key, and changes nothing. The check is linearizable, and
@@ -559,12 +581,19 @@ uint64_t loquet_ticket_token(const struct loquet_ticket *ticket);
  * only for correlating logs. */
 uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket);
 
-/* Returns the lock's slot in its pool, from 0. Returns LOQUET_NO_SLOT if it has no pool, or if the
- * ticket is from loquet_ticket_make. */
+/* Returns the lock's slots in its pool, from 0 and ascending, or NULL if it has no pool or the ticket
+ * is from loquet_ticket_make. The array is valid until the ticket is freed. `ret_count`, which may be
+ * NULL, receives its length, or 0. */
+const uint16_t *loquet_ticket_slots(const struct loquet_ticket *ticket, size_t *ret_count);
+
+/* Like loquet_ticket_slots, for the items of those slots. Returns NULL unless the lock was acquired
+ * with `pool_items`. */
+const char *const *loquet_ticket_items(const struct loquet_ticket *ticket, size_t *ret_count);
+
+/* Returns the first of loquet_ticket_slots, or LOQUET_NO_SLOT if there is none. */
 uint32_t loquet_ticket_slot(const struct loquet_ticket *ticket);
 
-/* Returns the item of the lock's slot, or NULL unless it was acquired with `pool_items`. The string
- * is valid until the ticket is freed. */
+/* Returns the first of loquet_ticket_items, or NULL if there is none. */
 const char *loquet_ticket_item(const struct loquet_ticket *ticket);
 
 /* Returns the key as a NUL-terminated string. The string is valid until the ticket is freed.

@@ -11,7 +11,7 @@
  * The clients are those of loquet.h and loquet_uv.h, so the code under test needs no change. They
  * reach the fake through socket pairs, without a port, a file or loquetd. The fake has the queues,
  * limits, pools, tokens, leases, values, claims, watches and token checks of a real server with
- * default settings, and runs in real time. It has no TLS, ACL or quotas.
+ * default settings, and runs in real time. It has no TLS, ACL, quotas or reservations.
  *
  * All functions are thread-safe, but must not be called from a client's callback. If the fake has
  * libuv clients, call loquet_fake_expire only in their loop's thread. Keys are NUL-terminated.
@@ -48,8 +48,8 @@ struct loquet_transport *loquet_fake_transport(struct loquet_fake *fake);
 uint64_t loquet_fake_hold(struct loquet_fake *fake, const char *key, uint32_t lease_ms);
 
 /* Like loquet_fake_hold, for the lowest free slot of a pool. The pool is described as in struct
- * loquet_lock_request. Returns the token, or 0 if no slot is free, other clients use a different
- * pool, or an argument is invalid. loquet_check reports the token's slot. */
+ * loquet_lock_request. Returns the token, or 0 if no slot is free, the pool does not agree with those
+ * of other clients, or an argument is invalid. loquet_check reports the token's slot. */
 uint64_t loquet_fake_hold_slot(struct loquet_fake *fake, const char *key, uint32_t lease_ms,
                                const char *const *pool_items, size_t pool_size);
 

@@ -156,6 +156,11 @@ typedef void loquet_uv_told_fn(void *context, enum loquet_result result,
 void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
                    loquet_uv_told_fn *on_done, void *context);
 
+/* Like loquet_uv_who. If the result is ALIVE, `ret_items` is filled in when the callback runs. It may
+ * be NULL, and must otherwise stay valid until then. */
+void loquet_uv_who_items(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
+                         struct loquet_items *ret_items, loquet_uv_told_fn *on_done, void *context);
+
 /* The callback of a token check. `info` is meaningful only if `result` is ALIVE. Both `info` and
  * `why` are valid only during the callback. */
 typedef void loquet_uv_checked_fn(void *context, enum loquet_result result,
@@ -177,10 +182,16 @@ uint64_t loquet_uv_ticket_token(const struct loquet_uv_ticket *ticket);
 /* Returns the ID of the attempt that acquired the lock. See loquet_ticket_owner. */
 uint64_t loquet_uv_ticket_owner(const struct loquet_uv_ticket *ticket);
 
-/* Returns the lock's slot in its pool. See loquet_ticket_slot. */
+/* Returns the lock's slots in its pool. See loquet_ticket_slots. */
+const uint16_t *loquet_uv_ticket_slots(const struct loquet_uv_ticket *ticket, size_t *ret_count);
+
+/* Returns the items of the lock's slots. See loquet_ticket_items. */
+const char *const *loquet_uv_ticket_items(const struct loquet_uv_ticket *ticket, size_t *ret_count);
+
+/* Returns the lock's lowest slot. See loquet_ticket_slot. */
 uint32_t loquet_uv_ticket_slot(const struct loquet_uv_ticket *ticket);
 
-/* Returns the item of the lock's slot. See loquet_ticket_item. */
+/* Returns the item of the lock's lowest slot. See loquet_ticket_item. */
 const char *loquet_uv_ticket_item(const struct loquet_uv_ticket *ticket);
 
 /* Returns the key as a NUL-terminated string. See loquet_ticket_key. */

@@ -26,7 +26,7 @@ struct connection {
     struct lq_fake_session session;
     int fd;
     size_t in_len;
-    uint8_t in[4 * LQ_FRAME_MAX];
+    uint8_t in[LQ_FRAME_MAX];
 };
 
 struct client {
@@ -336,12 +336,17 @@ uint64_t loquet_fake_hold_slot(struct loquet_fake *fake, const char *key, uint32
 {
     struct lq_frame request = frame_of(key);
     struct lq_pool_error error;
+    uint64_t token;
+    uint8_t *list;
 
     if (!lq_pool_items_digest(pool_items, pool_size, &request.pool, &error)) {
         return 0;
     }
     request.limit = (uint16_t)pool_size;
-    return hold(fake, request, lease_ms);
+    request.list = list = lq_pool_items_list(pool_items, pool_size, &request.list_len);
+    token = hold(fake, request, lease_ms);
+    lq_free(list);
+    return token;
 }
 
 /* Releases a key by force. Returns the tokens of its `*ret_n` holders, which the caller frees. */

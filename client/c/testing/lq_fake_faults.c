@@ -3,6 +3,7 @@
  * busy, which ends a waiting call as unknown (the "supersede an unknown attempt" rule). */
 #include "lq_fake_faults.h"
 
+#include "lq_fake_pools.h"
 #include "lq_mem.h"
 
 struct failing {
@@ -70,7 +71,9 @@ static void fail_claim(struct lq_fake_faults *faults, struct lq_frame *attempt)
 bool lq_fake_faults_execute(struct lq_fake_faults *faults, struct lq_fake_table *table,
                             struct lq_fake_session *session, const struct lq_frame *request)
 {
-    const enum lq_fake_fault fault = take_fault(faults, request);
+    /* A fault awaits the attempt that has the list, because only that can be granted. */
+    const enum lq_fake_fault fault =
+        lq_fake_pools_needs_list(table, request) ? LQ_FAKE_FAULT_NONE : take_fault(faults, request);
     const size_t out_len = session->out_len;
     struct lq_frame executed = *request;
 
@@ -78,7 +81,7 @@ bool lq_fake_faults_execute(struct lq_fake_faults *faults, struct lq_fake_table 
         lq_fake_session_respond(session, request, LQ_OP_BUSY);
         return true;
     }
-    if (fault == LQ_FAKE_FAULT_UNKNOWN && request->op == LQ_OP_CLAIM) {
+    if (fault == LQ_FAKE_FAULT_UNKNOWN && lq_fake_is_attempt(request)) {
         fail_claim(faults, &executed);
     }
     lq_fake_table_execute(table, session, &executed);

@@ -1,4 +1,6 @@
 /* Executes the requests of the test double's clients on its lock table. */
+#include "lq_cursor.h"
+#include "lq_fake_pools.h"
 #include "lq_fake_table.h"
 
 #include <stdio.h>
@@ -81,25 +83,44 @@ void lq_fake_table_notify(struct lq_fake_table *table)
     }
 }
 
+/* Writes a holder's slots as DETAILS has them, and returns the length. */
+static uint16_t write_items(uint8_t ret_items[LQ_ITEMS_BYTES_MAX],
+                            const struct lq_fake_table *table, const struct lq_frame *request,
+                            const struct lq_fake_entry *holder)
+{
+    struct lq_writer writer = lq_writer_of(ret_items, (size_t)LQ_ITEMS_BYTES_MAX);
+
+    for (size_t i = 0; i < holder->count; i++) {
+        const struct lq_pool_item item = lq_fake_pools_item(table, request, holder, i);
+        lq_write_u16(&writer, holder->slots[i]);
+        lq_write_u8(&writer, (uint8_t)item.len);
+        lq_write_bytes(&writer, item.text, item.len);
+    }
+    return (uint16_t)(writer.at - ret_items);
+}
+
 static void describe(const struct lq_fake_table *table, struct lq_fake_session *session,
                      const struct lq_frame *request)
 {
     struct lq_fake_lock lock = lq_fake_table_lock(table, request);
     struct lq_frame response = *request;
     char name[NAME_SIZE] = "";
+    uint8_t items[LQ_ITEMS_BYTES_MAX];
 
     response.holders = (uint16_t)lock.n_holders;
     response.waiters = (uint32_t)lock.n_waiters;
-    if (request->index < lock.n_holders) {
+    if (request->kind == LQ_DETAILS_HOLDER && request->index < lock.n_holders) {
         const struct lq_fake_entry *holder = lq_fake_table_entry(table, request, request->index);
         write_name(name, holder);
+        response.items = items;
+        response.items_len = write_items(items, table, request, holder);
         response.limit = lock.limit;
         response.held_ms = table->now_ms - holder->granted_ms;
         response.lease_ms = (uint32_t)(holder->ends_ms - table->now_ms);
     }
     response.name = (const uint8_t *)name;
     response.name_len = (uint8_t)strlen(name);
-    lq_fake_session_respond(session, &response, LQ_OP_WHO);
+    lq_fake_session_send(session, &response);
 }
 
 static void check_token(const struct lq_fake_table *table, struct lq_fake_session *session,
@@ -110,14 +131,14 @@ static void check_token(const struct lq_fake_table *table, struct lq_fake_sessio
 
     response.is_held = holder != NULL;
     response.lease_ms = holder != NULL ? (uint32_t)(holder->ends_ms - table->now_ms) : 0;
-    response.slot = holder != NULL ? holder->slot : LQ_NO_SLOT;
+    response.slot = holder != NULL && holder->count > 0 ? holder->slots[0] : LQ_NO_SLOT;
     lq_fake_session_send(session, &response);
 }
 
 static void ping(struct lq_fake_session *session, const struct lq_frame *request)
 {
     const struct lq_frame info = {.op = LQ_OP_INFO,
-                                  .level = LQ_CLAIM_LEVEL,
+                                  .level = LQ_LIST_LEVEL,
                                   .ready = 1,
                                   .key = (const uint8_t *)"fake",
                                   .key_len = 4};
@@ -164,7 +185,7 @@ void lq_fake_table_execute(struct lq_fake_table *table, struct lq_fake_session *
         send_event(table, session, request);
     } else if (request->op == LQ_OP_UNWATCH) {
         lq_fake_watches_remove(&table->watches, session, request);
-    } else if (request->op == LQ_OP_WHO) {
+    } else if (request->op == LQ_OP_WHO || request->op == LQ_OP_DETAILS) {
         describe(table, session, request);
     } else if (request->op == LQ_OP_CHECK) {
         check_token(table, session, request);

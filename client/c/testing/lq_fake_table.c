@@ -1,5 +1,7 @@
 #include "lq_fake_table.h"
 
+#include "lq_cursor.h"
+#include "lq_fake_pools.h"
 #include "lq_heap.h" /* for LQ_NEVER */
 #include "lq_mem.h"
 
@@ -18,6 +20,7 @@ void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance)
     /* Real tokens do not fit in 32 bits, so a test should notice if its program truncates them. */
     *table = (struct lq_fake_table){.last_token = UINT64_C(1) << 48};
     lq_list_init(&table->entries);
+    lq_list_init(&table->lists);
     lq_fake_records_init(&table->records);
     lq_fake_watches_init(&table->watches, instance);
 }
@@ -25,6 +28,7 @@ void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance)
 void lq_fake_table_done(struct lq_fake_table *table)
 {
     lq_fake_records_expire(&table->records, LQ_NEVER);
+    lq_fake_pools_done(table);
     while (!lq_list_is_empty(&table->entries)) {
         lq_free(entry_at(lq_list_take(&table->entries)));
     }
@@ -64,11 +68,10 @@ void lq_fake_session_refuse(struct lq_fake_session *session, const struct lq_fra
 
 static struct lq_frame frame_of(const struct lq_fake_entry *entry)
 {
-    return (struct lq_frame){.op = LQ_OP_CLAIM,
+    return (struct lq_frame){.op = entry->op,
                              .claim = entry->claim,
                              .owner = entry->owner,
                              .token = entry->token,
-                             .slot = entry->slot,
                              .key = entry->key,
                              .key_len = entry->key_len};
 }
@@ -109,45 +112,53 @@ struct lq_fake_entry *lq_fake_table_entry(const struct lq_fake_table *table,
     return NULL;
 }
 
-/* Returns the lowest slot that none of the key's `n_holders` holders has. */
-static uint16_t free_slot(const struct lq_fake_table *table, const struct lq_frame *request,
-                          size_t n_holders)
+/* Queues a waiter ahead of the key's waiters that arrived after it. */
+static void enqueue(struct lq_fake_table *table, const struct lq_frame *request,
+                    struct lq_fake_entry *waiter)
 {
-    bool *is_taken = lq_calloc(n_holders + 1, sizeof *is_taken);
-    uint16_t slot = 0;
+    struct lq_list *at = table->entries.next;
 
-    for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
-        if (lq_fake_entry_has_key(entry_at(at), request) && entry_at(at)->slot < n_holders) {
-            is_taken[entry_at(at)->slot] = true;
-        }
+    while (at != &table->entries &&
+           (entry_at(at)->token != 0 || entry_at(at)->arrival < waiter->arrival ||
+            !lq_fake_entry_has_key(entry_at(at), request))) {
+        at = at->next;
     }
-    while (is_taken[slot]) {
-        slot++;
-    }
-    lq_free(is_taken);
-    return slot;
+    lq_list_append(at, &waiter->link); /* the list is a ring, so this inserts before `at` */
 }
 
-/* Grants the lock to the waiters at the head of the key's queue, as far as the limits allow. */
+/* Makes a waiter, whose slots are set, the key's youngest holder. */
+static void grant(struct lq_fake_table *table, struct lq_fake_entry *waiter)
+{
+    uint8_t slots[2 * LQ_POOL_COUNT_MAX];
+    struct lq_writer writer = lq_writer_of(slots, sizeof slots);
+    struct lq_frame response = frame_of(waiter);
+
+    lq_list_remove(&waiter->link);
+    waiter->arrival = 0; /* ahead of all waiters, which it may have passed */
+    enqueue(table, &response, waiter);
+    waiter->token = response.token = ++table->last_token;
+    waiter->granted_ms = table->now_ms;
+    waiter->ends_ms = table->now_ms + waiter->lease_ms;
+    for (size_t i = 0; i < waiter->count; i++) {
+        lq_write_u16(&writer, waiter->slots[i]);
+    }
+    response.slot = waiter->slots[0];
+    response.slots = slots;
+    response.slots_len = (uint16_t)(2 * waiter->count);
+    if (waiter->op != LQ_OP_POOL) {
+        response.op = waiter->pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE;
+    }
+    lq_fake_session_send(waiter->session, &response);
+    waiter->session = NULL;
+    lq_fake_watches_mark(&table->watches, &response, LQ_WATCH_CHANGES);
+}
+
 static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *request)
 {
-    for (;;) {
-        struct lq_fake_lock lock = lq_fake_table_lock(table, request);
-        struct lq_fake_entry *next = lq_fake_table_entry(table, request, lock.n_holders);
-        struct lq_frame grant;
+    struct lq_fake_entry *next;
 
-        if (next == NULL || lock.n_holders >= lock.limit || lock.n_holders >= next->limit) {
-            return;
-        }
-        next->token = ++table->last_token;
-        next->slot = next->pool != 0 ? free_slot(table, request, lock.n_holders) : LQ_NO_SLOT;
-        next->granted_ms = table->now_ms;
-        next->ends_ms = table->now_ms + next->lease_ms;
-        grant = frame_of(next);
-        lq_fake_session_respond(next->session, &grant,
-                                next->pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE);
-        next->session = NULL;
-        lq_fake_watches_mark(&table->watches, request, LQ_WATCH_CHANGES);
+    while ((next = lq_fake_pools_admit(table, request)) != NULL) {
+        grant(table, next);
     }
 }
 
@@ -276,19 +287,18 @@ static void end_attempt(struct lq_fake_table *table, struct lq_fake_entry *entry
     lq_free(entry);
 }
 
-/* Ends the earlier attempts of a claim, and gives their position to `next`. Returns false if the
- * request itself is superseded. */
+/* Ends the earlier attempts of a claim, and gives their position to `next`. Returns true if `next`
+ * replaces a grant, whose slots it then has. */
 static bool supersede(struct lq_fake_table *table, const struct lq_frame *request,
                       struct lq_fake_entry *next)
 {
     const struct claim_state state = look_up(table, request);
+    bool replaces = state.entry != NULL && state.entry->token != 0 &&
+                    state.entry->limit == next->limit && state.entry->pool == next->pool &&
+                    state.entry->count == next->count;
 
-    if (state.latest >= request->claim.attempt) {
-        return false;
-    }
-    if (state.entry != NULL && state.entry->token != 0 && state.entry->limit == request->limit &&
-        state.entry->pool == request->pool) {
-        next->arrival = 0; /* ahead of all waiters, so it takes the place of that grant */
+    if (replaces) {
+        memcpy(next->slots, state.entry->slots, sizeof next->slots);
     } else if (state.arrival != 0) {
         next->arrival = state.arrival;
     }
@@ -296,7 +306,7 @@ static bool supersede(struct lq_fake_table *table, const struct lq_frame *reques
     if (request->claim.attempt > 1) {
         lq_fake_records_put(&table->records, request, 0, table->now_ms);
     }
-    return true;
+    return replaces;
 }
 
 void lq_fake_table_abandon(struct lq_fake_table *table, const struct lq_frame *request)
@@ -319,6 +329,8 @@ static struct lq_fake_entry *new_waiter(struct lq_fake_table *table,
     bool is_plain = request->op == LQ_OP_ACQUIRE;
     struct lq_fake_entry *entry = lq_calloc(1, sizeof *entry + request->key_len);
 
+    lq_list_init(&entry->link);
+    entry->op = request->op;
     entry->session = session;
     entry->owner = request->owner;
     entry->claim = request->claim;
@@ -327,7 +339,7 @@ static struct lq_fake_entry *new_waiter(struct lq_fake_table *table,
     entry->lease_ms = is_plain ? request->lease_s * 1000U : request->lease_ms;
     entry->limit = is_plain ? 1 : request->limit;
     entry->pool = request->pool;
-    entry->slot = LQ_NO_SLOT;
+    entry->count = request->count > 0 ? request->count : request->pool != 0;
     entry->key_len = request->key_len;
     memcpy(entry->name, session->name, sizeof entry->name);
     entry->value_len = request->value_len;
@@ -338,51 +350,48 @@ static struct lq_fake_entry *new_waiter(struct lq_fake_table *table,
     return entry;
 }
 
-/* Queues a waiter ahead of the key's waiters that arrived after it. */
-static void enqueue(struct lq_fake_table *table, const struct lq_frame *request,
-                    struct lq_fake_entry *waiter)
+static void refuse_pool(struct lq_fake_session *session, const struct lq_frame *request)
 {
-    struct lq_list *at = table->entries.next;
+    const struct lq_frame mismatch = {.op = LQ_OP_MISMATCH,
+                                      .owner = request->owner,
+                                      .key = request->key,
+                                      .key_len = request->key_len};
 
-    while (at != &table->entries &&
-           (entry_at(at)->token != 0 || entry_at(at)->arrival < waiter->arrival ||
-            !lq_fake_entry_has_key(entry_at(at), request))) {
-        at = at->next;
+    if (request->op == LQ_OP_POOL) {
+        lq_fake_session_send(session, &mismatch);
+    } else {
+        lq_fake_session_refuse(session, request, LQ_REASON_OTHER_POOL);
     }
-    lq_list_append(at, &waiter->link); /* the list is a ring, so this inserts before `at` */
-}
-
-static bool has_other_pool(const struct lq_fake_table *table, const struct lq_frame *request)
-{
-    for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
-        const struct lq_fake_entry *entry = entry_at(at);
-        if (entry->pool != 0 && entry->pool != request->pool &&
-            lq_fake_entry_has_key(entry, request)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *session,
                            const struct lq_frame *request)
 {
-    struct lq_fake_entry *entry = new_waiter(table, session, request);
+    struct lq_fake_entry *entry;
 
-    if (request->op == LQ_OP_CLAIM && !supersede(table, request, entry)) {
+    if (lq_fake_is_attempt(request) && look_up(table, request).latest >= request->claim.attempt) {
         lq_fake_session_refuse(session, request, LQ_REASON_SUPERSEDED);
-        lq_free(entry);
         return;
     }
-    if (request->pool != 0 && has_other_pool(table, request)) {
-        lq_fake_session_refuse(session, request, LQ_REASON_OTHER_POOL);
+    if (lq_fake_pools_needs_list(table, request)) {
+        lq_fake_session_refuse(session, request, LQ_REASON_NEEDS_LIST);
+        return;
+    }
+    entry = new_waiter(table, session, request);
+    if (lq_fake_is_attempt(request) && supersede(table, request, entry)) {
+        grant(table, entry);
+    } else if (lq_fake_pools_agree(table, request)) {
+        enqueue(table, request, entry);
+    } else {
+        refuse_pool(session, request);
         lq_free(entry);
         grant_waiters(table, request); /* an earlier attempt may have made room */
         return;
     }
-    enqueue(table, request, entry);
     grant_waiters(table, request);
     if (entry->token == 0 && entry->ends_ms == table->now_ms) {
         lq_fake_table_remove(table, entry);
+    } else {
+        lq_fake_pools_learn(table, request);
     }
 }

@@ -29,9 +29,11 @@ struct lq_fake_entry {
     uint64_t granted_ms, ends_ms;    /* `ends_ms` is the end of the lease or of the wait */
     uint64_t arrival;                /* orders the waiters; from 1 */
     struct lq_claim claim;
-    bool is_renewed; /* its claim can no longer end it */
-    uint64_t pool;   /* the digest, or 0 */
-    uint16_t slot;   /* LQ_NO_SLOT for a waiter, or without a pool */
+    bool is_renewed;                   /* its claim can no longer end it */
+    uint64_t pool;                     /* the digest, or 0 */
+    uint8_t op;                        /* of its request */
+    uint8_t count;                     /* 0 without a pool */
+    uint16_t slots[LQ_POOL_COUNT_MAX]; /* valid for a holder */
     uint32_t lease_ms;
     uint16_t limit, key_len, value_len;
     char name[LQ_NAME_MAX + 1];
@@ -41,6 +43,7 @@ struct lq_fake_entry {
 
 struct lq_fake_table {
     struct lq_list entries; /* for each key, its holders by age, and then its queue */
+    struct lq_list lists;   /* of the keys' pools (lq_fake_pools.h) */
     struct lq_fake_watches watches;
     struct lq_fake_records records;
     uint64_t now_ms, last_token, last_arrival;
@@ -89,10 +92,15 @@ struct lq_fake_entry *lq_fake_table_entry(const struct lq_fake_table *table,
 
 bool lq_fake_entry_has_key(const struct lq_fake_entry *entry, const struct lq_frame *request);
 
+static inline bool lq_fake_is_attempt(const struct lq_frame *request)
+{
+    return request->op == LQ_OP_CLAIM || request->op == LQ_OP_POOL;
+}
+
 static inline bool lq_fake_is_acquire(const struct lq_frame *request)
 {
     return request->op == LQ_OP_ACQUIRE || request->op == LQ_OP_SHARE ||
-           request->op == LQ_OP_VALUE || request->op == LQ_OP_CLAIM;
+           request->op == LQ_OP_VALUE || lq_fake_is_attempt(request);
 }
 
 /* Appends a response to a session's output. */

@@ -74,7 +74,7 @@ struct loquet_uv_wait {
     struct lq_key_state *state; /* where the core stores the result of loquet_uv_leader */
     struct lq_key_set *key_set; /* the keys of loquet_uv_lock_all */
     size_t *ret_failed;
-    const char **items; /* a copy of the pool's items, or NULL */
+    struct lq_pool_request *pool; /* from lq_api_args_read_pool, or NULL */
     bool is_campaign;
     loquet_uv_acquired_fn *on_acquired;
     loquet_uv_lost_fn *on_lost;

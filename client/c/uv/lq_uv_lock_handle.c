@@ -107,14 +107,28 @@ uint64_t loquet_uv_ticket_owner(const struct loquet_uv_ticket *ticket)
     return ticket->lock_state.owner;
 }
 
+const uint16_t *loquet_uv_ticket_slots(const struct loquet_uv_ticket *ticket, size_t *ret_count)
+{
+    return lq_lock_state_slots(&ticket->lock_state, ret_count);
+}
+
+const char *const *loquet_uv_ticket_items(const struct loquet_uv_ticket *ticket, size_t *ret_count)
+{
+    return lq_lock_state_items(&ticket->lock_state, ret_count);
+}
+
 uint32_t loquet_uv_ticket_slot(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->lock_state.slot;
+    const uint16_t *slots = loquet_uv_ticket_slots(ticket, NULL);
+
+    return slots != NULL ? slots[0] : LOQUET_NO_SLOT;
 }
 
 const char *loquet_uv_ticket_item(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->lock_state.item;
+    const char *const *items = loquet_uv_ticket_items(ticket, NULL);
+
+    return items != NULL ? items[0] : NULL;
 }
 
 const char *loquet_uv_ticket_key(const struct loquet_uv_ticket *ticket, size_t *ret_len)

@@ -4,7 +4,6 @@
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
 #include "lq_mem.h"
-#include "lq_pool_items.h"
 #include "lq_time.h"
 #include "lq_uv.h"
 
@@ -69,19 +68,16 @@ struct loquet_uv_wait *loquet_uv_acquire(struct loquet_uv *client,
 }
 
 static const char *read_lock(struct loquet_uv_wait *wait, const struct loquet_lock_request *request,
+                             struct loquet_lock_request *ret_known,
                              struct lq_request_params *ret_params)
 {
-    struct loquet_lock_request known;
-    const char *problem = lq_api_args_read_lock(request, wait->began_ms, &known, ret_params);
+    const char *problem = lq_api_args_read_lock(request, wait->began_ms, ret_known, ret_params);
 
-    if (problem == NULL && known.holder != NULL) {
-        wait->ret_holder = known.holder;
+    if (problem == NULL && ret_known->holder != NULL) {
+        wait->ret_holder = ret_known->holder;
         ret_params->holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
     }
-    if (problem == NULL) {
-        wait->items = lq_pool_items_copy(known.pool_items, known.pool_size);
-    }
-    LQ_CHECK(problem != NULL || known.cancel == NULL);
+    LQ_CHECK(problem != NULL || ret_known->cancel == NULL);
     return problem;
 }
 
@@ -91,8 +87,13 @@ struct loquet_uv_wait *loquet_uv_lock(struct loquet_uv *client,
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
     struct lq_request_params params = {0};
-    const char *problem = read_lock(wait, request, &params);
+    struct loquet_lock_request known;
+    const char *problem = read_lock(wait, request, &known, &params);
 
+    if (problem == NULL && !lq_uv_is_inherited(client)) {
+        problem = lq_api_args_read_pool(&known, &client->base.pools, &params);
+    }
+    wait->pool = params.pool;
     return acquire(wait, &params, problem, on_done);
 }
 
@@ -103,10 +104,11 @@ struct loquet_uv_wait *loquet_uv_lock_all(struct loquet_uv *client,
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
     struct lq_request_params params = {0};
-    const char *problem = read_lock(wait, request, &params);
+    struct loquet_lock_request known;
+    const char *problem = read_lock(wait, request, &known, &params);
 
     if (problem == NULL) {
-        problem = lq_api_args_read_keys(keys, &params, &wait->ret_failed);
+        problem = lq_api_args_read_keys(&known, keys, &params, &wait->ret_failed);
     }
     wait->key_set = params.key_set;
     wait->on_set = on_done;
@@ -200,12 +202,19 @@ void loquet_uv_renew_ms(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
 void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
                    loquet_uv_told_fn *on_done, void *context)
 {
+    loquet_uv_who_items(client, key, key_len, index, NULL, on_done, context);
+}
+
+void loquet_uv_who_items(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
+                         struct loquet_items *ret_items, loquet_uv_told_fn *on_done, void *context)
+{
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_WHO, context);
     struct lq_request_params params;
 
     wait->holder = lq_calloc(1, sizeof *wait->holder);
     wait->on_holder = on_done;
     params = lq_api_args_who(key, key_len, index, wait->holder, wait->began_ms);
+    params.items = ret_items;
     submit(wait, &params, NULL);
 }
 
@@ -356,10 +365,12 @@ static void end_not_granted(struct loquet_uv_wait *wait, const struct lq_request
 
 static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
 {
-    struct lq_request_params failed,
-        params = {.lease_ms = wait->lease_ms, .key_set = wait->key_set, .holder = wait->holder};
-    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base, wait->ret_holder,
-                                            wait->items};
+    struct lq_request_params failed, params = {.lease_ms = wait->lease_ms,
+                                               .pool = wait->pool,
+                                               .key_set = wait->key_set,
+                                               .holder = wait->holder};
+    const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base,
+                                            wait->ret_holder};
 
     if (wait->ticket != NULL) {
         params.key = wait->ticket->lock_state.key;
@@ -447,6 +458,6 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     lq_free(wait->key);
     lq_free(wait->holder);
     lq_free(wait->state);
-    lq_free(wait->items);
+    lq_pool_cache_free_request(wait->pool);
     lq_free(wait);
 }

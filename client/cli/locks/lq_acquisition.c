@@ -87,13 +87,14 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     const struct lq_cli *cli = acquisition->cli;
     struct lq_driver *driver = acquisition->driver;
     struct lq_key_set *set = new_key_set(cli);
+    static struct lq_pool_request pool = {.count = 1};
     struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
                                        .lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms
                                                                                 : cli->lease_ms,
                                        .wait_ms = wait_ms,
                                        .redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms,
                                        .limit = lq_cli_limit(cli),
-                                       .pool = cli->pool != NULL ? cli->pool->digest : 0,
+                                       .pool = cli->pool != NULL ? &pool : NULL,
                                        .value = cli->value,
                                        .value_len = strlen(cli->value),
                                        .holder = &acquisition->holder};
@@ -101,6 +102,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     struct lq_operation *request;
     struct loquet_why unused;
 
+    pool.digest = cli->pool != NULL ? cli->pool->digest : 0;
     lq_key_set_prepare(set, &params);
     if (cli->is_wait_endless) {
         lq_campaign_prepare(&params, now_ms);

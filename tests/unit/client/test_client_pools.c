@@ -7,13 +7,16 @@
 
 #define POOL UINT64_C(0x9bde52d414ebf979)
 
+static struct lq_pool_request pool;
+
 LQ_FIXTURE(.setup = setup, .teardown = teardown);
 
 static struct lq_request_params pool_params(void)
 {
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 0);
 
-    params.pool = POOL;
+    pool = (struct lq_pool_request){.digest = POOL, .count = 1};
+    params.pool = &pool;
     params.limit = 3;
     params.wait_ms = 3000;
     return params;
@@ -54,10 +57,10 @@ LQ_TEST(a_lock_has_the_slot_of_its_grant)
 LQ_TEST(a_grant_that_does_not_fit_is_a_protocol_error)
 {
     static const struct {
-        uint64_t pool;
+        struct lq_pool_request *pool;
         char op;
         uint16_t slot;
-    } cases[] = {{POOL, 'A', 0}, {POOL, 'G', 3}, {0, 'G', 0}};
+    } cases[] = {{&pool, 'A', 0}, {&pool, 'G', 3}, {NULL, 'G', 0}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct lq_request_params params = pool_params();
@@ -102,6 +105,149 @@ LQ_TEST(a_queued_pool_never_becomes_a_semaphore)
     channel = connect_at_level(4, 1, true, 0);
     inform(channel, true, 0); /* level 1 */
     ck_assert_uint_eq(written(channel, 0).pool, POOL);
+}
+
+/* ---- Feature level 5. The conformance suite has the rules that a scripted server can test. */
+
+static struct lq_channel *connect_for(struct lq_request_params params)
+{
+    (void)lq_core_submit(core, &params, 0);
+    return connect_at_level(5, 1, true, 0);
+}
+
+static struct lq_request_params with_list(const void *list, uint16_t len)
+{
+    struct lq_request_params params = pool_params();
+
+    pool.list = list;
+    pool.list_len = len;
+    return params;
+}
+
+LQ_TEST(a_queued_count_never_becomes_one_slot)
+{
+    const struct lq_request_params params = pool_params();
+    struct lq_channel *channel;
+
+    pool.count = 2;
+    channel = connect_for(params);
+    inform(channel, true, 0); /* level 1 */
+    ck_assert_uint_eq(written(channel, 0).count, 2);
+}
+
+LQ_TEST(a_campaign_keeps_sending_its_list)
+{
+    struct lq_request_params params = with_list("a\nb\nc\n", 6);
+    struct lq_channel *channel;
+
+    lq_campaign_prepare(&params, 0);
+    channel = connect_for(params);
+    refuse(channel, written(channel, 0), LQ_REASON_NEEDS_LIST, 0);
+    answer(channel, written(channel, 0), 'T', 10);
+    expect_nothing(10);
+    run_at(100);
+    expect_nothing(100);
+    ck_assert_uint_eq(written(channel, 100).list_len, 6);
+}
+
+LQ_TEST(the_largest_frame_takes_two_writes_and_a_cancel_follows_it)
+{
+    static uint8_t filler[LQ_LIST_BYTES_MAX], bytes[2 * LQ_FRAME_MAX];
+    struct lq_request_params params = with_list(memset(filler, 'x', sizeof filler), sizeof filler);
+    struct lq_operation *request;
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    size_t total = 0, len, used;
+
+    params.key = params.value = filler;
+    params.key_len = LQ_KEY_MAX;
+    params.value_len = LQ_VALUE_MAX;
+    request = lq_core_submit(core, &params, 0);
+    channel = connect_at_level(5, 1, true, 0);
+    frame = written(channel, 0);
+    ck_assert_uint_eq(channel->out_cap, LQ_CHANNEL_OUT_MAX);
+    refuse(channel, frame, LQ_REASON_NEEDS_LIST, 0);
+    for (size_t i = 0; i < 2; i++) {
+        const uint8_t *output = lq_core_output(core, channel, 0, &len);
+        ck_assert_uint_le(len, LQ_CHANNEL_OUT_MAX);
+        memcpy(bytes + total, output, len);
+        total += len;
+        lq_core_wrote(core, channel, len);
+        lq_core_cancel(core, request, 0);
+    }
+    ck_assert(lq_request_decode(bytes, total, &frame, &used) == LQ_DECODED_FRAME);
+    ck_assert_uint_eq(used, LQ_FRAME_MAX);
+    ck_assert(lq_request_decode(bytes + used, total - used, &frame, &len) == LQ_DECODED_FRAME);
+    ck_assert_int_eq(frame.op, 'C');
+}
+
+LQ_TEST(a_late_response_does_not_touch_the_pool_of_a_finished_call)
+{
+    const struct lq_request_params params = pool_params();
+    struct lq_operation *request = lq_core_submit(core, &params, 0);
+    struct lq_channel *channel = connect_at_level(5, 1, true, 0);
+    struct lq_frame frame = written(channel, 0);
+
+    (void)acquire(3000, 30, 0); /* keeps the channel open */
+    (void)written(channel, 0);
+    lq_core_cancel(core, request, 0);
+    (void)written(channel, 0);
+    run_at(LQ_CANCEL_MARGIN_MS);
+    expect(LOQUET_INDETERMINATE, LQ_CANCEL_MARGIN_MS);
+    frame.op = 'M';
+    frame.text = (const uint8_t *)"late";
+    frame.text_len = 4;
+    answer_frame(channel, &frame, LQ_CANCEL_MARGIN_MS);
+    ck_assert(lq_core_is_open(channel) && pool.mismatch[0] == '\0');
+}
+
+static struct lq_holder holder;
+
+static struct lq_request_params reservation_params(void)
+{
+    struct lq_request_params params = params_of(LQ_GOAL_WHO, 0);
+
+    params.holder = &holder;
+    params.is_reservation = true;
+    return params;
+}
+
+LQ_TEST(a_reservation_is_queried_only_at_level_5)
+{
+    const struct lq_request_params params = reservation_params();
+    struct lq_channel *channel = connect_for(params);
+    struct lq_frame frame = written(channel, 0);
+
+    ck_assert(frame.op == 'Y' && frame.kind == LQ_DETAILS_RESERVATION);
+    frame.reservations = 2;
+    frame.reason = (const uint8_t *)"fan";
+    frame.reason_len = 3;
+    frame.items = (const uint8_t *)"\1\2\0";
+    frame.items_len = 3;
+    answer_frame(channel, &frame, 0);
+    expect(LOQUET_ALIVE, 0);
+    ck_assert(holder.reservations == 2 && holder.count == 1 && holder.slots[0] == 258);
+    ck_assert_str_eq(holder.reason, "fan");
+    inform(channel, true, 0); /* level 1 */
+    (void)lq_core_submit(core, &params, 0);
+    expect_no_dial(0);
+    expect(LOQUET_INVALID, 0);
+    ck_assert_int_eq(outcome.why, LQ_WHY_FEATURE_LEVEL);
+}
+
+LQ_LOOP_TEST(truncated_repeated_or_too_many_items_are_a_protocol_error, 0, 3)
+{
+    struct lq_channel *channel = connect_for(reservation_params());
+    struct lq_frame frame = written(channel, 0);
+    uint8_t items[3 * (LQ_POOL_COUNT_MAX + 1)] = {0};
+
+    for (uint8_t i = 0; i <= LQ_POOL_COUNT_MAX; i++) {
+        items[3 * i + 1] = _i == 1 ? 7 : i;
+    }
+    frame.items = items;
+    frame.items_len = (uint16_t[]){5, 6, sizeof items}[_i];
+    answer_frame(channel, &frame, 0);
+    ck_assert(lq_core_is_closed(channel) && !holder.is_known);
 }
 
 /* ---- Token checks. */

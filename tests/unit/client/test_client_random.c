@@ -23,7 +23,8 @@
  * - Each request uses the oldest frame that can express it, and no server gets a frame that it does
  *   not support. A long lease is first acquired for a minute, and is extended before it is
  *   delivered.
- * - A lock has the slot of its grant. A check reports only what a server responded to it.
+ * - A pool's list is sent exactly once a server has asked for it, which wait 0 also allows.
+ * - A lock has the slots of its grant. A check reports only what a server responded to it.
  * - An observer never goes backwards, and converges. A forced release is noticed early.
  * - The client's name is sent once per connection, before any request.
  *
@@ -165,6 +166,18 @@ static void submit(struct call *call)
     call->owner = call->request->outcome.owner;
 }
 
+static void add_pool(struct call *call)
+{
+    struct lq_pool_request *pool = call->params.pool = &call->pool_request;
+
+    pool->digest = call->params.limit = chance(6) ? 1 : 3; /* the size serves as the digest */
+    pool->count = chance(model.level < 5 ? 10 : 2) ? (uint8_t)(1 + below(call->params.limit)) : 1;
+    if (chance(2)) {
+        pool->list = (const uint8_t *)"a\nb\nc\n";
+        pool->list_len = (uint16_t)(2 * call->params.limit);
+    }
+}
+
 static void begin_acquire(void)
 {
     struct call *call = new_call(LQ_GOAL_ACQUIRE);
@@ -181,8 +194,7 @@ static void begin_acquire(void)
         call->params.wait_ms = chance(10) ? 300000 : call->params.wait_ms;
     }
     if (chance(model.level < 4 ? 30 : 3)) {
-        call->params.pool = chance(6) ? 1 : 3; /* the size serves as the digest */
-        call->params.limit = (uint16_t)call->params.pool;
+        add_pool(call);
     }
     if (chance(8)) {
         call->value = (uint8_t)model.n_calls;
@@ -328,7 +340,7 @@ static void reset(uint64_t round)
     memset(model.by_owner, 0, sizeof model.by_owner);
     model.n_outages = 0;
     model.outage_ms = 0;
-    model.level = chance(3) ? 4 : 1 + (uint8_t)below(3);
+    model.level = 1 + (uint8_t)below(5);
     for (size_t i = 0; i < model.n_addresses; i++) { /* a 0.1.0 node keeps its cluster at level 1 */
         model.is_old[i] = model.level == 1 && chance(2);
     }
@@ -388,6 +400,7 @@ LQ_TEST(rounds)
         MUST(seen[i] > 0, "a result was never seen, so this proves nothing");
     }
     MUST(model.n_slots > 0 && model.n_mismatches > 0, "no pool was shared, or none was refused");
+    MUST(model.n_counts > 0 && model.n_lists > 0, "no lock had several slots, or sent its list");
     MUST(model.n_checks[0] > 0 && model.n_checks[1] > 0, "all checks had the same result");
     MUST(model.n_states > 0, "no observer reported a state");
     MUST(model.n_superseded > 0 && model.n_abandoned > 0, "no attempt was superseded or abandoned");

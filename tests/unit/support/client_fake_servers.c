@@ -77,6 +77,8 @@ void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint
                              .owner = request->owner,
                              .token = token,
                              .slot = request->slot,
+                             .slots = request->slots,
+                             .slots_len = op == LQ_OP_POOL ? request->slots_len : 0,
                              .key = request->key,
                              .key_len = request->key_len};
     send_frame(conn, frame, ordered ? &conn->ordered_ms : NULL);
@@ -98,9 +100,9 @@ void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request, 
     struct lq_frame frame = {.op = LQ_OP_FAILED,
                              .failed_op = op,
                              .code = reason,
-                             .owner = by_token          ? request->token
-                                      : op == LQ_OP_WHO ? request->index
-                                                        : request->owner,
+                             .owner = by_token       ? request->token
+                                      : is_query(op) ? request->index
+                                                     : request->owner,
                              .key = request->key,
                              .key_len = request->key_len};
     send_frame(conn, frame, by_token ? &conn->ordered_ms : NULL);
@@ -140,7 +142,7 @@ static void respond_to_call(struct call *call, uint8_t op)
     struct lq_frame frame = about(call);
     struct conn *conn = call->conn == NO_CONN ? NULL : &model.conns[call->conn];
     if (conn != NULL && conn->channel != NULL && !conn->broken) {
-        frame.slot = call->slot;
+        set_slots(&frame, call->slots);
         respond(conn, op, &frame, call->token);
     }
 }
@@ -151,7 +153,7 @@ void grant(struct call *call)
 {
     MUST(!call->done || call->result == LOQUET_INDETERMINATE || call->owes_abandon,
          "an acquire was granted after a definite failure was reported");
-    call->slot = free_slot(call);
+    call->slots = free_slots(call);
     if (call->token != 0) { /* a superseded grant */
         model.by_token[call->token - MODEL_TOKENS] = NULL;
         call->released = false;
@@ -161,7 +163,9 @@ void grant(struct call *call)
     model.by_token[model.tokens] = call;
     call->granted_ms = model.now_ms;
     call->ends_ms = model.now_ms + call->length_ms;
-    respond_to_call(call, call->pool != 0 ? LQ_OP_SLOT : LQ_OP_ACQUIRE);
+    respond_to_call(call, call->op == LQ_OP_POOL ? LQ_OP_POOL
+                          : call->pool != 0      ? LQ_OP_SLOT
+                                                 : LQ_OP_ACQUIRE);
 }
 
 /* Returns the number of holders of a key, and their smallest limit in `ret_limit`. */
@@ -173,7 +177,7 @@ static uint16_t holders_of(size_t key, uint16_t *ret_limit)
     for (size_t i = 0; i < model.n_calls; i++) {
         const struct call *call = &model.calls[i];
         if (call->key == key && is_held(call)) {
-            n++;
+            n += call->count;
             *ret_limit = call->limit < *ret_limit ? call->limit : *ret_limit;
         }
     }
@@ -184,7 +188,7 @@ static bool fits(const struct call *call)
 {
     uint16_t limit, n = holders_of(call->key, &limit);
 
-    return n < limit && n < call->limit;
+    return n + call->count <= limit && n + call->count <= call->limit;
 }
 
 static void grant_next(size_t key)
@@ -243,6 +247,9 @@ static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
          "a frame was sent that the server does not support");
     MUST(!is_level_3 || conn->probed_3, "a frame of level 3 was sent below level 3");
     MUST(!is_level_4 || model.level >= 4, "a frame of level 4 was sent below level 4");
+    MUST((frame->op != LQ_OP_POOL && frame->op != LQ_OP_DETAILS) || model.level >= 5,
+         "a frame of level 5 was sent below level 5");
+    MUST(frame->op != LQ_OP_WHO || model.level < 5, "a query at level 5 does not ask for details");
     if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
         send_failed(conn, frame->op, frame, reason);
         return true;
@@ -252,8 +259,10 @@ static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
 
 static void send_holder(struct conn *conn, const struct lq_frame *request)
 {
-    struct lq_frame frame = {
-        .op = LQ_OP_WHO, .index = request->index, .key = request->key, .key_len = request->key_len};
+    struct lq_frame frame = {.op = request->op,
+                             .index = request->index,
+                             .key = request->key,
+                             .key_len = request->key_len};
 
     for (size_t key = 0; key < MODEL_KEYS; key++) {
         if (request->key == (const uint8_t *)model_keys[key]) {
@@ -273,9 +282,12 @@ void execute_acquire(int index, const struct lq_frame *frame)
     call->limit = frame->op != LQ_OP_ACQUIRE ? frame->limit : 1;
     call->length_ms = frame->op != LQ_OP_ACQUIRE ? frame->lease_ms : frame->lease_s * 1000U;
     call->pool = frame->pool;
+    call->count = frame->op == LQ_OP_POOL ? frame->count : 1;
     if (has_other_pool(call)) {
         call->was_mismatched = true;
-        if (index != NO_CONN) {
+        if (frame->op == LQ_OP_POOL) {
+            respond_to_call(call, LQ_OP_MISMATCH);
+        } else if (index != NO_CONN) {
             send_failed(&model.conns[index], frame->op, frame, LQ_REASON_OTHER_POOL);
         }
     } else if (fits(call) && !is_awaited(call->key)) {
@@ -330,7 +342,7 @@ void serve(int index, const struct lq_frame *frame)
     if (conn->broken || refuse_unsupported(conn, frame)) {
         return;
     }
-    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO ||
+    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || is_query(frame->op) ||
          frame->op == LQ_OP_WATCH || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK ||
          is_acquire(frame->op)) &&
         conn->probed && (is_unready(conn) || refuses_randomly())) {
@@ -344,6 +356,7 @@ void serve(int index, const struct lq_frame *frame)
         execute_acquire(index, frame);
         break;
     case LQ_OP_CLAIM:
+    case LQ_OP_POOL:
         serve_claim(index, frame);
         break;
     case LQ_OP_ABANDON:
@@ -380,15 +393,14 @@ void serve(int index, const struct lq_frame *frame)
              "a name was sent to a server that does not support names");
         break;
     case LQ_OP_WHO:
+    case LQ_OP_DETAILS:
         send_holder(conn, frame);
         break;
     case LQ_OP_CHECK:
         serve_check(conn, frame);
         break;
     case LQ_OP_SLOT:
-    case LQ_OP_POOL:
     case LQ_OP_MISMATCH:
-    case LQ_OP_DETAILS:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:

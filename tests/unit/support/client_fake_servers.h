@@ -37,6 +37,7 @@ extern const char *const model_keys[MODEL_KEYS];
  * holds the server-side state, such as the grant. */
 struct call {
     struct lq_request_params params;
+    struct lq_pool_request pool_request;
     struct lq_operation *request; /* valid while the request is in progress */
     struct call *of;              /* for a release or renewal, the acquire that it refers to */
     struct lq_lease lease;
@@ -64,13 +65,14 @@ struct call {
     bool was_unknown;      /* an earlier attempt is unknown, or one was answered as superseded */
     bool was_copied;       /* the network duplicated an attempt */
     bool owes_abandon;     /* the outcome promised an abandon */
+    bool was_asked, has_sent_list; /* the client received F 17, and began to write its list */
     uint64_t attempted_ms, done_ms;
 
     uint64_t kept_ms, forced_ms; /* when automatic renewal began, and a forced release; or 0 */
     uint8_t value;
 
     size_t key;
-    uint8_t op;            /* LQ_OP_ACQUIRE, LQ_OP_SHARE, LQ_OP_VALUE or LQ_OP_CLAIM */
+    uint8_t op;            /* of the acquire */
     uint64_t served_owner; /* of the attempt that was executed last */
     uint32_t recorded;     /* the latest attempt that was executed or abandoned */
     bool abandon_seen;
@@ -78,7 +80,8 @@ struct call {
     uint64_t checked_ends_ms; /* of a check: the lease's latest end that a server has reported */
     uint16_t limit;
     uint64_t pool;
-    uint16_t slot;      /* of the grant, or LQ_NO_SLOT */
+    uint8_t count;      /* how many holders it counts as */
+    uint8_t slots;      /* of the grant, as bits */
     uint32_t length_ms; /* length of the current lease */
     bool waiting;
     uint64_t wait_until_ms, turn;
@@ -184,6 +187,7 @@ struct model {
     uint64_t tokens, revision;
     uint64_t n_states;                  /* reported by observers */
     uint64_t n_superseded, n_abandoned; /* calls with an unknown attempt, by how they ended */
+    uint64_t n_counts, n_lists;         /* locks with several slots, and those that sent a list */
     uint64_t n_slots, n_mismatches, n_checks[2]; /* outcomes; checks by whether the token held */
     struct observed observed[MODEL_KEYS];
     struct call *by_token[MODEL_ATTEMPTS];
@@ -209,9 +213,19 @@ bool is_held(const struct call *call);
 
 /* ---- Responses. */
 
+static inline bool is_attempt(uint8_t op)
+{
+    return op == LQ_OP_CLAIM || op == LQ_OP_POOL;
+}
+
+static inline bool is_query(uint8_t op)
+{
+    return op == LQ_OP_WHO || op == LQ_OP_DETAILS;
+}
+
 static inline bool is_acquire(uint8_t op)
 {
-    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM;
+    return op == LQ_OP_ACQUIRE || op == LQ_OP_SHARE || op == LQ_OP_VALUE || is_attempt(op);
 }
 
 /* Schedules a response. Responses that share the same non-NULL `ordered_ms` arrive in the order in
@@ -281,13 +295,19 @@ void check_abandoned(void);
 
 /* ---- Pools and token checks (client_model_pools.c). */
 
-/* Returns the slot for a call that is about to be granted. */
-uint16_t free_slot(const struct call *call);
+/* Returns the slots for a call that is about to be granted. */
+uint8_t free_slots(const struct call *call);
+
+/* Sets the fields of a response that report these slots. */
+void set_slots(struct lq_frame *frame, uint8_t slots);
 
 /* Returns whether a holder or waiter of the call's key has another pool. */
 bool has_other_pool(const struct call *call);
 
 void serve_check(struct conn *conn, const struct lq_frame *frame);
+
+/* Checks the pool of an acquire as it is written. */
+void check_pool(struct call *call, const struct lq_frame *frame);
 
 /* These check the outcomes of an acquire and of a token check. */
 void check_pool_outcome(const struct call *call, const struct lq_operation_outcome *outcome);

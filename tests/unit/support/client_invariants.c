@@ -29,7 +29,7 @@ static struct call *take_owner(uint64_t owner)
 static bool is_plain(const struct lq_request_params *params)
 {
     return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
-           params->wait_ms <= 255000 && params->value_len == 0 && params->pool == 0;
+           params->wait_ms <= 255000 && params->value_len == 0 && params->pool == NULL;
 }
 
 void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
@@ -59,7 +59,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
              "a wrong lease");
         MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
     }
-    MUST(frame->pool == call->params.pool, "a wrong pool");
+    check_pool(call, frame);
     MUST(frame->value_len == call->params.value_len &&
              (frame->value_len == 0 || frame->value[0] == call->value),
          "a wrong value");
@@ -138,8 +138,8 @@ static void check_unasked(const struct call *call)
 /* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(const struct call *call, enum lq_why why)
 {
-    bool needs_4 = call->params.pool != 0 || call->params.goal == LQ_GOAL_CHECK;
-    int level = needs_4 ? 4 : call->params.value_len > 0 ? 3 : 0;
+    bool needs_4 = call->params.pool != NULL || call->params.goal == LQ_GOAL_CHECK;
+    int level = call->pool_request.count > 1 ? 5 : needs_4 ? 4 : call->params.value_len > 0 ? 3 : 0;
     bool has_old = false;
 
     for (size_t i = 0; i < model.n_addresses; i++) {

@@ -30,7 +30,7 @@ static void fail_waiter(struct call *call, uint8_t reason)
     const struct lq_frame frame = about(call);
 
     call->waiting = false;
-    send_failed(&model.conns[call->conn], LQ_OP_CLAIM, &frame, reason);
+    send_failed(&model.conns[call->conn], call->op, &frame, reason);
 }
 
 /* Removes the waiter, and ends the grant, of the attempts before `claim`. */
@@ -47,12 +47,16 @@ static void end_earlier(struct call *call, const struct lq_claim *claim)
 void execute_claim(int index, const struct lq_frame *frame)
 {
     struct call *call = call_of_frame(frame);
+    bool is_latest = frame->claim.attempt > call->recorded;
+    bool needs_list =
+        frame->op == LQ_OP_POOL && frame->has_list && frame->list_len == 0 && chance(2);
 
-    if (frame->claim.attempt > call->recorded) {
+    if (is_latest && !needs_list) {
         end_earlier(call, &frame->claim);
         execute_acquire(index, frame);
     } else if (index != NO_CONN) {
-        send_failed(&model.conns[index], LQ_OP_CLAIM, frame, LQ_REASON_SUPERSEDED);
+        send_failed(&model.conns[index], frame->op, frame,
+                    is_latest ? LQ_REASON_NEEDS_LIST : LQ_REASON_SUPERSEDED);
     }
 }
 
@@ -82,7 +86,7 @@ void remove_silent_waiters(void)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
-        if (call->waiting && call->op == LQ_OP_CLAIM && chance(500)) {
+        if (call->waiting && is_attempt(call->op) && chance(500)) {
             fail_waiter(call, LQ_REASON_SILENT);
         }
     }
@@ -107,12 +111,13 @@ bool is_unknown(const struct call *call)
 
 void check_attempt(struct call *call, const struct lq_frame *frame)
 {
-    MUST(frame->op == LQ_OP_CLAIM, "an acquire at level 4 has no claim");
+    MUST(is_attempt(frame->op), "an acquire at level 4 has no claim");
     MUST(lq_claim_is_valid(&frame->claim), "an invalid claim");
     MUST(call_of_claim(&frame->claim) == (lq_claim_is_set(&call->claim) ? call : NULL),
          "a claim must belong to exactly one call");
     MUST(frame->claim.attempt == call->claim.attempt + 1, "a wrong attempt number");
-    MUST(frame->claim.attempt == 1 || call->params.wait_ms > 0, "two attempts without a wait");
+    MUST(frame->claim.attempt == 1U + call->was_asked || call->params.wait_ms > 0,
+         "two attempts without a wait");
     MUST(call->delivered_ms == 0, "an attempt follows a grant");
     MUST(awaited_on(call) == NULL, "an attempt was superseded before it was given up");
     call->was_unknown = is_unknown(call);

@@ -23,7 +23,7 @@ uint8_t execute_renewal(const struct lq_frame *frame)
 
 bool delay_request(const struct lq_frame *frame)
 {
-    bool is_claim = frame->op == LQ_OP_CLAIM;
+    bool is_claim = is_attempt(frame->op);
 
     if (model.fault_free || (!is_claim && frame->token == 0) || model.n_delayed == MODEL_DELAYED ||
         !chance(is_claim ? 30 : 8)) {
@@ -44,7 +44,7 @@ void execute_delayed(void)
         if (model.delayed[i].due_ms > model.now_ms) {
             continue;
         }
-        if (frame->op == LQ_OP_CLAIM) {
+        if (is_attempt(frame->op)) {
             execute_claim(NO_CONN, frame);
         } else {
             (void)execute_renewal(frame);

@@ -100,7 +100,8 @@ static void note_stop(const struct conn *conn)
 /* Records the effect of a response once the client has received all of it. */
 static void note_delivery(struct conn *conn, const struct lq_frame *frame)
 {
-    bool undone = frame->op == LQ_OP_FAILED && is_acquire(frame->failed_op);
+    bool undone =
+        (frame->op == LQ_OP_FAILED && is_acquire(frame->failed_op)) || frame->op == LQ_OP_MISMATCH;
     struct call *call;
 
     if (frame->op == LQ_OP_INFO) {
@@ -127,6 +128,7 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
         call->was_unknown = true;
         undone = false;
     }
+    call->was_asked |= undone && frame->code == LQ_REASON_NEEDS_LIST;
     call->answered = true;
     call->delivered_end = conn->in_total;
     if (undone) {
@@ -150,6 +152,7 @@ static void note_unread(const struct conn *conn, int index)
         if (call->wire_conn == index && call->wire_number == conn->number &&
             call->delivered_end > read) {
             call->delivered_ms = 0;
+            call->was_asked = call->has_sent_list;
             call->begun = true;
             call->answered = false;
         }
@@ -166,7 +169,7 @@ void arrive(struct conn *conn)
                 first = i;
             }
         }
-        if (first == SIZE_MAX || sizeof conn->in - conn->in_len < LQ_FRAME_MAX ||
+        if (first == SIZE_MAX || sizeof conn->in - conn->in_len < LQ_SHORT_FRAME_MAX ||
             model.now_ms < model.frozen_ms[conn->address]) {
             return;
         }

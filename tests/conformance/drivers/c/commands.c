@@ -98,18 +98,34 @@ static const char *slot_field(uint32_t slot)
     return slot == LOQUET_NO_SLOT ? "" : text;
 }
 
+/* Continues a line with the fields for the slots of a lock or holder. `items` may be NULL. */
+static void add_slots(const uint16_t *slots, const char *const *items, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        lq_line_add("", "%s%d", i == 0 ? " slots=" : ",", slots[i]);
+    }
+    for (size_t i = 0; items != NULL && i < count; i++) {
+        lq_line_add(items[i], "%s", i == 0 ? " items=" : "%0A");
+    }
+}
+
 static void report_lock(struct lq_command *command, struct loquet_ticket *ticket)
 {
     const char *item = loquet_ticket_item(ticket);
+    size_t count;
+    const uint16_t *slots = loquet_ticket_slots(ticket, &count);
 
     command->ticket = ticket;
     if (lq_line_number(&command->line, "keep") == 1 &&
         !loquet_keep(ticket, lq_command_on_lost, command)) {
         report_loss(command, "it is not held");
     }
-    lq_line_write(item != NULL ? item : "", "%s ok token=%" PRIu64 "%s%s", command->line.number,
-                  loquet_ticket_token(ticket), slot_field(loquet_ticket_slot(ticket)),
-                  item != NULL ? " item=" : "");
+    flockfile(stdout);
+    lq_line_add("", "%s ok token=%" PRIu64 "%s", command->line.number, loquet_ticket_token(ticket),
+                slot_field(loquet_ticket_slot(ticket)));
+    add_slots(slots, loquet_ticket_items(ticket, NULL), count);
+    lq_line_write(item != NULL ? item : "", "%s", item != NULL ? " item=" : "");
+    funlockfile(stdout);
 }
 
 /* ---- Commands. */
@@ -164,7 +180,8 @@ static struct loquet_lock_request request_of(const struct lq_command *command,
                                         .value = value.value,
                                         .value_len = value.len,
                                         .max_hold_ms = number(command, "max_hold"),
-                                        .pool_size = number(command, "pool")};
+                                        .pool_size = number(command, "pool"),
+                                        .count = number(command, "count")};
 }
 
 /* Splits the field `items` at its line feeds. The caller frees the result, which is one block. */
@@ -327,17 +344,25 @@ static void run_who(struct lq_command *command)
 {
     struct lq_field key = lq_line_field(&command->line, "key");
     struct loquet_holder holder = {.size = sizeof holder};
+    struct loquet_items items;
+    const char *names[LOQUET_COUNT_MAX];
     struct loquet_why why;
     enum loquet_result result =
-        loquet_who(command->subject->client, key.value, key.len, 0, &holder, &why);
+        loquet_who_items(command->subject->client, key.value, key.len, 0, &holder, &items, &why);
 
-    if (result == LOQUET_ALIVE) {
-        lq_line_write(holder.name,
-                      "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
-                      holder.holders, holder.waiters, holder.limit);
-    } else {
+    if (result != LOQUET_ALIVE) {
         lq_command_report(command, result, &why);
+        return;
     }
+    for (size_t i = 0; i < LOQUET_COUNT_MAX; i++) {
+        names[i] = items.names[i];
+    }
+    flockfile(stdout);
+    lq_line_add(holder.name, "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
+                holder.holders, holder.waiters, holder.limit);
+    add_slots(holder.slots, items.count > 0 ? names : NULL, holder.count);
+    lq_line_write(holder.reservation, " reservation=");
+    funlockfile(stdout);
 }
 
 void lq_command_run(struct lq_command *command)

@@ -79,6 +79,23 @@ uint64_t lq_line_number(const struct lq_line *line, const char *name)
     return value == NULL ? 0 : strtoull(value, NULL, 10);
 }
 
+static void put_escaped(const char *text)
+{
+    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
+        (void)printf(*at <= ' ' || *at == '%' || *at > '~' ? "%%%02X" : "%c", *at);
+    }
+}
+
+void lq_line_add(const char *text, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vprintf(format, arguments);
+    va_end(arguments);
+    put_escaped(text);
+}
+
 void lq_line_write(const char *text, const char *format, ...)
 {
     va_list arguments;
@@ -87,9 +104,7 @@ void lq_line_write(const char *text, const char *format, ...)
     va_start(arguments, format);
     (void)vprintf(format, arguments);
     va_end(arguments);
-    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
-        (void)printf(*at <= ' ' || *at == '%' || *at > '~' ? "%%%02X" : "%c", *at);
-    }
+    put_escaped(text);
     (void)putchar('\n');
     (void)fflush(stdout);
     funlockfile(stdout);

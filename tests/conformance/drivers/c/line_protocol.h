@@ -32,6 +32,9 @@ uint64_t lq_line_number(const struct lq_line *line, const char *name);
 /* Writes one line: the formatted arguments, followed by `text` with escapes. Thread-safe. */
 __attribute__((format(printf, 2, 3))) void lq_line_write(const char *text, const char *format, ...);
 
+/* Like lq_line_write, but leaves the line open. Hold the lock of stdout until it is complete. */
+__attribute__((format(printf, 2, 3))) void lq_line_add(const char *text, const char *format, ...);
+
 /* Prints `what` to stderr and exits with status 1. */
 _Noreturn void lq_line_die(const char *what);
 
