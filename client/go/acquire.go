@@ -145,7 +145,7 @@ func (a *acquisition) sendAttempts(ctx context.Context) *request {
 // pauseAfter keeps a ready server that refuses one attempt after another from causing a busy loop; the pool backs off
 // only from servers that have failed. The first refusal causes no pause. It returns false if the call is over.
 func (a *acquisition) pauseAfter(ctx context.Context, r *request) bool {
-	if r.response.op != opFailed {
+	if r.response.op != opFailed || r.response.asksForList() {
 		return true
 	}
 	if pause := a.pauses.next(); pause > minBackoff {
@@ -190,11 +190,14 @@ func (a *acquisition) shouldRetry(r *request) bool {
 		return false
 	case r.err == nil:
 		return a.endless && !a.isCampaign && r.response.op == opTimeout
+	case r.response.asksForList():
+		a.sendsList = true
+		return true
 	case a.endless && a.wait > maxBasic && a.value == "" && a.slots == nil && errors.Is(r.err, errors.ErrUnsupported):
 		a.wait = maxBasic
 		return true
 	}
-	return r.retry && !r.once && (!r.sent || r.op == opClaim)
+	return r.retry && !r.once && (!r.sent || r.isAttempt())
 }
 
 // abandon ends a call that has had an unknown attempt, and whose last request r was not granted. It returns the error of
@@ -253,7 +256,7 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	t, why := a.confirm(ctx, r)
 	if why == nil {
 		if !a.isOver(ctx) {
-			g := grant{r.response.token, a.slots.assign(r.response.slot), r.origin}
+			g := grant{r.response.token, a.slots.assign(r.response.slots), r.origin}
 			if lock := a.hold(ctx, &a.acquireParams, g, t); lock.checkGrant() == nil {
 				return lock, nil
 			}

@@ -27,10 +27,13 @@ func (k *claim) draw() *Error {
 	return nil
 }
 
-// nextAttempt turns the acquire q into the next attempt of the claim.
-func (k *claim) nextAttempt(q *requestFrame) {
+// nextAttempt turns the acquire q into the next attempt of the claim, for a server at the given feature level.
+func (k *claim) nextAttempt(q *requestFrame, level byte) {
 	k.attempts++
 	q.op, q.claimID, q.attempt = opClaim, &k.id, k.attempts
+	if q.digest != 0 && level >= 5 {
+		q.op = opSlots
+	}
 }
 
 // checkServer returns an error if an attempt is unknown and the server of c cannot end it.
@@ -48,7 +51,7 @@ func (k *claim) checkServer(c *conn) *Error {
 
 // recordOutcome notes whether r, a completed acquire, is an unknown attempt of its claim.
 func (p *pool) recordOutcome(r *request) {
-	if r.op == opClaim && r.err != nil && r.sent {
+	if r.isAttempt() && r.err != nil && r.sent {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		r.claim.unknown, r.claim.instance = r.err, r.conn.instance

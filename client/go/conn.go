@@ -208,10 +208,12 @@ func (c *conn) prepare(r *request) *Error {
 		return c.otherInstanceError()
 	case (r.acquires() || r.op == opCheck) && c.pool.hasConflict():
 		return errInstanceConflict
-	case r.acquires() && c.level >= 4:
-		r.claim.nextAttempt(&r.requestFrame)
-	case r.digest != 0: // Any other frame would acquire a plain semaphore.
+	case r.digest != 0 && c.level < 4, r.count > 1 && c.level < 5: // Any other frame would acquire something else.
 		return c.belowLevel(&r.requestFrame)
+	case r.acquires() && c.level >= 4:
+		r.claim.nextAttempt(&r.requestFrame, c.level)
+	case r.op == opWho && c.level >= 5:
+		r.op = opDetails
 	case r.extend > 0 && c.level >= 3:
 		r.op, r.lease = opExtendOnly, r.extend
 	case r.op == opWatch || r.op == opCheck: // A fresh ID keeps late responses from matching another request.

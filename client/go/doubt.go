@@ -19,7 +19,7 @@ func (c *conn) hasWaitingClaim() bool {
 		return false
 	}
 	for _, requests := range c.open {
-		if r := requests[0]; r.op == opClaim && r.wait > 0 && !r.givenUp {
+		if r := requests[0]; r.isAttempt() && r.wait > 0 && !r.givenUp {
 			return true
 		}
 	}

@@ -30,7 +30,7 @@ var (
 	ErrTLS = errors.New("loquet: TLS failed")
 	// ErrInvalid means that an argument or setting is invalid, or that the servers do not allow or support it.
 	ErrInvalid = errors.New("loquet: invalid")
-	// ErrPoolMismatch means that the lock was not acquired because a holder or waiter uses another [Pool] or [PoolSize].
+	// ErrPoolMismatch means that the lock was not acquired because others use a [Pool] or [PoolSize] that does not agree.
 	ErrPoolMismatch = errors.New("loquet: pool mismatch")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("loquet: the client is closed")
@@ -40,9 +40,10 @@ var (
 
 // Error is the error type returned by this package. Its message is a single line that is safe to print.
 type Error struct {
-	Kind   error   // one of the Err values, or the error of a context
-	Holder *Holder // with ErrHeld, the oldest holder of the lock; nil if unknown
-	Key    string  // the key that the call was about; empty if there is none
+	Kind    error          // one of the Err values, or the error of a context
+	Holder  *Holder        // with ErrHeld, the oldest holder of the lock; nil if unknown
+	Details *HolderDetails // more about Holder; nil if that is nil
+	Key     string         // the key that the call was about; empty if there is none
 
 	text  string
 	cause error

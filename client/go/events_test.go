@@ -238,7 +238,8 @@ func TestErrorsCarryTheKey(t *testing.T) {
 func TestJSONAndLogForms(t *testing.T) {
 	lock := &Lock{&lockState{key: "k\x1b", grant: grant{token: 1<<64 - 1}, ctx: background, holdUntil: century, validity: validity{lostAt: century}}}
 	lock.client = &Client{pool: &pool{leaseClock: leaseClock}}
-	held := lock.client.heldError("k", &Holder{Name: "web", Held: -1, Left: time.Second, Holders: 1, Limit: 1}).withKey("k")
+	web := Holder{Name: "web", Held: -1, Left: time.Second, Holders: 1, Limit: 1}
+	held := lock.client.heldError("k", &HolderDetails{Holder: web}).withKey("k")
 	text, err := json.Marshal([]any{lock, held, lock.notHeldError(), lock.lost("why")})
 	ok(t, err)
 	want := `[{"key":"k\u001b","token":"18446744073709551615","held":true},` +

@@ -12,19 +12,22 @@ import (
 )
 
 // MarshalJSON returns {"key": "job", "token": "42", "held": true}, from which another process can [Client.Adopt] the
-// lock. The token is a string, because many JSON parsers round numbers of 64 bits. A pool adds "slot" and "item".
+// lock. The token is a string, because many JSON parsers round numbers of 64 bits. A pool adds "slot", "item",
+// "slots" and "items".
 func (l *Lock) MarshalJSON() ([]byte, error) {
 	var slot *int
 	if number, ok := l.Slot(); ok {
 		slot = &number
 	}
 	return json.Marshal(struct {
-		Key   string `json:"key"`
-		Token uint64 `json:"token,string"`
-		Held  bool   `json:"held"`
-		Slot  *int   `json:"slot,omitempty"`
-		Item  string `json:"item,omitempty"`
-	}{l.key, l.token, l.Err() == nil, slot, l.Item()})
+		Key   string   `json:"key"`
+		Token uint64   `json:"token,string"`
+		Held  bool     `json:"held"`
+		Slot  *int     `json:"slot,omitempty"`
+		Item  string   `json:"item,omitempty"`
+		Slots []int    `json:"slots,omitempty"`
+		Items []string `json:"items,omitempty"`
+	}{l.key, l.token, l.Err() == nil, slot, l.Item(), l.Slots(), l.Items()})
 }
 
 // LogValue returns the key and state of the lock for log/slog, without the token.
@@ -75,9 +78,26 @@ func (e *Error) MarshalJSON() ([]byte, error) {
 		if h.RemoteAddress != "" {
 			holder["remote_address"] = h.RemoteAddress
 		}
+		e.Details.addTo(holder)
 		object["holder"] = holder
 	}
 	return json.Marshal(object)
+}
+
+// addTo adds the details that apply to the JSON form of a holder. d may be nil.
+func (d *HolderDetails) addTo(holder map[string]any) {
+	if d == nil {
+		return
+	}
+	if d.Slots != nil {
+		holder["slots"] = d.Slots
+	}
+	if d.Items != nil {
+		holder["items"] = d.Items
+	}
+	if d.Reservation != "" {
+		holder["reservation"] = d.Reservation
+	}
 }
 
 // LogValue returns the kind, message and key of the error for log/slog, and for a loss whether it is certain.

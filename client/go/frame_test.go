@@ -27,16 +27,19 @@ type vector struct {
 
 type goldenFrame struct {
 	Op, Failed, Owner, Token, Nonce, Number, Instance, Held, Name, Key, Text string
-	ID, Revision, Value, Claim, Pool                                         string
+	ID, Revision, Value, Claim, Pool, List, Reservation                      string
 
-	Code, Level, Ready, Reason, Mode byte
-	Limit, Index, Holders, Waiters   int
-	Slot                             uint16
-	IsHeld                           byte `json:"is_held"`
-	Attempt                          uint32
-	Wait, Lease, Left                time.Duration
-	FineWait                         time.Duration `json:"wait_ms"`
-	FineLease                        time.Duration `json:"lease_ms"`
+	Code, Level, Ready, Reason, Mode, Kind, Count byte
+	Limit, Index, Holders, Waiters                int
+	Slot                                          uint16
+	Slots                                         []int
+	Items                                         []string
+	HasList                                       byte `json:"has_list"`
+	IsHeld                                        byte `json:"is_held"`
+	Attempt                                       uint32
+	Wait, Lease, Left                             time.Duration
+	FineWait                                      time.Duration `json:"wait_ms"`
+	FineLease                                     time.Duration `json:"lease_ms"`
 }
 
 func vectors(t *testing.T, direction string) (all []vector) {
@@ -75,8 +78,12 @@ func (f *goldenFrame) number() uint64 {
 func (f *goldenFrame) response() response {
 	a := response{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason, level: f.Level}
 	switch a.op {
-	case 'A', 'G':
-		a.token, a.slot = u64(f.Token), f.Slot
+	case 'A', 'J':
+		a.token, a.slots = u64(f.Token), f.Slots
+	case 'G':
+		a.token, a.slots = u64(f.Token), []int{int(f.Slot)}
+	case 'M':
+		a.key, a.text = f.Key, f.Text
 	case 'H':
 		a.code, a.left, a.slot = f.IsHeld, f.Left*time.Millisecond, f.Slot
 	case 'F':
@@ -88,8 +95,12 @@ func (f *goldenFrame) response() response {
 			a.state.Leader = &Leader{Value: f.value(), RemoteAddress: remote}
 			a.state.Leader.Address, a.state.Leader.Name, _ = strings.Cut(names, " ")
 		}
-	case 'W':
-		a.holder = &Holder{Held: -1, Left: f.Left * time.Millisecond, Holders: f.Holders, Limit: f.Limit, Waiters: f.Waiters}
+	case 'W', 'Y':
+		a.holder = &HolderDetails{Reservation: f.Reservation, Slots: append([]int(nil), f.Slots...)}
+		if len(f.Items) > 0 && f.Items[0] != "" {
+			a.holder.Items = f.Items
+		}
+		a.holder.Holder = Holder{Held: -1, Left: f.Left * time.Millisecond, Holders: f.Holders, Limit: f.Limit, Waiters: f.Waiters}
 		a.holder.Address, a.holder.Name, _ = strings.Cut(f.Name, " ")
 		if strings.HasPrefix(f.Held, "000000") {
 			a.holder.Held = time.Duration(u64(f.Held)) * time.Millisecond
@@ -110,10 +121,11 @@ func TestGoldenRequests(t *testing.T) {
 	for _, v := range vectors(t, "requests") {
 		if f := v.Frame; f != nil {
 			q := requestFrame{
-				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit), mode: f.Mode, value: f.value(),
+				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit), mode: f.Mode + f.Kind, value: f.value(),
 				wait: f.Wait*time.Second + f.FineWait*time.Millisecond, lease: f.Lease*time.Second + f.FineLease*time.Millisecond,
 			}
 			q.claimID, q.attempt, q.digest, q.token = new([16]byte), f.Attempt, u64(f.Pool), u64(f.Token)
+			q.count, q.hasList, q.list = f.Count, f.HasList == 1, f.List
 			_, err := hex.Decode(q.claimID[:], []byte(f.Claim))
 			ok(t, err)
 			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
@@ -145,10 +157,23 @@ func TestAnHTTPResponseIsNoCheck(t *testing.T) {
 	}
 }
 
+func TestMalformedSlotsAreRefused(t *testing.T) {
+	grant, details := "J1234567812345678", "Y"+strings.Repeat("\x00", 26)
+	for _, frame := range []string{
+		grant + "\x00\x01", grant + "\x00\x82", "M12345678\x04\x01", details + "\x40\x81",
+		details + "\x00\x02\x00\x00k\n", details + "\x00\x04\x00\x00\x02ak\n", details + "\x00\x06\x00\x01\x00\x00\x01\x00k\n",
+	} {
+		if got, err := decode(strings.NewReader(frame)); got != nil || err != errProtocol {
+			t.Errorf("%q: got %v and %v", frame, got, err)
+		}
+	}
+}
+
 func FuzzResponses(f *testing.F) {
 	f.Add([]byte("I\x02\x01node\nPloquet?2\nA1234567812345678key\nFA\x0412345678k\nW1212121234123456781234\x03a bk\nE\x06bye\n"))
 	f.Add([]byte("O123456781234567812345678\x00\x01\x03\x00\x02a b\nvkey\n"))
 	f.Add([]byte("G123456781234567812key\nH12345678\x01123412key\n"))
+	f.Add([]byte("J1234567812345678\x00\x041213k\nM12345678\x00\x01tk\nY121212123412345678123412\x01\x01\x00\x04nr12\x01ik\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		whole, wholeErr := decode(bytes.NewReader(b))
 		pieces, piecesErr := decode(iotest.OneByteReader(bytes.NewReader(b)))

@@ -5,6 +5,7 @@ package loquet
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -46,25 +47,58 @@ func (h Holder) String() string {
 	return printable(text)
 }
 
+// HolderDetails is a [Holder] with what servers report from feature level 5. It is a separate type so that Holder stays
+// comparable.
+type HolderDetails struct {
+	Holder
+	Slots []int    // the holder's slots in ascending order; nil without a pool
+	Items []string // their items; nil unless the server knows them all
+	// Reservation is an operator's reason if the key has reservations and no holder. Holder then describes the first one,
+	// and Address identifies the operator.
+	Reservation string
+}
+
+// String is like [Holder.String], but describes a reservation as in "alice, who reserved gpu0: broken fan".
+func (d HolderDetails) String() string {
+	what := "the key"
+	switch {
+	case d.Reservation == "":
+		return d.Holder.String()
+	case len(d.Items) > 0:
+		what = d.Items[0]
+	case len(d.Slots) > 0:
+		what = fmt.Sprint("slot ", d.Slots[0])
+	}
+	// The name may have only the start of the reason. If there is room, the name that the operator chose follows it.
+	_, operator, _ := strings.Cut(d.Name, ": "+d.Reservation)
+	return printable(d.Address + ", who reserved " + what + ": " + d.Reservation + operator)
+}
+
 // Who returns information about key and one of its holders. index selects the holder, from 0 (the oldest) to 999. If
 // there is no such holder, only Holders and Waiters are set.
 func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error) {
+	details, err := c.Details(ctx, key, index)
+	return details.Holder, err
+}
+
+// Details is like [Client.Who], but also returns the holder's slots and items, or the reason for a reservation.
+func (c *Client) Details(ctx context.Context, key string, index int) (HolderDetails, error) {
 	if err := checkKey(key); err != nil {
-		return Holder{}, err.withKey(key)
+		return HolderDetails{}, err.withKey(key)
 	}
 	if index < 0 || index >= maxListed {
-		return Holder{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index).withKey(key)
+		return HolderDetails{}, fail(ErrInvalid, "index must be from 0 to %d, not %d", maxListed-1, index).withKey(key)
 	}
 	got := c.pool.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
 	if got.err != nil {
-		return Holder{}, got.err.withKey(key)
+		return HolderDetails{}, got.err.withKey(key)
 	}
 	return *got.holder, nil
 }
 
 // firstHolder asks the server that just refused an acquire who holds key. It returns nil if there is no prompt
 // response.
-func (p *pool) firstHolder(via *conn, key string) *Holder {
+func (p *pool) firstHolder(via *conn, key string) *HolderDetails {
 	r := &request{requestFrame: requestFrame{op: opWho, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
 	p.submitTo(via, r)
 	if !r.await(holderQueryTimeout, nil, nil) {
@@ -74,7 +108,7 @@ func (p *pool) firstHolder(via *conn, key string) *Holder {
 }
 
 // heldError returns the error for an acquire that found key held. holder may be nil.
-func (c *Client) heldError(key string, holder *Holder) *Error {
+func (c *Client) heldError(key string, holder *HolderDetails) *Error {
 	if holder != nil && holder.Holders == 0 {
 		holder = nil
 	}
@@ -89,6 +123,8 @@ func (c *Client) heldError(key string, holder *Holder) *Error {
 		by = thisClient
 	}
 	err := fail(ErrHeld, "%s is held by %s", quote(key), by)
-	err.Holder = holder
+	if holder != nil {
+		err.Holder, err.Details = &holder.Holder, holder
+	}
 	return err
 }

@@ -19,19 +19,20 @@ func init() {
 			}
 		}
 	}
-	inmemory.ReadPool = func(option any) (size int, digest uint64, err error) {
+	inmemory.ReadPool = func(option any) (size int, digest uint64, list string, err error) {
 		var o acquireParams
 		if apply := option.(Option); apply != nil {
 			apply(&o)
 		}
 		switch {
 		case o.slots == nil:
-			return 0, 0, fail(ErrInvalid, "the option must be Pool or PoolSize")
+			return 0, 0, "", fail(ErrInvalid, "the option must be Pool or PoolSize")
 		case o.slots.invalid != nil:
-			return 0, 0, o.slots.invalid
+			return 0, 0, "", o.slots.invalid
 		}
-		return o.slots.size, o.slots.digest, nil
+		return o.slots.size, o.slots.digest, o.slots.list, nil
 	}
+	inmemory.PoolDigest = poolDigest
 }
 
 // newInMemory returns a client of server. It ignores the environment, and measures leases with package time, so that

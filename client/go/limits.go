@@ -4,14 +4,17 @@ import "time"
 
 // Protocol limits (docs/protocol.md).
 const (
-	maxText    = 1024 // maximum length of a key or name, in bytes
-	maxValue   = 1024 // maximum length of a value, in bytes
-	maxItem    = 255  // maximum length of an item of a pool, in bytes
-	maxHolders = 65535
-	maxListed  = 1000 // a holder query can return only the oldest 1000 holders
-	minLease   = time.Second
-	maxTime    = 24 * time.Hour    // longest wait or lease
-	maxBasic   = 255 * time.Second // longest wait or lease that opAcquire and opRenew frames can encode
+	maxText      = 1024 // maximum length of a key or name, in bytes
+	maxValue     = 1024 // maximum length of a value, in bytes
+	maxItem      = 255  // maximum length of an item of a pool, in bytes
+	maxCount     = 64   // maximum number of slots in one grant
+	maxListItems = 256  // the largest list of items that a server stores
+	maxListBytes = 16384
+	maxHolders   = 65535
+	maxListed    = 1000 // a holder query can return only the oldest 1000 holders
+	minLease     = time.Second
+	maxTime      = 24 * time.Hour    // longest wait or lease
+	maxBasic     = 255 * time.Second // longest wait or lease that opAcquire and opRenew frames can encode
 )
 
 // Defaults, the same as in the command-line client.

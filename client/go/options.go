@@ -52,12 +52,15 @@ type acquireParams struct {
 	limit           int
 	hasLimit        bool      // an option has set the limit
 	slots           *slotPool // nil without a pool
+	count           int
+	hasCount        bool // an option has set the count
+	sendsList       bool // a server has asked for the pool's list
 	endless, manual bool
 	provisional     bool // see Lock.provisional
 }
 
 func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
-	o := acquireParams{key: key, lease: defaultLease, limit: 1}
+	o := acquireParams{key: key, lease: defaultLease, limit: 1, count: 1}
 	for _, option := range options {
 		option(&o)
 	}
@@ -65,6 +68,9 @@ func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
 		return o, fail(ErrInvalid, "wait must be from 0 to 24h, not %v", o.wait)
 	}
 	if err := o.limitToPool(); err != nil {
+		return o, err
+	}
+	if err := o.checkCount(); err != nil {
 		return o, err
 	}
 	if o.limit < 1 || o.limit > maxHolders {
@@ -121,8 +127,11 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	if o.value != "" {
 		q.op, q.value = opValue, o.value
 	}
-	if o.slots != nil { // Only opClaim has room for it, so the request is never sent below feature level 4.
-		q.digest = o.slots.digest
+	if o.slots != nil { // Only opClaim and opSlots have room for it, so the request is never sent below feature level 4.
+		q.digest, q.count, q.hasList = o.slots.digest, byte(o.count), o.slots.list != ""
+	}
+	if o.sendsList {
+		q.list = o.slots.list
 	}
 	return q
 }

@@ -113,9 +113,13 @@ func (c *conn) handleResponse(a *response) {
 		}
 		c.pool.ended()
 	case r.givenUp:
-	case a.op == opFailed && a.code == reasonSilent && r.op == opClaim && !time.Now().Before(r.deadline):
+	case a.op == opFailed && a.code == reasonSilent && r.isAttempt() && !time.Now().Before(r.deadline):
 		// No time is left for another attempt, and the key was held for as long as this one waited.
 		c.complete(r, &response{op: opTimeout, number: a.number, key: a.key})
+	case a.op == opMismatch:
+		c.callers--
+		r.sent = false
+		r.finish(otherPoolError(r.key, a.text))
 	case a.op == opFailed && !(r.acquires() && limitReasons[a.code] != ""):
 		c.callers--
 		c.handleFailed(r, a)
@@ -139,7 +143,7 @@ func (c *conn) complete(r *request, a *response) {
 func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
-	case r.op == opClaim && (a.code == reasonSuperseded || a.code == reasonSilent):
+	case r.isAttempt() && (a.code == reasonSuperseded || a.code == reasonSilent || a.asksForList()):
 		// The server is healthy. After reasonSuperseded, another attempt of the claim may hold the key.
 		r.response, r.retry, r.sent = *a, true, a.code == reasonSuperseded
 	case r.once || why.Kind != ErrUnavailable:
@@ -204,12 +208,22 @@ func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 	case reasonSuperseded:
 		return fail(ErrUnavailable, "%s reported that the attempt was superseded", c.server)
 	case reasonOtherPool:
-		return fail(ErrPoolMismatch, "pool mismatch: other clients of %s use a different list of items or a different size; "+
-			"the order of the items counts", quote(q.key))
+		return otherPoolError(q.key, "")
+	case reasonNeedsList:
+		return fail(ErrUnavailable, "%s asked for the items of the pool, and the call ended before they were sent", c.server)
 	case reasonSilent:
 		return fail(ErrUnavailable, "%s removed the waiter from the queue, because this process was blocked or cut off", c.server)
 	}
 	return fail(ErrUnavailable, "%s refused the request (reason %d)", c.server, reason)
+}
+
+// otherPoolError reports a pool mismatch. detail is what the server says about it, if anything.
+func otherPoolError(key, detail string) *Error {
+	if detail != "" {
+		detail = ": " + detail
+	}
+	return fail(ErrPoolMismatch, "pool mismatch: other clients of %s use a different list of items or a different size; "+
+		"the order of the items counts%s", quote(key), detail)
 }
 
 const features = "shared locks, holder queries, fractional leases and times above 255 s"

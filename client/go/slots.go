@@ -1,4 +1,4 @@
-// Pools, which give each holder of a key a slot (the "validate a pool" rule in docs/protocol.md). In this package, the
+// Pools, which give each holder of a key its slots (the "validate a pool" rule in docs/protocol.md). In this package, the
 // type pool is the pool of connections.
 
 package loquet
@@ -14,7 +14,7 @@ import (
 
 // Pool gives the lock one of 1 to 65,535 distinct items, which [Lock.Item] returns. An item is 1 to 255 bytes of UTF-8
 // without control characters. All holders and waiters of the key must list the same items in the same order, or else the
-// acquire fails with [ErrPoolMismatch].
+// acquire fails with [ErrPoolMismatch]. From feature level 5, a list of up to 256 items and 16 KiB may have more at its end.
 //
 // A pool sets the limit, and needs feature level 4. Pool copies and validates the items, so reuse the option if there
 // are many.
@@ -22,7 +22,12 @@ func Pool(items ...string) Option {
 	if err := checkItems(items); err != nil {
 		return (&slotPool{invalid: err}).apply
 	}
-	return (&slotPool{size: len(items), items: slices.Clone(items), digest: poolDigest(len(items), items)}).apply
+	list := strings.Join(items, "\n") + "\n"
+	p := &slotPool{size: len(items), items: slices.Clone(items), digest: poolDigest(len(items), list)}
+	if len(items) <= maxListItems && len(list) <= maxListBytes {
+		p.list = list
+	}
+	return p.apply
 }
 
 // PoolSize is like [Pool] for n slots without items, such as worker IDs. [Lock.Slot] is then from 0 to n-1.
@@ -30,13 +35,18 @@ func PoolSize(n int) Option {
 	if n < 1 || n > maxHolders {
 		return (&slotPool{invalid: fail(ErrInvalid, "pool size must be from 1 to %d, not %d", maxHolders, n)}).apply
 	}
-	return (&slotPool{size: n, digest: poolDigest(n, nil)}).apply
+	return (&slotPool{size: n, digest: poolDigest(n, "")}).apply
 }
+
+// Count asks for n slots of the [Pool] or [PoolSize], which are granted together under one token and lease. n is from 1 to
+// 64, and at most the size of the pool. The default is 1, and a higher count needs feature level 5.
+func Count(n int) Option { return func(o *acquireParams) { o.count, o.hasCount = n, true } }
 
 // A slotPool is the immutable argument of [Pool] or [PoolSize].
 type slotPool struct {
 	size    int
 	items   []string // nil for a size
+	list    string   // the items as a server stores them; empty for a size, or if they exceed its limits
 	digest  uint64
 	invalid *Error // what an acquire returns, because an option cannot fail
 }
@@ -67,12 +77,9 @@ func checkItems(items []string) *Error {
 }
 
 // poolDigest returns the digest by which a server compares pools. It is never 0, which means no pool.
-func poolDigest(size int, items []string) uint64 {
+func poolDigest(size int, list string) uint64 {
 	hash := fnv.New64a()
-	hash.Write(wire.AppendUint16(nil, uint16(size)))
-	for _, item := range items {
-		hash.Write([]byte(item + "\n"))
-	}
+	hash.Write(append(wire.AppendUint16(nil, uint16(size)), list...))
 	return max(hash.Sum64(), 1)
 }
 
@@ -90,38 +97,81 @@ func (o *acquireParams) limitToPool() *Error {
 	return nil
 }
 
-// An assignment is the slot of one grant, and its item.
-type assignment struct {
-	slot int
-	item string
-}
-
-// assign returns the assignment for the slot in a grant, or nil if there is no pool.
-func (p *slotPool) assign(slot uint16) *assignment {
+func (o *acquireParams) checkCount() *Error {
 	switch {
-	case p == nil:
+	case !o.hasCount:
 		return nil
-	case p.items == nil:
-		return &assignment{slot: int(slot)}
+	case o.slots == nil:
+		return fail(ErrInvalid, "a count needs a pool: add the Pool or PoolSize option")
+	case o.count < 1 || o.count > maxCount:
+		return fail(ErrInvalid, "count must be from 1 to %d, not %d", maxCount, o.count)
+	case o.count > o.slots.size:
+		return fail(ErrInvalid, "count %d exceeds the size of the pool, %d", o.count, o.slots.size)
 	}
-	return &assignment{int(slot), p.items[slot]}
+	return nil
 }
 
-// Slot returns the lock's slot in its [Pool] or [PoolSize], counted from 0. ok is false if it was acquired without a
-// pool, or adopted. Like the token, the slot can still be read after the lock has ended.
+// An assignment is the slots of one grant in ascending order, and their items if the pool has any. It is nil without a pool.
+type assignment struct {
+	slots []int
+	items []string
+}
+
+// assign returns the assignment for the slots in a grant.
+func (p *slotPool) assign(slots []int) *assignment {
+	if p == nil {
+		return nil
+	}
+	a := &assignment{slots: slots}
+	if p.items != nil {
+		for _, slot := range slots {
+			a.items = append(a.items, p.items[slot])
+		}
+	}
+	return a
+}
+
+func (a *assignment) lowest() (slot int, item string, ok bool) {
+	switch {
+	case a == nil:
+		return 0, "", false
+	case a.items == nil:
+		return a.slots[0], "", true
+	}
+	return a.slots[0], a.items[0], true
+}
+
+// all returns copies, which the application may change.
+func (a *assignment) all() (slots []int, items []string) {
+	if a == nil {
+		return nil, nil
+	}
+	return slices.Clone(a.slots), slices.Clone(a.items)
+}
+
+// Slot returns the lock's lowest slot in its [Pool] or [PoolSize], counted from 0. ok is false if it was acquired without
+// a pool, or adopted. Like the token, the slot can still be read after the lock has ended.
 func (l *Lock) Slot() (slot int, ok bool) {
-	if l.assignment == nil {
-		return 0, false
-	}
-	return l.assignment.slot, true
+	slot, _, ok = l.assignment.lowest()
+	return slot, ok
 }
 
-// Item returns the item of the lock's slot, or "" unless the lock was acquired with [Pool].
+// Item returns the item of the lock's lowest slot, or "" unless the lock was acquired with [Pool].
 func (l *Lock) Item() string {
-	if l.assignment == nil {
-		return ""
-	}
-	return l.assignment.item
+	_, item, _ := l.assignment.lowest()
+	return item
+}
+
+// Slots is like [Lock.Slot], but returns all [Count] slots in ascending order, or nil.
+func (l *Lock) Slots() []int {
+	slots, _ := l.assignment.all()
+	return slots
+}
+
+// Items returns the items of [Lock.Slots], or nil unless the lock was acquired with [Pool].
+func (l *Lock) Items() []string {
+	_, items := l.assignment.all()
+	return items
 }
 
 type assignmentKey struct{}
@@ -134,12 +184,15 @@ func (a *assignment) addTo(ctx context.Context) context.Context {
 	return context.WithValue(ctx, assignmentKey{}, a)
 }
 
-// SlotFromContext returns the slot and item of a lock with a pool, given the context that [Client.Do] passes to its work,
-// or that of [Lock.Context]. If such locks are nested, the innermost counts. ok is false if there is none.
+// SlotFromContext returns the lowest slot and item of a lock with a pool, given the context that [Client.Do] passes to its
+// work, or that of [Lock.Context]. If such locks are nested, the innermost counts. ok is false if there is none.
 func SlotFromContext(ctx context.Context) (slot int, item string, ok bool) {
-	a, ok := ctx.Value(assignmentKey{}).(*assignment)
-	if !ok {
-		return 0, "", false
-	}
-	return a.slot, a.item, true
+	a, _ := ctx.Value(assignmentKey{}).(*assignment)
+	return a.lowest()
+}
+
+// SlotsFromContext is like [SlotFromContext], but returns what [Lock.Slots] and [Lock.Items] do.
+func SlotsFromContext(ctx context.Context) (slots []int, items []string) {
+	a, _ := ctx.Value(assignmentKey{}).(*assignment)
+	return a.all()
 }

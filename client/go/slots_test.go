@@ -54,6 +54,8 @@ func TestInvalidPoolsAndChecks(t *testing.T) {
 		"the item 'a' twice":                           {Pool("a", "b", "a")},
 		"size, 2: remove the Limit or Shared option":   {Limit(1), Pool("a", "b")},
 		"size, 100: remove the Limit or Shared option": {PoolSize(100), Shared()},
+		"a count needs a pool":                         {Count(1)},
+		"count must be from 1 to 64, not 0":            {Count(0), PoolSize(2)},
 	} {
 		failsWith(t, <-begin(background, c, "k", options...), text, ErrInvalid)
 	}
@@ -92,8 +94,30 @@ func TestSlots(t *testing.T) {
 	ok(t, err)
 	hasSlot(t, adopted, `0 false ""`)
 	ok(t, first.Release())
-	if text, _ := json.Marshal(first); !strings.HasSuffix(string(text), `"held":false,"slot":0,"item":"gpu0"}`) {
+	if text, _ := json.Marshal(first); !strings.HasSuffix(string(text), `"held":false,"slot":0,"item":"gpu0","slots":[0],"items":["gpu0"]}`) {
 		t.Fatal(string(text))
+	}
+}
+
+// Released programs may compare these types, and write literals without field names.
+var _ = Holder{"", "", 0, 0, 0, 0, 0, ""} == Holder{} && Error{} == Error{}
+
+func TestSeveralSlots(t *testing.T) {
+	c, _ := setUp(t)
+	lock := acquire(t, c, "k", Count(2), Pool("a", "b", "c"))
+	lock.Slots()[0], lock.Items()[0] = 2, "changed"
+	hasSlot(t, lock, `0 true "a"`)
+	if got := fmt.Sprint(SlotsFromContext(lock.Context())); got != "[0 1] [a b]" {
+		t.Fatal(got)
+	}
+	details, err := c.Details(background, "k", 0)
+	ok(t, err)
+	details.Address, details.Name, details.Reservation = "ops", "reserved a: fan\x1b (ann)", "fan\x1b"
+	text, _ := json.Marshal(c.heldError("k", &details))
+	for _, want := range []string{`"items":["a","b"]`, `"reservation":"fan\u001b","slots":[0,1]`, `by ops, who reserved a: fan? (ann)`} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %s", text, want)
+		}
 	}
 }
 

@@ -84,8 +84,8 @@ func (t *table) supersede(key string, e *entry, w *waiter) bool {
 	w.arrival = known.arrival
 	switch ended := e.end(w.attempt); {
 	case ended == nil:
-	case ended.limit == w.limit:
-		t.grant(key, e, w)
+	case ended.limit == w.limit && ended.pool == w.pool:
+		t.grant(key, e, w, ended.slots)
 		t.lookUp(key)
 		return false
 	default:

@@ -54,9 +54,9 @@ type scenario struct {
 	random  *rand.Rand
 	key     string
 	clients []*loquet.Client
-	pools   []loquet.Option // what an acquire may pass in place of a limit
-	locks   []*loquet.Lock  // all grants, including those that have ended
-	waits   []wait          // oldest first
+	pools   [][]loquet.Option // what an acquire may pass in place of a limit
+	locks   []*loquet.Lock    // all grants, including those that have ended
+	waits   []wait            // oldest first
 	trace   []string
 
 	observer *loquet.Observer
@@ -78,15 +78,15 @@ func (s *scenario) record(operation string, err error) {
 	s.trace = append(s.trace, fmt.Sprint(operation, ": ", err))
 }
 
-func (s *scenario) who(index int) loquet.Holder {
-	h, err := s.clients[0].Who(background, s.key, index)
+func (s *scenario) who(index int) loquet.HolderDetails {
+	h, err := s.clients[0].Details(background, s.key, index)
 	is(s.t, err, nil)
 	return h
 }
 
 // settle collects the waits that have ended, and records the state of the key.
 func (s *scenario) settle() {
-	var h loquet.Holder
+	var h loquet.HolderDetails
 	var ended []bool
 	until(s.t, "the waits to reach the server or end", func() bool {
 		pending := 0
@@ -110,7 +110,7 @@ func (s *scenario) settle() {
 			if n := len(s.locks); n > 0 && got.lock.Token() <= s.locks[n-1].Token() {
 				s.t.Fatal("the tokens do not grow")
 			}
-			s.record(fmt.Sprint(got.lock.Slot())+got.lock.Item(), nil)
+			s.record(fmt.Sprint(got.lock.Slots(), got.lock.Items()), nil)
 			s.locks = append(s.locks, got.lock)
 		}
 		w.cancel()
@@ -119,7 +119,7 @@ func (s *scenario) settle() {
 	s.record(fmt.Sprint(h.Holders, " holders, ", h.Waiters, " waiters"), nil)
 	for i := 0; i < h.Holders; i++ {
 		h := s.who(i)
-		s.record(fmt.Sprint(h.Name, " limit ", h.Limit, " lease ", h.Left.Round(20*time.Minute)), nil)
+		s.record(fmt.Sprint(h.Name, " limit ", h.Limit, " lease ", h.Left.Round(20*time.Minute), h.Slots, h.Items), nil)
 	}
 	for _, lock := range s.locks[max(len(s.locks)-3, 0):] {
 		check, err := s.clients[1].Check(background, s.key, lock.Token())
@@ -156,8 +156,8 @@ func (s *scenario) step() {
 		ctx, cancel := context.WithCancel(background)
 		limit, patience := pick(s.random, 1, 2, 3, 65535), pick(s.random, 0, time.Hour, time.Hour)
 		value := pick(s.random, "", fmt.Sprint("\xff\n", len(s.trace)))
-		done := begin(ctx, client, s.key,
-			pick(s.random, append(s.pools, loquet.Limit(limit))...), loquet.Wait(patience), loquet.Lease(lease), loquet.Value(value), loquet.NoRenewal())
+		options := []loquet.Option{loquet.Wait(patience), loquet.Lease(lease), loquet.Value(value), loquet.NoRenewal()}
+		done := begin(ctx, client, s.key, append(options, pick(s.random, append(s.pools, []loquet.Option{loquet.Limit(limit)})...)...)...)
 		s.waits = append(s.waits, wait{done, cancel})
 	case choice == 4 && len(s.waits) > 0:
 		i := s.random.Intn(len(s.waits))
@@ -188,8 +188,16 @@ func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client
 		defer client.Close()
 		s.clients = append(s.clients, client)
 	}
-	if gpus := loquet.Pool("gpu0", "gpu1", "gpu2"); seed%2 == 0 {
-		s.pools = []loquet.Option{gpus, gpus, gpus, gpus, loquet.PoolSize(3)}
+	// A third of the scenarios have no pools. The others have mostly lists or mostly sizes, which grow and differ.
+	for size := 1; size <= 6 && seed%3 != 0; size++ {
+		pool, other := loquet.Pool(strings.Split("abcdef"[:size], "")...), loquet.Pool("a", "b", "x")
+		if seed%3 == 2 {
+			pool = loquet.PoolSize(size)
+		}
+		s.pools = append(s.pools, []loquet.Option{pool}, []loquet.Option{pool, loquet.Count(size/2 + 1)})
+		if size == 3 {
+			s.pools = append(s.pools, []loquet.Option{other})
+		}
 	}
 	s.observer = s.clients[1].Election(s.key).Observe(background)
 	for i := 0; i < 40; i++ {

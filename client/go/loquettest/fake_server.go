@@ -6,7 +6,7 @@
 //
 // Its clients are real [loquet.Client] values, which reach it without a socket. It has the FIFO queues, limits, pools,
 // fencing tokens, token checks, leases, values, watches and claims of a real server with the default settings, but no
-// ACLs or quotas.
+// ACLs, quotas or reservations.
 //
 // Inside a testing/synctest bubble, waits and leases follow the bubble's fake clock. Create the server in the bubble.
 package loquettest
@@ -54,6 +54,7 @@ func NewFakeServer(t TB) *FakeServer {
 	s := &FakeServer{t: t, instance: rand.Uint64() | 1, conns: map[*conn]struct{}{}}
 	s.changed.L = &s.mu
 	s.table = table{mu: &s.mu, keys: map[string]*entry{}, records: map[claimKey]record{}, revision: 1, onChange: s.notify}
+	s.table.lists = map[uint64]string{}
 	t.Cleanup(s.Close)
 	return s
 }
@@ -110,30 +111,30 @@ func (s *FakeServer) Close() {
 // fails the test if the key is not free. To hold a semaphore or read lock, acquire it with a second client.
 func (s *FakeServer) Hold(key string) (release func()) {
 	s.t.Helper()
-	_, release = s.hold(key, 1, 0)
+	_, release = s.hold(key, 1, pool{})
 	return release
 }
 
-// HoldSlot is like [FakeServer.Hold] for the lowest free slot of pool, which is a [loquet.Pool] or [loquet.PoolSize]. It
-// fails the test if no slot is free, or if other clients of the key use a different pool.
-func (s *FakeServer) HoldSlot(key string, pool loquet.Option) (slot int, release func()) {
+// HoldSlot is like [FakeServer.Hold] for the lowest free slot of option, which is a [loquet.Pool] or [loquet.PoolSize]. It
+// fails the test if no slot is free, or if other clients of the key use a pool that does not agree.
+func (s *FakeServer) HoldSlot(key string, option loquet.Option) (slot int, release func()) {
 	s.t.Helper()
-	size, digest, err := inmemory.ReadPool(pool)
+	size, digest, list, err := inmemory.ReadPool(option)
 	if err != nil {
 		s.t.Fatalf("loquettest: cannot hold %q: %v", key, err)
 		return 0, func() {}
 	}
-	return s.hold(key, size, digest)
+	return s.hold(key, size, pool{digest, size, 1, list})
 }
 
-func (s *FakeServer) hold(key string, limit int, pool uint64) (slot int, release func()) {
+func (s *FakeServer) hold(key string, limit int, p pool) (slot int, release func()) {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var held *holder
 	obstacle := "it is already held"
 	s.table.acquire(key, &waiter{
-		name: "another client", limit: limit, pool: pool,
+		name: "another client", limit: limit, pool: p,
 		respond: func(h *holder) { held = h },
 		refuse:  func(byte) { obstacle = "other clients use a different pool" },
 	}, 0)
@@ -141,7 +142,7 @@ func (s *FakeServer) hold(key string, limit int, pool uint64) (slot int, release
 		s.t.Fatalf("loquettest: cannot hold %q: %s", key, obstacle)
 		return 0, func() {}
 	}
-	return int(held.slot), func() {
+	return int(held.lowestSlot()), func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.table.release(key, held.token)

@@ -26,12 +26,12 @@ func TestAWaiterGetsTheSlotOfAnExpiredHolder(t *testing.T) {
 	}
 }
 
-func TestALostGrantDoesNotKeepItsSlot(t *testing.T) {
+func TestALostGrantDoesNotKeepItsSlots(t *testing.T) {
 	s := loquettest.NewFakeServer(t)
 	s.LoseNextResponse()
-	lock := acquire(t, s.Client(), "k", loquet.Pool("gpu0", "gpu1"), loquet.Wait(timeout))
-	if lock.Item() != "gpu0" || len(s.Holders("k")) != 1 {
-		t.Fatal(lock.Item(), s.Holders("k"))
+	lock := acquire(t, s.Client(), "k", loquet.Pool("a", "b", "c", "d"), loquet.Count(2), loquet.Wait(timeout))
+	if fmt.Sprint(lock.Items()) != "[a b]" || lock.Token() != 2 || len(s.Holders("k")) != 1 {
+		t.Fatal(lock.Items(), lock.Token(), s.Holders("k"))
 	}
 }
 
@@ -40,7 +40,7 @@ func TestAWaiterAloneFixesThePool(t *testing.T) {
 	s.Hold("k")
 	begin(background, s.Client(), "k", loquet.PoolSize(2), loquet.Wait(timeout))
 	until(t, "the waiter", func() bool { return len(s.Waiters("k")) == 1 })
-	_, err := s.Client().Acquire(background, "k", loquet.PoolSize(3))
+	_, err := s.Client().Acquire(background, "k", loquet.Pool("a", "b"))
 	is(t, err, loquet.ErrPoolMismatch)
 }
 

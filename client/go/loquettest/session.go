@@ -18,7 +18,7 @@ const (
 	maxLease     = time.Hour // the default of max_lease
 	maxName      = 200       // bytes, including the address
 	address      = "loquettest"
-	featureLevel = 4
+	featureLevel = 5
 	probeNonce   = 0x6c6f717565743f32 // "loquet?2"
 
 	watchChanges = 0
@@ -28,6 +28,7 @@ const (
 	reasonNoLeader   = 4
 	reasonSuperseded = 14
 	reasonOtherPool  = 16
+	reasonNeedsList  = 17
 )
 
 // A request is a decoded frame from a client.
@@ -39,7 +40,8 @@ type request struct {
 	wait, lease time.Duration
 	limit       int
 	attempt     attempt
-	pool        uint64 // the digest, or 0
+	pool        pool
+	hasList     bool
 	token       uint64 // of a check
 }
 
@@ -61,18 +63,15 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		q.attempt.number = uint32(take(4))
 	}
 	switch q.op {
-	case 'A':
-		q.wait, q.lease, q.number = seconds(), seconds(), take(8)
-	case 'S', 'V', 'Q':
+	case 'Q', 'J': // At this feature level, a Q has no pool.
 		q.wait, q.lease, q.limit, q.number = milliseconds(), milliseconds(), int(take(2)), take(8)
-		if q.op == 'Q' {
-			takeAttempt()
-			q.pool = take(8)
+		takeAttempt()
+		var listSize uint64
+		if q.pool.digest = take(8); q.op == 'J' {
+			q.pool.size, q.pool.count, q.hasList, listSize = q.limit, int(take(1)), take(1) == 1, take(2)
 		}
-		if q.op != 'S' {
-			size := take(2)
-			q.value, rest = string(rest[:size]), rest[size:]
-		}
+		end := listSize + take(2)
+		q.pool.list, q.value, rest = string(rest[:listSize]), string(rest[listSize:end]), rest[end:]
 	case 'Z':
 		q.number = take(8)
 		takeAttempt()
@@ -86,8 +85,8 @@ func parseRequest(b []byte) (q request, rest []byte) {
 		q.lease, q.number = milliseconds(), take(8)
 	case 'R', 'C', 'P', 'U':
 		q.number = take(8)
-	case 'W':
-		q.number = take(2)
+	case 'Y':
+		q.mode, q.number = byte(take(1)), take(2)
 	case 'I':
 	default:
 		panic(fmt.Sprintf("loquettest: unknown opcode %q", q.op))
@@ -97,7 +96,7 @@ func parseRequest(b []byte) (q request, rest []byte) {
 	return q, rest
 }
 
-// send queues a response. The header fields must be integers of fixed size, or byte slices.
+// send queues a response. The header fields must be integers of fixed size, or slices of them.
 func (c *conn) send(op byte, key string, header ...any) {
 	if c.broken {
 		return
@@ -139,14 +138,14 @@ func (c *conn) execute(q request) {
 		c.fail(q, reasonNoLeader)
 	case q.lease > maxLease:
 		c.fail(q, reasonRange)
-	case q.op == 'A' || q.op == 'S' || q.op == 'V' || q.op == 'Q':
+	case q.op == 'Q' || q.op == 'J':
 		c.acquire(q)
 	case q.op == 'Z':
 		t.abandon(q.key, q.attempt)
 		c.send('Z', q.key, q.number)
 	case q.op == 'O':
 		c.watch(q)
-	case q.op == 'W':
+	case q.op == 'Y':
 		c.describe(q)
 	case q.op == 'H':
 		c.check(q)
@@ -164,6 +163,14 @@ func (c *conn) acquire(q request) {
 		c.send('B', q.key, q.number)
 		return
 	}
+	lists := c.server.table.lists
+	if q.pool.list != "" {
+		lists[q.pool.digest] = q.pool.list
+	}
+	if q.pool.list = lists[q.pool.digest]; q.hasList && q.pool.list == "" {
+		c.fail(q, reasonNeedsList)
+		return
+	}
 	w := &waiter{
 		name: c.name, value: q.value, limit: q.limit, pool: q.pool, lease: q.lease, conn: c, owner: q.number, attempt: q.attempt,
 	}
@@ -171,7 +178,13 @@ func (c *conn) acquire(q request) {
 	if isLost {
 		c.server.lostResponses--
 	}
-	w.refuse = func(reason byte) { c.fail(q, reason) }
+	w.refuse = func(reason byte) {
+		if reason == reasonOtherPool {
+			c.send('M', q.key, q.number, uint16(0))
+		} else {
+			c.fail(q, reason)
+		}
+	}
 	w.respond = func(h *holder) {
 		switch {
 		case isLost:
@@ -179,8 +192,8 @@ func (c *conn) acquire(q request) {
 			c.readable.Broadcast()
 		case h == nil:
 			c.send('T', q.key, q.number)
-		case q.pool != 0:
-			c.send('G', q.key, h.token, q.number, h.slot)
+		case q.op == 'J':
+			c.send('J', q.key, h.token, q.number, uint16(2*len(h.slots)), h.slots)
 		default:
 			c.send('A', q.key, h.token, q.number)
 		}
@@ -206,7 +219,7 @@ func (c *conn) renew(q request) byte {
 
 func (c *conn) check(q request) {
 	if h := c.server.table.find(q.key, q.token); h != nil {
-		c.send('H', q.key, q.number, true, uint32(max(h.left().Milliseconds(), 1)), h.slot)
+		c.send('H', q.key, q.number, true, uint32(max(h.left().Milliseconds(), 1)), h.lowestSlot())
 	} else {
 		c.send('H', q.key, q.number, false, uint32(0), uint16(noSlot))
 	}
@@ -231,16 +244,20 @@ func (c *conn) sendEvent(watch request, e *entry) {
 // describe responds to a holder query.
 func (c *conn) describe(q request) {
 	e := c.server.table.lookUp(q.key)
-	var name []byte
+	var name, items []byte
 	var held, left int64
 	if q.number < uint64(len(e.holders)) {
 		h := e.holders[q.number]
 		name, held, left = []byte(address+" "+h.name), time.Since(h.grantedAt).Milliseconds(), h.left().Milliseconds()
+		for _, slot := range h.slots {
+			item := h.pool.item(slot)
+			items = append(append(binary.BigEndian.AppendUint16(items, slot), byte(len(item))), item...)
+		}
 	}
 	limit := 0
 	if len(e.holders) > 0 {
 		limit = e.limit()
 	}
-	c.send('W', q.key, uint16(q.number), uint16(len(e.holders)), uint16(limit), uint32(len(e.waiters)),
-		uint64(held), uint32(max(left, 0)), byte(len(name)), name)
+	c.send('Y', q.key, uint16(q.number), uint16(len(e.holders)), uint16(limit), uint32(len(e.waiters)),
+		uint64(held), uint32(max(left, 0)), uint16(0), byte(len(name)), byte(0), uint16(len(items)), name, items)
 }

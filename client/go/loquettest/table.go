@@ -13,6 +13,7 @@ type table struct {
 	mu          *sync.Mutex
 	keys        map[string]*entry
 	records     map[claimKey]record
+	lists       map[uint64]string // by digest
 	lastToken   uint64
 	lastArrival uint64
 	revision    uint64                     // increases with each change of any key's holders
@@ -31,7 +32,7 @@ type entry struct {
 type waiter struct {
 	name, value string
 	limit       int
-	pool        uint64        // the digest, or 0
+	pool        pool
 	lease       time.Duration // 0 if the lease never ends
 	conn        *conn
 	owner       uint64
@@ -46,8 +47,8 @@ type waiter struct {
 type holder struct {
 	name, value       string
 	limit             int
-	pool              uint64
-	slot              uint16 // noSlot without a pool
+	pool              pool
+	slots             []uint16 // ascending
 	token             uint64
 	attempt           attempt
 	isRenewed         bool          // its claim can no longer end it
@@ -70,26 +71,6 @@ func (e *entry) limit() int {
 		limit = min(limit, h.limit)
 	}
 	return limit
-}
-
-func (e *entry) admits(w *waiter) bool { return len(e.holders) < min(e.limit(), w.limit) }
-
-// hasOtherPool reports whether a holder or waiter has a pool that differs from that of w.
-func (e *entry) hasOtherPool(w *waiter) bool {
-	differs := func(pool uint64) bool { return w.pool != 0 && pool != 0 && pool != w.pool }
-	return slices.ContainsFunc(e.holders, func(h *holder) bool { return differs(h.pool) }) ||
-		slices.ContainsFunc(e.waiters, func(other *waiter) bool { return differs(other.pool) })
-}
-
-// lowestFreeSlot returns a slot that is at most the number of holders.
-func (e *entry) lowestFreeSlot() uint16 {
-	isTaken := make([]bool, len(e.holders)+1)
-	for _, h := range e.holders {
-		if int(h.slot) < len(isTaken) {
-			isTaken[h.slot] = true
-		}
-	}
-	return uint16(slices.Index(isTaken, false))
 }
 
 func (e *entry) remove(matches func(*holder) bool) {
@@ -121,9 +102,16 @@ func (t *table) lookUp(key string) *entry {
 		return &entry{}
 	}
 	e.remove(func(h *holder) bool { return h.left() <= 0 })
-	for ; len(e.waiters) > 0 && e.admits(e.waiters[0]); e.waiters = e.waiters[1:] {
-		stop(e.waiters[0].timer)
-		t.grant(key, e, e.waiters[0])
+	// A grant never makes an earlier waiter admissible, so one pass is enough.
+	for i, first := 0, 0; i < len(e.waiters); {
+		w := e.waiters[i]
+		if slots, ok := e.admits(w, first); ok {
+			stop(w.timer)
+			e.waiters = slices.Delete(e.waiters, i, i+1)
+			t.grant(key, e, w, slots)
+		} else {
+			i, first = i+1, max(first, w.reach())
+		}
 	}
 	if len(e.holders) == 0 {
 		delete(t.keys, key)
@@ -136,12 +124,10 @@ func (t *table) lookUp(key string) *entry {
 	return e
 }
 
-func (t *table) grant(key string, e *entry, w *waiter) {
+func (t *table) grant(key string, e *entry, w *waiter, slots []uint16) {
 	t.lastToken++
 	h := &holder{name: w.name, value: w.value, limit: w.limit, token: t.lastToken, attempt: w.attempt, grantedAt: time.Now()}
-	if h.pool, h.slot = w.pool, noSlot; w.pool != 0 {
-		h.slot = e.lowestFreeSlot()
-	}
+	h.pool, h.slots = w.pool, slots
 	e.holders, e.changed, t.keys[key] = append(e.holders, h), true, e
 	t.startLease(key, h, w.lease)
 	w.respond(h)
@@ -169,13 +155,13 @@ func (t *table) grantOrQueue(key string, e *entry, w *waiter, wait time.Duration
 		t.lastArrival++
 		w.arrival = t.lastArrival
 	}
-	position := 0
+	position, first := 0, 0
 	for position < len(e.waiters) && e.waiters[position].arrival < w.arrival {
-		position++
+		position, first = position+1, max(first, e.waiters[position].reach())
 	}
-	switch {
-	case position == 0 && e.admits(w):
-		t.grant(key, e, w)
+	switch slots, ok := e.admits(w, first); {
+	case ok:
+		t.grant(key, e, w, slots)
 	case wait == 0:
 		w.respond(nil)
 	default:

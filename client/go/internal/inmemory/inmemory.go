@@ -20,6 +20,8 @@ var (
 	NewClient func(config any, server Server) any
 	// Revoke makes a *loquet.Client lose its lock with the given key and token, if it has one.
 	Revoke func(client any, key string, token uint64)
-	// ReadPool takes a loquet.Option and returns the size and digest of its pool, or an error if it sets no valid pool.
-	ReadPool func(option any) (size int, digest uint64, err error)
+	// ReadPool takes a loquet.Option and returns its pool as a server learns it, or an error if it sets no valid pool.
+	ReadPool func(option any) (size int, digest uint64, list string, err error)
+	// PoolDigest returns the digest of a pool. list is empty for a size.
+	PoolDigest func(size int, list string) uint64
 )

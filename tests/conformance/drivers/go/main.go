@@ -91,6 +91,9 @@ func (f fields) options() []loquet.Option {
 	if items, ok := f["items"]; ok {
 		options = append(options, loquet.Pool(strings.Split(items, "\n")...))
 	}
+	if f["count"] != "" && f["callers"] == "" { // With callers, it is a number of locks.
+		options = append(options, loquet.Count(f.int("count")))
+	}
 	if f["max_hold"] != "" {
 		options = append(options, loquet.MaxHold(f.time("max_hold")))
 	}
@@ -134,7 +137,12 @@ func (f fields) hold(lock *loquet.Lock, err error) (string, error) {
 	if item := lock.Item(); item != "" {
 		result += " item=" + url.PathEscape(item)
 	}
-	return result, nil
+	return result + describeSlots(lock.Slots(), lock.Items()), nil
+}
+
+func describeSlots(slots []int, items []string) string {
+	numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(slots), "[]"), " ", ",")
+	return " slots=" + numbers + " items=" + url.PathEscape(strings.Join(items, "\n"))
 }
 
 func (f fields) remember(lock held) {
@@ -249,10 +257,11 @@ func acquireAll(ctx context.Context, f fields) (string, error) {
 }
 
 func who(ctx context.Context, f fields) (string, error) {
-	h, err := f.client().Who(ctx, f["key"], 0)
+	h, err := f.client().Details(ctx, f["key"], 0)
 	result := fmt.Sprintf("ok holders=%d waiters=%d", h.Holders, h.Waiters)
 	if h.Holders > 0 {
 		result += fmt.Sprintf(" limit=%d name=%s", h.Limit, url.PathEscape(h.Name))
+		result += describeSlots(h.Slots, h.Items) + " reservation=" + url.PathEscape(h.Reservation)
 	}
 	return result, err
 }
