@@ -21,6 +21,7 @@ import java.util.logging.Logger;
 import java.util.stream.Collectors;
 import loquet.ClientBuilder;
 import loquet.Election;
+import loquet.HolderDetails;
 import loquet.KeyState;
 import loquet.KeyStatus;
 import loquet.LockHandle;
@@ -53,7 +54,7 @@ final class Commands {
             case "lead" -> lead(client, line);
             case "leader" -> describe(client.election(key).leader());
             case "observe" -> observe(client, line);
-            case "who" -> describe(client.status(key, 0));
+            case "who" -> describe(client.details(key, 0));
             case "check_token" -> describe(client.check(key, line.token()));
             case "check" -> check(locks.get(line.text("lock")));
             case "pairs" -> pairs(client, line);
@@ -107,6 +108,9 @@ final class Commands {
         if (line.text("items") != null) {
             options = options.withPool(List.of(line.text("items").split("\n", -1)));
         }
+        if (line.text("count") != null) {
+            options = options.withCount(Integer.parseInt(line.text("count")));
+        }
         return line.text("limit") == null ? options : options.withLimit(Integer.parseInt(line.text("limit")));
     }
 
@@ -130,7 +134,12 @@ final class Commands {
         Map<String, Object> fields = new HashMap<>(Map.of("token", Long.toUnsignedString(lock.token())));
         lock.slot().ifPresent(slot -> fields.put("slot", slot));
         lock.item().ifPresent(item -> fields.put("item", item));
+        fields.putAll(describe(lock.slots(), lock.items()));
         return fields;
+    }
+
+    private static Map<String, String> describe(List<Integer> slots, List<String> items) {
+        return Map.of("slots", slots.stream().map(String::valueOf).collect(Collectors.joining(",")), "items", String.join("\n", items));
     }
 
     private Map<String, ?> acquireAll(LoquetClient client, Line line) throws InterruptedException {
@@ -170,9 +179,12 @@ final class Commands {
         return fields;
     }
 
-    private static Map<String, Object> describe(KeyStatus status) {
+    private static Map<String, Object> describe(HolderDetails details) {
+        KeyStatus status = details.status();
         Map<String, Object> fields = new HashMap<>(Map.of("holders", status.holders(), "waiters", status.waiters()));
         status.holder().ifPresent(holder -> fields.putAll(Map.of("limit", holder.limit(), "name", holder.name())));
+        fields.putAll(describe(details.slots(), details.items()));
+        details.reservation().ifPresent(reason -> fields.put("reservation", reason));
         return fields;
     }
 

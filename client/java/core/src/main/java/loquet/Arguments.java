@@ -40,6 +40,10 @@ final class Arguments {
         return token;
     }
 
+    static int index(int index) {
+        return inRange("the index", index, 0, Protocol.INDEX_MAX);
+    }
+
     static long waitMs(Duration wait) {
         if (wait.isNegative() || wait.compareTo(DAY) > 0) {
             throw invalid("a wait must be from zero to one day, not " + wait);

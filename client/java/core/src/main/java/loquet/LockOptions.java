@@ -62,15 +62,24 @@ public final class LockOptions {
     /**
      * Gives the lock one of 1 to 65,535 distinct items, which {@link LoquetLock#item} returns. An item is 1 to 255 bytes of UTF-8 without
      * control characters. All holders and waiters of the key must list the same items in the same order, or else the acquire throws
-     * {@link PoolMismatchException}. A pool sets the limit, and requires feature level 4.
+     * {@link PoolMismatchException}. From feature level 5, a list of up to 256 items and 16 KiB may have more at its end. A pool
+     * sets the limit, and requires feature level 4.
      */
     public LockOptions withPool(List<String> items) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, Slots.ofItems(items)));
+        return withSlots(Slots.ofItems(items).withCount(slots.count()));
     }
 
     /** Like {@link #withPool(List)}, for slots without items, such as worker IDs. {@link LoquetLock#slot} is then below {@code size}. */
     public LockOptions withPool(int size) {
-        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, Slots.ofSize(size)));
+        return withSlots(Slots.ofSize(size).withCount(slots.count()));
+    }
+
+    /**
+     * Asks for 1 to 64 slots of the pool, which are granted together under one token and lease. The acquire is invalid without a pool of at
+     * least this size. A count above 1 requires feature level 5.
+     */
+    public LockOptions withCount(int count) {
+        return withSlots(slots.withCount(Arguments.inRange("the count", count, 1, Protocol.COUNT_MAX)));
     }
 
     /** Sets whether the lock is renewed in the background until it is released. */
@@ -100,12 +109,21 @@ public final class LockOptions {
     public String toString() {
         return "LockOptions[wait=" + Duration.ofMillis(waitMs) + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + holders()
                 + (slots.isPool() ? ", pool=" + slots.size() + (slots.items().isEmpty() ? " slots" : " items") : "")
+                + (slots.count() == UNSET ? "" : ", count=" + slots.count())
                 + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"
                 + (maxHoldMs == 0 ? "" : ", maxHold=" + Duration.ofMillis(maxHoldMs)) + "]";
     }
 
     Terms terms(boolean namesHolder) {
+        if (slots.count() > slots.size()) { // The count and the pool may be set in either order.
+            throw Arguments.invalid(slots.isPool() ? "the count " + slots.count() + " exceeds the size of the pool, " + slots.size()
+                    : "a count needs a pool: call withPool");
+        }
         return new Terms(waitMs, leaseMs, holders(), autoRenew, value, namesHolder, maxHoldMs, slots);
+    }
+
+    private LockOptions withSlots(Slots newSlots) {
+        return new LockOptions(new Terms(waitMs, leaseMs, limit, autoRenew, value, false, maxHoldMs, newSlots));
     }
 
     private int holders() {

@@ -18,7 +18,6 @@ import loquet.internal.core.Query;
 import loquet.internal.core.Terms;
 import loquet.internal.io.Driver;
 import loquet.internal.io.Supervisor;
-import loquet.internal.wire.Protocol;
 
 /**
  * A client of a Loquet server or cluster. It is thread-safe, so share one in the whole application.
@@ -187,6 +186,18 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
         return OperationFuture.start(driver, query(driver, key, index));
     }
 
+    /** Like {@link #status}, but also returns the holder's slots and items, or the reason for a reservation. */
+    public HolderDetails details(String key, int index) throws InterruptedException {
+        Driver driver = supervisor.driver();
+        return await(driver, Query.details(driver.core(), Arguments.key(key), Arguments.index(index)));
+    }
+
+    /** Like {@link #details}. */
+    public CompletableFuture<HolderDetails> detailsAsync(String key, int index) {
+        Driver driver = supervisor.driver();
+        return OperationFuture.start(driver, Query.details(driver.core(), Arguments.key(key), Arguments.index(index)));
+    }
+
     /**
      * Asks for the longest lease that the servers allow: their {@code max_lease}, but at most 255 s at feature level 1. This needs the
      * permission to lock the key, and changes nothing. It takes two round trips for the default of one hour, and up to 19 otherwise.
@@ -254,6 +265,6 @@ public class LoquetClient implements AutoCloseable { // Not final, so that frame
     }
 
     private static Query<KeyStatus> query(Driver driver, String key, int index) {
-        return Query.status(driver.core(), Arguments.key(key), Arguments.inRange("the index", index, 0, Protocol.INDEX_MAX));
+        return Query.status(driver.core(), Arguments.key(key), Arguments.index(index));
     }
 }

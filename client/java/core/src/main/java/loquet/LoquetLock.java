@@ -1,6 +1,7 @@
 package loquet;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
@@ -34,16 +35,26 @@ public sealed class LoquetLock extends LockHandle permits Leadership {
     }
 
     /**
-     * Returns the lock's slot in its {@linkplain LockOptions#withPool(int) pool}, counted from 0, or nothing if it was acquired without a
-     * pool or adopted. Like the token, the slot can still be read after the lock has ended.
+     * Returns the lock's lowest slot in its {@linkplain LockOptions#withPool(int) pool}, counted from 0, or nothing if it was acquired
+     * without a pool or adopted. Like the token, the slot can still be read after the lock has ended.
      */
     public final OptionalInt slot() {
-        return lease.slot();
+        return slots().isEmpty() ? OptionalInt.empty() : OptionalInt.of(slots().get(0));
     }
 
-    /** Returns the item of the lock's slot, or nothing unless its pool has {@linkplain LockOptions#withPool(java.util.List) items}. */
+    /** Returns the item of the lock's lowest slot, or nothing unless its pool has {@linkplain LockOptions#withPool(List) items}. */
     public final Optional<String> item() {
-        return Optional.ofNullable(lease.item());
+        return items().stream().findFirst();
+    }
+
+    /** Like {@link #slot}, but returns {@linkplain LockOptions#withCount all} slots in ascending order. */
+    public final List<Integer> slots() {
+        return lease.assignment().slots();
+    }
+
+    /** Returns the items of {@link #slots}, or an empty list unless the pool has items. */
+    public final List<String> items() {
+        return lease.assignment().items();
     }
 
     /** Restarts the lease with its current length. See {@link #renew(Duration)}. */

@@ -1,6 +1,6 @@
 package loquet;
 
-/** The acquire had no effect because a holder or waiter of the key uses a pool with other items, another order or another size. */
+/** The acquire had no effect because the key is in use with a pool that does not agree, such as one with other items or another order. */
 public final class PoolMismatchException extends InvalidRequestException {
     private static final long serialVersionUID = 1;
 

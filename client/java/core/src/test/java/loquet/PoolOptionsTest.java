@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import loquet.internal.core.Terms;
 import loquet.testing.FakeServer;
 import org.json.JSONArray;
@@ -45,6 +46,7 @@ class PoolOptionsTest {
     void invalidPoolsAreExplained() {
         assertInvalid("size of a pool must be from 1 to 65535, not 0", () -> DEFAULTS.withPool(0));
         assertInvalid("not 65536", () -> DEFAULTS.withPool(65_536));
+        assertInvalid("count must be from 1 to 64, not 0", () -> DEFAULTS.withCount(0));
         assertInvalid("number of items in a pool must be from 1 to 65535, not 0", () -> DEFAULTS.withPool(List.of()));
         assertInvalid("not 65536", () -> DEFAULTS.withPool(Collections.nCopies(65_536, "a")));
         assertInvalid("the item 'a' twice", () -> DEFAULTS.withPool(List.of("a", "b", "a")));
@@ -92,10 +94,19 @@ class PoolOptionsTest {
     }
 
     @Test
+    void aReservationKeepsTheOperatorsOwnName() {
+        Holder holder = new Holder("reserved slot 2: fan (ann)", "ops", "", Optional.empty(), Duration.ZERO, 1, 1, 0);
+        HolderDetails details = new HolderDetails(new KeyStatus(1, 0, Optional.of(holder)), List.of(2), List.of(), Optional.of("fan"));
+        assertEquals("ops, who reserved slot 2: fan (ann)", details.toString());
+    }
+
+    @Test
     void invalidCallsAreRefused() {
         try (FakeServer server = FakeServer.start()) {
             LoquetClient client = server.client();
             assertInvalid("cannot be combined with several keys", () -> client.lockAll(List.of("a", "b"), DEFAULTS.withPool(2)));
+            assertInvalid("a count needs a pool", () -> client.lock("k", DEFAULTS.withCount(1)));
+            assertInvalid("the count 3 exceeds the size of the pool, 2", () -> client.lock("k", DEFAULTS.withCount(3).withPool(2)));
             assertInvalid("a token must not be 0", () -> client.check("k", 0));
             assertInvalid("a key must be", () -> client.checkAsync("", 1));
         }

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.stream.IntStream;
 import loquet.testing.FakeServer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -95,6 +96,20 @@ class PoolsIT {
             assertInstanceOf(PoolMismatchException.class, assertThrows(CompletionException.class, refused::join).getCause());
         }
         assertEquals("0 gpu2", place(client.lock("k", reversed)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"real", "fake"})
+    void theLargestListAndCountFitTheBuffers(String server) throws Exception {
+        LoquetClient client = client(server);
+        List<String> items = IntStream.range(0, 64).mapToObj(slot -> String.format("%255s", slot)).toList();
+        LockOptions all = LockOptions.defaults().withCount(64).withPool(items).withValue("v".repeat(1024));
+        LoquetLock lock = client.lock("k".repeat(1024), all);
+        assertEquals(items, lock.items());
+        assertEquals(lock.slots(), client.detailsAsync(lock.key(), 0).join().slots());
+        LockHeldException error = assertThrows(LockHeldException.class, () -> client.lock(lock.key(), all));
+        assertEquals(items, client.details(lock.key(), 0).items());
+        assertEquals(error.holder(), error.details().flatMap(details -> details.status().holder()));
     }
 
     @ParameterizedTest

@@ -1,5 +1,6 @@
 package loquet.testing;
 
+import java.util.List;
 import java.util.function.Consumer;
 import loquet.internal.wire.Protocol;
 
@@ -8,14 +9,13 @@ final class Attempt {
     final String name;
     final int limit;
     final byte[] value;
-    /** Receives this attempt once it has its token and slot. */
+    /** Receives this attempt once it has its token and slots. */
     final Consumer<Attempt> onGrant;
-    /** Null unless the acquire is a Q. */
+    /** Null unless the acquire is a Q or J. */
     Claims.Id claim;
     long number;
-    /** The digest of its pool, or 0. */
-    long pool;
-    int slot = Protocol.NO_SLOT;
+    Pool pool = Pool.NONE;
+    List<Integer> slots = List.of();
     /** Runs if a later attempt or an abandon removes this one from the queue. */
     Runnable onSuperseded;
     /** Orders the queue. */
@@ -33,5 +33,10 @@ final class Attempt {
         this.lease = lease;
         this.value = value;
         this.onGrant = onGrant;
+    }
+
+    /** Returns the number of slots, from 0, that the requests behind this waiter must leave to it. */
+    int reach() {
+        return pool.size() == 0 ? Protocol.LIMIT_MAX : pool.size();
     }
 }

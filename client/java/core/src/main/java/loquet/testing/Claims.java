@@ -57,7 +57,7 @@ final class Claims {
             earlier.onSuperseded.run();
             attempt.arrival = earlier.arrival;
             table.entry(claim.key).waiters().remove(earlier); // Nobody may advance before the successor is in its place.
-        } else if (earlier != null && earlier.limit == attempt.limit) {
+        } else if (earlier != null && earlier.limit == attempt.limit && earlier.pool.equals(attempt.pool)) {
             table.replace(claim.key, earlier, attempt);
             return true;
         } else if (earlier != null) {

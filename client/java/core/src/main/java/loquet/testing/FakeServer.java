@@ -29,7 +29,8 @@ import loquet.internal.wire.Text;
 
 /**
  * A lock server inside the JVM, for the tests of applications. It serves real clients on a free loopback port, with the queues, limits,
- * pools, tokens, token checks, leases, claims, values and watches of a real server. It is thread-safe, and its threads are daemon threads.
+ * pools, tokens, token checks, leases, claims, values and watches of a real server, but no reservations. It is thread-safe, and its
+ * threads are daemon threads.
  *
  * <pre>{@code
  * try (FakeServer server = FakeServer.start()) {
@@ -82,12 +83,12 @@ public final class FakeServer implements AutoCloseable {
 
         /** Returns the slot, or nothing without a pool. */
         public OptionalInt slot() {
-            return slots.isPool() ? OptionalInt.of(attempt.slot) : OptionalInt.empty();
+            return slots.isPool() ? OptionalInt.of(attempt.slots.get(0)) : OptionalInt.empty();
         }
 
         /** Returns the item of the slot, or nothing unless the pool has items. */
         public Optional<String> item() {
-            return Optional.ofNullable(slots.item(attempt.slot));
+            return slots.assign(attempt.slots).items().stream().findFirst();
         }
 
         @Override
@@ -166,7 +167,7 @@ public final class FakeServer implements AutoCloseable {
      * Acquires the lowest free slot of a pool as a client named "other", without a lease.
      *
      * @throws LockHeldException if no slot is free
-     * @throws PoolMismatchException if a holder or waiter of the key uses another pool
+     * @throws PoolMismatchException if a holder or waiter of the key uses a pool that does not agree
      */
     public Hold holdSlot(String key, List<String> items) {
         return holdSlot(key, Slots.ofItems(items));
@@ -179,7 +180,7 @@ public final class FakeServer implements AutoCloseable {
 
     private Hold holdSlot(String key, Slots slots) {
         Attempt attempt = new Attempt("other", slots.size(), Double.POSITIVE_INFINITY, new byte[0], granted -> { });
-        attempt.pool = slots.digest();
+        attempt.pool = new Pool(slots.digest(), slots.size(), 1, slots.list());
         return call(() -> grant(key, attempt, slots));
     }
 

@@ -35,7 +35,7 @@ final class Link {
     }
 
     void send(Frame response) {
-        ByteBuffer bytes = Codec.RESPONSES.encode(response, ByteBuffer.allocate(Codec.FRAME_MAX));
+        ByteBuffer bytes = Codec.RESPONSES.encode(response, ByteBuffer.allocate(0));
         try {
             socket.getOutputStream().write(bytes.array(), 0, bytes.position());
         } catch (IOException e) {

@@ -2,8 +2,10 @@ package loquet.testing;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
@@ -18,6 +20,8 @@ final class Service {
     final Queue<FakeServer.Fault> faults = new ArrayDeque<>();
     /** The claims whose calls must end unknown. Their later attempts are refused as busy, which ends a call at once. */
     final Set<Claims.Id> failing = new HashSet<>();
+    /** The lists of all pools, by digest. Unlike a real server, this one never forgets any. */
+    final Map<Long, String> lists = new HashMap<>();
     final long instance = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
     final long maxLeaseMs;
     long revision = 1;

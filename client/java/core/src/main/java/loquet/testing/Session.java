@@ -15,7 +15,7 @@ import loquet.internal.wire.Protocol;
 /** The fake server's side of one connection. It applies requests to the table and produces responses, without any I/O. */
 final class Session {
     private static final String IDENTITY = "127.0.0.1";
-    private static final int LEVEL = Protocol.LEVEL_CLAIMS;
+    private static final int LEVEL = Protocol.LEVEL_LISTS;
     /** The shortest silence, in seconds, after which a waiting Q leaves the queue. */
     private static final double SILENCE_MIN = 3;
 
@@ -106,14 +106,14 @@ final class Session {
         }
         switch (request.op()) {
             case 'A' -> acquire(request, id, request.field(0) * 1000, request.field(1) * 1000, 1);
-            case 'S', 'V', 'Q' -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
+            case 'S', 'V', 'Q', 'J' -> acquire(request, id, request.field(0), request.field(1), (int) request.field(2));
             case 'Z' -> {
                 service.failing.remove(claimOf(request));
                 service.claims.abandon(claimOf(request), request.field(3));
                 respond('Z', request);
             }
             case 'R' -> release(request);
-            case 'W' -> describe(request.key(), (int) request.field(0));
+            case 'W', 'Y' -> describe(request.op(), id.key, (int) id.number);
             case 'H' -> check(id, table.holder(id.key, request.field(0)));
             case 'O' -> {
                 watches.put(id, (int) request.field(0));
@@ -127,6 +127,12 @@ final class Session {
     private void acquire(Frame request, Id id, long waitMs, long leaseMs, int limit) {
         if (leaseMs > service.maxLeaseMs) {
             refuse(request, Protocol.F_RANGE);
+            return;
+        }
+        if (request.op() == 'J' && !request.text().isEmpty()) {
+            service.lists.put(request.field(7), request.text());
+        } else if (request.op() == 'J' && request.field(9) == 1 && !service.lists.containsKey(request.field(7))) {
+            refuse(request, Protocol.F_NEEDS_LIST); // This comes first, so that a fault applies to the attempt that follows.
             return;
         }
         Claims.Id claim = claimOf(request);
@@ -144,18 +150,27 @@ final class Session {
             }
             enter(request, new Attempt(name, limit, leaseMs / 1000.0, request.value(), granted -> {
                 waits.remove(id);
-                conclude(id, granted.pool == 0 ? Frame.of('A', id.key, granted.token, id.number)
-                        : Frame.of('G', id.key, granted.token, id.number, granted.slot));
+                conclude(id, grantOf(request.op(), id, granted));
             }), waitMs);
         }
     }
 
+    private static Frame grantOf(char op, Id id, Attempt granted) {
+        if (op == 'J') {
+            return Frame.of('J', id.key, granted.token, id.number).with("", granted.pool.assign(granted.slots).encode('J'));
+        }
+        return granted.slots.isEmpty() ? Frame.of('A', id.key, granted.token, id.number)
+                : Frame.of('G', id.key, granted.token, id.number, granted.slots.get(0));
+    }
+
     private void enter(Frame request, Attempt attempt, long waitMs) {
         Id id = idOf(request);
-        if (request.op() == 'Q') {
+        if (request.op() == 'Q' || request.op() == 'J') {
             attempt.claim = claimOf(request);
             attempt.number = request.field(6);
-            attempt.pool = request.field(7);
+            long digest = request.field(7);
+            int count = request.op() == 'J' ? (int) request.field(8) : 1;
+            attempt.pool = digest == 0 ? Pool.NONE : new Pool(digest, attempt.limit, count, service.lists.getOrDefault(digest, ""));
             attempt.onSuperseded = () -> {
                 waits.remove(id);
                 refuse(request, Protocol.F_SUPERSEDED);
@@ -165,7 +180,8 @@ final class Session {
                 return;
             }
             if (table.entry(id.key).hasOtherPool(attempt.pool)) {
-                refuse(request, Protocol.F_OTHER_POOL);
+                conclude(id, request.op() == 'J' ? Frame.of('M', id.key, id.number)
+                        : Frame.of('F', id.key, 'Q', Protocol.F_OTHER_POOL, id.number));
                 return;
             }
         }
@@ -216,22 +232,23 @@ final class Session {
         }
     }
 
-    private void describe(String key, int index) {
+    /** Responds to W or Y. The codec ignores the last field in W. */
+    private void describe(char op, String key, int index) {
         Table.Entry entry = table.entry(key);
         int holders = entry.holders().size();
         if (index >= holders) {
-            output.accept(Frame.of('W', key, index, holders, 0, entry.waiters().size(), 0, 0));
+            output.accept(Frame.of(op, key, index, holders, 0, entry.waiters().size(), 0, 0, 0));
             return;
         }
         Attempt attempt = entry.holders().get(index);
         long heldMs = (long) ((table.now() - attempt.grantedAt) * 1000);
-        Frame response = Frame.of('W', key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs(attempt));
-        output.accept(response.with(nameOf(attempt), new byte[0]));
+        Frame response = Frame.of(op, key, index, holders, entry.limit(), entry.waiters().size(), heldMs, leftMs(attempt), 0);
+        output.accept(response.with(nameOf(attempt), op == 'Y' ? attempt.pool.assign(attempt.slots).encode(op) : new byte[0]));
     }
 
     private void check(Id id, Attempt holder) {
         output.accept(holder == null ? Frame.of('H', id.key, id.number, 0, 0, Protocol.NO_SLOT)
-                : Frame.of('H', id.key, id.number, 1, leftMs(holder), holder.slot));
+                : Frame.of('H', id.key, id.number, 1, leftMs(holder), holder.slots.isEmpty() ? Protocol.NO_SLOT : holder.slots.get(0)));
     }
 
     private long leftMs(Attempt holder) {
@@ -254,7 +271,7 @@ final class Session {
 
     private static Id idOf(Frame request) {
         return new Id(switch (request.op()) {
-            case 'Q' -> request.field(3);
+            case 'Q', 'J' -> request.field(3);
             case 'Z' -> request.field(0);
             default -> request.lastField();
         }, request.key());
@@ -263,7 +280,7 @@ final class Session {
     /** Returns null if the request has no claim. */
     private static Claims.Id claimOf(Frame request) {
         return switch (request.op()) {
-            case 'Q' -> new Claims.Id(request.key(), request.field(4), request.field(5));
+            case 'Q', 'J' -> new Claims.Id(request.key(), request.field(4), request.field(5));
             case 'Z' -> new Claims.Id(request.key(), request.field(1), request.field(2));
             default -> null;
         };

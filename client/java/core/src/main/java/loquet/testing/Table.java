@@ -7,9 +7,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** The lock table of the fake server: the rules of docs/protocol.md, without any I/O. */
+/** The lock table of the fake server: the rules of docs/protocol.md, without reservations and without any I/O. */
 final class Table {
     /** The holders and waiters of a key, oldest first. */
     record Entry(List<Attempt> holders, List<Attempt> waiters) {
@@ -17,19 +18,29 @@ final class Table {
             return holders.stream().mapToInt(each -> each.limit).min().orElse(Integer.MAX_VALUE);
         }
 
-        boolean admits(Attempt attempt) {
-            return holders.size() < Math.min(limit(), attempt.limit);
+        /** Returns whether a holder or waiter has a pool that does not agree with this one. */
+        boolean hasOtherPool(Pool pool) {
+            return Stream.concat(holders.stream(), waiters.stream()).anyMatch(each -> !pool.agreesWith(each.pool));
         }
 
-        /** Returns whether a holder or waiter has a pool that differs from this one. */
-        boolean hasOtherPool(long pool) {
-            return pool != 0 && Stream.concat(holders.stream(), waiters.stream()).anyMatch(each -> each.pool != 0 && each.pool != pool);
+        /** The waiters ahead of the attempt could use the slots below {@code first}, which is 0 if there are none. */
+        boolean admits(Attempt attempt, int first) {
+            if (first > 0 && first >= attempt.pool.size()) {
+                return false;
+            }
+            List<Attempt> all = Stream.concat(holders.stream(), Stream.of(attempt)).toList();
+            int plainLimit = all.stream().filter(each -> each.pool.size() == 0).mapToInt(each -> each.limit).min().orElse(0);
+            int largestPool = all.stream().mapToInt(each -> each.pool.size()).filter(size -> size > 0).max().orElse(plainLimit);
+            int weight = all.stream().mapToInt(each -> Math.max(each.pool.count(), 1)).sum();
+            return (plainLimit == 0 || first == 0 && weight <= Math.min(plainLimit, largestPool))
+                    && freeSlots(attempt.pool, first).size() == attempt.pool.count();
         }
 
-        int lowestFreeSlot() {
+        /** Returns the lowest free slots from {@code first} on, up to the pool's count. */
+        List<Integer> freeSlots(Pool pool, int first) {
             BitSet taken = new BitSet();
-            holders.forEach(each -> taken.set(each.slot));
-            return taken.nextClearBit(0);
+            holders.forEach(each -> each.slots.forEach(taken::set));
+            return IntStream.range(first, pool.size()).filter(slot -> !taken.get(slot)).limit(pool.count()).boxed().toList();
         }
     }
 
@@ -70,7 +81,8 @@ final class Table {
         Entry entry = entries.computeIfAbsent(key, unused -> new Entry(new ArrayList<>(), new ArrayList<>()));
         attempt.arrival = attempt.arrival == 0 ? ++lastArrival : attempt.arrival;
         int position = (int) entry.waiters.stream().filter(each -> each.arrival < attempt.arrival).count();
-        boolean isAccepted = waits || position == 0 && entry.admits(attempt);
+        int first = entry.waiters.stream().limit(position).mapToInt(Attempt::reach).max().orElse(0);
+        boolean isAccepted = waits || entry.admits(attempt, first);
         if (isAccepted) {
             entry.waiters.add(position, attempt);
         }
@@ -78,11 +90,11 @@ final class Table {
         return isAccepted;
     }
 
-    /** Passes a grant to another attempt with the same limit, ahead of all waiters. */
+    /** Passes a grant to another attempt with the same limit and pool, ahead of all waiters. */
     void replace(String key, Attempt holder, Attempt successor) {
         Entry entry = entries.get(key);
         entry.holders.remove(holder);
-        grant(entry, successor);
+        grant(entry, successor, holder.slots);
         onChange.accept(key);
     }
 
@@ -94,9 +106,15 @@ final class Table {
         }
         entry.waiters.removeAll(attempts);
         boolean changed = entry.holders.removeAll(attempts);
-        while (!entry.waiters.isEmpty() && entry.admits(entry.waiters.get(0))) {
-            grant(entry, entry.waiters.remove(0));
-            changed = true;
+        int first = 0;
+        for (Attempt waiter : List.copyOf(entry.waiters)) { // A grant never makes an earlier waiter admissible.
+            if (entry.admits(waiter, first)) {
+                entry.waiters.remove(waiter);
+                grant(entry, waiter, entry.freeSlots(waiter.pool, first));
+                changed = true;
+            } else {
+                first = Math.max(first, waiter.reach());
+            }
         }
         if (entry.holders.isEmpty()) {
             entries.remove(key);
@@ -106,13 +124,11 @@ final class Table {
         }
     }
 
-    private void grant(Entry entry, Attempt attempt) {
+    private void grant(Entry entry, Attempt attempt, List<Integer> slots) {
         attempt.token = ++lastToken;
         attempt.grantedAt = now;
         attempt.expiresAt = now + attempt.lease;
-        if (attempt.pool != 0) {
-            attempt.slot = entry.lowestFreeSlot();
-        }
+        attempt.slots = slots;
         entry.holders.add(attempt);
         attempt.onGrant.accept(attempt);
     }

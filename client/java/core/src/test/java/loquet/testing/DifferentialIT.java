@@ -14,6 +14,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import loquet.HolderDetails;
 import loquet.KeyState;
 import loquet.KeyStatus;
 import loquet.LockOptions;
@@ -62,15 +63,20 @@ class DifferentialIT {
 
         private void collect(CompletableFuture<LoquetLock> wait) {
             waits.remove(wait);
-            if (!wait.isCancelled()) {
+            if (!wait.isCompletedExceptionally()) { // Otherwise it was canceled, or its pool did not agree.
                 locks.add(wait.join());
             }
         }
 
-        /** Most acquires of the second key use a pool. */
+        /** The first key has sizes and the second lists, among acquires without a pool. A few lists differ from the others. */
         private static LockOptions anyLimitOrPool(Random random, String key) {
-            LockOptions limited = LockOptions.defaults().withLimit(List.of(1, 2, 3, LockOptions.SHARED).get(random.nextInt(4)));
-            return key.equals(KEYS.get(0)) || random.nextInt(4) == 0 ? limited : LockOptions.defaults().withPool(List.of("x", "y", "z"));
+            int size = random.nextInt(1, 7);
+            if (random.nextInt(key.equals(KEYS.get(0)) ? 2 : 6) == 0) {
+                return LockOptions.defaults().withLimit(List.of(1, 2, 3, LockOptions.SHARED).get(random.nextInt(4)));
+            }
+            LockOptions counted = LockOptions.defaults().withCount(random.nextBoolean() ? 1 : size / 2 + 1);
+            List<String> items = List.of((random.nextInt(6) == 0 ? "abxdef" : "abcdef").split("")).subList(0, size);
+            return key.equals(KEYS.get(0)) ? counted.withPool(size) : counted.withPool(items);
         }
 
         private String act(Random random) throws Exception {
@@ -101,13 +107,16 @@ class DifferentialIT {
                     && observed.get(key).leader().equals(state.leader()));
             List<Object> view = new ArrayList<>(List.of(state.holders(), state.leader()));
             for (int index = 0; index <= state.holders(); index++) {
-                KeyStatus status = client.status(key, index);
+                HolderDetails details = client.details(key, index);
+                KeyStatus status = details.status();
+                view.add(List.of(details.slots(), details.items()));
                 view.add(List.of(status.holders(), status.waiters(), status.holder().map(holder -> List.of(holder.name(), holder.identity(),
                         holder.limit(), Math.round(holder.remaining().toSeconds() / 200.0)))));
             }
             for (LoquetLock lock : locks) {
                 TokenCheck check = client.check(key, lock.token());
-                view.add(List.of(lock.slot(), lock.item(), check.held(), check.slot(), Math.round(check.remaining().toSeconds() / 180.0)));
+                view.add(List.of(lock.slots(), lock.items(), check.held(), check.slot(),
+                        Math.round(check.remaining().toSeconds() / 180.0)));
             }
             return view;
         }

@@ -1,7 +1,7 @@
 package loquet.internal.core;
 
 import java.util.function.Consumer;
-import loquet.Holder;
+import loquet.HolderDetails;
 import loquet.internal.core.Failure.Kind;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
@@ -33,6 +33,8 @@ public final class Acquire extends Operation<Lease> {
     private Request holderQuery;
     /** Null until a ready server has refused an attempt. */
     private Backoff backoff;
+    /** Whether a server has asked for the pool's list. */
+    private boolean sendsList;
     private boolean undone;
 
     public Acquire(Core core, String key, Terms terms, Consumer<Failure> onLoss) {
@@ -89,6 +91,7 @@ public final class Acquire extends Operation<Lease> {
         request.leaseMs = lease.leaseMs;
         request.limit = terms.limit();
         request.slots = terms.slots();
+        request.sendsList = sendsList;
         request.value = terms.value();
         request.waits = waits;
         core.pool.submit(request);
@@ -146,6 +149,9 @@ public final class Acquire extends Operation<Lease> {
         boolean mayRetry = failure.kind() == Kind.UNAVAILABLE || failure.kind() == Kind.UNKNOWN && claim.isUnknown();
         if (failure == Failure.INSTANCE_CONFLICT) {
             attemptAfter(new InstanceCheck(core, key, deadline));
+        } else if (failure == Failure.NEEDS_LIST && scheduler.now < deadline) { // the "validate a pool" rule
+            sendsList = true;
+            attempt();
         } else if (mayRetry && waits && scheduler.now < deadline) {
             retry();
         } else {
@@ -197,11 +203,12 @@ public final class Acquire extends Operation<Lease> {
         if (holderQuery.isOpen() && scheduler.now < holderQuery.deadline) {
             await(holderQuery.deadline, () -> awaitHolder(isOwn));
         } else {
-            failAsHeld(holderQuery.response == null ? null : Query.parseStatus(holderQuery.response).holder().orElse(null), isOwn);
+            HolderDetails details = holderQuery.response == null ? null : Query.parseDetails(holderQuery.response);
+            failAsHeld(details == null || details.status().holder().isEmpty() ? null : details, isOwn);
         }
     }
 
-    private void failAsHeld(Holder holder, boolean isOwn) {
+    private void failAsHeld(HolderDetails holder, boolean isOwn) {
         String text = Text.quoted(key) + " is held by " + (holder == null ? "another client" : holder);
         if (isOwn) {
             text = (holder == null ? Text.quoted(key) : text + ". It") + " is held by this client; locks are not reentrant";

@@ -34,7 +34,7 @@ final class Claim {
 
     /** Records that nobody waits for the response to an acquire any longer. */
     void giveUp(Request request, Failure why) {
-        if (request.op == 'Q' && request.connection != null && why.kind() == Kind.UNKNOWN) {
+        if (request.isAttempt() && request.connection != null && why.kind() == Kind.UNKNOWN) {
             unknown = why;
             instance = request.connection.instance;
         }

@@ -43,7 +43,7 @@ public final class Connection {
     private final Pool pool;
     private final Scheduler scheduler;
     private final PendingRequests pending = new PendingRequests();
-    private ByteBuffer output = ByteBuffer.allocate(2 * Codec.FRAME_MAX);
+    private ByteBuffer output = ByteBuffer.allocate(4 * Protocol.KEY_MAX);
     private String identity;
     /** The part of the load that consists of watches, and the part of those that serves early notice. */
     private int watches;
@@ -250,7 +250,7 @@ public final class Connection {
             request.fail(obstacle);
             return;
         }
-        if (request.op == 'Q') {
+        if (request.isAttempt()) {
             request.claim.advance(core.secrets);
         }
         if (load == 0) {
@@ -297,7 +297,7 @@ public final class Connection {
     private void count(Request request, int change) {
         load += change;
         watches += request.isWatch() ? change : 0;
-        waitingClaims += request.op == 'Q' && request.waits ? change : 0;
+        waitingClaims += request.isAttempt() && request.waits ? change : 0;
         hints += request.isHint ? change : 0;
     }
 
@@ -403,10 +403,15 @@ public final class Connection {
             }
             throw new ProtocolException("a response that matches no request");
         }
-        if (failed && request.op == 'Q' && frame.field(1) == Protocol.F_SILENT && scheduler.now >= request.deadline) {
+        if (failed && request.isAttempt() && frame.field(1) == Protocol.F_SILENT && scheduler.now >= request.deadline) {
             // No time is left for another attempt, and the key was held for as long as this one waited.
             forget(request);
             request.complete(Frame.of('T', request.key, request.number));
+            return;
+        }
+        if (frame.op() == 'M') {
+            forget(request);
+            request.fail(Refusals.otherPool(request.key, frame.text()));
             return;
         }
         if (failed && !(request.isAcquire() && Refusals.limit((int) frame.field(1)) != null)) {
@@ -429,7 +434,7 @@ public final class Connection {
     private void handleFailed(Request request, int reason) {
         Failure failure = Refusals.failure(request, reason, identity);
         request.fail(failure);
-        boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Protocol.F_SILENT;
+        boolean isOutage = failure.kind() == Kind.UNAVAILABLE && reason != Protocol.F_SILENT && failure != Failure.NEEDS_LIST;
         if (isOutage && request.retry != Request.Retry.ONE_ROUND && !request.isHint && isUsable()) {
             ready = false; // Stop using this connection until the server reports that it is ready. The operation retries the request.
             pool.reportFailure(this, failure);

@@ -2,7 +2,7 @@ package loquet.internal.core;
 
 import loquet.ClientClosedException;
 import loquet.DeniedException;
-import loquet.Holder;
+import loquet.HolderDetails;
 import loquet.InvalidRequestException;
 import loquet.LockHeldException;
 import loquet.LockLostException;
@@ -20,7 +20,7 @@ import loquet.UnknownOutcomeException;
  * @param key the key concerned, or null
  * @param holder the holder for {@code HELD}, or null
  */
-public record Failure(Kind kind, String text, boolean reached, String key, Holder holder) {
+public record Failure(Kind kind, String text, boolean reached, String key, HolderDetails holder) {
     /** The failure of a release that did nothing because its core is closing. The caller must use {@link Holding#copyTo}. */
     public static final Failure MUST_MOVE = new Failure(Kind.CLOSED, "the client is closed", false, "", null);
 
@@ -30,6 +30,9 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
     static final Failure ABANDONED = of(Kind.CLOSED, "the call was canceled");
     /** The failure of a request that was not sent because the connections report different instance IDs. */
     static final Failure INSTANCE_CONFLICT = of(Kind.UNAVAILABLE, "connected to two different cluster instances");
+    /** The failure of a J that received F 17. */
+    static final Failure NEEDS_LIST = reported(Kind.UNAVAILABLE,
+            "the server asked for the items of the pool, and the call ended before they were sent");
 
     /**
      * After any kind but UNKNOWN and STOPPED, a request was definitely not executed. LOST is certain, and MAYBE_LOST is not. STOPPED means
@@ -65,7 +68,7 @@ public record Failure(Kind kind, String text, boolean reached, String key, Holde
 
     public LoquetException toException() {
         return switch (kind) {
-            case HELD -> new LockHeldException(text, key, holder);
+            case HELD -> holder == null ? new LockHeldException(text, key, null) : LockHeldException.of(text, key, holder);
             case BUSY -> new ServerBusyException(text, key);
             case UNAVAILABLE -> new UnavailableException(text, key);
             case UNKNOWN, STOPPED -> new UnknownOutcomeException(text, key);

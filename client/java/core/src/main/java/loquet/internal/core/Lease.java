@@ -3,10 +3,10 @@ package loquet.internal.core;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Consumer;
 import loquet.Event;
+import loquet.internal.wire.Assignment;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -61,8 +61,7 @@ public final class Lease implements Holding {
     private final Scheduler scheduler;
     private final Consumer<Failure> onLoss;
     private final Timer timer = new Timer(this::review);
-    private OptionalInt slot = OptionalInt.empty();
-    private String item;
+    private Assignment assignment = Assignment.NONE;
     private boolean renews;
     private boolean defersLoss;
     private boolean ignoresLoss;
@@ -113,13 +112,8 @@ public final class Lease implements Holding {
         return token;
     }
 
-    public OptionalInt slot() {
-        return slot;
-    }
-
-    /** Returns the item of the slot, or null. */
-    public String item() {
-        return item;
+    public Assignment assignment() {
+        return assignment;
     }
 
     /** Returns the server that last confirmed the lease. Any thread may call this. */
@@ -234,10 +228,7 @@ public final class Lease implements Holding {
     void grantedBy(Request acquire) {
         token = acquire.response.field(0);
         instance = acquire.connection.instance;
-        if (acquire.slots.isPool()) {
-            slot = OptionalInt.of((int) acquire.response.field(2));
-            item = acquire.slots.item(slot.getAsInt());
-        }
+        assignment = acquire.slots.assign(Assignment.of(acquire.response).slots());
     }
 
     /** Has the lock lost this long from now, or never for 0. */

@@ -38,12 +38,12 @@ final class PendingRequests {
     Request match(Frame response) {
         char op = response.op();
         long number = switch (op) {
-            case 'W', 'O', 'H' -> response.field(0);
-            case 'G' -> response.field(1);
+            case 'W', 'Y', 'O', 'H' -> response.field(0);
+            case 'G', 'J' -> response.field(1);
             default -> response.lastField();
         };
         for (Request request : slots.getOrDefault(new Slot(number, response.key()), List.of())) {
-            if (op == 'F' ? request.op == response.field(0) : request.accepts(response)) {
+            if (request.accepts(response)) {
                 return request;
             }
         }

@@ -5,10 +5,12 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Function;
 import loquet.Holder;
+import loquet.HolderDetails;
 import loquet.KeyState;
 import loquet.KeyStatus;
 import loquet.Leader;
 import loquet.TokenCheck;
+import loquet.internal.wire.Assignment;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
 
@@ -40,6 +42,10 @@ public final class Query<T> extends Operation<T> {
         return new Query<>(core, 'W', index, key, request -> parseStatus(request.response));
     }
 
+    public static Query<HolderDetails> details(Core core, String key, int index) {
+        return new Query<>(core, 'W', index, key, request -> parseDetails(request.response));
+    }
+
     public static Query<KeyState> state(Core core, String key) {
         return new Query<>(core, 'O', 0, key, request -> parseState(request.response, false));
     }
@@ -60,7 +66,14 @@ public final class Query<T> extends Operation<T> {
         return new TokenCheck(true, Duration.ofMillis((long) Math.max(leftMs, 0)), slot);
     }
 
-    static KeyStatus parseStatus(Frame response) {
+    /** The response is W or Y. */
+    static HolderDetails parseDetails(Frame response) {
+        Assignment assignment = Assignment.of(response);
+        Optional<String> reservation = response.text().isEmpty() ? Optional.empty() : Optional.of(response.text());
+        return new HolderDetails(parseStatus(response), assignment.slots(), assignment.items(), reservation);
+    }
+
+    private static KeyStatus parseStatus(Frame response) {
         int holders = (int) response.field(1);
         long waiters = response.field(3);
         if (response.field(0) >= holders) {

@@ -15,20 +15,28 @@ final class Refusals {
     /** Returns the failure for an F that is not a limit on acquires. {@code identity} names this client. */
     static Failure failure(Request request, int reason, String identity) {
         Connection connection = request.connection;
-        String right = request.op == 'W' || request.op == 'O' ? "see" : "lock";
-        if (request.op == 'Q' && reason == Protocol.F_SUPERSEDED) { // Another attempt of the claim may hold the key.
+        String right = request.op == 'W' || request.op == 'Y' || request.op == 'O' ? "see" : "lock";
+        if (request.isAttempt() && reason == Protocol.F_SUPERSEDED) { // Another attempt of the claim may hold the key.
             return Failure.reported(Kind.UNKNOWN, connection.describe("reports that the attempt was superseded"));
+        }
+        if (request.op == 'J' && reason == Protocol.F_NEEDS_LIST) {
+            return Failure.NEEDS_LIST;
         }
         return switch (reason) {
             case Protocol.F_DENIED -> Failure.of(Kind.DENIED, identity + " lacks the right '" + right + "' on " + Text.quoted(request.key));
             case Protocol.F_RANGE -> Failure.of(Kind.INVALID, connection.describe(request.op == 'O' ? "does not support this kind of watch"
                     : "does not allow a lease of " + Text.seconds(request.leaseMs) + " (see max_lease)"));
             case Protocol.F_LEVEL -> Failure.of(Kind.INVALID, LEVEL_TOO_LOW);
-            case Protocol.F_OTHER_POOL -> Failure.of(Kind.POOL_MISMATCH, "pool mismatch: other clients of " + Text.quoted(request.key)
-                    + " use a different list of items or a different size; the order of the items counts");
+            case Protocol.F_OTHER_POOL -> otherPool(request.key, "");
             case Protocol.F_MAX_WATCHES -> Failure.of(Kind.BUSY, connection.describe("has reached its limit on watches (max_watches)"));
             default -> Failure.reported(Kind.UNAVAILABLE, connection.describe(outage(reason)));
         };
+    }
+
+    /** {@code detail} is the text of M, or empty. */
+    static Failure otherPool(String key, String detail) {
+        return Failure.of(Kind.POOL_MISMATCH, "pool mismatch: other clients of " + Text.quoted(key) + " use a different list of items "
+                + "or a different size; the order of the items counts" + (detail.isEmpty() ? "" : ": " + Text.printable(detail)));
     }
 
     /** Returns the limit that an F reports instead of B, or null if the reason is not a limit on acquires. */

@@ -2,6 +2,7 @@ package loquet.internal.core;
 
 import java.util.function.Consumer;
 import loquet.internal.core.Failure.Kind;
+import loquet.internal.wire.Assignment;
 import loquet.internal.wire.Frame;
 import loquet.internal.wire.Protocol;
 
@@ -42,6 +43,8 @@ final class Request {
     double leaseEnds = Limits.NEVER;
     int limit = 1;
     Slots slots = Slots.NONE;
+    /** Whether a server has asked for the pool's list. */
+    boolean sendsList;
     /** The token of a check. */
     long token;
     byte[] value;
@@ -83,22 +86,30 @@ final class Request {
     }
 
     boolean isAcquire() {
-        return op == 'A' || op == 'S' || op == 'V' || op == 'Q';
+        return op == 'A' || op == 'S' || op == 'V' || isAttempt();
+    }
+
+    /** Returns whether this is an acquire that is sent with its claim. */
+    boolean isAttempt() {
+        return op == 'Q' || op == 'J';
     }
 
     boolean isGranted() {
-        return response != null && (response.op() == 'A' || response.op() == 'G');
+        return response != null && (response.op() == 'A' || response.op() == 'G' || response.op() == 'J');
     }
 
     boolean isWatch() {
         return onEvent != null;
     }
 
-    /** Returns whether a response other than F can belong to this request. */
+    /** Returns whether a response can belong to this request. */
     boolean accepts(Frame frame) {
         return switch (frame.op()) {
             case 'A' -> isAcquire() && !slots.isPool();
-            case 'G' -> frame.field(2) < slots.size();
+            case 'G' -> op == 'Q' && slots.admits(Assignment.of(frame));
+            case 'J' -> op == 'J' && slots.admits(Assignment.of(frame));
+            case 'M' -> op == 'J';
+            case 'F' -> op == frame.field(0) && (op != 'J' || frame.field(1) != Protocol.F_NEEDS_LIST || slots.hasList() && !sendsList);
             case 'T', 'B' -> isAcquire();
             case 'K' -> op == 'K' || op == 'L' || op == 'X';
             case 'N' -> op == 'K' || op == 'L' || op == 'X' || op == 'R';
@@ -112,7 +123,9 @@ final class Request {
             leaseMs = Math.min(leaseMs, Shortening.leaseMsFor(leaseEnds - now));
             op = Lease.fitsBasicFrame(leaseMs) ? 'K' : 'L';
         } else if (level >= Protocol.LEVEL_CLAIMS && isAcquire()) {
-            op = 'Q';
+            op = level >= Protocol.LEVEL_LISTS && slots.isPool() ? 'J' : 'Q';
+        } else if (level >= Protocol.LEVEL_LISTS && op == 'W') {
+            op = 'Y';
         } else if (level >= 3 && extendMs > 0) {
             op = 'X';
             leaseMs = extendMs;
@@ -131,6 +144,10 @@ final class Request {
     Failure obstacle(Connection target, Pool pool) {
         if (!mayUse(target)) {
             return claim != null ? Claim.OUT_OF_REACH : Failure.OTHER_INSTANCE;
+        }
+        if (target.level < Protocol.LEVEL_LISTS && slots.count() > 1) {
+            return Failure.of(Kind.INVALID, target.describe("does not support counts above 1, which require feature level 5: "
+                    + "upgrade all servers, then raise the level"));
         }
         if (target.level < Protocol.LEVEL_CLAIMS && (slots.isPool() || op == 'H')) {
             return Failure.of(Kind.INVALID, target.describe("does not support pools and token checks, which require feature level 4: "
@@ -155,6 +172,9 @@ final class Request {
             case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);
             case 'Q' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, slots.digest())
                     .with("", value);
+            case 'J' -> Frame.of(op, key, waitMs, leaseMs, limit, number, claim.high, claim.low, claim.attempt, slots.digest(),
+                    slots.wanted(), slots.hasList() ? 1 : 0).with("", value).withText(sendsList ? slots.list() : "");
+            case 'Y' -> Frame.of(op, key, 0, number);
             case 'Z' -> Frame.of(op, key, number, claim.high, claim.low, claim.attempt);
             case 'H' -> Frame.of(op, key, token, number);
             case 'K' -> Frame.of(op, key, leaseMs / 1000, number);

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import loquet.InvalidRequestException;
+import loquet.internal.wire.Assignment;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
 
@@ -15,10 +16,12 @@ import loquet.internal.wire.Text;
  *
  * @param items empty if the pool is only a size
  * @param digest what a server compares, which is never 0
+ * @param list the items as a server stores them, or empty if there are none or they exceed its limits
+ * @param count the number of slots to acquire, or 0 if none was given
  */
-public record Slots(int size, List<String> items, long digest) {
+public record Slots(int size, List<String> items, long digest, String list, int count) {
     /** Stands for an acquire without a pool. */
-    public static final Slots NONE = new Slots(0, List.of(), 0);
+    public static final Slots NONE = new Slots(0, List.of(), 0, "", 0);
 
     private static final long FNV_OFFSET = 0xcbf29ce484222325L;
     private static final long FNV_PRIME = 0x100000001b3L;
@@ -49,9 +52,26 @@ public record Slots(int size, List<String> items, long digest) {
         return size > 0;
     }
 
-    /** Returns null if the pool has no items. */
-    public String item(int slot) {
-        return items.isEmpty() ? null : items.get(slot);
+    public Slots withCount(int newCount) {
+        return new Slots(size, items, digest, list, newCount);
+    }
+
+    /** Returns the given slots with their items. */
+    public Assignment assign(List<Integer> slots) {
+        return isPool() ? new Assignment(slots, items.isEmpty() ? items : slots.stream().map(items::get).toList()) : Assignment.NONE;
+    }
+
+    boolean hasList() {
+        return !list.isEmpty();
+    }
+
+    int wanted() {
+        return Math.max(count, 1);
+    }
+
+    /** Returns whether a grant may have these slots. */
+    boolean admits(Assignment granted) {
+        return granted.slots().size() == wanted() && granted.ascendsBelow(size);
     }
 
     private static void checkSize(String what, int size) {
@@ -65,11 +85,11 @@ public record Slots(int size, List<String> items, long digest) {
     }
 
     private static Slots of(int size, List<String> items) {
-        long hash = fnv1a(FNV_OFFSET, new byte[] {(byte) (size >> 8), (byte) size});
-        for (String item : items) {
-            hash = fnv1a(hash, (item + "\n").getBytes(UTF_8));
-        }
-        return new Slots(size, items, hash == 0 ? 1 : hash);
+        String list = items.isEmpty() ? "" : String.join("\n", items) + "\n";
+        byte[] bytes = list.getBytes(UTF_8);
+        long hash = fnv1a(fnv1a(FNV_OFFSET, new byte[] {(byte) (size >> 8), (byte) size}), bytes);
+        boolean fits = size <= Protocol.LIST_ITEMS_MAX && bytes.length <= Protocol.LIST_BYTES_MAX;
+        return new Slots(size, items, hash == 0 ? 1 : hash, fits ? list : "", 0);
     }
 
     private static long fnv1a(long start, byte[] bytes) {

@@ -26,7 +26,7 @@ final class Withdrawal extends Operation<Void> {
         request.operation = this;
         request.connection.write(Frame.of('C', key, request.number));
         // A claim need not wait long for a grant, and closing the client must leave time to abandon it.
-        ends = scheduler.running + (request.op == 'Q' ? Limits.CANCEL_MARGIN : Limits.REQUEST_TIMEOUT);
+        ends = scheduler.running + (request.isAttempt() ? Limits.CANCEL_MARGIN : Limits.REQUEST_TIMEOUT);
         poll();
     }
 
@@ -48,7 +48,7 @@ final class Withdrawal extends Operation<Void> {
     private void stopWaiting() {
         Connection connection = request.connection;
         connection.abandon(request);
-        if (request.op == 'Q') {
+        if (request.isAttempt()) {
             Failure failure = Failure.of(Failure.Kind.UNKNOWN, connection.describe("did not respond in time"));
             request.claim.giveUp(request, failure);
             connection.blame(failure); // The abandon must go to another server.

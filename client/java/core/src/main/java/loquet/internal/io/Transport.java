@@ -8,6 +8,7 @@ import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
 import java.nio.channels.UnsupportedAddressTypeException;
 import loquet.internal.core.Connection;
+import loquet.internal.wire.Codec;
 
 /**
  * A socket, with optional TLS, that moves the bytes of one connection.
@@ -16,7 +17,7 @@ import loquet.internal.core.Connection;
  */
 final class Transport {
     /** Holds a whole TLS record after an incomplete frame. */
-    private static final int INPUT_SIZE = 20 * 1024;
+    private static final int INPUT_SIZE = 18 * 1024 + Codec.FRAME_MAX;
 
     private final Network network;
     private final Connection connection;

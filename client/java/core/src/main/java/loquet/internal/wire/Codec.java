@@ -25,7 +25,9 @@ public enum Codec {
             new Layout('U', Body.KEY, 8),
             new Layout('Q', Body.VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8), // A claim is two fields.
             new Layout('Z', Body.KEY, 8, 8, 8, 4),
-            new Layout('H', Body.KEY, 8, 8)),
+            new Layout('H', Body.KEY, 8, 8),
+            new Layout('J', Body.LIST_VALUE_KEY, 4, 4, 2, 8, 8, 8, 4, 8, 1, 1),
+            new Layout('Y', Body.KEY, 1, 2)),
     RESPONSES(
             new Layout('A', Body.KEY, 8, 8),
             new Layout('T', Body.KEY, 8),
@@ -43,29 +45,48 @@ public enum Codec {
             new Layout('O', Body.NAME_VALUE_KEY, 8, 8, 8, 2),
             new Layout('Z', Body.KEY, 8),
             new Layout('G', Body.KEY, 8, 8, 2),
-            new Layout('H', Body.KEY, 8, 1, 4, 2));
+            new Layout('H', Body.KEY, 8, 1, 4, 2),
+            new Layout('J', Body.SLOTS_KEY, 8, 8),
+            new Layout('M', Body.TEXT_KEY, 8),
+            new Layout('Y', Body.DETAILS_KEY, 2, 2, 2, 4, 8, 4, 2));
 
     /** An upper bound on the size of a frame. */
-    public static final int FRAME_MAX = 32 + Protocol.NAME_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;
+    public static final int FRAME_MAX = 64 + Protocol.LIST_BYTES_MAX + Protocol.VALUE_MAX + Protocol.KEY_MAX;
 
     private static final byte[] EMPTY = {};
 
-    /** What follows the integers of the header. A width is that of the length field, or 0 if the frame lacks that part. */
+    /** What follows the integers of the header. A maximum length is 0 if the frame lacks that part. */
     private enum Body {
-        NONE(0, 0), TEXT(0, 0), KEY(0, 0), NAME_KEY(1, 0), VALUE_KEY(0, 2), NAME_VALUE_KEY(1, 2);
+        NONE(0, 0, 0), TEXT(0, 0, 0), KEY(0, 0, 0),
+        NAME_KEY(Protocol.NAME_MAX, 0, 0),
+        VALUE_KEY(0, 0, Protocol.VALUE_MAX),
+        NAME_VALUE_KEY(Protocol.NAME_MAX, 0, Protocol.VALUE_MAX),
+        LIST_VALUE_KEY(0, Protocol.LIST_BYTES_MAX, Protocol.VALUE_MAX),
+        SLOTS_KEY(0, 0, 2 * Protocol.COUNT_MAX),
+        TEXT_KEY(0, Protocol.KEY_MAX, 0),
+        DETAILS_KEY(Protocol.NAME_MAX, Protocol.REASON_MAX, Protocol.NAMED_SLOTS_MAX);
 
+        private final int nameMax;
+        private final int textMax;
+        private final int valueMax;
+        // The widths of the length fields.
         private final int nameWidth;
+        private final int textWidth;
         private final int valueWidth;
 
-        Body(int nameWidth, int valueWidth) {
-            this.nameWidth = nameWidth;
-            this.valueWidth = valueWidth;
+        Body(int nameMax, int textMax, int valueMax) {
+            this.nameMax = nameMax;
+            this.textMax = textMax;
+            this.valueMax = valueMax;
+            nameWidth = nameMax == 0 ? 0 : 1;
+            textWidth = textMax == 0 ? 0 : textMax < 256 ? 1 : 2;
+            valueWidth = valueMax == 0 ? 0 : 2;
         }
     }
 
     private record Layout(char op, Body body, int... widths) {
         int headerSize() {
-            int size = 1 + body.nameWidth + body.valueWidth;
+            int size = 1 + body.nameWidth + body.textWidth + body.valueWidth;
             for (int width : widths) {
                 size += width;
             }
@@ -81,19 +102,22 @@ public enum Codec {
         }
     }
 
-    /** Appends a valid frame to {@code output}, or to a larger copy if it might not fit. Returns the buffer that has the frame. */
+    /** Appends a valid frame to {@code output}, or to a larger copy if it does not fit. Returns the buffer that has the frame. */
     public ByteBuffer encode(Frame frame, ByteBuffer output) {
-        ByteBuffer target = output.remaining() >= FRAME_MAX ? output
-                : ByteBuffer.allocate(2 * output.capacity() + FRAME_MAX).put(output.flip());
         Layout layout = layouts[frame.op()];
         byte[] name = frame.name().isEmpty() ? EMPTY : frame.name().getBytes(UTF_8);
+        byte[] text = frame.text().isEmpty() ? EMPTY : frame.text().getBytes(UTF_8);
+        byte[] key = frame.key().getBytes(UTF_8);
+        int size = layout.headerSize() + name.length + text.length + frame.value().length + key.length + 1;
+        ByteBuffer target = output.remaining() >= size ? output : ByteBuffer.allocate(2 * output.capacity() + size).put(output.flip());
         target.put((byte) frame.op());
         for (int i = 0; i < layout.widths.length; i++) {
             put(target, frame.field(i), layout.widths[i]);
         }
         put(target, name.length, layout.body.nameWidth);
+        put(target, text.length, layout.body.textWidth);
         put(target, frame.value().length, layout.body.valueWidth);
-        return target.put(name).put(frame.value()).put(frame.key().getBytes(UTF_8)).put((byte) '\n');
+        return target.put(name).put(text).put(frame.value()).put(key).put((byte) '\n');
     }
 
     /** Consumes and returns the next frame of a heap buffer. Returns null, and consumes nothing, if the frame is incomplete. */
@@ -113,19 +137,25 @@ public enum Codec {
             return null;
         }
         Body body = layout.body;
-        int nameLength = (int) get(data, nameAt - body.valueWidth - body.nameWidth, body.nameWidth);
+        int nameLength = (int) get(data, nameAt - body.valueWidth - body.textWidth - body.nameWidth, body.nameWidth);
+        int textLength = (int) get(data, nameAt - body.valueWidth - body.textWidth, body.textWidth);
         int valueLength = (int) get(data, nameAt - body.valueWidth, body.valueWidth);
-        if (nameLength > Protocol.NAME_MAX || valueLength > Protocol.VALUE_MAX) {
-            throw new ProtocolException("a name or value that is too long");
+        if (nameLength > body.nameMax || textLength > body.textMax || valueLength > body.valueMax) {
+            throw new ProtocolException("a name, text or value that is too long");
         }
-        int keyAt = nameAt + nameLength + valueLength;
+        int keyAt = nameAt + nameLength + textLength + valueLength;
         int end = findEnd(data, keyAt, input.limit(), body);
         if (end < 0) {
             return null;
         }
         byte[] value = valueLength == 0 ? EMPTY : Arrays.copyOfRange(data, keyAt - valueLength, keyAt);
+        Frame frame = new Frame(layout.op, fields(data, at + 1, layout), text(data, keyAt, end - keyAt), text(data, nameAt, nameLength),
+                text(data, nameAt + nameLength, textLength), value);
+        if ((body == Body.SLOTS_KEY || body == Body.DETAILS_KEY) && !Assignment.parse(frame).ascendsBelow(Protocol.LIMIT_MAX)) {
+            throw new ProtocolException("slots that are out of order");
+        }
         input.position(end + 1);
-        return new Frame(layout.op, fields(data, at + 1, layout), text(data, keyAt, end - keyAt), text(data, nameAt, nameLength), value);
+        return frame;
     }
 
     /** Returns the index of the line feed that ends the key, or -1 if it has not arrived. */
@@ -155,7 +185,7 @@ public enum Codec {
         return fields;
     }
 
-    private static String text(byte[] data, int at, int length) throws ProtocolException {
+    static String text(byte[] data, int at, int length) throws ProtocolException {
         String text = length == 0 ? "" : new String(data, at, length, UTF_8);
         if (text.indexOf(0xfffd) >= 0) { // The fast decoder substitutes U+FFFD for invalid input, but that is also a valid character.
             try {
@@ -167,7 +197,7 @@ public enum Codec {
         return text;
     }
 
-    private static long get(byte[] data, int at, int width) {
+    static long get(byte[] data, int at, int width) {
         long number = 0;
         for (int i = 0; i < width; i++) {
             number = number << 8 | data[at + i] & 0xff;

@@ -4,20 +4,25 @@ package loquet.internal.wire;
  * A request or response of docs/protocol.md. The arrays are shared, so nobody may change them.
  *
  * @param op the opcode
- * @param fields the integers of the header in wire order, without the lengths of the name and value
+ * @param fields the integers of the header in wire order, without the lengths of the variable parts
  * @param key the key, or the text of an E or I frame
- * @param name the holder's name in the response to W or O, and otherwise empty
- * @param value the value of a V or Q request or an event, and otherwise empty
+ * @param name the holder's name in the response to W, Y or O, and otherwise empty
+ * @param text the list of a J request, the text of M or the reason in Y, and otherwise empty
+ * @param value the value of an acquire or event, the slots of a J response or the items of Y, and otherwise empty
  */
-public record Frame(char op, long[] fields, String key, String name, byte[] value) {
+public record Frame(char op, long[] fields, String key, String name, String text, byte[] value) {
     private static final byte[] NO_VALUE = {};
 
     public static Frame of(char op, String key, long... fields) {
-        return new Frame(op, fields, key, "", NO_VALUE);
+        return new Frame(op, fields, key, "", "", NO_VALUE);
     }
 
     public Frame with(String newName, byte[] newValue) {
-        return new Frame(op, fields, key, newName, newValue);
+        return new Frame(op, fields, key, newName, text, newValue);
+    }
+
+    public Frame withText(String newText) {
+        return new Frame(op, fields, key, name, newText, value);
     }
 
     public long field(int index) {

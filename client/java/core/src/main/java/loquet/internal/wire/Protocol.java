@@ -7,6 +7,13 @@ public final class Protocol {
     public static final int NAME_MAX = 200;
     public static final int VALUE_MAX = 1024;
     public static final int ITEM_MAX = 255;
+    public static final int REASON_MAX = 255;
+    public static final int COUNT_MAX = 64;
+    /** The largest list of items that a server stores. */
+    public static final int LIST_ITEMS_MAX = 256;
+    public static final int LIST_BYTES_MAX = 16_384;
+    /** The most bytes that the items of a Y response can have. */
+    public static final int NAMED_SLOTS_MAX = COUNT_MAX * (3 + ITEM_MAX);
     public static final int LIMIT_MAX = 65_535;
     /** The slot in an H response if the holder has none. */
     public static final int NO_SLOT = 65_535;
@@ -18,6 +25,8 @@ public final class Protocol {
     public static final long BASIC_MAX_MS = 255_000;
     /** The feature level that has the Q, Z and H frames. */
     public static final int LEVEL_CLAIMS = 4;
+    /** The feature level that has the J and Y frames. */
+    public static final int LEVEL_LISTS = 5;
 
     /** The nonces "loquet?2" and "loquet?3". */
     public static final long PROBE = 0x6c6f717565743f32L;
@@ -39,6 +48,7 @@ public final class Protocol {
     public static final int F_SUPERSEDED = 14;
     public static final int F_SILENT = 15;
     public static final int F_OTHER_POOL = 16;
+    public static final int F_NEEDS_LIST = 17;
 
     public static final int E_STOPPING = 6;
     public static final int E_NO_LEADER = 7;

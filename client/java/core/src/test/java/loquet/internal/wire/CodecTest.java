@@ -29,9 +29,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the codec against the golden vectors, and against damaged copies of them. */
 class CodecTest {
     private static final HexFormat HEX = HexFormat.of();
-    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode id "
+    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode kind id "
             + "instance revision index holders limit waiters held token owner is_held left slot claim attempt "
-            + "pool nonce").split(" "));
+            + "pool nonce count has_list reservations").split(" "));
 
     private static JSONObject load(String name) throws IOException {
         return new JSONObject(Files.readString(Support.ROOT.resolve("tests/golden/" + name + ".json")));
@@ -54,12 +54,20 @@ class CodecTest {
 
     private static Frame frameOf(JSONObject json) {
         long[] fields = WIRE_ORDER.stream().filter(json::has).flatMapToLong(name -> numbers(json, name)).toArray();
-        return Frame.of(json.getString("op").charAt(0), json.optString("key", json.optString("text")), fields)
-                .with(json.optString("name"), HEX.parseHex(json.optString("value")));
+        char op = json.getString("op").charAt(0);
+        byte[] value = json.has("slots") ? assignmentOf(json).encode(op) : HEX.parseHex(json.optString("value"));
+        String text = op == 'M' ? json.getString("text") : json.optString("list", json.optString("reservation"));
+        return Frame.of(op, json.optString("key", json.optString("text")), fields).with(json.optString("name"), value).withText(text);
+    }
+
+    private static Assignment assignmentOf(JSONObject json) {
+        return new Assignment(json.getJSONArray("slots").toList().stream().map(Integer.class::cast).toList(),
+                json.has("items") ? json.getJSONArray("items").toList().stream().map(String.class::cast).toList() : List.of());
     }
 
     private static String describe(Frame frame) {
-        return List.of(frame.op(), Arrays.toString(frame.fields()), frame.key(), frame.name(), HEX.formatHex(frame.value())).toString();
+        return List.of(frame.op(), Arrays.toString(frame.fields()), frame.key(), frame.name(), frame.text(), HEX.formatHex(frame.value()))
+                .toString();
     }
 
     private static String encode(Codec codec, Frame frame) {
@@ -86,13 +94,16 @@ class CodecTest {
             }
             Frame expected = frameOf(vector.getJSONObject("frame"));
             assertEquals(describe(expected), describe(codec.decode(input)), name);
+            if (vector.getJSONObject("frame").has("slots")) {
+                assertEquals(assignmentOf(vector.getJSONObject("frame")), Assignment.of(expected), name);
+            }
             assertEquals(end, input.position(), name);
             assertEquals(vector.getString("hex"), encode(codec, expected), name);
         }
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists"})
     void requests(String suffix) throws IOException {
         for (JSONObject vector : vectors(load("requests" + suffix)).values()) {
             if (vector.has("frame")) {
@@ -102,7 +113,7 @@ class CodecTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools"})
+    @ValueSource(strings = {"", "_probe", "_shared", "_level_3", "_watch", "_claims", "_pools", "_lists"})
     void responses(String suffix) throws IOException {
         JSONObject file = load("answers" + suffix);
         Map<String, JSONObject> vectors = vectors(file);
@@ -124,8 +135,9 @@ class CodecTest {
     void damagedResponsesAreRejectedOrSurviveARoundTrip() throws IOException {
         Random random = Support.random();
         List<byte[]> samples = new ArrayList<>();
-        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"), load("answers_claims"), load("answers_pools"))
-                .forEach(file -> vectors(file).values().forEach(each -> samples.add(HEX.parseHex(each.getString("hex") + "0a"))));
+        Stream.of(load("answers"), load("answers_shared"), load("answers_watch"), load("answers_claims"), load("answers_pools"),
+                load("answers_lists")).map(CodecTest::vectors)
+                .forEach(file -> file.values().forEach(each -> samples.add(HEX.parseHex(each.getString("hex") + "0a"))));
         int rejected = 0;
         for (int round = 0; round < 20_000; round++) {
             byte[] data = samples.get(random.nextInt(samples.size())).clone();

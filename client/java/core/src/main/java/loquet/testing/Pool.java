@@ -1,0 +1,31 @@
+package loquet.testing;
+
+import java.util.List;
+import loquet.internal.core.Slots;
+import loquet.internal.wire.Assignment;
+
+/**
+ * What an acquire says about its pool: the section "Pools" of docs/protocol.md.
+ *
+ * @param list each item followed by a line feed, or empty if the server does not know them
+ */
+record Pool(long digest, int size, int count, String list) {
+    static final Pool NONE = new Pool(0, 0, 0, "");
+
+    boolean agreesWith(Pool other) {
+        if (size == 0 || other.size == 0 || digest == other.digest) {
+            return true;
+        }
+        return list.isEmpty() || other.list.isEmpty() ? isSize() && other.isSize()
+                : list.startsWith(other.list) || other.list.startsWith(list);
+    }
+
+    Assignment assign(List<Integer> slots) {
+        List<String> items = List.of(list.split("\n"));
+        return new Assignment(slots, list.isEmpty() ? List.of() : slots.stream().map(items::get).toList());
+    }
+
+    private boolean isSize() {
+        return digest == Slots.ofSize(size).digest();
+    }
+}
