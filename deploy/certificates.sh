@@ -20,6 +20,7 @@
 #   --dir DIR                   directory for all files (default ./certificates)
 set -euo pipefail
 export LC_ALL=C TZ=UTC
+export SSL_CERT_FILE=/dev/null # openssl would spend most of each call loading the system's CAs, which play no part here
 
 die() {
     printf 'certificates: %s\n' "${2//[^[:print:]]/?}" >&2

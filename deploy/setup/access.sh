@@ -99,8 +99,8 @@ send_revocations() {
     done <"$pki/.revoked"
     awk -v to="$work/revoked" '/^-----BEGIN CERT/ { close(to n); n++ } /^-----BEGIN CERT/, /^-----END/ { print >(to n) }' "$pki/revoked.pem"
     for file in "$work"/revoked[0-9]*; do
-        openssl x509 -noout -checkend 0 -in "$file" &>/dev/null || continue
-        if [[ $(openssl x509 -noout -ext extendedKeyUsage -in "$file") == *Server* ]]; then
+        x509 -noout -checkend 0 -in "$file" &>/dev/null || continue
+        if [[ $(x509 -noout -ext extendedKeyUsage -in "$file") == *Server* ]]; then
             [[ $(as_operator revoke --json --reason loquet-setup --certificate "$file" | jq .covers_peers) == true ]] || status=75
         else
             as_operator revoke --reason loquet-setup --certificate "$file" || return 1

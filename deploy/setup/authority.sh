@@ -4,9 +4,14 @@
 # Clients accept the new CA only once they have the new ca.pem. From --new-ca until --renew, the certificates that
 # fall due are therefore signed by the old CA, which is kept in DIR/certificates/.old-ca.
 
+# x509 OPTION...: runs `openssl x509` without loading the system's CAs, which would take most of its time.
+x509() {
+    SSL_CERT_FILE=/dev/null openssl x509 "$@"
+}
+
 # ca_lasts FOLDER SECONDS
 ca_lasts() {
-    openssl x509 -checkend "$2" -in "$1/ca.pem" &>/dev/null
+    x509 -checkend "$2" -in "$1/ca.pem" &>/dev/null
 }
 
 signer() {

@@ -193,7 +193,7 @@ certificates() {
 is_due() {
     local dates start end
     [ -z "$renews" ] || return 0
-    dates=$(openssl x509 -noout -dates -in "$pki/$1/cert.pem" 2>/dev/null) || return 0
+    dates=$(x509 -noout -dates -in "$pki/$1/cert.pem" 2>/dev/null) || return 0
     { read -r start && read -r end; } < <(cut -d= -f2 <<<"$dates" | date -f - +%s)
     ((2 * EPOCHSECONDS >= start + end))
 }
