@@ -91,6 +91,7 @@ struct lq_cli {
     uint32_t limit;                    /* --limit, or 0 if not given */
     bool is_shared;                    /* --shared */
     const struct lq_pool_option *pool; /* NULL if not given */
+    const char *item;                  /* --item, or NULL if not given */
     const char *name;                  /* --name, or NULL if not given */
     uint32_t seconds, connections;     /* options of `bench` */
     const char *key_prefix;
@@ -135,6 +136,12 @@ static inline uint16_t lq_cli_limit(const struct lq_cli *cli)
     return cli->is_shared ? UINT16_MAX : (uint16_t)cli->limit;
 }
 
+/* Returns how many slots of the pool `acquire` and `run` take. */
+static inline size_t lq_cli_count(const struct lq_cli *cli)
+{
+    return cli->count != 0 ? cli->count : 1;
+}
+
 /* Option groups. Each command lists the groups that it accepts. */
 enum lq_cli_option_set {
     LQ_CLI_COMMON = 1, /* --json, --verbose, --help; accepted by every command */
@@ -146,12 +153,12 @@ enum lq_cli_option_set {
     LQ_CLI_RUN = 64,          /* the options that only `run` has */
     LQ_CLI_CONFIG = 128,      /* --config, --no-json and the TLS options; for network commands */
     LQ_CLI_BENCH = 256,       /* --seconds, --connections, --key-prefix */
-    LQ_CLI_LIMIT_QUIET = 512, /* --limit, --pool, --quiet */
+    LQ_CLI_LIMIT_QUIET = 512, /* --limit, --quiet */
     LQ_CLI_NAME = 1024,       /* --name */
     LQ_CLI_LOCKS = 2048,      /* --waiting, --sort, --after, --all */
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
-    LQ_CLI_TOP = 16384,   /* --interval, --count */
+    LQ_CLI_TOP = 16384,   /* --interval */
     LQ_CLI_FORCE = 32768, /* --yes, --dry-run, --prefix, --all-keys, --up-to */
     LQ_CLI_SHARED = 65536,
     LQ_CLI_KEEP = 131072,
@@ -160,6 +167,9 @@ enum lq_cli_option_set {
     LQ_CLI_END_QUARANTINE = 1048576, /* --force */
     LQ_CLI_HOLDER = 2097152,
     LQ_CLI_VALUE = 4194304,
+    LQ_CLI_POOL = 1 << 23, /* --pool, --pool-file */
+    LQ_CLI_COUNT = 1 << 24,
+    LQ_CLI_ITEM = 1 << 25,
     LQ_CLI_REASON = 1 << 28,
     LQ_CLI_CERTIFICATE = 1 << 29,
 };
@@ -173,6 +183,7 @@ struct lq_cli_command {
     int n_arguments;     /* number of required arguments */
     int n_optional;      /* number of optional arguments */
     bool has_key;        /* the first argument is a key */
+    bool takes_grant;    /* the token may be followed by the words that acquire printed after it */
     bool has_file;       /* the argument after the action (subcommand) is a file path */
     bool is_hidden;      /* omitted from the help and from shell completion */
     bool runs_command;   /* the second and later arguments are a child command and its options */
@@ -199,6 +210,8 @@ enum lq_exit lq_cmd_why(const struct lq_cli *cli);
 enum lq_exit lq_cmd_top(const struct lq_cli *cli);
 enum lq_exit lq_cmd_force_release(const struct lq_cli *cli);
 enum lq_exit lq_cmd_force_release_bulk(const struct lq_cli *cli);
+enum lq_exit lq_cmd_reserve(const struct lq_cli *cli);
+enum lq_exit lq_cmd_unreserve(const struct lq_cli *cli);
 enum lq_exit lq_cmd_ping(const struct lq_cli *cli);
 enum lq_exit lq_cmd_status(const struct lq_cli *cli);
 enum lq_exit lq_cmd_member(const struct lq_cli *cli);

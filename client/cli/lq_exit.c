@@ -18,7 +18,7 @@ const struct lq_exit_row lq_exit_table[] = {
            "leader, force-release: the lock is free; fence: a higher token was seen"},
     {"77", "status: the cluster has problems, which the output lists"},
     {"78", "refused: acquire, run: other clients use a different --pool; member: the change is not "
-           "possible; force-release: declined or refused; "
+           "possible; force-release, reserve: declined or refused; "
            "commands that inspect locks: the admin address and the endpoints belong to different "
            "servers; snapshot: the servers are not one cluster"},
     {"79", "denied: a permission is missing from the ACL, a certificate was rejected, or only one "

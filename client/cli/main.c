@@ -17,7 +17,8 @@
 #define INSPECTOR (SERVER | LQ_CLI_ADMIN)
 #define HOLDER    (SERVER | LQ_CLI_NAME)
 #define ACQUIRER                                                                                   \
-    (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT_QUIET | LQ_CLI_SHARED | LQ_CLI_VALUE)
+    (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_LIMIT_QUIET | LQ_CLI_SHARED | LQ_CLI_VALUE |     \
+     LQ_CLI_POOL | LQ_CLI_COUNT)
 
 #define MEMBER_DETAILS                                                                             \
     "Actions:\n"                                                                                   \
@@ -45,7 +46,8 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "and exits with 75.\n"
                 "\n"
                 "With --pool, the token is followed by a space and the item, or for a size by the\n"
-                "number of the slot.\n",
+                "number of the slot. Several are joined by commas. Every command that takes a\n"
+                "token accepts this whole line.\n",
      .options = ACQUIRER,
      .n_arguments = 1,
      .has_key = true,
@@ -57,6 +59,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .options = HOLDER,
      .n_arguments = 2,
      .has_key = true,
+     .takes_grant = true,
      .run = lq_cmd_release},
     {.name = "renew",
      .usage = "KEY TOKEN",
@@ -66,6 +69,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .options = HOLDER | LQ_CLI_LEASE,
      .n_arguments = 2,
      .has_key = true,
+     .takes_grant = true,
      .run = lq_cmd_renew},
     {.name = "check",
      .usage = "KEY TOKEN",
@@ -77,6 +81,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .options = SERVER,
      .n_arguments = 2,
      .has_key = true,
+     .takes_grant = true,
      .run = lq_cmd_check},
     {.name = "run",
      .usage = "KEY [--] COMMAND [ARGUMENT]...",
@@ -105,8 +110,10 @@ const struct lq_cli_command lq_cli_commands[] = {
          "the first --also, and so on up to LOQUET_KEY_COUNT.\n"
          "\n"
          "With --pool, each holder gets the first free item in LOQUET_ITEM, and its\n"
-         "position, from 0, in LOQUET_SLOT. For a size, both are the slot's number. All\n"
-         "callers must pass the same items in the same order, or the exit code is 78.\n"
+         "position, from 0, in LOQUET_SLOT. For a size, both are the slot's number. With\n"
+         "--count, several are joined by commas, and LOQUET_ITEMS has one item per line. A\n"
+         "list may grow at its end; if callers' lists differ otherwise, the exit code is\n"
+         "78. A key or item that is reserved counts as held.\n"
          "\n"
          "--keep-at-least is for a job that several hosts start at the same time. The lock\n"
          "is held for at least that long after the grant, even if the job finishes sooner,\n"
@@ -144,8 +151,8 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "who",
      .usage = "KEY",
      .summary = "Show who holds a lock, without trying to acquire it",
-     .details = "Shows up to 20 holders, oldest first, and the value of the oldest. Exits with 76\n"
-                "if the lock is free.\n",
+     .details = "Shows up to 20 holders with their items, oldest first, the value of the oldest,\n"
+                "and up to 20 reservations. Exits with 76 if there are none of either.\n",
      .options = SERVER,
      .n_arguments = 1,
      .has_key = true,
@@ -176,14 +183,15 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "With PREFIX, lists only keys that start with it. A page has 50 locks and ends\n"
                 "with a cursor for the next page. Each page is a point-in-time view from the\n"
                 "leader, or from another node if the leader does not respond. loquet warns if the\n"
-                "data may be stale.\n",
+                "data may be stale. Reservations follow the first page.\n",
      .options = INSPECTOR | LQ_CLI_LOCKS | LQ_CLI_ROWS | LQ_CLI_HOLDER,
      .n_optional = 1,
      .run = lq_cmd_locks},
     {.name = "show",
      .usage = "KEY",
      .summary = "Show the holders, wait queue and recent events of a lock",
-     .details = "Shows up to 10 of each. Exits with 0 even if the lock is free.\n",
+     .details =
+         "Shows up to 10 of each, and the reservations. Exits with 0 even for a free lock.\n",
      .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_OFFSET,
      .n_arguments = 1,
      .has_key = true,
@@ -204,7 +212,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Watch throughput, hottest keys, longest queues, oldest locks",
      .details = "Runs full screen until you press q, and keeps running if nodes fail. Without a\n"
                 "terminal, or with --json, it measures for one interval and prints one report.\n",
-     .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_TOP,
+     .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_TOP | LQ_CLI_COUNT,
      .run = lq_cmd_top},
     {.name = "force-release",
      .usage = "KEY [TOKEN]",
@@ -216,7 +224,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "In place of KEY, --prefix, --holder or both select many grants, and --all-keys\n"
                 "selects all. loquet shows a preview, and releases only grants that existed then.\n"
                 "Waiters stay queued, even those of the same holder, so stop that client first.\n"
-                "Exits with 76 if nothing matches.\n"
+                "Exits with 76 if nothing matches. Reservations stay: see unreserve.\n"
                 "\n"
                 "The holder is not stopped and may keep working until it notices. Until then,\n"
                 "only a resource that checks fencing tokens is protected from it.\n"
@@ -228,6 +236,30 @@ const struct lq_cli_command lq_cli_commands[] = {
      .n_optional = 1,
      .has_key = true,
      .run = lq_cmd_force_release},
+    {.name = "reserve",
+     .usage = "KEY",
+     .summary = "Take a key, or one item of its pool, out of use until unreserve",
+     .details = "From now on, nobody is granted the key, or with --item that item. Jobs wait or\n"
+                "fail as if it were held, and learn the user and the --reason, which is required.\n"
+                "A current holder keeps its lock and may renew it; loquet names it.\n"
+                "\n"
+                "If the server does not know the key's items, pass the jobs' --pool or\n"
+                "--pool-file too. A standalone server loses reservations when it restarts.\n"
+                "\n"
+                "The command is idempotent, and needs the permission of force-release.\n",
+     .options = INSPECTOR | LQ_CLI_REASON | LQ_CLI_ITEM | LQ_CLI_POOL,
+     .n_arguments = 1,
+     .has_key = true,
+     .run = lq_cmd_reserve},
+    {.name = "unreserve",
+     .usage = "KEY",
+     .summary = "Lift the reservation of a key, or of one item",
+     .details = "Without --item, reserved items stay reserved, and loquet lists them. The command\n"
+                "is idempotent.\n",
+     .options = INSPECTOR | LQ_CLI_ITEM,
+     .n_arguments = 1,
+     .has_key = true,
+     .run = lq_cmd_unreserve},
     {.name = "ping",
      .usage = "",
      .summary = "Ping a server and print the round-trip time",

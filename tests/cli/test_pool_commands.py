@@ -1,6 +1,7 @@
-"""Tests --pool and `loquet check`. tests/unit/cli/test_cli_pool_option.c has the syntax of a pool."""
+"""Tests pools, counts and `loquet check`. tests/unit/cli/test_cli_pool_option.c has the syntax of a pool."""
 
 import json
+import pathlib
 
 from clicase import CliCase, program
 from lqcluster import Cluster
@@ -49,7 +50,7 @@ class Pools(CliCase):
         for other in ("gpu1,gpu0,gpu2", "3"):
             self.assertSays(self.loquet("run", "-E", 0, "--quiet", "--wait", "forever", "--pool", other, "gpus", "true"), 78,
                             "'gpus' was not acquired: pool mismatch", "order")
-        self.assertEqual(self.ask("acquire", "--pool", "gpu0", "gpus", code=78)["result"], "pool_mismatch")
+        self.assertEqual(self.ask("acquire", "--pool", "gpu1", "gpus", code=78)["result"], "pool_mismatch")
 
     def test_a_list_that_the_shell_split_is_explained(self):
         for words in (("gpu0,", "gpu1,", "no-gpu2", "gpus", "--"), ("gpu0", "gpu1", "no-gpus"), ("a,b,", "c", "no-gpus", "--")):
@@ -57,6 +58,40 @@ class Pools(CliCase):
             self.assertSays(outcome, 127, "--pool takes its items as one argument")
             self.assertNotIn("--also", outcome[2])
         self.assertNotIn("--pool", self.loquet("run", *GPUS, "--", "no-such-command")[2])
+
+    def test_a_count_takes_several_items(self):
+        pairs = pathlib.Path(self.folder, "pairs")
+        pairs.write_text("0,1\n2,3\n4,5\n")
+        pool = ("--pool-file", pairs, "pairs")
+        first, _ = (self.output("acquire", *pool) for _ in range(2))
+        self.assertSays(self.loquet("run", "--count", 2, *pool, "true"), 75, "is held by")
+        self.output("release", "pairs", first)
+        status, out, err = self.loquet("run", "--json", "--count", 2, *pool, "sh", "-c", 'echo "$LOQUET_SLOT $LOQUET_ITEM $LOQUET_ITEMS"')
+        self.assertEqual((status, out), (0, "0,2 0,1,4,5 0,1\n4,5\n"))
+        self.assertEqual([json.loads(err)[name] for name in ("slot", "item", "slots", "items")], [0, "0,1", [0, 2], ["0,1", "4,5"]])
+        self.assertRegex(self.output("acquire", "--pool", 99, "--count", 3, "ids"), r"^\d+ 0,1,2\n$")
+        answer = self.ask("acquire", "--pool", 99, "--count", 64, "ids")
+        self.assertEqual((answer["slots"], "items" in answer), (list(range(3, 67)), False))
+
+    def test_a_file_of_one_number_is_a_list(self):
+        path = pathlib.Path(self.folder, "serials")
+        path.write_text("4711\n")
+        with path.open() as file:
+            self.assertEqual(self.loquet("run", "--pool-file", "-", "k", *SHOW, stdin=file), (0, "0 4711\n", ""))
+
+    def test_commands_accept_what_acquire_printed(self):
+        self.environment["LOQUET_ADMIN"] = self.server.admin_text()
+        for pool in (("--pool", "Pixel 8,b", "--count", 2), ("--pool", 4)):
+            grant = self.output("acquire", *pool, "k")
+            for command in ("renew", "check", "why"):
+                self.output(command, "k", grant)
+            self.output("fence", "--state", self.folder + "/fence", grant, "true")
+            self.output("force-release", "--dry-run", "k", grant)
+            self.output("check", "k", *grant.split())
+            self.assertSays(self.loquet("renew", "k", grant.split()[0], "10m"), 64, "too many", "in quotes")
+            self.assertSays(self.loquet("release", "k", *grant.split() * 2), 64, "too many")
+            self.output("release", "k", *grant.split())
+            self.assertSays(self.loquet("release", "k", grant), 76)
 
     def test_a_minimum_hold_keeps_the_item(self):
         self.assertEqual([self.output("run", "--keep-at-least", "10m", *GPUS, *SHOW) for _ in range(2)], ["0 gpu0\n", "1 gpu1\n"])
@@ -73,7 +108,22 @@ class Usage(CliCase):
             with self.subTest(options):
                 self.assertSays(self.loquet("run", *options, "gpus", "true"), 64, "--pool", words)
         self.assertSays(self.loquet("check", "gpus", "1.7e15"), 64, "floating-point")
-        self.assertSays(self.loquet("release", "gpus", "1798459336655528 gpu0"), 64, "only the number")
+        self.assertSays(self.loquet("check", "gpus", 0), 64, "never 0")
+
+    def test_mistakes_with_counts_and_files_are_explained(self):
+        for options, words in ((("--count", 2), "needs --pool"), (("--pool", "a,b", "--count", 3), "exceeds the size of the pool, 2"),
+                               (("--pool", 99, "--count", 65), "64"), (("--pool", 2, "--count", 0), "at least 1"),
+                               (("--pool-file", self.folder + "/none"), "No such file"), (("--pool-file", self.folder), "directory"),
+                               (("--pool-file", "/dev/zero"), "larger than"), (("--pool-file", "-"), "no items"),
+                               (("--pool-file", "-n"), "requires a value"), (("--pool", 2, "--pool-file", "-"), "only one")):
+            with self.subTest(options):
+                self.assertSays(self.loquet("run", *options, "gpus", "true"), 64, words)
+
+    def test_an_unset_variable_does_not_make_the_key_the_pool(self):
+        for name in ("env", "/bin/sh"):
+            self.assertSays(self.loquet("run", "--pool", "gpus", "--", name, "true"), 64, "--pool may be missing")
+        for words in (("gpu0", "--", "gpus"), ("gpu0", "env", "--"), ("gpu0,", "--", "env")):
+            self.assertEqual(self.output("run", "--pool", *words, *SHOW), "0 gpu0\n")
 
     def test_an_unset_variable_does_not_make_an_option_the_pool(self):
         for words in (("-n",), ("-w", "5"), ("-E0",), ("--",)):
@@ -104,6 +154,12 @@ class Usage(CliCase):
             self.assertEqual(self.ask("check", "gpus", 7, code=69)["result"], "unsupported")
             self.assertEqual(server.ops(), "")
 
+    def test_a_count_needs_feature_level_5(self):
+        with FakeServer(well_behaved, level=4) as server:
+            self.environment["LOQUET_ENDPOINTS"] = server.endpoint
+            self.assertSays(self.loquet("run", "--count", 2, *GPUS, "true"), 69, "with --count", "feature level")
+            self.assertEqual(server.ops(), "")
+
 
 class Checks(CliCase):
     def test_held_not_held_and_unknown(self):
@@ -112,7 +168,7 @@ class Checks(CliCase):
         answer = self.ask("check", "job", token)
         self.assertEqual((answer["result"], answer["token"], "slot" in answer), ("held", token, False))
         self.assertTrue(500_000 < answer["ends_in_ms"] <= 600_000, answer)
-        for key, other in (("job", token + 1), ("job", 0), ("other", token)):
+        for key, other in (("job", token + 1), ("other", token)):
             self.assertSays(self.loquet("check", key, other), 76, "does not hold")
         self.output("release", "job", token)
         self.assertEqual(self.ask("check", "job", token, code=76)["result"], "not_held")

@@ -1,46 +1,115 @@
 """Runs the recipes of docs/pools.md."""
 
+import os
 import pathlib
 import re
+import signal
+import time
 
-from clicase import ScriptCase
+from clicase import ScriptCase, members
 from lqprograms import ROOT
 
 
-def recipes(title):
-    section = (ROOT / "docs/pools.md").read_text().partition("\n## %s\n" % title)[2].partition("\n## ")[0]
+def recipes(title, page="docs/pools.md"):
+    section = (ROOT / page).read_text().partition("\n## %s\n" % title)[2].partition("\n## ")[0]
     return re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S)
 
 
+ONE_GPU, TWO_GPUS, WHO = recipes("GPUs on several machines")
+(DEVICE,) = recipes("Test devices beside a shared daemon")
+GROW, DRAIN = recipes("Change the list")
+UNTIL_DONE = "until [ -e done ]; do sleep 0.05; done"
+
+
 class Recipes(ScriptCase):
-    def test_a_free_item(self):
-        listed, from_file = recipes("Run a job on a free item")
-        self.script("train", "echo $LOQUET_ITEM $LOQUET_SLOT")
+    def setUp(self):
+        super().setUp()
+        self.environment.update(PATH=self.folder + ":" + self.environment["PATH"], LOQUET_ADMIN=self.server.admin_text())
+        self.script("hostname", 'echo "${TEST_HOST:-a}"')
+        self.script("adb", "")
+        self.script("train", 'echo "$(hostname) $CUDA_VISIBLE_DEVICES" >>running; ' + UNTIL_DONE)
         self.script("test-on", 'echo "$1"')
-        self.output("acquire", "--pool", "gpu0,gpu1,gpu2", "gpus")
-        self.assertEqual(self.shell(listed).end(), (0, "gpu1 1\n", ""))
-        for text, item in ((b"# lab 2\r\nphone A\r\nphone B\r\n", "phone A\n"), (b"4711\n", "4711\n")):
-            pathlib.Path(self.folder, "devices.txt").write_bytes(text)
-            self.assertEqual(self.shell(from_file).end(), (0, item, ""))
+        self.file("running").touch()
+        self.file("devices.txt").write_bytes(b"# lab 2\r\nemulator-5554\r\nphone B,usb")
+        self.addCleanup(self.file("done").touch)
 
-    def test_worker_ids(self):
-        self.script("worker", 'echo "$@"')
-        self.output("acquire", "--pool", 1024, "worker-ids")
-        self.assertEqual(self.shell(*recipes("Assign worker IDs")).end(), (0, "--id 1\n", ""))
+    def file(self, name):
+        return pathlib.Path(self.folder, name)
 
-    def test_several_steps(self):
-        self.script("deploy", 'echo "$1"')
-        self.assertEqual(self.shell(*recipes("Keep an item across several steps")).end(), (0, "staging-a\nreleased staging\n", ""))
+    def running(self, n):
+        self.until(lambda: self.file("running").read_text().count("\n") == n, "%d jobs have started" % n)
+        return sorted(self.file("running").read_text().splitlines())
+
+    def finish(self, jobs):
+        self.file("done").touch()
+        self.assertEqual([job.end()[0] for job in jobs], [0] * len(jobs))
+
+    def test_gpus_on_two_machines(self):
+        jobs = [self.shell("export TEST_HOST=%s; %s" % (host, ONE_GPU)) for host in "aab"]
+        self.assertEqual(self.running(3), ["a 0", "a 1", "b 0"])
+        jobs += [self.shell(TWO_GPUS) for _ in range(2)]
+        self.assertIn("a 2,3", self.running(4))
+        self.until(lambda: re.search(r" 2,3\n1 waits\n$", self.shell(WHO).end()[1]), "who shows the items and the waiter")
+        self.finish(jobs)
+
+    def test_a_gpu_job_survives_eight_minutes_without_a_server(self):
+        job = self.shell(ONE_GPU)
+        self.running(1)
+        (holder,) = self.ask("show", "gpus/a")["holding"]
+        renewal_ms, termination_ms = 60_000, 11_000  # docs/command-line.md, "loquet run"
+        self.assertGreater(holder["lease_ms"] - renewal_ms - termination_ms, 8 * 60_000)
+        self.finish([job])
+
+    def test_a_daemon_outlives_the_job_that_started_it(self):
+        self.script("test-on", 'setsid sleep 60 >/dev/null 2>&1 & echo "$! $1"')
+        status, out, err = self.shell(DEVICE).end()
+        daemon, item = out.split()
+        self.addCleanup(os.kill, int(daemon), signal.SIGKILL)
+        self.assertEqual((status, item, err), (0, "emulator-5554", ""))
+        self.until(lambda: members(int(daemon)) == [int(daemon)], "the daemon runs")
+
+    def test_a_broken_device(self):
+        reserve, unreserve = recipes("Take a broken device out of use")
+        self.assertEqual(self.shell(reserve).end()[0], 0)
+        self.assertEqual(self.shell(DEVICE).end(), (0, "phone B,usb\n", ""))
+        self.assertEqual(self.shell(unreserve).end()[0], 0)
+        self.assertEqual(self.shell(DEVICE).end(), (0, "emulator-5554\n", ""))
+
+    def test_a_freeze(self):
+        freeze, thaw = recipes("Freeze deployments")
+        self.script("deploy", "echo deployed")
+        self.assertEqual(self.shell(freeze).end()[0], 0)
+        self.assertSays(self.loquet("run", "deploy/production", "true"), 75, "is reserved by", "until the audit ends")
+        deployment = self.shell(recipes("Several steps of a CI pipeline", "docs/jobs.md")[0])
+        self.assertIn("until the audit ends", next(line for line in deployment.stderr if "reserved" in line))
+        self.assertEqual(self.shell(thaw).end()[0], 0)
+        self.assertEqual(deployment.end()[:2], (0, "deployed\n"))
+
+    def test_a_list_grows_while_it_is_used(self):
+        self.output("acquire", "--count", 2, "--pool-file", self.file("devices.txt"), "devices/a")
+        self.assertEqual(self.shell(GROW + DEVICE).end(), (0, "emulator-5558\n", ""))
 
     def test_draining(self):
-        self.script("update-drivers", "echo updated")
-        token = self.ask("acquire", "--pool", "gpu0,gpu1", "gpus")["token"]
-        drain, client = self.shell(*recipes("Change the list")), self.connect()
-        self.until(lambda: client.look(b"gpus").waiters == 1, "it waits")
-        self.assertSays(self.loquet("acquire", "--pool", "gpu0,gpu1", "gpus"), 75)
-        self.output("release", "gpus", token)
-        self.assertEqual(drain.end(), (0, "updated\n", ""))
-        self.assertEqual(self.ask("acquire", "--pool", "gpu2,gpu3", "gpus")["item"], "gpu2")
+        self.script("update-drivers", "echo updated >>running")
+        jobs, client = [self.shell(ONE_GPU)], self.connect()
+        self.running(1)
+        for n, recipe in enumerate((DRAIN, ONE_GPU), 1):
+            jobs.append(self.shell(recipe))
+            self.until(lambda n=n: client.look(b"gpus/a").waiters == n, "it waits")
+        self.finish(jobs)
+        self.assertEqual(self.file("running").read_text(), "a 0\nupdated\na 0\n")
+
+    def test_worker_ids(self):
+        self.script("worker", 'echo "$@" >>running; ' + UNTIL_DONE)
+        began, workers = time.monotonic(), self.shell(*recipes("Assign worker IDs"))
+        self.until(lambda: self.file("running").read_text(), "a worker has started")
+        self.assertGreaterEqual(time.monotonic() - began, 2)
+        self.assertEqual(self.running(4), ["--id %d" % n for n in range(4)])
+        self.finish([workers])
+
+    def test_several_steps(self):
+        self.script("deploy", 'echo "$1"; exit 3')
+        self.assertEqual(self.shell(*recipes("Keep an item across several steps")).end(), (3, "staging-a\nreleased staging\n", ""))
 
     def test_fencing(self):
         self.script("write-to", 'echo "$1"')

@@ -36,6 +36,7 @@ static void check_numbers(const char *text)
     uint64_t value = 0, token;
     LQ_CHECK(!lq_number_read(text, MAX, &value) || value <= MAX);
     (void)lq_number_token(text, &token);
+    (void)lq_number_grant(text, &token);
 }
 
 /* Checks that a parsed duration is within its limit and survives a round trip through text. */
@@ -59,7 +60,18 @@ static void check_pool(const char *text)
 
     if (lq_pool_option_parse(text, &pool) == NULL) {
         LQ_CHECK(pool.size >= 1 && pool.size <= UINT16_MAX && pool.digest != 0);
-        LQ_CHECK(lq_pool_option_item(&pool, (uint16_t)(pool.size - 1))[0] != '\0');
+        LQ_CHECK(lq_pool_option_join(pool.items, &(uint16_t){(uint16_t)(pool.size - 1)}, 1,
+                                     ',')[0] != '\0');
+        lq_free(pool.items);
+    }
+}
+
+static void check_pool_file(const uint8_t *bytes, size_t len)
+{
+    struct lq_pool_option pool;
+
+    if (lq_pool_option_parse_file(bytes, len, &pool) == NULL) {
+        LQ_CHECK(pool.items != NULL && pool.size >= 1 && pool.size <= UINT16_MAX);
         lq_free(pool.items);
     }
 }
@@ -75,6 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     check_numbers(text);
     check_times(text);
     check_pool(text);
+    check_pool_file(bytes, len);
     lq_text_non_ascii_hint(odd, sizeof odd, text);
     lq_text_non_ascii_hint_for_line(odd, sizeof odd, text, 2);
     LQ_CHECK(memchr(odd, '\0', sizeof odd) != NULL);

@@ -7,6 +7,7 @@
 #include "lq_loss_reason.h"
 #include "lq_query_url.h"
 #include "lq_release_preview.h"
+#include "lq_reservation_format.h"
 #include "lq_status_parser.h"
 #include "lq_top_view.h"
 
@@ -46,6 +47,7 @@ static void try_loss_reason(FILE *stream, const json_t *json)
         return;
     }
     lq_lock_tables_holders(stream, lock.holding, lock.n_holding);
+    lq_reservation_format_print(stream, lock.key.bytes, lock.reservations);
     lq_lock_tables_queue(stream, &lock);
     lq_lock_tables_events(stream, &history);
     facts.key = lock.key.bytes;
@@ -62,9 +64,13 @@ static void try_loss_reason(FILE *stream, const json_t *json)
 static void try_bulk_release(FILE *stream, const json_t *json)
 {
     static struct lq_locks_json_grants page;
+    static struct lq_locks_json_reserved reserved;
     struct lq_locks_json_released released;
     struct lq_release_preview preview;
 
+    if (lq_locks_json_reserved(json, "reserved", &reserved)) {
+        lq_reservation_format_print(stream, NULL, reserved.reservations);
+    }
     if (lq_locks_json_released(json, &released)) {
         struct lq_query query = lq_query_of(LQ_LOCKS_JSON_GRANTS, NULL);
         lq_query_text(&query, "after", released.next);

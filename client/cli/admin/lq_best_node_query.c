@@ -282,9 +282,35 @@ bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
     return is_answered;
 }
 
-enum lq_reply_force lq_best_node_query_release(const struct lq_best_node_query *selector,
-                                               struct lq_source *source, const char *path,
-                                               json_t *fields)
+json_t *lq_best_node_query_reservations(const struct lq_best_node_query *selector,
+                                        const struct lq_source *source, const char *prefix)
+{
+    struct lq_locks_json_reservations page;
+    struct lq_source same = {0};
+    json_t *list = json_array();
+
+    memcpy(same.address, source->address, sizeof same.address);
+    do {
+        struct lq_query query = lq_query_of(LQ_LOCKS_JSON_RESERVATIONS, NULL);
+        lq_query_text(&query, "prefix", prefix);
+        lq_query_number(&query, "limit", LQ_LOCKS_JSON_ROWS_MAX);
+        lq_query_number(&query, "offset", json_array_size(list));
+        if (!lq_best_node_query_query_one(selector, &same, &query, LQ_FETCH_MS) ||
+            !lq_locks_json_reservations(same.call.json, &page)) {
+            json_decref(list);
+            list = NULL;
+            break;
+        }
+        (void)json_array_extend(list, json_object_get(same.call.json, "reservations"));
+    } while (json_array_size(page.list) > 0 && json_array_size(list) < page.total &&
+             json_array_size(list) < LQ_RESERVATIONS_MAX);
+    lq_fetch_done(&same.call);
+    return list;
+}
+
+enum lq_reply_force lq_best_node_query_post(const struct lq_best_node_query *selector,
+                                            struct lq_source *source, const char *path,
+                                            json_t *fields)
 {
     struct lq_fetch *http = lq_fetch_new(selector->interrupt);
     struct lq_fetch_call *call = &source->call;

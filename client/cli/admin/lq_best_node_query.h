@@ -68,10 +68,15 @@ bool lq_best_node_query_query_one(const struct lq_best_node_query *selector,
                                   struct lq_source *source, const struct lq_query *query,
                                   uint32_t timeout_ms);
 
-/* Posts a forced release to one node, and frees `fields`, its body. The response is in `call`. */
-enum lq_reply_force lq_best_node_query_release(const struct lq_best_node_query *selector,
-                                               struct lq_source *source, const char *path,
-                                               json_t *fields);
+/* Asks the node of `source` for the reservations under `prefix`, and leaves `source` as it is. Returns
+ * a validated list, which the caller frees, or NULL if the query failed. */
+json_t *lq_best_node_query_reservations(const struct lq_best_node_query *selector,
+                                        const struct lq_source *source, const char *prefix);
+
+/* Posts a forced release or a reservation to one node, and frees `fields`, its body. The response is in `call`. */
+enum lq_reply_force lq_best_node_query_post(const struct lq_best_node_query *selector,
+                                            struct lq_source *source, const char *path,
+                                            json_t *fields);
 
 /* Sets `state` and `call.reason` for a node whose call did not yield a usable response. */
 void lq_best_node_query_record_failure(struct lq_source *source);

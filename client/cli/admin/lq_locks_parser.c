@@ -25,6 +25,12 @@ static bool is_null(const json_t *object, const char *name)
     return json_is_null(value);
 }
 
+/* Returns a field that earlier releases do not send, or NULL if it is absent or null. */
+static const json_t *optional(const json_t *object, const char *name)
+{
+    return is_null(object, name) ? NULL : json_object_get(object, name);
+}
+
 static uint64_t as_number(bool *ok, const json_t *value)
 {
     need(ok, json_is_integer(value) && json_integer_value(value) >= 0);
@@ -39,6 +45,11 @@ static uint64_t number(bool *ok, const json_t *object, const char *name)
 static uint64_t number_or_none(bool *ok, const json_t *object, const char *name)
 {
     return is_null(object, name) ? LQ_LOCKS_JSON_NONE : number(ok, object, name);
+}
+
+static uint64_t number_or(bool *ok, const json_t *object, const char *name, uint64_t fallback)
+{
+    return optional(object, name) == NULL ? fallback : number(ok, object, name);
 }
 
 static bool flag(bool *ok, const json_t *object, const char *name)
@@ -110,11 +121,39 @@ static struct lq_locks_json_value value_of(bool *ok, const json_t *object)
     return value;
 }
 
-/* Servers before release 0.4.0 do not send the field. */
-static uint64_t slot_of(bool *ok, const json_t *object)
+/* Returns an array of strings, or NULL if the object has no "items". */
+static const json_t *items_of(bool *ok, const json_t *object)
 {
-    return json_object_get(object, "slot") == NULL ? LQ_LOCKS_JSON_NONE
-                                                   : number_or_none(ok, object, "slot");
+    const json_t *items = optional(object, "items");
+
+    for (size_t i = 0; items != NULL && i < length(ok, items, LQ_POOL_SIZE_MAX); i++) {
+        need(ok, json_is_string(json_array_get(items, i)));
+    }
+    return items;
+}
+
+static struct lq_locks_json_slots slots_of(bool *ok, const json_t *object)
+{
+    const json_t *list = optional(object, "slots"), *only = optional(object, "slot");
+    struct lq_locks_json_slots slots = {.n = list != NULL ? length(ok, list, LQ_POOL_COUNT_MAX)
+                                                          : only != NULL,
+                                        .items = items_of(ok, object)};
+
+    for (size_t i = 0; i < slots.n; i++) {
+        uint64_t slot = as_number(ok, list != NULL ? json_array_get(list, i) : only);
+        need(ok, slot < LQ_POOL_SIZE_MAX);
+        slots.numbers[i] = (uint16_t)slot;
+    }
+    need(ok, slots.items == NULL || json_array_size(slots.items) == slots.n);
+    return slots;
+}
+
+bool lq_locks_json_slots(const json_t *object, struct lq_locks_json_slots *ret_slots)
+{
+    bool ok = true;
+
+    *ret_slots = slots_of(&ok, object);
+    return ok;
 }
 
 static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
@@ -123,7 +162,7 @@ static struct lq_locks_json_holder holder_of(bool *ok, const json_t *object)
                                          .address = remote_address_of(object),
                                          .value = value_of(ok, object),
                                          .token = token_of(ok, object),
-                                         .slot = slot_of(ok, object),
+                                         .slots = slots_of(ok, object),
                                          .lease_ms = number_or_none(ok, object, "lease_ms"),
                                          .left_ms = number(ok, object, "left_ms"),
                                          .node = number_or_none(ok, object, "node"),
@@ -139,7 +178,9 @@ static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
         .address = remote_address_of(object),
         .value = value_of(ok, object),
         .position = number(ok, object, "position"),
-        .wants_slot = json_is_true(json_object_get(object, "wants_slot")),
+        .count = json_is_true(json_object_get(object, "wants_slot"))
+                     ? number_or(ok, object, "count", 1)
+                     : 0,
         .node = number_or_none(ok, object, "node"),
         .lease_ms = number_or_none(ok, object, "lease_ms"),
         .limit = number_or_none(ok, object, "limit"),
@@ -147,13 +188,22 @@ static struct lq_locks_json_waiter waiter_of(bool *ok, const json_t *object)
         .wait_left_ms = number_or_none(ok, object, "wait_left_ms")};
 }
 
-bool lq_locks_json_rows(const json_t *locks, struct lq_locks_json_page *ret_page)
+bool lq_locks_json_rows(const json_t *locks, const json_t *unheld,
+                        struct lq_locks_json_page *ret_page)
 {
     bool ok = true;
+    size_t n_unheld = unheld == NULL ? 0 : length(&ok, unheld, LQ_LOCKS_JSON_ROWS_MAX);
 
-    ret_page->n = length(&ok, locks, LQ_LOCKS_JSON_ROWS_MAX);
-    for (size_t i = 0; i < ret_page->n; i++) {
-        const json_t *lock = json_array_get(locks, i);
+    ret_page->n = n_unheld + length(&ok, locks, LQ_LOCKS_JSON_ROWS_MAX - n_unheld);
+    for (size_t i = 0; i < n_unheld; i++) {
+        const json_t *lock = json_array_get(unheld, i);
+        ret_page->rows[i] = (struct lq_locks_json_row){
+            .key = key_of(&ok, lock),
+            .waiters = number(&ok, lock, "waiters"),
+            .holder = {.held_ms = LQ_LOCKS_JSON_NONE, .left_ms = LQ_LOCKS_JSON_NONE}};
+    }
+    for (size_t i = n_unheld; i < ret_page->n; i++) {
+        const json_t *lock = json_array_get(locks, i - n_unheld);
         ret_page->rows[i] = (struct lq_locks_json_row){
             .key = key_of(&ok, lock),
             .holders = number(&ok, lock, "holders"),
@@ -173,7 +223,8 @@ static const char *cursor_of(bool *ok, const json_t *json)
 
 bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page)
 {
-    bool ok = lq_locks_json_rows(json_object_get(json, "locks"), ret_page);
+    bool ok =
+        lq_locks_json_rows(json_object_get(json, "locks"), optional(json, "unheld"), ret_page);
 
     ret_page->as_of = as_of(&ok, json);
     ret_page->keys = number(&ok, json, "keys");
@@ -215,13 +266,14 @@ bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
 {
     const json_t *holding = json_object_get(json, "holding");
     const json_t *queue = json_object_get(json, "queue");
-    bool ok = true;
+    bool ok = lq_locks_json_reservations(json, &ret_lock->reservations);
 
     ret_lock->as_of = as_of(&ok, json);
     ret_lock->key = key_of(&ok, json);
     ret_lock->holders = number(&ok, json, "holders");
     ret_lock->waiters = number(&ok, json, "waiters");
     ret_lock->limit = number_or_none(&ok, json, "limit");
+    ret_lock->items = items_of(&ok, json_object_get(json, "pool"));
     ret_lock->n_holding = length(&ok, holding, LQ_LOCKS_JSON_ROWS_MAX);
     ret_lock->n_queue = length(&ok, queue, LQ_LOCKS_JSON_ROWS_MAX);
     for (size_t i = 0; i < ret_lock->n_holding; i++) {
@@ -236,7 +288,7 @@ bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock)
 bool lq_locks_json_has_slots(const struct lq_locks_json_holder *holders, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        if (holders[i].slot != LQ_LOCKS_JSON_NONE) {
+        if (holders[i].slots.n > 0) {
             return true;
         }
     }
@@ -252,6 +304,57 @@ const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks
         }
     }
     return NULL;
+}
+
+/* ---- Reservations. */
+
+static struct lq_locks_json_reservation reservation_of(bool *ok, const json_t *object)
+{
+    return (struct lq_locks_json_reservation){
+        .key = optional(object, "key") == NULL ? "" : text_or_none(ok, object, "key"),
+        .item = text_or_none(ok, object, "item"),
+        .by = text_or_none(ok, object, "by"),
+        .reason = text_or_none(ok, object, "reason"),
+        .slot = number_or_none(ok, object, "slot"),
+        .ago_ms = number_or_none(ok, object, "ago_ms")};
+}
+
+struct lq_locks_json_reservation lq_locks_json_reservation_at(const json_t *list, size_t i)
+{
+    bool unused = true;
+    return reservation_of(&unused, json_array_get(list, i));
+}
+
+bool lq_locks_json_reservations(const json_t *json,
+                                struct lq_locks_json_reservations *ret_reservations)
+{
+    const json_t *list = optional(json, "reservations");
+    bool ok = true;
+    uint64_t total =
+        number_or(&ok, json, "reserved", number_or(&ok, json, "total", json_array_size(list)));
+
+    for (size_t i = 0; list != NULL && i < length(&ok, list, SIZE_MAX); i++) {
+        (void)reservation_of(&ok, json_array_get(list, i));
+    }
+    need(&ok, total >= json_array_size(list));
+    *ret_reservations = (struct lq_locks_json_reservations){ok ? list : NULL, ok ? total : 0};
+    return ok;
+}
+
+bool lq_locks_json_reserved(const json_t *json, const char *result,
+                            struct lq_locks_json_reserved *ret_reserved)
+{
+    const json_t *holding = json_object_get(json, "holding");
+    bool ok = lq_locks_json_reservations(json, &ret_reserved->reservations);
+
+    ret_reserved->is_changed = flag(&ok, json, "changed");
+    ret_reserved->is_standalone = flag(&ok, json, "standalone");
+    ret_reserved->holders = number(&ok, json, "holders");
+    ret_reserved->n_holding = length(&ok, holding, LQ_LOCKS_JSON_ROWS_MAX);
+    for (size_t i = 0; i < ret_reserved->n_holding; i++) {
+        ret_reserved->holding[i] = holder_of(&ok, json_array_get(holding, i));
+    }
+    return ok && lq_json_is_text(json, "result", result);
 }
 
 /* ---- History. */
@@ -294,6 +397,7 @@ static struct lq_locks_json_event event_of(bool *ok, json_t *object)
         .time_ms = number(ok, object, "time_ms"),
         .ago_ms = number(ok, object, "ago_ms"),
         .token = is_null(object, "token") ? 0 : token_of(ok, object),
+        .slots = slots_of(ok, object),
         .lease_ms = number_or_none(ok, object, "lease_ms"),
         .held_ms = number_or_none(ok, object, "held_ms"),
         .renewed_before_ms = number_or_none(ok, object, "renewed_before_ms"),
@@ -403,6 +507,7 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
         struct lq_locks_json_history history;
         struct lq_locks_json_activity activity;
         struct lq_locks_json_grants grants;
+        struct lq_locks_json_reservations reservations;
     } any;
     bool ok = true;
 
@@ -421,6 +526,9 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
     case LQ_LOCKS_JSON_REVOCATIONS:
         check_revocations(&ok, json_object_get(json, "revocations"));
         return ok;
+    case LQ_LOCKS_JSON_RESERVATIONS:
+        return ok && lq_locks_json_reservations(json, &any.reservations) &&
+               any.reservations.list != NULL;
     }
     return false;
 }

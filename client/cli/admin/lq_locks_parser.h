@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "lq_json.h"
+#include "lq_limits.h"
 
 /* Marks a number that is unknown or not applicable. All other numbers except tokens are
  * below 2^63. */
@@ -46,13 +47,23 @@ struct lq_locks_json_as_of {
     bool is_ready;
 };
 
+/* The slots of a grant or an event. */
+struct lq_locks_json_slots {
+    size_t n; /* 0 without a pool */
+    uint16_t numbers[LQ_POOL_COUNT_MAX];
+    const json_t *items; /* an array of `n` strings, or NULL if the names are unknown */
+};
+
+/* Parses the fields "slots" and "items" of `object`, or the "slot" of release 0.4.0. */
+bool lq_locks_json_slots(const json_t *object, struct lq_locks_json_slots *ret_slots);
+
 /* In this struct and the following ones, a string field is "" if its value is unknown. */
 struct lq_locks_json_holder {
     const char *name, *address; /* `address` is "" unless the client has a certificate */
     struct lq_locks_json_value value;
     uint64_t token, left_ms;
     uint64_t node, lease_ms, held_ms, renewed_ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
-    uint64_t slot;                                    /* LQ_LOCKS_JSON_NONE without a pool */
+    struct lq_locks_json_slots slots;
 };
 
 /* Returns true if any of the `n` holders has a slot. */
@@ -62,10 +73,46 @@ struct lq_locks_json_waiter {
     const char *name, *address; /* `address` is "" unless the client has a certificate */
     struct lq_locks_json_value value;
     uint64_t position;
-    bool wants_slot;
+    uint64_t count; /* how many slots it waits for, or 0 without a pool */
     /* each is LQ_LOCKS_JSON_NONE if unknown or not applicable */
     uint64_t node, lease_ms, limit, waited_ms, wait_left_ms;
 };
+
+/* ---- Reservations. */
+
+struct lq_locks_json_reservations {
+    const json_t *list; /* a validated array, or NULL if the server sent none */
+    uint64_t total;     /* at least the length of `list` */
+};
+
+struct lq_locks_json_reservation {
+    const char *key;  /* only from GET /v1/reservations */
+    const char *item; /* "" for the whole key, and for a slot without a name */
+    const char *by, *reason;
+    uint64_t slot;   /* LQ_LOCKS_JSON_NONE for the whole key */
+    uint64_t ago_ms; /* LQ_LOCKS_JSON_NONE if unknown */
+};
+
+/* Returns element `i` of a list that has been validated. */
+struct lq_locks_json_reservation lq_locks_json_reservation_at(const json_t *list, size_t i);
+
+/* Parses the field "reservations" of any response, and its count. Both may be absent or null. After a
+ * failure, the output is empty. */
+bool lq_locks_json_reservations(const json_t *json,
+                                struct lq_locks_json_reservations *ret_reservations);
+
+/* The response to POST /v1/lock/reserve or /v1/lock/unreserve. */
+struct lq_locks_json_reserved {
+    bool is_changed, is_standalone;
+    struct lq_locks_json_reservations reservations;
+    uint64_t holders;
+    size_t n_holding;
+    struct lq_locks_json_holder holding[LQ_LOCKS_JSON_ROWS_MAX];
+};
+
+/* Fails unless the response has this `result`. */
+bool lq_locks_json_reserved(const json_t *json, const char *result,
+                            struct lq_locks_json_reserved *ret_reserved);
 
 /* ---- GET /v1/locks */
 
@@ -73,7 +120,7 @@ struct lq_locks_json_row {
     struct lq_locks_json_key key;
     uint64_t holders, waiters;
     bool is_exclusive;
-    struct lq_locks_json_holder holder;
+    struct lq_locks_json_holder holder; /* has only unknown times if `holders` is 0 */
 };
 
 struct lq_locks_json_page {
@@ -86,8 +133,9 @@ struct lq_locks_json_page {
 
 bool lq_locks_json_page(const json_t *json, struct lq_locks_json_page *ret_page);
 
-/* Parses only the rows of a page, from the array `locks`. */
-bool lq_locks_json_rows(const json_t *locks, struct lq_locks_json_page *ret_page);
+/* Parses only the rows of a page: those of the array `unheld`, which may be NULL, then of `locks`. */
+bool lq_locks_json_rows(const json_t *locks, const json_t *unheld,
+                        struct lq_locks_json_page *ret_page);
 
 /* ---- GET /v1/grants and POST /v1/grants/release */
 
@@ -115,6 +163,8 @@ struct lq_locks_json_lock {
     struct lq_locks_json_key key;
     uint64_t holders, waiters;
     uint64_t limit; /* the maximum number of holders, or LQ_LOCKS_JSON_NONE */
+    struct lq_locks_json_reservations reservations;
+    const json_t *items; /* the names in the key's pool, or NULL if there are none */
     size_t n_holding, n_queue;
     struct lq_locks_json_holder holding[LQ_LOCKS_JSON_ROWS_MAX];
     struct lq_locks_json_waiter queue[LQ_LOCKS_JSON_ROWS_MAX];
@@ -151,6 +201,7 @@ struct lq_locks_json_event {
     const char *word, *name, *address, *by, *reason;
     uint64_t index, time_ms, ago_ms;
     uint64_t token; /* 0 if the event has no token */
+    struct lq_locks_json_slots slots;
     /* each of these durations is LQ_LOCKS_JSON_NONE if unknown or not applicable */
     uint64_t lease_ms, held_ms, renewed_before_ms, overdue_ms, waited_ms;
 };
@@ -214,6 +265,7 @@ enum lq_locks_json_route {
     LQ_LOCKS_JSON_ACTIVITY,
     LQ_LOCKS_JSON_GRANTS,
     LQ_LOCKS_JSON_REVOCATIONS,
+    LQ_LOCKS_JSON_RESERVATIONS,
 };
 
 /* Validates a whole response for `route`, and returns only its "as_of" field. */

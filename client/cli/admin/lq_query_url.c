@@ -11,10 +11,13 @@
 
 struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key)
 {
-    static const char *const paths[] = {
-        [LQ_LOCKS_JSON_PAGE] = "/v1/locks",      [LQ_LOCKS_JSON_LOCK] = "/v1/lock",
-        [LQ_LOCKS_JSON_HISTORY] = "/v1/history", [LQ_LOCKS_JSON_ACTIVITY] = "/v1/activity",
-        [LQ_LOCKS_JSON_GRANTS] = "/v1/grants",   [LQ_LOCKS_JSON_REVOCATIONS] = "/v1/revocations"};
+    static const char *const paths[] = {[LQ_LOCKS_JSON_PAGE] = "/v1/locks",
+                                        [LQ_LOCKS_JSON_LOCK] = "/v1/lock",
+                                        [LQ_LOCKS_JSON_HISTORY] = "/v1/history",
+                                        [LQ_LOCKS_JSON_ACTIVITY] = "/v1/activity",
+                                        [LQ_LOCKS_JSON_GRANTS] = "/v1/grants",
+                                        [LQ_LOCKS_JSON_REVOCATIONS] = "/v1/revocations",
+                                        [LQ_LOCKS_JSON_RESERVATIONS] = "/v1/reservations"};
     struct lq_query query = {.route = route, .key = key};
 
     (void)snprintf(query.path, sizeof query.path, "%s", paths[route]);

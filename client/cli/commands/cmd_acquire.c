@@ -6,24 +6,27 @@
 
 #include <unistd.h>
 
-static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
+static bool print(const struct lq_cli *cli, const struct lq_held_locks *locks)
 {
+    const struct lq_held_lock *held = &locks->items[0];
     char lease[LQ_OUT_LEASE_MAX];
 
     if (cli->json) {
         json_t *object = lq_out_object(cli, "acquired");
         lq_json_set_text(object, "key", held->key);
         lq_out_set_token(object, held->token);
-        lq_out_set_slot(object, cli, held->slot);
+        lq_out_set_slots(object, cli, locks->slots);
         lq_out_set_lease(object, held->lease_ms);
         lq_out_set_end(object, held->ends_ms);
         return lq_out_print(stdout, object);
     }
     lq_out_lease_text(held->lease_ms, held->ends_ms, lease, sizeof lease);
     /* Standard output gets only the token, so that token=$(loquet acquire KEY) works. A pool's
-     * item follows it on the same line, for `read -r token item`. */
+     * items follow it on the same line, for `read -r token items`. */
     (void)printf("%llu%s%s\n", (unsigned long long)held->token, cli->pool != NULL ? " " : "",
-                 cli->pool != NULL ? lq_pool_option_item(cli->pool, held->slot) : "");
+                 cli->pool != NULL
+                     ? lq_pool_option_join(cli->pool->items, locks->slots, lq_cli_count(cli), ',')
+                     : "");
     if (fflush(stdout) != 0) {
         return false;
     }
@@ -63,11 +66,13 @@ static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver
 /* Prints the token. From then on, whoever reads the output is responsible for the lock. Releases
  * the lock if printing fails or a signal arrives. */
 static enum lq_exit deliver_token(const struct lq_cli *cli, struct lq_driver *driver,
-                                  const struct lq_signals *signals, const struct lq_held_lock *held)
+                                  const struct lq_signals *signals,
+                                  const struct lq_held_locks *locks)
 {
+    const struct lq_held_lock *held = &locks->items[0];
     int signal = lq_signals_await_output(signals, STDOUT_FILENO);
 
-    if (signal == 0 && !print(cli, held)) {
+    if (signal == 0 && !print(cli, locks)) {
         return release_unprinted(driver, held);
     }
     signal = signal != 0 ? signal : lq_signals_read(signals);
@@ -85,7 +90,7 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
         return code;
     }
     if (lq_acquisition_run(cli, &driver, &signals, &locks, &code)) {
-        code = deliver_token(cli, &driver, &signals, &locks.items[0]);
+        code = deliver_token(cli, &driver, &signals, &locks);
     }
     lq_driver_done(&driver);
     (void)close(signals.fd);

@@ -34,7 +34,8 @@ enum lq_exit lq_cmd_check(const struct lq_cli *cli)
     struct lq_single_request_response response;
     enum lq_exit code;
 
-    if (!lq_single_request_parse_lock(cli, &held)) {
+    if (!lq_single_request_parse_token(cli, &held.token) ||
+        !lq_single_request_parse_lock(cli, &held)) {
         return LQ_EXIT_USAGE;
     }
     code = lq_single_request(cli, LQ_GOAL_CHECK, &held, &response);

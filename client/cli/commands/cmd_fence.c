@@ -124,7 +124,7 @@ static enum lq_exit check_and_run(const struct lq_cli *cli, int fd, uint64_t tok
 enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
 {
     uint64_t token = 0;
-    const char *text = cli->arguments[0], *problem = lq_number_token(text, &token);
+    const char *text = cli->arguments[0], *problem = lq_number_grant(text, &token);
     char hint[LQ_TEXT_HINT_MAX];
     enum lq_exit code;
     int fd = -1, error;

@@ -13,6 +13,7 @@
 #include "lq_lock_tables.h"
 #include "lq_output.h"
 #include "lq_prompt.h"
+#include "lq_reservation_format.h"
 #include "lq_single_request.h"
 #include "lq_status_parser.h"
 #include "lq_time.h"
@@ -64,6 +65,15 @@ static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
                        lq_format_text(job->source->as_of.not_ready).text);
 }
 
+static void print_reservations(FILE *stream, const struct job *job,
+                               struct lq_locks_json_reservations reservations)
+{
+    if (reservations.total > 0) {
+        (void)fprintf(stream, "Reservations stay until loquet unreserve lifts them:\n");
+        lq_reservation_format_print(stream, job->key, reservations);
+    }
+}
+
 static enum lq_exit report_not_held(const struct job *job)
 {
     enum lq_exit code =
@@ -77,11 +87,18 @@ static enum lq_exit report_not_held(const struct job *job)
 static enum lq_exit report_free(const struct job *job)
 {
     bool is_pattern = strchr(job->key, '*') != NULL || job->key[strlen(job->key) - 1] == '/';
-    return lq_out_fail(job->cli, "free", LQ_EXIT_NOT_HELD, "nothing was released: %s is not held%s",
-                       lq_format_key(job->key).text,
-                       is_pattern ? ". A key is not a pattern: to release all keys that start "
-                                    "with some text, use --prefix TEXT, without a *"
-                                  : "");
+    json_t *more = json_object();
+
+    lq_report_set_reservations(more, job->lock.reservations);
+    (void)lq_out_fail_more(job->cli, "free", LQ_EXIT_NOT_HELD, more,
+                           "nothing was released: %s is not held%s", lq_format_key(job->key).text,
+                           is_pattern ? ". A key is not a pattern: to release all keys that start "
+                                        "with some text, use --prefix TEXT, without a *"
+                                      : "");
+    if (!job->cli->json) {
+        print_reservations(stderr, job, job->lock.reservations);
+    }
+    return LQ_EXIT_NOT_HELD;
 }
 
 static enum lq_exit report_multiple_holders(const struct job *job)
@@ -128,6 +145,7 @@ static void print_plan(FILE *stream, const struct job *job, const char *verb)
     } else {
         (void)fprintf(stream, "It has no waiters.\n");
     }
+    print_reservations(stream, job, lock->reservations);
     (void)fprintf(stream, "The holder is not stopped and may keep working until it notices.\n");
 }
 
@@ -140,6 +158,7 @@ static enum lq_exit report_dry_run(const struct job *job)
         return lq_out_end();
     }
     object = lq_out_object(job->cli, "preview");
+    lq_report_set_reservations(object, job->lock.reservations);
     LQ_CHECK(json_object_update(object, job->grant_fields) == 0);
     return lq_report_end_json(object);
 }
@@ -197,7 +216,7 @@ static enum lq_reply_force post(struct job *job)
     enum lq_reply_force reply;
 
     lq_query_text(&query, "key", job->key);
-    reply = lq_best_node_query_release(&job->selector, job->source, query.path, fields);
+    reply = lq_best_node_query_post(&job->selector, job->source, query.path, fields);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
         lq_best_node_query_record_failure(job->source);
     }
@@ -206,13 +225,18 @@ static enum lq_reply_force post(struct job *job)
 
 static enum lq_exit report_released(const struct job *job)
 {
+    struct lq_locks_json_reservations reservations;
     json_t *object;
+
+    (void)lq_locks_json_reservations(job->source->call.json, &reservations);
     if (!job->cli->json) {
         lq_out_line("released %s by force from %s, token %" PRIu64, lq_format_key(job->key).text,
                     job->who.text, job->token);
+        print_reservations(stdout, job, reservations);
         return lq_out_end();
     }
     object = lq_out_object(job->cli, "released");
+    lq_report_set_reservations(object, reservations);
     LQ_CHECK(json_object_update(object, job->grant_fields) == 0);
     return lq_report_end_json(object);
 }

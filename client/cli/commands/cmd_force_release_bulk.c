@@ -40,6 +40,7 @@ struct job {
     struct lq_release_preview preview;
     struct lq_format as_of;
     uint64_t released;
+    size_t n_reserved; /* reservations under the prefix */
     bool is_uncertain; /* the outcome of some release was not reported */
     struct lq_signals signals;
     struct lq_interrupt interrupt;
@@ -178,6 +179,9 @@ static json_t *result_fields(const struct job *job)
     lq_report_set(object, "holders", preview->holders);
     lq_json_set_number(object, "released", job->released);
     lq_json_set_bool(object, "exact", !job->is_uncertain);
+    if (job->n_reserved > 0) {
+        lq_json_set_number(object, "reserved", job->n_reserved);
+    }
     return object;
 }
 
@@ -245,7 +249,7 @@ static enum lq_reply_force post(struct job *job)
     json_t *fields = json_pack("{ss ss*}", "by", lq_client_name_user(), "reason", job->cli->reason);
 
     lq_query_text(&query, "all", job->cli->is_all_keys ? "true" : NULL);
-    return lq_best_node_query_release(&job->selector, job->source, query.path, fields);
+    return lq_best_node_query_post(&job->selector, job->source, query.path, fields);
 }
 
 /* Handles a request that returned no counts. */
@@ -362,6 +366,19 @@ static enum lq_exit release(struct job *job)
 
 /* ---- Entry point. */
 
+/* An operator who releases everything expects the keys to be usable afterward. */
+static void note_reservations(struct job *job)
+{
+    json_t *list = lq_best_node_query_reservations(&job->selector, job->source, job->cli->prefix);
+
+    job->n_reserved = json_array_size(list);
+    json_decref(list);
+    if (job->n_reserved > 0 && !job->cli->json) {
+        lq_out_warn("%s will stay until loquet unreserve; loquet locks lists them",
+                    lq_format_count(job->n_reserved, "reservation").text);
+    }
+}
+
 static enum lq_exit run(struct job *job)
 {
     const struct lq_cli *cli = job->cli;
@@ -370,6 +387,9 @@ static enum lq_exit run(struct job *job)
     if (!send_all(job, fetch_page)) {
         return lq_out_fail(cli, job->failure.result, job->failure.code, "nothing was released: %s",
                            job->failure.message);
+    }
+    if (cli->holder == NULL) {
+        note_reservations(job);
     }
     if (cli->is_dry_run) {
         return report_dry_run(job);

@@ -6,6 +6,7 @@
 #include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
+#include "lq_reservation_format.h"
 #include "lq_safe_text.h"
 
 #include <inttypes.h>
@@ -24,6 +25,8 @@ struct listing {
     uint64_t n_pages, n_locks;
     uint64_t first_index, first_time_ms, first_keys; /* values from the first page */
     struct lq_format outdated;                       /* warning if any page may be stale */
+    uint64_t n_printed;                              /* elements of "locks" in JSON */
+    json_t *unheld;                                  /* those of all pages, for JSON */
 };
 
 /* ---- Fetching pages. */
@@ -93,19 +96,35 @@ static bool has_caught_up(const struct listing *listing)
            listing->first_time_ms + held_ms < page->as_of.time_ms;
 }
 
+/* Returns the reservations that belong to the listing, or NULL if the query fails. They are not
+ * repeated after a cursor. */
+static json_t *fetch_reservations(const struct listing *listing)
+{
+    const struct lq_cli *cli = listing->cli;
+
+    return cli->after != NULL || cli->holder != NULL ||
+                   json_integer_value(json_object_get(listing->source->call.json, "reserved")) == 0
+               ? json_array()
+               : lq_best_node_query_reservations(&listing->selector, listing->source,
+                                                 listing->prefix);
+}
+
 /* ---- Printing. */
 
-static void print_json_page(const struct listing *listing)
+static void print_json_page(struct listing *listing)
 {
+    const json_t *locks = json_object_get(listing->source->call.json, "locks");
     json_t *part = json_object();
 
-    lq_report_set(part, "locks", json_object_get(listing->source->call.json, "locks"));
+    lq_report_set(part, "locks", locks);
+    (void)json_array_extend(listing->unheld, json_object_get(listing->source->call.json, "unheld"));
     if (listing->n_pages == 0) {
         (void)printf("{\"locks\": [");
-    } else if (listing->n_locks > 0 && listing->page.n > 0) {
+    } else if (listing->n_printed > 0 && json_array_size(locks) > 0) {
         (void)printf(", ");
     }
     lq_report_print_members(json_object_get(part, "locks"));
+    listing->n_printed += json_array_size(locks);
     json_decref(part);
 }
 
@@ -135,6 +154,7 @@ static bool print_page(struct listing *listing)
 
 static enum lq_exit end_json(const struct listing *listing, json_t *object)
 {
+    lq_report_set(object, "unheld", listing->unheld);
     lq_json_set_number(object, "first_index", listing->first_index);
     lq_json_set_bool(object, "outdated", listing->outdated.text[0] != '\0');
     (void)printf("], ");
@@ -161,7 +181,7 @@ static void print_nothing(const struct listing *listing)
                                                         : "");
 }
 
-static enum lq_exit end_text(const struct listing *listing)
+static enum lq_exit end_text(const struct listing *listing, const json_t *reservations)
 {
     const struct lq_locks_json_page *page = &listing->page;
     char after[LQ_TEXT_QUOTED_MAX];
@@ -169,6 +189,9 @@ static enum lq_exit end_text(const struct listing *listing)
     if (listing->n_locks == 0 && page->next[0] == '\0') {
         print_nothing(listing);
     }
+    lq_reservation_format_print(
+        stdout, NULL,
+        (struct lq_locks_json_reservations){reservations, json_array_size(reservations)});
     lq_out_line("%" PRIu64 " shown; in total %s and %s, %s", listing->n_locks,
                 lq_format_count(page->keys, "lock").text,
                 lq_format_count(page->waiters, "waiter").text,
@@ -186,6 +209,9 @@ static enum lq_exit end_text(const struct listing *listing)
                     after);
     }
     lq_report_warnings(&listing->selector, listing->source);
+    if (reservations == NULL) {
+        lq_out_warn("the reservations could not be read from %s", listing->source->address);
+    }
     if (page->as_of.is_ready && listing->outdated.text[0] != '\0') {
         lq_out_warn("on an earlier page: %s", listing->outdated.text);
     }
@@ -216,7 +242,7 @@ static enum lq_exit report_incomplete(const struct listing *listing)
 static enum lq_exit list(struct listing *listing)
 {
     static const char *const fields[] = {"keys", "waiters", "next", NULL};
-    json_t *object;
+    json_t *object, *reservations;
 
     for (bool has_next = true; has_next;) {
         if (!fetch(listing)) {
@@ -228,11 +254,15 @@ static enum lq_exit list(struct listing *listing)
             return LQ_EXIT_OUTPUT;
         }
     }
+    reservations = fetch_reservations(listing);
     if (!listing->cli->json) {
-        return end_text(listing);
+        enum lq_exit code = end_text(listing, reservations);
+        json_decref(reservations);
+        return code;
     }
     object = lq_report_object(listing->cli, "ok", listing->source);
     lq_report_copy_fields(object, listing->source->call.json, fields);
+    lq_json_set(object, "reservations", reservations != NULL ? reservations : json_null());
     return end_json(listing, object);
 }
 
@@ -258,7 +288,9 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
     listing.cli = cli;
     listing.prefix = prefix;
     (void)snprintf(listing.after, sizeof listing.after, "%s", cli->after == NULL ? "" : cli->after);
+    listing.unheld = json_array();
     code = list(&listing);
+    json_decref(listing.unheld);
     lq_best_node_query_done(&listing.selector);
     return code;
 }

@@ -2,6 +2,7 @@
  * servers cannot renew with the previous length, the default lease is used. */
 #include "lq_blocking_request.h"
 #include "lq_duration.h"
+#include "lq_holder_format.h"
 #include "lq_output.h"
 #include "lq_renewal_plan.h"
 #include "lq_single_request.h"
@@ -59,8 +60,8 @@ static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uin
     struct lq_holder holder;
 
     params.holder = &holder;
-    if (!lq_single_request_send(driver, &params, &response) || !holder.is_known ||
-        holder.holders != 1) {
+    if (!lq_single_request_send(driver, &params, &response) ||
+        lq_holder_format_holders(&holder) != 1) {
         return;
     }
     /* The lease was renewed about one round trip before this response, so add that time back. */

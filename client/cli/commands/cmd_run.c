@@ -27,17 +27,17 @@ static bool export_lock(const struct lq_held_lock *held, const char *suffix)
     return setenv(key_name, held->key, 1) == 0 && setenv(token_name, token, 1) == 0;
 }
 
-/* Sets LOQUET_SLOT and LOQUET_ITEM. Without a pool, removes those of an outer `loquet run`. */
-static bool export_slot(const struct lq_pool_option *pool, uint16_t slot)
+/* Sets LOQUET_SLOT, LOQUET_ITEM and, since an item may contain commas but no line feed, LOQUET_ITEMS.
+ * Without a pool, removes those of an outer `loquet run`. */
+static bool export_slots(const struct lq_pool_option *pool, const uint16_t *slots, size_t n)
 {
-    char number[8];
-
     if (pool == NULL) {
-        return unsetenv("LOQUET_SLOT") == 0 && unsetenv("LOQUET_ITEM") == 0;
+        return unsetenv("LOQUET_SLOT") == 0 && unsetenv("LOQUET_ITEM") == 0 &&
+               unsetenv("LOQUET_ITEMS") == 0;
     }
-    (void)snprintf(number, sizeof number, "%d", slot);
-    return setenv("LOQUET_SLOT", number, 1) == 0 &&
-           setenv("LOQUET_ITEM", lq_pool_option_item(pool, slot), 1) == 0;
+    return setenv("LOQUET_SLOT", lq_pool_option_join(NULL, slots, n, ','), 1) == 0 &&
+           setenv("LOQUET_ITEM", lq_pool_option_join(pool->items, slots, n, ','), 1) == 0 &&
+           setenv("LOQUET_ITEMS", lq_pool_option_join(pool->items, slots, n, '\n'), 1) == 0;
 }
 
 /* Exports the locks under their positions on the command line. Higher numbers are removed, because
@@ -57,7 +57,7 @@ static bool export_locks(const struct lq_run *run)
     (void)snprintf(number, sizeof number, "%zu", n_keys);
     return setenv("LOQUET_KEY_COUNT", number, 1) == 0 &&
            export_lock(&locks->items[locks->index_of[0]], "") &&
-           export_slot(run->cli->pool, locks->items[0].slot);
+           export_slots(run->cli->pool, locks->slots, lq_cli_count(run->cli));
 }
 
 enum lq_exit lq_cmd_run(const struct lq_cli *cli)

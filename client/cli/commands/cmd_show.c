@@ -5,6 +5,7 @@
 #include "lq_lock_query_output.h"
 #include "lq_lock_tables.h"
 #include "lq_output.h"
+#include "lq_reservation_format.h"
 #include "lq_safe_text.h"
 
 #include <inttypes.h>
@@ -43,7 +44,7 @@ static void print_title(const struct view *view)
     } else if (lock->limit > 1 && lock->limit != LQ_LOCKS_JSON_NONE) {
         lq_format_append(limit.text, sizeof limit.text, " (of at most %" PRIu64 ")", lock->limit);
     }
-    if (lock->holders == 0 && lock->waiters == 0) {
+    if (lock->holders == 0 && lock->waiters == 0 && lock->reservations.total == 0) {
         lq_format_append(title, sizeof title, "%s is free", key.text);
     } else {
         lq_format_append(title, sizeof title, "%s has %s%s and %s", key.text,
@@ -92,6 +93,12 @@ static void print_text(const struct view *view)
     const struct lq_locks_json_lock *lock = &view->lock;
 
     print_title(view);
+    if (lock->items != NULL) {
+        print_message("its pool has %s: %s",
+                      lq_format_count(json_array_size(lock->items), "item").text,
+                      lq_format_items(lock->items).text);
+    }
+    lq_reservation_format_print(stdout, view->cli->arguments[0], lock->reservations);
     (void)putchar('\n');
     lq_lock_tables_holders(stdout, lock->holding, lock->n_holding);
     end_list(view, lock->n_holding, lock->holders);
@@ -106,12 +113,13 @@ static void print_text(const struct view *view)
 
 static enum lq_exit print_json(const struct view *view)
 {
-    static const char *const of_lock[] = {"key",     "holders", "limit", "waiters",
-                                          "holding", "queue",   NULL};
+    static const char *const of_lock[] = {"key",   "holders", "limit",        "waiters",  "holding",
+                                          "queue", "pool",    "reservations", "reserved", NULL};
     static const char *const of_history[] = {"as_of",         "enabled", "more",   "reach_ms",
                                              "loss_reach_ms", "gaps",    "events", NULL};
+    const char *unheld = view->lock.reservations.total > 0 ? "reserved" : "free";
     json_t *object =
-        lq_report_object(view->cli, view->lock.holders > 0 ? "held" : "free", view->source);
+        lq_report_object(view->cli, view->lock.holders > 0 ? "held" : unheld, view->source);
     json_t *history = json_null();
 
     lq_report_copy_fields(object, view->source->call.json, of_lock);

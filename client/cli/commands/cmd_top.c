@@ -196,6 +196,7 @@ static enum lq_exit print_json(const struct top *top)
     lq_report_copy_fields(object, top->activity, fields);
     lq_json_set(object, "per_second", rates_of(&top->view.growth));
     lq_report_set(object, "longest_queues", json_object_get(top->queues, "locks"));
+    lq_report_set(object, "unheld", json_object_get(top->queues, "unheld"));
     lq_report_set(object, "longest_held", json_object_get(top->oldest, "locks"));
     return lq_report_end_json(object);
 }

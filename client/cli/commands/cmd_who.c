@@ -1,12 +1,16 @@
-/* `loquet who` shows the holders of a lock without trying to acquire it. */
+/* `loquet who` shows the holders and reservations of a lock without trying to acquire it. */
 #include "lq_blocking_request.h"
 #include "lq_columns.h"
 #include "lq_duration.h"
 #include "lq_error_exit.h"
+#include "lq_format.h"
 #include "lq_frame.h"
 #include "lq_holder_description.h"
 #include "lq_holder_format.h"
+#include "lq_lock_query_output.h"
 #include "lq_output.h"
+#include "lq_reservation_format.h"
+#include "lq_reservation_query.h"
 #include "lq_single_request.h"
 #include "lq_state_format.h"
 #include "lq_time.h"
@@ -14,16 +18,33 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Maximum number of holders shown. Each one takes a separate request. */
+/* Maximum number of holders shown, and of reservations. Each one takes a separate request. */
 #define HOLDERS_MAX 20
 
 struct holders {
     struct lq_holder items[HOLDERS_MAX]; /* oldest first */
+    struct loquet_items names[HOLDERS_MAX];
     size_t n;
+    struct lq_locks_json_reservations reservations;
     struct lq_key_state oldest; /* only its value is used, which is empty if unknown */
 };
 
 /* ---- Output. */
+
+/* Sets the holder's items, or else its slots. */
+static void set_items(char ret_cell[LQ_CELL_MAX], const struct lq_holder *holder,
+                      const struct loquet_items *items)
+{
+    json_t *object = lq_holder_format_object(holder, items);
+    struct lq_locks_json_slots slots;
+
+    (void)lq_locks_json_slots(object, &slots);
+    lq_columns_set(ret_cell, "%s",
+                   slots.items != NULL ? lq_format_items(slots.items).text
+                   : slots.n > 0       ? lq_format_slots(&slots).text
+                                       : "-");
+    json_decref(object);
+}
 
 static void fill_row(struct lq_row *row, const struct lq_holder *holder)
 {
@@ -44,15 +65,22 @@ static void fill_row(struct lq_row *row, const struct lq_holder *holder)
 
 static void print_table(const struct holders *holders)
 {
-    static const struct lq_column columns[] = {
-        {"HOLDER", false}, {"ADDRESS", false}, {"HELD FOR", true}, {"LEASE LEFT", true}};
+    static const struct lq_column columns[] = {{"HOLDER", false},
+                                               {"ADDRESS", false},
+                                               {"HELD FOR", true},
+                                               {"LEASE LEFT", true},
+                                               {"ITEM", false}};
     static struct lq_row rows[HOLDERS_MAX];
     const struct lq_holder *first = &holders->items[0];
+    bool has_slots = false;
 
     for (size_t i = 0; i < holders->n; i++) {
         fill_row(&rows[i], &holders->items[i]);
+        set_items(rows[i].cells[4], &holders->items[i], &holders->names[i]);
+        has_slots = has_slots || holders->items[i].count > 0;
     }
-    lq_columns_print(stdout, columns, sizeof columns / sizeof *columns, rows, holders->n);
+    lq_columns_print(stdout, columns, sizeof columns / sizeof *columns - !has_slots, rows,
+                     holders->n);
     if (first->holders > holders->n) {
         lq_out_line("and %zu more", first->holders - holders->n);
     }
@@ -61,28 +89,37 @@ static void print_table(const struct holders *holders)
         lq_text_quote(value, (const char *)holders->oldest.value, holders->oldest.value_len);
         (void)printf("value%s: %s\n", first->holders > 1 ? " of the oldest" : "", value);
     }
-    if (first->waiters > 0) {
-        lq_out_line("%" PRIu32 " %s", first->waiters, first->waiters == 1 ? "waits" : "wait");
-    }
 }
 
-static enum lq_exit print(const struct lq_cli *cli, const struct holders *holders)
+static enum lq_exit print_text(const struct lq_cli *cli, const struct holders *holders)
 {
-    json_t *object, *list;
+    uint32_t waiters = holders->items[0].waiters;
 
-    if (!cli->json) {
+    if (holders->n > 0) {
         print_table(holders);
-        return lq_out_end();
     }
-    object = lq_out_object(cli, "held");
-    list = json_array();
+    lq_reservation_format_print(stdout, cli->arguments[0], holders->reservations);
+    if (waiters > 0) {
+        lq_out_line("%" PRIu32 " %s", waiters, waiters == 1 ? "waits" : "wait");
+    }
+    return lq_out_end();
+}
+
+static enum lq_exit print_json(const struct lq_cli *cli, const struct holders *holders)
+{
+    json_t *object = lq_out_object(cli, holders->n > 0 ? "held" : "reserved"), *list = json_array();
+
     for (size_t i = 0; i < holders->n; i++) {
-        (void)json_array_append_new(list, lq_holder_format_object(&holders->items[i]));
+        (void)json_array_append_new(
+            list, lq_holder_format_object(&holders->items[i], &holders->names[i]));
     }
-    lq_state_format_set_value(json_array_get(list, 0), &holders->oldest);
+    if (holders->n > 0) {
+        lq_state_format_set_value(json_array_get(list, 0), &holders->oldest);
+    }
     lq_json_set_text(object, "key", cli->arguments[0]);
     lq_holder_format_count(object, &holders->items[0]);
     lq_json_set(object, "held_by", list);
+    lq_report_set_reservations(object, holders->reservations);
     return lq_out_end_json(object);
 }
 
@@ -120,13 +157,20 @@ static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
             lq_blocking_params(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS);
         params.index = i;
         params.holder = holder;
+        params.items = &ret_holders->names[i];
         if (!lq_single_request_send(driver, &params, ret_response)) {
             return false;
         }
-        holders = ret_response->outcome.result == LOQUET_ALIVE ? holder->holders : 0;
+        holders =
+            ret_response->outcome.result == LOQUET_ALIVE ? lq_holder_format_holders(holder) : 0;
         ret_holders->n += i < holders;
     }
-    if (ret_holders->n > 0 && ret_response->outcome.result == LOQUET_ALIVE) {
+    if (ret_response->outcome.result != LOQUET_ALIVE) {
+        return true;
+    }
+    ret_holders->reservations =
+        lq_reservation_query_run(driver, key.key, &ret_holders->items[0], HOLDERS_MAX);
+    if (ret_holders->n > 0) {
         query_value(cli, driver, ret_holders);
     }
     return true;
@@ -147,7 +191,11 @@ enum lq_exit lq_cmd_who(const struct lq_cli *cli)
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    return holders.n > 0
-               ? print(cli, &holders)
-               : lq_out_fail(cli, "free", LQ_EXIT_NOT_HELD, "'%s' is not held", cli->arguments[0]);
+    if (holders.n == 0 && holders.reservations.total == 0) {
+        code = lq_out_fail(cli, "free", LQ_EXIT_NOT_HELD, "'%s' is not held", cli->arguments[0]);
+    } else {
+        code = cli->json ? print_json(cli, &holders) : print_text(cli, &holders);
+    }
+    lq_reservation_query_free(holders.reservations);
+    return code;
 }

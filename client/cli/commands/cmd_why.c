@@ -11,6 +11,7 @@
 #include "lq_lock_query_output.h"
 #include "lq_loss_reason.h"
 #include "lq_output.h"
+#include "lq_reservation_format.h"
 #include "lq_single_request.h"
 
 /* Each node gets up to three history queries: recent events, losses, and the events of
@@ -127,6 +128,7 @@ static enum lq_exit print_text(const struct inquiry *inquiry)
     enum lq_exit written;
 
     (void)puts(inquiry->loss.sentence);
+    lq_reservation_format_print(stdout, inquiry->facts.key, inquiry->lock.reservations);
     written = lq_out_end();
     if (!inquiry->best.as_of.is_ready) {
         lq_out_warn("%s", lq_format_outdated(&inquiry->best.as_of).text);
@@ -180,6 +182,7 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     set_event(object, "event", loss->event);
     set_event(object, "late_renewal", loss->late);
     set_event(object, "next", loss->next);
+    lq_report_set_reservations(object, inquiry->lock.reservations);
     lq_json_set(object, "left_out", left_out(&inquiry->selector));
     if (loss->end == LQ_LOSS_REASON_UNKNOWN) {
         lq_json_set_number(object, "exit", LQ_EXIT_UNKNOWN);

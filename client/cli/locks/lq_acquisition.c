@@ -6,7 +6,9 @@
 #include "lq_error_exit.h"
 #include "lq_key_set.h"
 #include "lq_limits.h"
+#include "lq_mem.h"
 #include "lq_output.h"
+#include "lq_pool_items.h"
 #include "lq_time.h"
 #include "lq_wait_notes.h"
 
@@ -22,7 +24,8 @@ struct acquisition {
     int signal;      /* the first signal received, or 0 */
     uint64_t end_ms; /* exit deadline; LQ_NEVER until a signal arrives */
     struct lq_wait_notes notes;
-    struct lq_holder holder;     /* the current holder, if the lock was not granted */
+    struct lq_pool_request pool;
+    struct lq_error_exit_blocker blocker; /* valid if the lock was not granted */
     struct lq_held_locks *locks; /* the keys; their grants are valid once all are acquired */
     size_t failed;               /* index in `locks` of the key that was not acquired */
 };
@@ -72,7 +75,6 @@ static void store_locks(struct lq_held_locks *ret_locks, const struct lq_key_set
                                                     .sent_ms = member->grant.sent_ms,
                                                     .ends_ms = member->grant.ends_ms,
                                                     .lease_ms = lease_ms,
-                                                    .slot = member->grant.slot,
                                                     .has_stray = member->grant.n_stray > 0,
                                                     .key_len = (uint32_t)member->key_len};
         memcpy(ret_locks->items[i].key, member->key, member->key_len);
@@ -87,22 +89,21 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     const struct lq_cli *cli = acquisition->cli;
     struct lq_driver *driver = acquisition->driver;
     struct lq_key_set *set = new_key_set(cli);
-    static struct lq_pool_request pool = {.count = 1};
     struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
                                        .lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms
                                                                                 : cli->lease_ms,
                                        .wait_ms = wait_ms,
                                        .redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms,
                                        .limit = lq_cli_limit(cli),
-                                       .pool = cli->pool != NULL ? &pool : NULL,
+                                       .pool = cli->pool != NULL ? &acquisition->pool : NULL,
                                        .value = cli->value,
                                        .value_len = strlen(cli->value),
-                                       .holder = &acquisition->holder};
+                                       .holder = &acquisition->blocker.holder,
+                                       .items = &acquisition->blocker.items};
     struct lq_operation_outcome outcome;
     struct lq_operation *request;
     struct loquet_why unused;
 
-    pool.digest = cli->pool != NULL ? cli->pool->digest : 0;
     lq_key_set_prepare(set, &params);
     if (cli->is_wait_endless) {
         lq_campaign_prepare(&params, now_ms);
@@ -124,6 +125,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
         set->members[0].grant = outcome;
     }
     store_locks(acquisition->locks, set, params.lease_ms);
+    memcpy(acquisition->locks->slots, acquisition->pool.slots, sizeof acquisition->pool.slots);
     acquisition->failed = set->failed;
     lq_key_set_free(set);
     return outcome;
@@ -257,7 +259,7 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
     narrowed.arguments = arguments;
     narrowed.n_arguments = 1;
     if (acquisition->signal == 0) {
-        return lq_error_exit_acquire(cli, acquisition->driver, outcome, &acquisition->holder);
+        return lq_error_exit_acquire(cli, acquisition->driver, outcome, &acquisition->blocker);
     }
     if (poll(&pollfd, 1, 0) == 0) {
         return code;
@@ -290,15 +292,23 @@ bool lq_acquisition_run(const struct lq_cli *cli, struct lq_driver *driver,
                                       .end_ms = LQ_NEVER,
                                       .locks = ret_locks};
     struct lq_operation_outcome outcome;
+    uint8_t *list = NULL;
 
     if (acquisition.alarm_fd < 0) {
         *ret_code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
         return false;
     }
+    if (cli->pool != NULL) {
+        acquisition.pool.digest = cli->pool->digest;
+        acquisition.pool.count = (uint8_t)lq_cli_count(cli);
+        acquisition.pool.list = list =
+            lq_pool_items_list(cli->pool->items, cli->pool->size, &acquisition.pool.list_len);
+    }
     lq_wait_notes_init(&acquisition.notes, cli, driver);
     outcome = acquire_with_retries(&acquisition);
     lq_wait_notes_done(&acquisition.notes, &outcome);
     (void)close(acquisition.alarm_fd);
+    lq_free(list);
     if (outcome.result == LOQUET_ACQUIRED) {
         if (ret_locks->items[0].has_stray && !cli->command->runs_command) {
             /* An unanswered renewal may still reach a server and shorten the lease. The script that

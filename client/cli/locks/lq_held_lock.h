@@ -10,7 +10,6 @@ struct lq_held_lock {
     uint64_t ends_ms;  /* conservative expiry time, or 0 if unknown */
     uint32_t lease_ms; /* 0 if unknown */
     bool has_stray;    /* an unanswered renewal may still arrive and shorten the lease */
-    uint16_t slot;     /* valid only for a lock that was acquired with --pool */
     uint32_t key_len;
     char key[LOQUET_KEY_MAX + 1]; /* NUL-terminated */
 };
@@ -20,6 +19,7 @@ struct lq_held_locks {
     size_t n;
     struct lq_held_lock items[LOQUET_KEYS_MAX]; /* distinct, in the order of their grants */
     uint8_t index_of[LOQUET_KEYS_MAX];          /* for each lq_cli_key, its index in `items` */
+    uint16_t slots[LOQUET_COUNT_MAX]; /* with a pool: the lq_cli_count slots of the only key */
 };
 
 #endif

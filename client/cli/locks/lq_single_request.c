@@ -16,7 +16,7 @@ bool lq_single_request_parse_lock(const struct lq_cli *cli, struct lq_held_lock 
     const char *key = cli->arguments[0], *text = cli->arguments[1];
     char hint[LQ_TEXT_HINT_MAX];
     uint64_t token;
-    const char *problem = lq_number_token(text, &token);
+    const char *problem = lq_number_grant(text, &token);
 
     if (problem != NULL) {
         lq_text_non_ascii_hint(hint, sizeof hint, text);
@@ -54,7 +54,7 @@ static enum lq_exit report_not_held(const struct lq_cli *cli)
                       "this token does not hold '%s': it was released, or its lease expired%s%s",
                       cli->arguments[0], warning == NULL ? "" : ". The key ",
                       warning == NULL ? "" : warning);
-    if (cli->n_arguments > 1 && lq_number_token(cli->arguments[1], &token) == NULL) {
+    if (cli->n_arguments > 1 && lq_number_grant(cli->arguments[1], &token) == NULL) {
         lq_out_note_why(cli, cli->arguments[0], token);
     }
     return LQ_EXIT_NOT_HELD;

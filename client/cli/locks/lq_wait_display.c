@@ -58,18 +58,28 @@ void lq_wait_display_init(struct lq_wait_display *display, const struct lq_cli *
 
 /* ---- Queries. */
 
-static void start_query(struct lq_wait_display *display, uint64_t now_ms)
+static void submit(struct lq_wait_display *display)
 {
+    bool is_reservation = display->is_querying_reservation;
     struct lq_request_params params = {.goal = LQ_GOAL_WHO,
                                        .key = display->key,
                                        .key_len = strlen(display->key),
-                                       .holder = &display->response,
-                                       .deadline_ms = now_ms + LQ_REQUEST_TIMEOUT_MS};
+                                       .is_reservation = is_reservation,
+                                       .holder = is_reservation ? &display->reservation
+                                                                : &display->response,
+                                       .items = &display->reserved_item,
+                                       .deadline_ms = lq_time_now_ms() + LQ_REQUEST_TIMEOUT_MS};
     struct loquet_why unused;
 
+    LQ_CHECK(lq_driver_submit(&display->querier, &params, &unused) != NULL); /* the key is valid */
+}
+
+static void start_query(struct lq_wait_display *display, uint64_t now_ms)
+{
     lq_blocking_open_beside(&display->querier, display->acquirer,
                             &display->acquirer->cluster.endpoints);
-    LQ_CHECK(lq_driver_submit(&display->querier, &params, &unused) != NULL); /* the key is valid */
+    display->is_querying_reservation = false;
+    submit(display);
     display->sent_ms = now_ms;
     display->query_ms = LQ_NEVER;
 }
@@ -82,6 +92,22 @@ static void stop_query(struct lq_wait_display *display)
     }
 }
 
+/* Returns true if the status has changed. A reserved item delays only a client with a pool. */
+static bool update_status(struct lq_wait_display *display, uint64_t now_ms)
+{
+    const struct lq_holder *first = &display->reservation;
+    bool is_delayed = display->is_querying_reservation && first->reason[0] != '\0' &&
+                      (first->count == 0 || display->cli->pool != NULL);
+    struct lq_locks_json_reservation reservation = {
+        .item = display->reserved_item.count > 0 ? display->reserved_item.names[0] : "",
+        .by = first->name,
+        .reason = first->reason,
+        .slot = first->count > 0 ? first->slots[0] : LQ_LOCKS_JSON_NONE};
+
+    return lq_wait_status_update(&display->status, &display->response,
+                                 is_delayed ? &reservation : NULL, display->sent_ms, now_ms);
+}
+
 static void finish_query(struct lq_wait_display *display,
                          const struct lq_operation_outcome *outcome, uint64_t now_ms)
 {
@@ -90,8 +116,7 @@ static void finish_query(struct lq_wait_display *display,
 
     if (outcome->result != LOQUET_ALIVE) {
         display->status = (struct lq_wait_status){0};
-    } else if (lq_wait_status_update(&display->status, &display->response, display->sent_ms,
-                                     now_ms)) {
+    } else if (update_status(display, now_ms)) {
         display->draw_ms = now_ms;
     }
     display->cannot_query = outcome->result == LOQUET_INVALID || outcome->result == LOQUET_DENIED ||
@@ -107,9 +132,13 @@ static void query(struct lq_wait_display *display)
     if (lq_time_now_ms() >= display->query_ms && !display->cannot_query) {
         start_query(display, lq_time_now_ms());
     }
-    if (display->sent_ms != LQ_NEVER) {
-        lq_driver_step(&display->querier);
-        if (lq_driver_take(&display->querier, &outcome)) {
+    while (display->sent_ms != LQ_NEVER &&
+           (lq_driver_step(&display->querier), lq_driver_take(&display->querier, &outcome))) {
+        if (outcome.result == LOQUET_ALIVE && display->response.reservations > 0 &&
+            !display->is_querying_reservation) {
+            display->is_querying_reservation = true;
+            submit(display);
+        } else {
             finish_query(display, &outcome, lq_time_now_ms());
         }
     }

@@ -25,6 +25,9 @@ struct lq_wait_display {
     uint64_t began_ms, query_ms, draw_ms; /* the start of the wait; the next query and output */
     struct lq_driver querier;             /* initialized only during a query */
     struct lq_holder response;
+    struct lq_holder reservation; /* the first one; queried after a response that counts any */
+    struct loquet_items reserved_item;
+    bool is_querying_reservation;
     uint64_t sent_ms; /* of the query in progress, or LQ_NEVER */
     bool cannot_query;
     bool is_drawn; /* the cursor is on the live line */

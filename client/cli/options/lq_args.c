@@ -1,15 +1,23 @@
 #include "lq_args.h"
 
 #include "lq_config_defaults.h"
+#include "lq_duration.h"
 #include "lq_flags.h"
 #include "lq_key.h"
+#include "lq_limits.h"
+#include "lq_number.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
 #include "lq_time.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+
+/* Tokens are times in microseconds, so a number above this is a token and not an item. */
+#define TOKEN_MIN 1000000000000000
 
 /* ---- Option and command lookup. */
 
@@ -122,9 +130,10 @@ static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;
     const char *pool_hint =
-        cli->pool == NULL ? ""
-        : is_too_many     ? "; --pool takes its items as one argument, as in --pool gpu0,gpu1"
-                          : "; a pool needs both items and a key, as in --pool gpu0,gpu1 gpus";
+        is_too_many && cli->command->takes_grant ? "; put what acquire printed in quotes"
+        : cli->pool == NULL                      ? ""
+        : is_too_many ? "; --pool takes its items as one argument, as in --pool gpu0,gpu1"
+                      : "; a pool needs both items and a key, as in --pool gpu0,gpu1 gpus";
     char message[1000], hint[LQ_TEXT_HINT_MAX] = "";
     for (int i = 0; i < cli->n_arguments && hint[0] == '\0'; i++) {
         if (lq_text_has_unicode_dash(cli->arguments[i])) {
@@ -153,16 +162,16 @@ static bool reject_key(struct lq_cli *cli, const char *key)
 
 /* ---- Parsing. */
 
-/* Returns true if the word after --also, --pool, --value or --command is "--" or an option, as when
- * a shell variable is unset. Accepting it would run without the intended key, pool, value or
- * command. Other options accept any word, and all but --pool a short option, because scripts may
- * rely on that. */
+/* Returns true if the word after --also, --value, --command or an option about pools is "--" or an
+ * option, as when a shell variable is unset. Accepting it would run without the intended key, pool,
+ * value or command. Other options accept any word, and the first three a short option, because
+ * scripts may rely on that. */
 static bool is_value_missing(const struct lq_cli_option *option, const char *word)
 {
     const char *unused;
     bool is_option = strcmp(word, "--") == 0 || option_of(word, &unused) != NULL;
 
-    if (strcmp(option->name, "pool") == 0) {
+    if ((option->set & (LQ_CLI_POOL | LQ_CLI_ITEM)) != 0) {
         return is_option;
     }
     return (strcmp(option->name, "also") == 0 || strcmp(option->name, "value") == 0 ||
@@ -256,6 +265,79 @@ static bool check_sharing(struct lq_cli *cli)
                             "another, and pass --pool to the inner one");
 }
 
+/* Validates --count for the commands that acquire. */
+static bool check_count(struct lq_cli *cli)
+{
+    char message[100];
+
+    if (cli->count == 0 || (cli->command->options & LQ_CLI_POOL) == 0) {
+        return true;
+    }
+    if (cli->pool == NULL) {
+        return usage_error(cli, "--count needs --pool or --pool-file");
+    }
+    if (cli->count > cli->pool->size) {
+        (void)snprintf(message, sizeof message, "--count %u exceeds the size of the pool, %zu",
+                       cli->count, cli->pool->size);
+        return usage_error(cli, message);
+    }
+    return cli->count <= LQ_POOL_COUNT_MAX || usage_error(cli, "the maximum of --count is 64");
+}
+
+static bool is_executable(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & 0111) != 0;
+}
+
+/* Returns true if a shell would find a program for `word`. */
+static bool is_program(const char *word)
+{
+    const char *folder = getenv("PATH");
+    char path[PATH_MAX];
+
+    if (strchr(word, '/') != NULL) {
+        return is_executable(word);
+    }
+    for (; folder != NULL && *folder != '\0'; folder += *folder == ':') {
+        int len = (int)strcspn(folder, ":");
+        if (snprintf(path, sizeof path, "%.*s/%s", len, folder, word) < PATH_MAX &&
+            is_executable(path)) {
+            return true;
+        }
+        folder += len;
+    }
+    return false;
+}
+
+/* Refuses `run --pool $UNSET KEY -- nice ./job`, which would run the job on an item named KEY, under the
+ * key "nice". Call this if the key follows "--". */
+static bool check_key_after_dashes(struct lq_cli *cli)
+{
+    if (cli->pool == NULL || !cli->pool->is_one_word || !cli->command->runs_command ||
+        !is_program(cli->arguments[0])) {
+        return true;
+    }
+    return reject(cli, "the key", cli->arguments[0],
+                  "it is a program, so the value of --pool may be missing; a pool needs both items "
+                  "and a key, as in --pool gpu0,gpu1 gpus. If this is the key, put it before --");
+}
+
+/* Returns true if the words after KEY TOKEN can be the items of a line from `loquet acquire` that the
+ * shell has split. A second token must not be ignored, nor a time that was meant as the new lease. */
+static bool are_items(const struct lq_cli *cli)
+{
+    uint64_t number;
+
+    for (int i = 2; i < cli->n_arguments; i++) {
+        if (lq_number_grant(cli->arguments[i], &number) == NULL && number > TOKEN_MIN) {
+            return false;
+        }
+    }
+    return (cli->command->options & LQ_CLI_LEASE) == 0 ||
+           !lq_duration_parse(cli->arguments[2], LQ_DURATION_MAX_MS, &number);
+}
+
 /* Validates the positional arguments. */
 static bool check_arguments(struct lq_cli *cli)
 {
@@ -265,7 +347,7 @@ static bool check_arguments(struct lq_cli *cli)
     if ((cli->command->options & LQ_CLI_FORCE) != 0 && (lq_cli_is_bulk(cli) || cli->up_to != 0)) {
         return check_bulk(cli);
     }
-    if (n < wanted || is_too_many) {
+    if (n < wanted || (is_too_many && !(cli->command->takes_grant && are_items(cli)))) {
         return reject_count(cli, is_too_many);
     }
     for (size_t i = 0; cli->command->has_key && i <= cli->n_also; i++) {
@@ -309,7 +391,7 @@ static size_t title_cap(int argc, char **argv)
 bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
 {
     struct lq_cli *cli = ret_cli;
-    bool options = true;
+    bool options = true, is_key_after_dashes = false;
     int at, command_at = 0;
 
     *cli = (struct lq_cli){.began_ms = lq_time_now_ms(),
@@ -330,6 +412,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     for (at = 1; at < argc && !cli->help; at++) {
         if (options && strcmp(argv[at], "--") == 0) {
             options = false;
+            is_key_after_dashes = cli->n_arguments == 0;
         } else if (options && argv[at][0] == '-' && argv[at][1] != '\0') {
             if (!parse_option(cli, argv, &at)) {
                 return false;
@@ -356,11 +439,12 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
     if (cli->command == NULL) {
         return usage_error(cli, "no command given");
     }
-    if (!check_sharing(cli)) {
+    if (!check_sharing(cli) || !check_count(cli)) {
         return false;
     }
     if (cli->is_wait_endless && (cli->command->options & LQ_CLI_VALUE) == 0) {
         return usage_error(cli, "only acquire and run support --wait forever");
     }
-    return (cli->shell_command == NULL || expand_shell_command(cli)) && check_arguments(cli);
+    return (cli->shell_command == NULL || expand_shell_command(cli)) && check_arguments(cli) &&
+           (!is_key_after_dashes || check_key_after_dashes(cli));
 }

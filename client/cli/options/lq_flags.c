@@ -6,6 +6,7 @@
 #include "lq_limits.h"
 #include "lq_locks_parser.h"
 #include "lq_number.h"
+#include "lq_pool_file.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -137,6 +138,17 @@ static const char *parse_pool(struct lq_cli *cli, const char *value)
     return lq_pool_option_parse(value, &pool);
 }
 
+static const char *parse_pool_file(struct lq_cli *cli, const char *value)
+{
+    static struct lq_pool_option pool;
+
+    if (cli->pool != NULL) {
+        return "only one pool is allowed";
+    }
+    cli->pool = &pool;
+    return lq_pool_file_read(value, &pool);
+}
+
 static const char *parse_seconds(struct lq_cli *cli, const char *value)
 {
     uint64_t time_ms;
@@ -257,7 +269,17 @@ const struct lq_cli_option lq_cli_options[] = {
     {"pool", "ITEMS",
      "take one of these comma-separated items, such as gpu0,gpu1,gpu2; a single number is a size, "
      "and gives a slot from 0",
-     LQ_CLI_LIMIT_QUIET, OWN(parse_pool)},
+     LQ_CLI_POOL, OWN(parse_pool)},
+    {"pool-file", "FILE",
+     "like --pool, with one item per line; blank lines and lines that start with # are skipped, "
+     "and "
+     "- is standard input",
+     LQ_CLI_POOL, OWN(parse_pool_file)},
+    {"count", "N",
+     "take N items of the pool together, up to 64 (default 1); top: print N reports, then exit",
+     LQ_CLI_COUNT, COUNT(count, 1, UINT32_MAX), .invalid = "expected an integer of at least 1"},
+    {"item", "NAME", "select this item of the key's pool, or for a size, this slot", LQ_CLI_ITEM,
+     LINE(item, LQ_POOL_ITEM_MAX, "expected 1 to 255 bytes of UTF-8 without line feeds")},
     {"value", "TEXT", "publish up to 1024 bytes with the lock, such as the leader's address",
      LQ_CLI_VALUE, OWN(parse_value)},
     {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,
@@ -305,8 +327,6 @@ const struct lq_cli_option lq_cli_options[] = {
     {"interval", "TIME", "time between refreshes (default 1)", LQ_CLI_TOP,
      TIME(interval_ms, LQ_CLI_INTERVAL_MIN_MS, DAY_MS, AT_MOST_A_DAY),
      .too_small = "the minimum is 0.1 seconds"},
-    {"count", "N", "print N reports in sequence, then exit", LQ_CLI_TOP,
-     COUNT(count, 1, UINT32_MAX)},
     {"prefix", "TEXT", "release the keys that start with TEXT", LQ_CLI_FORCE,
      LINE(prefix, LOQUET_KEY_MAX, EXPECTED_KEY),
      .too_small = "an empty prefix would match every key; if you mean that, use --all-keys"},
@@ -320,7 +340,8 @@ const struct lq_cli_option lq_cli_options[] = {
     {"up-to", "TOKEN", "keep grants with a higher token (default: the last one at the preview)",
      LQ_CLI_FORCE, OWN(parse_up_to)},
     {"dry-run", NULL, "only show what would be released", LQ_CLI_FORCE, SWITCH(is_dry_run)},
-    {"reason", "TEXT", "reason for the forced release or revocation, which the servers record",
+    {"reason", "TEXT",
+     "reason for the forced release, reservation or revocation, which the servers record",
      LQ_CLI_REASON, UTF8(reason, LQ_CLI_REASON_BYTES, "expected at most 200 bytes of UTF-8")},
     {"certificate", "FILE", "select the key of the first certificate in this PEM file",
      LQ_CLI_CERTIFICATE, PATH(certificate)},

@@ -45,29 +45,43 @@ static const char *explain_token(const char *at)
     if (strpbrk(at, DIGITS) == at && is_end(at + strspn(at, DIGITS "+-.eE"))) {
         return "it looks like a floating-point number, which may be rounded; store tokens as text";
     }
-    /* Up to three digits before a space are more likely a group of thousands. */
-    if (strspn(at, DIGITS) > 3 && at[strspn(at, DIGITS)] == ' ') {
-        return "pass only the number that acquire printed, without the item of a pool after it";
-    }
     return "a token is the decimal number that acquire printed";
+}
+
+static const char *read_token(const char *digits, uint64_t *ret_token)
+{
+    unsigned long long token;
+
+    errno = 0;
+    token = strtoull(digits, NULL, 10);
+    if (errno != 0) {
+        return "it does not fit in 64 bits";
+    }
+    *ret_token = token;
+    return NULL;
 }
 
 const char *lq_number_token(const char *text, uint64_t *ret_token)
 {
     const char *at = text + strspn(text, BLANKS);
     size_t len = strspn(at, DIGITS);
-    unsigned long long token;
 
-    if (len == 0 || !is_end(at + len)) {
-        return explain_token(at);
+    return len > 0 && is_end(at + len) ? read_token(at, ret_token) : explain_token(at);
+}
+
+const char *lq_number_grant(const char *text, uint64_t *ret_token)
+{
+    const char *at = text + strspn(text, BLANKS);
+    size_t len = strspn(at, DIGITS);
+
+    if (len > 0 && !is_end(at + strcspn(at, "\r\n"))) {
+        return "it has several lines; pass only the one that acquire printed for this lock";
     }
-    errno = 0;
-    token = strtoull(at, NULL, 10);
-    if (errno != 0) {
-        return "it does not fit in 64 bits";
+    /* Up to three digits before further digits are more likely a group of thousands. */
+    if (len == 0 || at[len] != ' ' || (len <= 3 && strspn(at + len + 1, DIGITS) > 0)) {
+        return lq_number_token(text, ret_token);
     }
-    *ret_token = token;
-    return NULL;
+    return read_token(at, ret_token);
 }
 
 bool lq_number_is_word(const char *text, const char *word)

@@ -13,6 +13,9 @@ bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value);
  * or an error message. */
 const char *lq_number_token(const char *text, uint64_t *ret_token);
 
+/* Like lq_number_token, for a line that `loquet acquire` printed: a space and items may follow the token. */
+const char *lq_number_grant(const char *text, uint64_t *ret_token);
+
 /* Returns true if `text` is `word`, in any case and with any whitespace around it. */
 bool lq_number_is_word(const char *text, const char *word);
 

@@ -1,11 +1,13 @@
 #include "lq_pool_option.h"
 
+#include "lq_check.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_number.h"
 #include "lq_pool_items.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unictype.h>
 #include <unistr.h>
@@ -260,6 +262,7 @@ const char *lq_pool_option_parse(const char *text, struct lq_pool_option *ret_po
         problem = "expected a size, or items separated by commas";
     } else if (!has_final_comma) {
         problem = disambiguate(trimmed, &pool);
+        pool.is_one_word = pool.items != NULL && strcmp(pool.items[0], trimmed) == 0;
     }
     lq_free(copy);
     problem = problem != NULL ? problem : check_punctuation(&pool);
@@ -272,10 +275,97 @@ const char *lq_pool_option_parse(const char *text, struct lq_pool_option *ret_po
     return NULL;
 }
 
-const char *lq_pool_option_item(const struct lq_pool_option *pool, uint16_t slot)
-{
-    static char number[8];
+/* ---- Files. */
 
-    (void)snprintf(number, sizeof number, "%d", slot);
-    return pool->items != NULL ? pool->items[slot] : number;
+/* Returns a copy of the file as UTF-8 with a final NUL, or NULL if it is not text. Windows PowerShell
+ * writes UTF-16. */
+static char *decode(const uint8_t *bytes, size_t len)
+{
+    bool is_big_endian = len >= 2 && bytes[0] == 0xfe && bytes[1] == 0xff;
+    uint8_t *converted = NULL;
+    char *text = NULL;
+
+    if (len % 2 == 0 && (is_big_endian || (len >= 2 && bytes[0] == 0xff && bytes[1] == 0xfe))) {
+        uint16_t *units = lq_malloc(len);
+        for (size_t i = 0; i < len; i += 2) {
+            units[i / 2] = (uint16_t)(bytes[i + !is_big_endian] << 8 | bytes[i + is_big_endian]);
+        }
+        bytes = converted = u16_to_u8(units, len / 2, NULL, &len);
+        lq_free(units);
+    }
+    if (bytes != NULL && memchr(bytes, '\0', len) == NULL) {
+        text = memcpy(lq_calloc(len + 1, 1), bytes, len);
+    }
+    free(converted);
+    return text;
+}
+
+/* Stores the items and their text in one block. It stops after one item too many. */
+static void split_lines(const char *text, struct lq_pool_option *ret_pool)
+{
+    size_t len = strlen(text), size = 0;
+    size_t cap = (len / 2 < LQ_POOL_SIZE_MAX ? len / 2 : LQ_POOL_SIZE_MAX) + 1;
+    const char **items = lq_malloc(cap * sizeof *items + len + 1);
+    char *rest = memcpy(items + cap, text, len + 1);
+
+    while (rest != NULL && size < cap) {
+        const char *line = trim(strsep(&rest, LINE_BREAKS));
+        if (line[0] != '\0' && line[0] != '#') {
+            items[size++] = line;
+        }
+    }
+    *ret_pool = (struct lq_pool_option){.size = size, .items = items};
+}
+
+/* A line is taken as it is, unless it evidently has more than the item. */
+static const char *check_lines(const struct lq_pool_option *pool)
+{
+    for (size_t i = 0; i < pool->size; i++) {
+        const char *item = pool->items[i];
+        if (uc_is_property_quotation_mark(character_at(item + (item[0] == '[')))) {
+            return blame(pool, i, "items must not be in quotes");
+        }
+        if (strstr(item, " #") != NULL && strspn(strstr(item, " #") + 2, DIGITS) == 0) {
+            return blame(pool, i, "a comment needs its own line");
+        }
+    }
+    return pool->size == 0 ? "the file has no items" : NULL;
+}
+
+const char *lq_pool_option_parse_file(const uint8_t *bytes, size_t len,
+                                      struct lq_pool_option *ret_pool)
+{
+    struct lq_pool_option pool;
+    char *text = decode(bytes, len);
+    const char *problem;
+
+    if (text == NULL) {
+        return "expected text with one item per line; save the file as UTF-8";
+    }
+    split_lines(text, &pool);
+    lq_free(text);
+    problem = check_lines(&pool);
+    problem = problem != NULL ? problem : compute_digest(&pool);
+    if (problem != NULL) {
+        lq_free(pool.items);
+        return problem;
+    }
+    *ret_pool = pool;
+    return NULL;
+}
+
+const char *lq_pool_option_join(const char *const *items, const uint16_t *slots, size_t n,
+                                char separator)
+{
+    static char text[LQ_POOL_COUNT_MAX * (LQ_POOL_ITEM_MAX + 1)];
+    char *end = text, number[8];
+
+    LQ_CHECK(n >= 1 && n <= LQ_POOL_COUNT_MAX);
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(number, sizeof number, "%d", slots[i]);
+        end = stpcpy(end, items != NULL ? items[slots[i]] : number);
+        *end++ = separator;
+    }
+    end[-1] = '\0';
+    return text;
 }

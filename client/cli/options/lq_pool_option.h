@@ -1,7 +1,8 @@
-/* Parses the value of --pool as people type it: a size, or a list of items. No I/O. */
+/* Parses a pool as people write it: the value of --pool, or the file of --pool-file. No I/O. */
 #ifndef LQ_POOL_OPTION_H
 #define LQ_POOL_OPTION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -9,6 +10,7 @@ struct lq_pool_option {
     size_t size;
     const char **items; /* NULL if the pool is only a size; the owner frees it with lq_free */
     uint64_t digest;
+    bool is_one_word; /* one item of --pool without a comma, which could be a misplaced key */
 };
 
 /* Commas and line breaks separate items. Blanks around an item and empty items are dropped, and so
@@ -19,7 +21,14 @@ struct lq_pool_option {
  * into `text`. */
 const char *lq_pool_option_parse(const char *text, struct lq_pool_option *ret_pool);
 
-/* Returns the item of `slot`. For a size, that is the slot's number, valid until the next call. */
-const char *lq_pool_option_item(const struct lq_pool_option *pool, uint16_t slot);
+/* Like lq_pool_option_parse, but each line is one item, whatever it looks like. Blanks around it, empty
+ * lines and lines that start with # are dropped. The file is UTF-8, or UTF-16 with a byte order mark. */
+const char *lq_pool_option_parse_file(const uint8_t *bytes, size_t len,
+                                      struct lq_pool_option *ret_pool);
+
+/* Joins the `items` of 1 to LQ_POOL_COUNT_MAX slots, or their numbers if `items` is NULL. The text is valid
+ * until the next call. */
+const char *lq_pool_option_join(const char *const *items, const uint16_t *slots, size_t n,
+                                char separator);
 
 #endif

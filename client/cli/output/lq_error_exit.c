@@ -6,9 +6,13 @@
 #include "lq_cli_tls.h"
 #include "lq_duration.h"
 #include "lq_error_text.h"
+#include "lq_format.h"
 #include "lq_holder_description.h"
 #include "lq_holder_format.h"
+#include "lq_lock_query_output.h"
 #include "lq_output.h"
+#include "lq_reservation_format.h"
+#include "lq_reservation_query.h"
 #include "lq_time.h"
 
 #include <stdio.h>
@@ -22,6 +26,9 @@
 /* A server that can commit log entries responds within this time, which is longer than an election.
  */
 #define DECISION_MS 1500
+
+/* The most reservations in the message of a refused acquire. Each takes a request. */
+#define RESERVATIONS_NAMED 3
 
 /* Returns true if the server at `address` can commit log entries. The test is a release of token 0,
  * which no client can hold. The response "not held" must come from a leader, so it proves that the
@@ -100,7 +107,9 @@ enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq
         return lq_cli_tls_deny(cli, what, why.text);
     }
     if (outcome->why == LQ_WHY_POOL_MISMATCH) {
-        return lq_out_fail(cli, "pool_mismatch", LQ_EXIT_REFUSED, "%s: %s", what, why.text);
+        char whole[LQ_MISMATCH_TEXT_MAX + 100]; /* `why` may cut off where the lists differ */
+        lq_error_text(outcome, "", whole, sizeof whole);
+        return lq_out_fail(cli, "pool_mismatch", LQ_EXIT_REFUSED, "%s: %s", what, whole);
     }
     if (outcome->why == LQ_WHY_MAX_WATCHES) {
         return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", what, why.text);
@@ -110,23 +119,53 @@ enum lq_exit lq_error_exit_unsupported(const struct lq_cli *cli, const struct lq
                        why.text);
 }
 
-/* ---- The lock is held by another client. */
+/* ---- The lock is held by another client, or reserved. */
 
-/* Formats why the lock was not acquired, including the holder if the server named it. */
-static void describe_held(const struct lq_cli *cli, const struct lq_holder *holder, char *ret_text,
+/* Writes "it is held by ..." and "item 'gpu1' is reserved by ...", as far as they are known and have kept
+ * this request from being granted. A reservation of the whole key says everything. */
+static void describe_blockers(const struct lq_cli *cli, const struct lq_holder *holder,
+                              struct lq_locks_json_reservations reservations, char *ret_text,
+                              size_t cap)
+{
+    size_t n = json_array_size(reservations.list);
+    struct lq_locks_json_reservation first = lq_locks_json_reservation_at(reservations.list, 0);
+    char holder_text[LQ_HOLDER_FORMAT_MAX];
+
+    ret_text[0] = '\0';
+    if (n > 0 && first.slot == LQ_LOCKS_JSON_NONE) {
+        lq_reservation_format_append(ret_text, cap, NULL, &first);
+        return;
+    }
+    if (lq_holder_format_holders(holder) > 0) {
+        lq_holder_describe(holder_text, sizeof holder_text, holder);
+        (void)snprintf(ret_text, cap, "it is held by %s", holder_text);
+    }
+    for (size_t i = 0; cli->pool != NULL && i < n; i++) {
+        struct lq_locks_json_reservation item = lq_locks_json_reservation_at(reservations.list, i);
+        lq_format_append(ret_text, cap, "%s",
+                         ret_text[0] != '\0' ? "; " : "it has too few free items: ");
+        lq_reservation_format_append(ret_text, cap, NULL, &item);
+    }
+    if (reservations.total > n && (cli->pool != NULL || n == 0)) {
+        lq_format_append(ret_text, cap, "%sit has %s; see loquet who",
+                         ret_text[0] != '\0' ? "; " : "",
+                         lq_format_count(reservations.total, "reservation").text);
+    }
+}
+
+/* Formats why the lock was not acquired. `blockers` is "", or starts with "it ". */
+static void describe_held(const struct lq_cli *cli, const char *blockers, char *ret_text,
                           size_t cap)
 {
     const char *key = cli->arguments[0];
-    bool is_known = holder->is_known && holder->holders > 0;
-    char holder_text[LQ_HOLDER_FORMAT_MAX], wait[LQ_DURATION_TEXT_MAX];
+    char wait[LQ_DURATION_TEXT_MAX];
 
-    lq_holder_describe(holder_text, sizeof holder_text, holder);
     lq_duration_text(wait, sizeof wait, cli->wait_ms);
     if (cli->wait_ms > 0) {
         (void)snprintf(ret_text, cap, "'%s' did not become free within %s%s%s", key, wait,
-                       is_known ? ": it is held by " : "", is_known ? holder_text : "");
-    } else if (is_known) {
-        (void)snprintf(ret_text, cap, "'%s' is held by %s", key, holder_text);
+                       blockers[0] != '\0' ? ": " : "", blockers);
+    } else if (blockers[0] != '\0') {
+        (void)snprintf(ret_text, cap, "'%s' %s", key, blockers + strlen("it "));
     } else {
         (void)snprintf(ret_text, cap,
                        "'%s' is held by another client. Use --wait TIME to wait for it", key);
@@ -134,29 +173,41 @@ static void describe_held(const struct lq_cli *cli, const struct lq_holder *hold
 }
 
 /* Returns the holder fields for the --json output. */
-static json_t *holder_fields(const struct lq_holder *holder)
+static json_t *holder_fields(const struct lq_error_exit_blocker *blocker,
+                             struct lq_locks_json_reservations reservations)
 {
+    const struct lq_holder *holder = &blocker->holder;
     json_t *fields = json_object();
 
     LQ_CHECK(fields != NULL);
     if (holder->is_known && holder->holders > 0) {
         lq_holder_format_count(fields, holder);
-        lq_json_set(fields, "holder", lq_holder_format_object(holder));
     }
+    if (lq_holder_format_holders(holder) > 0) {
+        lq_json_set(fields, "holder", lq_holder_format_object(holder, &blocker->items));
+    }
+    lq_report_set_reservations(fields, reservations);
     return fields;
 }
 
-static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder *holder)
+static enum lq_exit report_held(const struct lq_cli *cli, struct lq_driver *driver,
+                                const struct lq_error_exit_blocker *blocker)
 {
-    char text[LOQUET_KEY_MAX + LQ_HOLDER_FORMAT_MAX + 80], detail[LQ_HOLDER_FORMAT_MAX];
+    const struct lq_holder *holder = &blocker->holder;
+    char blockers[LQ_RESERVATION_FORMAT_MAX], text[LOQUET_KEY_MAX + sizeof blockers + 80];
+    char detail[LQ_HOLDER_FORMAT_MAX];
+    struct lq_locks_json_reservations reservations;
 
     if (cli->quiet && !cli->json) {
         return cli->conflict_exit;
     }
-    describe_held(cli, holder, text, sizeof text);
+    reservations = lq_reservation_query_run(driver, cli->arguments[0], holder, RESERVATIONS_NAMED);
+    describe_blockers(cli, holder, reservations, blockers, sizeof blockers);
+    describe_held(cli, blockers, text, sizeof text);
     (void)lq_out_fail_more(cli, "timeout", cli->conflict_exit,
-                           cli->json ? holder_fields(holder) : NULL, "%s", text);
-    if (cli->verbose && !cli->json && holder->is_known && holder->holders > 0) {
+                           cli->json ? holder_fields(blocker, reservations) : NULL, "%s", text);
+    lq_reservation_query_free(reservations);
+    if (cli->verbose && !cli->json && lq_holder_format_holders(holder) > 0) {
         lq_holder_format_detail(detail, sizeof detail, holder);
         lq_out_warn("%s", detail);
     }
@@ -164,9 +215,9 @@ static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder
 }
 
 /* Reports that a server rejected the acquire. */
-static enum lq_exit report_decision(const struct lq_cli *cli,
+static enum lq_exit report_decision(const struct lq_cli *cli, struct lq_driver *driver,
                                     const struct lq_operation_outcome *outcome,
-                                    const struct lq_holder *holder)
+                                    const struct lq_error_exit_blocker *blocker)
 {
     const char *limit = lq_error_text_limit(outcome);
 
@@ -176,7 +227,7 @@ static enum lq_exit report_decision(const struct lq_cli *cli,
             cli->arguments[0],
             limit != NULL ? limit : "the server has reached its limit on keys, waiters or memory");
     }
-    return report_held(cli, holder);
+    return report_held(cli, driver, blocker);
 }
 
 /* ---- Other failures. */
@@ -253,7 +304,8 @@ static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
     if (why == LQ_WHY_RANGE) {
         return cli->keep_ms > cli->lease_ms ? " with this --keep-at-least" : " with this --lease";
     }
-    return cli->pool != NULL                        ? " with --pool"
+    return cli->count > 1                           ? " with --count"
+           : cli->pool != NULL                      ? " with --pool"
            : cli->value[0] != '\0'                  ? " with --value"
            : cli->is_shared                         ? " with --shared"
            : cli->limit > 1                         ? " with --limit"
@@ -263,9 +315,9 @@ static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
                                                     : "";
 }
 
-enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
+enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, struct lq_driver *driver,
                                    const struct lq_operation_outcome *outcome,
-                                   const struct lq_holder *holder)
+                                   const struct lq_error_exit_blocker *blocker)
 {
     struct lq_operation_outcome clear = *outcome;
     char what[LOQUET_KEY_MAX + 80];
@@ -285,7 +337,7 @@ enum lq_exit lq_error_exit_acquire(const struct lq_cli *cli, const struct lq_dri
         return report_unknown(cli, driver, &clear);
     }
     if (!lq_error_text_is_outage(&clear)) {
-        return report_decision(cli, &clear, holder);
+        return report_decision(cli, driver, &clear, blocker);
     }
     return lq_error_exit_outage(cli, driver, &clear, what);
 }

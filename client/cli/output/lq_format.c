@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEY_COLUMNS 80
+#define KEY_COLUMNS   80
+#define ITEMS_COLUMNS 340 /* fits the UUIDs of eight GPUs */
 
 void lq_format_append(char *text, size_t cap, const char *format, ...)
 {
@@ -53,6 +54,36 @@ struct lq_format lq_format_value(const struct lq_locks_json_value *value, size_t
     }
     lq_text_shorten(shown, width);
     return formatf("%s%s", value->is_base64 ? "(base64) " : "", shown);
+}
+
+struct lq_format lq_format_items(const json_t *items)
+{
+    char shown[2 * LQ_LIST_BYTES_MAX] = "";
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        lq_format_append(shown, sizeof shown, "%s%s", i == 0 ? "" : ",",
+                         json_string_value(json_array_get(items, i)));
+    }
+    lq_text_shorten(shown, ITEMS_COLUMNS);
+    return formatf("%s", shown);
+}
+
+struct lq_format lq_format_slot_numbers(const struct lq_locks_json_slots *slots)
+{
+    struct lq_format formatted = {""};
+    for (size_t i = 0; i < slots->n; i++) {
+        lq_format_append(formatted.text, sizeof formatted.text, "%s%d", i == 0 ? "" : ",",
+                         slots->numbers[i]);
+    }
+    return slots->n > 0 ? formatted : formatf("-");
+}
+
+struct lq_format lq_format_slots(const struct lq_locks_json_slots *slots)
+{
+    struct lq_format formatted =
+        formatf("slot%s %s", slots->n == 1 ? "" : "s", lq_format_slot_numbers(slots).text);
+    return slots->items == NULL
+               ? formatted
+               : formatf("%s (%s)", formatted.text, lq_format_items(slots->items).text);
 }
 
 struct lq_format lq_format_number(uint64_t number)

@@ -131,6 +131,14 @@ void lq_report_set(json_t *object, const char *name, const json_t *value)
     lq_json_set(object, name, copy);
 }
 
+void lq_report_set_reservations(json_t *object, struct lq_locks_json_reservations reservations)
+{
+    if (reservations.total > 0) {
+        lq_report_set(object, "reservations", reservations.list);
+        lq_json_set_number(object, "reserved", reservations.total);
+    }
+}
+
 void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names)
 {
     for (; *names != NULL; names++) {

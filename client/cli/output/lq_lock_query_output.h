@@ -29,6 +29,9 @@ json_t *lq_report_object(const struct lq_cli *cli, const char *result,
  * JSON null. */
 void lq_report_set(json_t *object, const char *name, const json_t *value);
 
+/* Adds a copy of the list as "reservations", and the total as "reserved", unless there are none. */
+void lq_report_set_reservations(json_t *object, struct lq_locks_json_reservations reservations);
+
 /* Calls lq_report_set for each field of `response` named in the NULL-terminated list `names`. */
 void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names);
 

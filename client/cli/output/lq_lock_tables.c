@@ -27,9 +27,14 @@ static void set(char ret_cell[LQ_CELL_MAX], struct lq_format formatted)
 
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
 {
+    if (lock->holders == 0) {
+        lq_columns_set(ret_cell, "nobody: reserved");
+        return;
+    }
     set(ret_cell, lq_format_client_at(lock->holder.name, lock->holder.address, "?"));
-    if (lock->holder.slot != LQ_LOCKS_JSON_NONE) {
-        lq_format_append(ret_cell, LQ_CELL_MAX, " in slot %" PRIu64, lock->holder.slot);
+    if (lock->holder.slots.n > 0) {
+        lq_format_append(ret_cell, LQ_CELL_MAX, " in %s",
+                         lq_format_slots(&lock->holder.slots).text);
     }
     if (lock->holder.value.len > 0) {
         lq_format_append(ret_cell, LQ_CELL_MAX, " with value %s",
@@ -106,16 +111,27 @@ static void set_renewal(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_h
 
 void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *holders, size_t n)
 {
-    static const struct lq_column columns[] = {
-        {"SLOT", true},  {"HOLDER", false}, {"TOKEN", false},  {"HELD FOR", true},
-        {"LEASE", true}, {"LEFT", true},    {"RENEWED", true}, {"NODE", true}};
+    struct lq_column columns[] = {{"SLOT", true},   {"ITEM", false},    {"HOLDER", false},
+                                  {"TOKEN", false}, {"HELD FOR", true}, {"LEASE", true},
+                                  {"LEFT", true},   {"RENEWED", true},  {"NODE", true}};
     struct lq_locks_json_value values[LQ_LOCKS_JSON_ROWS_MAX];
-    bool has_nodes = false, has_slots = lq_locks_json_has_slots(holders, n);
+    bool has_nodes = false, has_items = false, has_slots = lq_locks_json_has_slots(holders, n);
+    size_t n_skipped;
 
+    for (size_t i = 0; i < n; i++) {
+        has_items = has_items || (has_slots && holders[i].slots.items != NULL);
+    }
+    n_skipped = (size_t)!has_slots + !has_items;
+    if (!has_items) {
+        columns[1] = columns[0]; /* only leading columns can be skipped */
+    }
     for (size_t i = 0; i < n; i++) {
         char(*cells)[LQ_CELL_MAX] = rows[i].cells;
         if (has_slots) {
-            set(*cells++, lq_format_number(holders[i].slot));
+            set(*cells++, lq_format_slot_numbers(&holders[i].slots));
+        }
+        if (has_items) {
+            set(*cells++, lq_format_items(holders[i].slots.items));
         }
         set(cells[0], lq_format_client_at(holders[i].name, holders[i].address, "?"));
         lq_columns_set(cells[1], "%" PRIu64, holders[i].token);
@@ -128,9 +144,11 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
         has_nodes = has_nodes || holders[i].node != LQ_LOCKS_JSON_NONE;
     }
     if (n > 0) {
-        struct lq_columns_layout layout = {.columns = columns + !has_slots,
-                                           .n = COUNT(columns) - !has_slots - !has_nodes};
-        layout.labels[has_slots] = "holder: ";
+        struct lq_columns_layout layout = {
+            .columns = columns + n_skipped,
+            .n = COUNT(columns) - n_skipped - !has_nodes,
+            .labels = {has_slots ? "slot: " : NULL, has_items ? "item: " : NULL}};
+        layout.labels[has_slots + has_items] = "holder: ";
         print_with_values(stream, layout, values, n);
     }
 }
@@ -138,7 +156,10 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
 static void set_limit(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_waiter *waiter)
 {
     uint64_t limit = waiter->limit;
-    if (waiter->wants_slot) {
+    if (waiter->count > 1) {
+        lq_columns_set(ret_cell, "%" PRIu64 " of pool of %s", waiter->count,
+                       lq_format_number(limit).text);
+    } else if (waiter->count == 1) {
         lq_columns_set(ret_cell, "pool of %s", lq_format_number(limit).text);
     } else if (limit == 1 || limit == LQ_LOCKS_JSON_SHARED) {
         lq_columns_set(ret_cell, "%s", limit == 1 ? "alone" : "shared");
@@ -201,6 +222,10 @@ static const char *meaning_of(const struct lq_locks_json_event *event)
 static void set_details(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_event *event)
 {
     lq_columns_set(ret_cell, "%s", meaning_of(event));
+    if (event->slots.n > 0) {
+        lq_format_append(ret_cell, LQ_CELL_MAX, "%s%s", ret_cell[0] == '\0' ? "" : ", ",
+                         lq_format_slots(&event->slots).text);
+    }
     if (event->waited_ms != LQ_LOCKS_JSON_NONE) {
         add_detail(ret_cell, "waited", lq_format_duration(event->waited_ms));
     }

@@ -68,21 +68,34 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     return found;
 }
 
-/* Returns the event that granted the key again after the grant with `token` ended, or NULL if
+/* Returns true unless the grants have different slots of a pool. */
+static bool overlap(const struct lq_locks_json_slots *one, const struct lq_locks_json_slots *other)
+{
+    for (size_t i = 0; i < one->n; i++) {
+        for (size_t j = 0; j < other->n; j++) {
+            if (one->numbers[i] == other->numbers[j]) {
+                return true;
+            }
+        }
+    }
+    return one->n == 0 || other->n == 0;
+}
+
+/* Returns the event that granted the key, or a slot of the same grant, again after `end`, or NULL if
  * unknown. Servers discard grant events sooner than loss events, so the history may lack that
- * event. The result is therefore NULL unless the history has no gaps after the end of the grant
- * with `token`. */
+ * event. The result is therefore NULL unless the history has no gaps after `end`. */
 static const struct lq_locks_json_event *next_in(const struct lq_locks_json_history *history,
-                                                 uint64_t token)
+                                                 const struct lq_locks_json_event *end)
 {
     const struct lq_locks_json_event *grant = NULL;
     for (size_t i = 0; i < history->n; i++) {
         const struct lq_locks_json_event *event = &history->events[i];
-        if (is_end(event) && event->token == token) {
+        if (is_end(event) && event->token == end->token) {
             bool has_skipped = !history->is_gap_start && history->gap_ago_ms <= event->ago_ms;
             return event->ago_ms <= history->reach_ms && !has_skipped ? grant : NULL;
         }
-        if (event->kind == LQ_LOCKS_JSON_GRANTED || event->kind == LQ_LOCKS_JSON_HANDED_ON) {
+        if ((event->kind == LQ_LOCKS_JSON_GRANTED || event->kind == LQ_LOCKS_JSON_HANDED_ON) &&
+            overlap(&event->slots, &end->slots)) {
             grant = event;
         }
     }
@@ -153,13 +166,18 @@ static struct lq_format age(const struct lq_loss_reason_facts *facts,
     return lq_format_duration((ago_ms > event->ago_ms ? ago_ms : event->ago_ms) + lag_ms(event));
 }
 
-/* Appends "deploy (10.0.0.3) VERB 'nightly' (token 42)". */
+/* Appends "deploy (10.0.0.3) VERB 'nightly' (token 42)", with any slots before the key. */
 static void append_grant(struct lq_loss_reason *loss, const char *name, const char *address,
                          const char *verb, const char *key)
 {
-    APPEND(loss, "%s %s %s (token %" PRIu64 ")",
-           lq_format_client_at(name, address, "a client").text, verb, lq_format_key(key).text,
-           loss->token);
+    const struct lq_locks_json_slots *slots =
+        loss->event != NULL ? &loss->event->slots : &loss->holder->slots;
+
+    APPEND(loss, "%s %s ", lq_format_client_at(name, address, "a client").text, verb);
+    if (slots->n > 0) {
+        APPEND(loss, "%s of ", lq_format_slots(slots).text);
+    }
+    APPEND(loss, "%s (token %" PRIu64 ")", lq_format_key(key).text, loss->token);
 }
 
 static void append_lease(struct lq_loss_reason *loss, uint64_t lease_ms)
@@ -309,7 +327,7 @@ static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_r
                lq_format_duration(between(event->time_ms, loss->late->time_ms + overdue_ms)).text);
     }
     for (size_t i = 0; i < facts->n_histories && loss->next == NULL; i++) {
-        loss->next = next_in(&facts->histories[i], loss->token);
+        loss->next = next_in(&facts->histories[i], event);
     }
     if (loss->next != NULL) {
         uint64_t later_ms = between(event->time_ms, loss->next->time_ms) + lag_ms(event);

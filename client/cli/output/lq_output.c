@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_duration.h"
+#include "lq_holder_format.h"
 #include "lq_safe_text.h"
 #include "lq_time.h"
 
@@ -53,14 +54,22 @@ void lq_out_set_token(json_t *object, uint64_t token)
     }
 }
 
-void lq_out_set_slot(json_t *object, const struct lq_cli *cli, uint16_t slot)
+void lq_out_set_slots(json_t *object, const struct lq_cli *cli, const uint16_t *slots)
 {
-    if (cli->pool != NULL) {
-        lq_json_set_number(object, "slot", slot);
+    const char *names[LOQUET_COUNT_MAX];
+
+    if (cli->pool == NULL) {
+        return;
     }
-    if (cli->pool != NULL && cli->pool->items != NULL) {
-        lq_json_set_text(object, "item", cli->pool->items[slot]);
+    lq_json_set_number(object, "slot", slots[0]);
+    if (cli->pool->items != NULL) {
+        lq_json_set_text(object, "item", cli->pool->items[slots[0]]);
+        for (size_t i = 0; i < lq_cli_count(cli); i++) {
+            names[i] = cli->pool->items[slots[i]];
+        }
     }
+    lq_holder_format_slots(object, slots, cli->pool->items != NULL ? names : NULL,
+                           lq_cli_count(cli));
 }
 
 void lq_out_set_lease(json_t *object, uint32_t lease_ms)

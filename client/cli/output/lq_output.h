@@ -14,8 +14,9 @@ json_t *lq_out_object(const struct lq_cli *cli, const char *result);
  * can handle. */
 void lq_out_set_token(json_t *object, uint64_t token);
 
-/* With --pool, adds "slot", and "item" unless the pool is only a size. */
-void lq_out_set_slot(json_t *object, const struct lq_cli *cli, uint16_t slot);
+/* With a pool, adds "slots" and the lowest as "slot". Unless the pool is only a size, it likewise adds
+ * "items" and "item". */
+void lq_out_set_slots(json_t *object, const struct lq_cli *cli, const uint16_t *slots);
 
 /* Adds "lease_s", the length of a lease in seconds. */
 void lq_out_set_lease(json_t *object, uint32_t lease_ms);

@@ -92,7 +92,7 @@ static void print_sample(FILE *stream, const struct lq_release_preview *preview)
     static struct lq_locks_json_page page;
     size_t widths[LQ_COLUMNS_MAX] = {0};
 
-    LQ_CHECK(lq_locks_json_rows(preview->sample, &page));
+    LQ_CHECK(lq_locks_json_rows(preview->sample, NULL, &page));
     for (size_t i = 0; i < page.n; i++) {
         page.rows[i].holders = 1; /* omit "and 2 more": the other holders may not match */
     }

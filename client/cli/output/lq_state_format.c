@@ -84,7 +84,7 @@ void lq_state_format_set(json_t *object, const struct lq_key_state *state)
 {
     lq_json_set(object, "holders", json_integer(state->holder.holders));
     if (state->holder.holders > 0) {
-        json_t *holder = lq_holder_format_object(&state->holder);
+        json_t *holder = lq_holder_format_object(&state->holder, NULL);
         (void)json_object_del(holder, "left_ms"); /* an event does not have it */
         lq_state_format_set_value(holder, state);
         lq_json_set(object, "holder", holder);

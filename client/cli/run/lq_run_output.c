@@ -302,7 +302,7 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
     json_t *object = lq_out_object(run->cli, result_code(report));
 
     set_grant(object, &run->locks.items[report->subject]);
-    lq_out_set_slot(object, run->cli, run->locks.items[report->subject].slot);
+    lq_out_set_slots(object, run->cli, run->locks.slots);
     if (report->end == LQ_RUN_EXITED) {
         lq_json_set_number(object, "status", (uint64_t)report->number);
     } else if (report->end == LQ_RUN_KILLED || report->end == LQ_RUN_INTERRUPTED) {

@@ -77,6 +77,21 @@ LQ_TABLE_TEST(tokens_are_read, tokens)
     }
 }
 
+LQ_TEST(a_grant_may_have_items_after_its_token)
+{
+    static const char *const good[] = {"4711", "4711 0", " 4711 Pixel 8,gpu1\r\n", "4711 100"};
+    static const char *const bad[] = {"",      "4 711",       "4711,gpu0",     "gpu0 4711",
+                                      "4711x", "4711.0 gpu0", "4711 a\n4712 b"};
+    uint64_t token = 0;
+
+    for (size_t i = 0; i < sizeof good / sizeof *good; i++, token = 0) {
+        ck_assert_msg(lq_number_grant(good[i], &token) == NULL && token == 4711, "'%s'", good[i]);
+    }
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        ck_assert_msg(lq_number_grant(bad[i], &token) != NULL, "'%s'", bad[i]);
+    }
+}
+
 LQ_TEST(greatest_token)
 {
     uint64_t token = 0;

@@ -1,4 +1,4 @@
-/* Tests the parsing of --pool. */
+/* Tests the parsing of --pool and --pool-file. */
 #include "lq_mem.h"
 #include "lq_pool_option.h"
 #include "lq_test.h"
@@ -7,22 +7,58 @@
 #include <string.h>
 
 /* Returns "size N", the items in brackets, or the error message. */
-static const char *parse(const char *text)
+static const char *show(const char *problem, const struct lq_pool_option *pool)
 {
     static char shown[200];
-    struct lq_pool_option pool;
-    const char *problem = lq_pool_option_parse(text, &pool);
     int len = 0;
 
     if (problem != NULL) {
         return problem;
     }
-    (void)snprintf(shown, sizeof shown, "size %zu", pool.size);
-    for (size_t i = 0; pool.items != NULL && i < pool.size; i++) {
-        len += snprintf(shown + len, sizeof shown - (size_t)len, "[%s]", pool.items[i]);
+    (void)snprintf(shown, sizeof shown, "size %zu", pool->size);
+    for (size_t i = 0; pool->items != NULL && i < pool->size; i++) {
+        len += snprintf(shown + len, sizeof shown - (size_t)len, "[%s]", pool->items[i]);
     }
-    lq_free(pool.items);
+    lq_free(pool->items);
     return shown;
+}
+
+static const char *parse(const char *text)
+{
+    struct lq_pool_option pool;
+    return show(lq_pool_option_parse(text, &pool), &pool);
+}
+
+#define FILE_OF(text) (const uint8_t *)(text), sizeof(text) - 1
+
+static const struct {
+    const uint8_t *bytes;
+    size_t len;
+    const char *result;
+} files[] = {
+    {FILE_OF("0,1\n2,3\n"), "[0,1][2,3]"},
+    {FILE_OF("4711"), "[4711]"},
+    {FILE_OF("0-3\nboard #2\nf(a,"), "[0-3][board #2][f(a,]"},
+    {FILE_OF("\xef\xbb\xbf# lab\r\n\r\n a b\t\r\n  #old\rz"), "[a b][z]"},
+    {FILE_OF("\xff\xfex\0\r\0\n\0\xe9\0"), "[x][\xc3\xa9]"},
+    {FILE_OF("\xfe\xff\0x\0\n\0y"), "[x][y]"},
+    {FILE_OF("\xff\xfe\0\xd8x\0"), "save the file as UTF-8"},
+    {FILE_OF("x\0y\0"), "save the file as UTF-8"},
+    {FILE_OF(""), "no items"},
+    {FILE_OF("# none\n"), "no items"},
+    {FILE_OF("a\nb #broken\n"), "own line, but see item 2"},
+    {FILE_OF("\"0,1\"\n"), "quotes"},
+    {FILE_OF("[\"a\", \"b\"]\n"), "quotes"},
+    {FILE_OF("a\nb\tdevice\n"), "control characters"},
+    {FILE_OF("a\n a\n"), "twice"},
+};
+
+LQ_TABLE_TEST(each_line_of_a_file_is_one_item, files)
+{
+    struct lq_pool_option pool;
+    const char *result =
+        show(lq_pool_option_parse_file(files[_i].bytes, files[_i].len, &pool), &pool);
+    ck_assert_msg(strstr(result, files[_i].result) != NULL, "%s", result);
 }
 
 LQ_TEST(lists_and_sizes_are_read_as_typed)
