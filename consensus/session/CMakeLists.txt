@@ -7,8 +7,3 @@ add_library(lq_session STATIC
     lq_watch_fanout.c)
 target_include_directories(lq_session PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_session PUBLIC lq_table PRIVATE PkgConfig::SODIUM PkgConfig::XXHASH)
-if(NOT EXISTS ${PROJECT_SOURCE_DIR}/consensus/table/lq_table_pools.c)
-    target_sources(lq_session PRIVATE lq_interim.c)
-    set_source_files_properties(lq_interim.c PROPERTIES COMPILE_OPTIONS -w)
-    target_compile_options(lq_table PRIVATE -w)
-endif()

@@ -8,7 +8,7 @@
 #include "lq_slots.h"
 
 /* Interns the client's name, so the result is valid only until a name is next interned or dropped. */
-static struct lq_grantee grantee_of(const struct lq_apply *apply)
+static struct lq_grantee grantee_of(const struct lq_apply *apply, uint16_t *slots)
 {
     const struct lq_command *command = apply->command;
     struct lq_name_parts parts = {.text = command->name,
@@ -18,10 +18,12 @@ static struct lq_grantee grantee_of(const struct lq_apply *apply)
     return (struct lq_grantee){.origin = command->origin,
                                .seq = command->seq,
                                .owner = command->owner,
-                               .pool = command->pool,
+                               .demand = {.pool = command->pool,
+                                          .slots = slots,
+                                          .limit = command->limit,
+                                          .count = lq_command_count(command)},
                                .name = lq_name_find(apply->table, &parts),
                                .length = lq_deadline_length_class(command->lease_ms),
-                               .limit = command->limit,
                                .claim = command->claim};
 }
 
@@ -45,22 +47,26 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
                                  .wait_ms = has_times ? apply->command->wait_ms : 0,
                                  .name = grantee->name,
                                  .length = grantee->length,
-                                 .limit = grantee->limit,
-                                 .pool = grantee->pool,
-                                 .claim = grantee->claim};
-    lq_queue_add(table, waiter);
-    if (lock->queue->count > 1 && lock->queue->waiters.next == &waiter->in_queue) {
-        lq_queue_reindex(table, lock); /* the former first waiter may have had room */
+                                 .limit = grantee->demand.limit,
+                                 .claim = grantee->claim,
+                                 .count = grantee->demand.count};
+    lq_queue_add(table, waiter, grantee->demand.pool);
+    if (waiter->in_queue.next != &lock->queue->waiters) {
+        lq_queue_reindex(table, lock); /* a waiter behind it may have been eligible */
     }
     lq_apply_emit(apply, LQ_OUTCOME_QUEUED);
 }
 
-/* Returns true if a held lock can be granted at once: no waiter is ahead of the acquire, and the lock
- * can take another holder. */
-static bool can_join(const struct lq_lock *lock, const struct lq_grantee *grantee, uint64_t arrival)
+/* Returns true if the acquire can be granted at once, and if so chooses its slots. */
+static bool is_admitted(const struct lq_table *table, const struct lq_lock *lock,
+                        const struct lq_key_pool *pool, uint64_t arrival, struct lq_demand *demand)
 {
-    bool is_first = arrival == 0 ? lock->queue == NULL : lq_queue_would_lead(lock, arrival);
-    return (is_first || LQ_PLANTED(LQ_PLANT_OVERTAKE)) && lq_lock_fits(lock, grantee->limit);
+    if (lock == NULL) {
+        return (pool == NULL && demand->pool == 0) || lq_slots_admit(table, NULL, pool, 0, demand);
+    }
+    return lq_slots_admit(table, lock, pool,
+                          LQ_PLANTED(LQ_PLANT_OVERTAKE) ? 0 : lq_queue_reach_ahead(lock, arrival),
+                          demand);
 }
 
 /* Emits BUSY. Below feature level 3 the outcome has no cause, because earlier releases must derive
@@ -74,14 +80,16 @@ static void emit_busy(struct lq_apply *apply, enum lq_wire_reason cause)
                                         .cause = apply->table->level < 3 ? LQ_REASON_NONE : cause});
 }
 
-/* Grants, queues or refuses the acquire. `lock` is NULL if the key is free. */
+/* Grants, queues or refuses the acquire. `lock` is NULL if the key has no holder or waiter. */
 static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
                    uint64_t arrival)
 {
-    struct lq_grantee grantee = grantee_of(apply);
-    bool must_wait = lock != NULL && !can_join(lock, &grantee, arrival);
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+    struct lq_grantee grantee = grantee_of(apply, slots);
+    const struct lq_key_pool *pool = lq_apply_pool(apply);
+    bool must_wait = !is_admitted(apply->table, lock, pool, arrival, &grantee.demand);
     enum lq_wire_reason limit;
-    if (lock != NULL && !lq_slots_accept(lock, grantee.pool)) {
+    if (apply->command->pool != 0 && !lq_pool_agrees(apply->table, pool, apply->command)) {
         emit_busy(apply, LQ_REASON_OTHER_POOL);
         return;
     }
@@ -96,13 +104,18 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
         if (arrival != 0) {
             lq_claims_record_attempt(apply, arrival); /* a later attempt may find room */
         }
-    } else if (must_wait) {
-        enqueue(apply, lock, origin, &grantee, arrival);
+        return;
+    }
+    if (apply->command->list_len > 0) {
+        lq_item_list_learn(apply);
+    }
+    if (must_wait) {
+        enqueue(apply, lock != NULL ? lock : lq_lock_create_vacant(apply), origin, &grantee,
+                arrival);
     } else if (lock == NULL) {
         lq_lock_create_and_grant(apply, &grantee);
     } else {
-        lq_lock_add_sharer(apply, lock, &grantee);
-        lq_queue_reindex(apply->table, lock); /* a returning waiter may have passed a queue */
+        lq_lock_grant(apply, lock, &grantee);
     }
 }
 
@@ -110,14 +123,23 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
 static void take_over(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
                       struct lq_grant *unseen)
 {
-    struct lq_grantee grantee = grantee_of(apply);
-    if (grantee.limit == unseen->limit && grantee.pool == lq_grant_pool(unseen) &&
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+    struct lq_grantee grantee = grantee_of(apply, slots);
+    if (lq_slots_admit_instead(apply->table, unseen, &grantee.demand) &&
         lq_limits_allow_replacement(apply, unseen, &grantee)) {
+        lq_item_list_learn(apply);
         lq_lock_replace_grant(apply, lock, unseen, &grantee);
         return;
     }
     lq_lock_end_grant(apply, lock, unseen);
     decide(apply, lq_apply_lock(apply), origin, 0);
+}
+
+static bool needs_list(const struct lq_apply *apply)
+{
+    const struct lq_command *command = apply->command;
+    return command->has_list && command->list_len == 0 &&
+           !lq_item_list_has(lq_apply_pool(apply), command->limit, command->pool);
 }
 
 void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
@@ -139,11 +161,16 @@ void lq_acquire(struct lq_apply *apply, struct lq_origin *origin)
         lq_apply_emit(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }
+    if (needs_list(apply)) {
+        emit_busy(apply, LQ_REASON_NEEDS_LIST);
+        return;
+    }
     lq_monitor_acquire(apply);
     unseen = claim->attempt > 1 ? lq_claims_supersede(apply, lock, &earlier) : NULL;
     if (unseen != NULL) {
         take_over(apply, lock, origin, unseen);
     } else {
+        lock = earlier.waiter == NULL ? lock : lq_lock_settle(apply->table, lock);
         decide(apply, lock, origin, earlier.arrival);
     }
 }

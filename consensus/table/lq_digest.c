@@ -25,6 +25,8 @@ enum domain {
     DOMAIN_SHARED_LOCK = 5,
     DOMAIN_INSTANCE = 6,
     DOMAIN_RECORD = 7,
+    DOMAIN_LIST = 8,
+    DOMAIN_RESERVATION = 9,
 };
 
 #define FIELDS_MAX 128
@@ -78,11 +80,15 @@ static uint64_t mix_claim(const struct lq_grant *grant)
     return lq_map_hash_u64(mixed ^ lq_read_u64(&id));
 }
 
-/* Like mix_new_fields, for a grant's pool and slot. Returns 0 if it has none. */
+/* Like mix_new_fields, for a grant's pool and slots. Returns 0 if it has none. */
 static uint64_t mix_slot(const struct lq_grant *grant)
 {
-    const struct lq_slot *slot = lq_grant_slot(grant);
-    return slot == NULL ? 0 : lq_map_hash_u64(lq_map_hash_u64(slot->pool) + slot->number);
+    const struct lq_slots *slots = lq_grant_slots(grant);
+    uint64_t mixed = slots == NULL ? 0 : lq_map_hash_u64(slots->pool);
+    for (size_t i = 0; slots != NULL && i < slots->count; i++) {
+        mixed = lq_map_hash_u64(mixed + slots->numbers[i]);
+    }
+    return mixed;
 }
 
 /* The fields that later feature levels added are hashed only if they are set, so existing grants keep
@@ -151,8 +157,11 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
         lq_write_u64(&writer, waiter->arrival);
         lq_claim_write(&writer, &waiter->claim);
     }
-    if (waiter->pool != 0) {
-        lq_write_u64(&writer, waiter->pool);
+    if (waiter->use != NULL) {
+        lq_write_u64(&writer, waiter->use->digest);
+    }
+    if (waiter->count > 1) {
+        lq_write_u8(&writer, waiter->count);
     }
     return end(bytes, &writer);
 }
@@ -171,6 +180,31 @@ uint64_t lq_digest_record(const struct lq_claim_record *record)
     lq_write_u64(&writer, record->identity_digest);
     lq_write_u64(&writer, record->arrival);
     lq_write_u64(&writer, record->made_ms);
+    return end(bytes, &writer);
+}
+
+uint64_t lq_digest_list(const struct lq_item_list *list)
+{
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_LIST);
+    lq_write_u64(&writer, lq_digest_bytes(list->owner->key, list->owner->key_len));
+    lq_write_u64(&writer, lq_digest_bytes(list->bytes, list->len));
+    return end(bytes, &writer);
+}
+
+uint64_t lq_digest_reservation(const struct lq_reservation *reservation)
+{
+    uint8_t bytes[FIELDS_MAX];
+    struct lq_writer writer = begin(bytes, DOMAIN_RESERVATION);
+    lq_write_u64(&writer, lq_digest_bytes(reservation->key, reservation->key_len));
+    lq_write_u64(&writer, lq_digest_bytes(reservation->name, reservation->name_len));
+    lq_write_u64(&writer, lq_digest_bytes(reservation->reason, reservation->reason_len));
+    lq_write_u64(&writer, lq_digest_bytes(reservation->item, reservation->item_len));
+    lq_write_u64(&writer, reservation->since_ms);
+    lq_write_u64(&writer, reservation->wall_ms);
+    lq_write_u64(&writer, reservation->pool);
+    lq_write_u16(&writer, reservation->size);
+    lq_write_u16(&writer, reservation->slot);
     return end(bytes, &writer);
 }
 
@@ -211,8 +245,8 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     return end(bytes, &writer);
 }
 
-/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the lock, waiter, record
- * and revocation hashes), the table's global values, and the state of each origin (a node that submits commands).
+/* Returns the final digest. It is a hash of three inputs: `sum` (the sum of the hashes of all
+ * objects), the table's global values, and the state of each origin (a node that submits commands).
  */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
@@ -244,7 +278,8 @@ uint64_t lq_table_digest(const struct lq_table *table)
 {
     return table->is_standalone
                ? lq_table_digest_recomputed(table)
-               : finish(table, table->digest + table->records.digest + table->revocations_digest);
+               : finish(table, table->digest + table->records.digest + table->revocations_digest +
+                                   table->pools_digest);
 }
 
 /* Accumulator for recomputing the digest from the whole state. */
@@ -283,6 +318,14 @@ uint64_t lq_table_digest_recomputed(const struct lq_table *table)
     for (const struct lq_claim_record *record = lq_claim_records_next(&table->records, NULL);
          record != NULL; record = lq_claim_records_next(&table->records, record)) {
         sum.digest += lq_digest_record(record);
+    }
+    for (const struct lq_item_list *list = lq_item_list_next(table, NULL); list != NULL;
+         list = lq_item_list_next(table, list)) {
+        sum.digest += lq_digest_list(list);
+    }
+    for (const struct lq_reservation *at = lq_table_next_reservation(table, NULL); at != NULL;
+         at = lq_table_next_reservation(table, at)) {
+        sum.digest += lq_digest_reservation(at);
     }
     return finish(table, sum.digest);
 }

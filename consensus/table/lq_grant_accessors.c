@@ -1,6 +1,5 @@
 /* Uniform access to grants. A grant is embedded in its lock, or in a struct lq_sharer if the lock
  * is shared. */
-#include "lq_check.h"
 #include "lq_holder_name.h"
 #include "lq_table_impl.h"
 
@@ -66,11 +65,8 @@ struct lq_grant *lq_grant_first(struct lq_lock *lock)
     if (!lock->is_shared) {
         return &lock->grant;
     }
-    if (lock->shared->ended_ms != 0 &&
-        lq_tree_select(&lock->shared->ages, lock->shared->ended_ms, 0, &node, 1) == 1) {
-        return grant_by_age(node);
-    }
-    return &LQ_CONTAINER(lock->shared->sharers.next, struct lq_sharer, in_shared)->grant;
+    node = lq_tree_first_above(&lock->shared->ages, lock->shared->ended_ms);
+    return grant_by_age(node != NULL ? node : lq_tree_first_above(&lock->shared->ages, 0));
 }
 
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
@@ -80,8 +76,7 @@ const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
         return &lock->grant;
     }
     node = lq_tree_after(&lock->shared->ends, lock->shared->ended_ms).first;
-    LQ_CHECK(node != NULL);
-    return &LQ_CONTAINER(node, const struct lq_sharer, by_end)->grant;
+    return node == NULL ? NULL : &LQ_CONTAINER(node, const struct lq_sharer, by_end)->grant;
 }
 
 struct lq_grant *lq_grant_expired(struct lq_lock *lock, uint64_t time_ms)

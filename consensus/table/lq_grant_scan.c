@@ -108,7 +108,7 @@ static bool examine_lock(struct step *step, struct lq_lock *lock)
     if (token > scan->next.lock_token) {
         scan->next = (struct lq_grant_cursor){.lock_token = token};
     }
-    if (!matches_lock(&scan->filter, lock) ||
+    if (!matches_lock(&scan->filter, lock) || lq_lock_is_vacant(lock) ||
         lq_grant_first(lock)->token > scan->filter.max_token) {
         step->budget--;
     } else if (!lock->is_shared) {

@@ -1,7 +1,8 @@
-/* Locks and their holders. A lock always has either one exclusive holder or some shared holders. A
- * lock is created by its first grant. It is deleted when its last holder leaves and no waiter is
- * queued. With each change, this file also updates the table's maps, heaps, state size and digest,
- * so that they stay consistent. */
+/* Locks and their holders. A lock has either one exclusive holder or some shared holders. It is
+ * created by its first grant, and deleted when it has neither holders nor waiters. Only a reservation
+ * makes waiters wait for a lock without a holder. Such a lock is *vacant*, and is stored as a shared
+ * lock. With each change, this file also updates the table's maps, heaps, state size and digest, so
+ * that they stay consistent. */
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_mem.h"
@@ -48,6 +49,12 @@ static uint64_t lock_bytes(const struct lq_lock *lock)
 
 /* ---- Grants. */
 
+static uint64_t next_token(struct lq_table *table)
+{
+    LQ_CHECK(table->last_token < UINT64_MAX); /* tokens must never wrap around */
+    return ++table->last_token;
+}
+
 /* Initializes a grant with the next fencing token, starts its lease and emits LQ_OUTCOME_GRANTED.
  */
 static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
@@ -55,21 +62,25 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
 {
     struct lq_table *table = apply->table;
     uint64_t now_ms = apply->stamp->time_ms;
-    LQ_CHECK(table->last_token < UINT64_MAX); /* tokens must never wrap around */
-    if (!LQ_PLANTED(LQ_PLANT_TOKEN_AGAIN) || apply->command->type != LQ_COMMAND_EXPIRE) {
-        table->last_token++;
-    }
-    grant->token = table->last_token;
+    bool is_reused = LQ_PLANTED(LQ_PLANT_TOKEN_AGAIN) && apply->command->type == LQ_COMMAND_EXPIRE;
+    grant->token = is_reused ? table->last_token : next_token(table);
     grant->owner = grantee->owner;
     grant->incarnation = grantee->origin.incarnation;
     grant->seq = grantee->seq;
     grant->granted_ms = table->level == 1 ? LQ_NEVER : now_ms;
     grant->node = grantee->origin.node;
     lq_grant_set_length(grant, grantee->length);
-    grant->limit = grantee->limit;
+    grant->limit = grantee->demand.limit;
     grant->claim = grantee->claim;
     grant->is_immune = false;
     lq_deadlines_begin(&table->leases, &grant->lease, now_ms, grantee->length);
+    for (uint32_t i = 1; i < grantee->demand.count; i++) {
+        lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = LQ_OUTCOME_SLOT,
+                                                             .slot = grantee->demand.slots[i],
+                                                             .lease_ms = i,
+                                                             .origin = grantee->origin,
+                                                             .seq = grantee->seq});
+    }
     lq_outcomes_add(apply->outcomes,
                     (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
                                         .slot = lq_grant_slot_number(grant),
@@ -85,9 +96,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
 static void add_sharer(struct lq_apply *apply, struct lq_lock *lock,
                        const struct lq_grantee *grantee)
 {
-    struct lq_slot slot = {.pool = grantee->pool,
-                           .number = grantee->pool == 0 ? 0 : lq_slots_take(lock->shared)};
-    struct lq_sharer *sharer = lq_sharer_new(lock, grantee->name, &slot);
+    struct lq_sharer *sharer = lq_sharer_new(lock, grantee->name, &grantee->demand);
     begin_grant(apply, &sharer->grant, grantee);
     lq_shared_holders_add(apply->table, sharer);
 }
@@ -98,38 +107,58 @@ static void remove_sharer(struct lq_table *table, struct lq_grant *grant)
     lq_shared_holders_remove(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
 }
 
+static void begin_shared(struct lq_table *table, struct lq_lock *lock, uint64_t token)
+{
+    lq_shared_holders_begin(lock, token);
+    table->digest += lq_digest_shared_lock(lock);
+}
+
 /* Grants a lock that has no holder to `grantee`. */
 static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
 {
     struct lq_table *table = apply->table;
-    if (grantee->limit == 1 && grantee->pool == 0) {
+    if (grantee->demand.limit == 1 && grantee->demand.pool == 0) {
         lock->name = grantee->name;
         begin_grant(apply, &lock->grant, grantee);
         lq_claims_add_grant(table, &lock->grant);
         lq_digest_grant_add(table, &lock->grant);
     } else {
-        lq_shared_holders_begin(lock, table->last_token + 1);
-        table->digest += lq_digest_shared_lock(lock);
+        begin_shared(table, lock, table->last_token + 1);
         add_sharer(apply, lock, grantee);
     }
     lq_list_append(&table->in_order, &lock->in_order);
 }
 
-/* Removes the last holder of a lock. */
-static void vacate(struct lq_table *table, struct lq_lock *lock)
+static void remove_exclusive(struct lq_table *table, struct lq_lock *lock)
+{
+    lq_digest_grant_remove(table, &lock->grant);
+    lq_claims_remove_grant(table, &lock->grant);
+    lq_deadlines_remove(&table->leases, &lock->grant.lease, lock->grant.length);
+    lq_name_drop(table, lock->name);
+}
+
+/* Prepares a lock that is exclusive or vacant for `occupy`, or for its deletion. */
+static void clear(struct lq_table *table, struct lq_lock *lock)
 {
     lq_lock_will_change(table, lock);
     lq_lock_will_move(table, lock);
     lq_list_remove(&lock->in_order);
     if (lock->is_shared) {
-        remove_sharer(table, lq_grant_first(lock));
         table->digest -= lq_digest_shared_lock(lock);
         lq_shared_holders_end(lock);
     } else {
-        lq_digest_grant_remove(table, &lock->grant);
-        lq_claims_remove_grant(table, &lock->grant);
-        lq_deadlines_remove(&table->leases, &lock->grant.lease, lock->grant.length);
-        lq_name_drop(table, lock->name);
+        remove_exclusive(table, lock);
+    }
+}
+
+/* Adds a holder to a shared lock. The caller has taken its reference to its name. */
+static void join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
+{
+    if (lq_lock_is_vacant(lock)) {
+        clear(apply->table, lock);
+        occupy(apply, lock, grantee);
+    } else {
+        add_sharer(apply, lock, grantee);
     }
 }
 
@@ -188,7 +217,10 @@ struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t
                             uint64_t key_hash)
 {
     struct lq_lock *lock = allocate_lock(table, key_len);
-    *lock = (struct lq_lock){.key_len = key_len};
+    *lock =
+        (struct lq_lock){.key_len = key_len,
+                         .may_have_pool = table->pools.count > 0 &&
+                                          lq_key_pool_find(table, key, key_len, key_hash) != NULL};
     lq_deadline_init(&lock->grant.lease);
     lq_list_init(&lock->in_order);
     memcpy(lock->key, key, key_len);
@@ -200,7 +232,7 @@ struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t
 static void delete_lock(struct lq_table *table, struct lq_lock *lock)
 {
     LQ_CHECK(lock->queue == NULL);
-    vacate(table, lock);
+    clear(table, lock);
     table->state_bytes -= lock_bytes(lock);
     lq_map_remove(&table->locks, &lock->by_key);
     free_lock(table, lock);
@@ -214,70 +246,98 @@ void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *g
            grantee);
 }
 
-bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit)
+struct lq_lock *lq_lock_create_vacant(struct lq_apply *apply)
 {
-    return lock->is_shared && lock->shared->count < limit &&
-           lock->shared->count < lock->shared->limit;
+    struct lq_table *table = apply->table;
+    struct lq_lock *lock =
+        lq_lock_new(table, apply->command->key, apply->command->key_len, apply->key_hash);
+    begin_shared(table, lock, next_token(table)); /* no grant has it; it only sorts the lock */
+    lq_list_append(&table->in_order, &lock->in_order);
+    return lock;
 }
 
-void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
-                        const struct lq_grantee *grantee)
+void lq_lock_grant(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
 {
     lq_lock_will_change(apply->table, lock);
     lq_name_hold(apply->table, grantee->name);
-    add_sharer(apply, lock, grantee);
+    join(apply, lock, grantee);
+    lq_queue_reindex(apply->table, lock); /* the acquire may have passed a queue */
 }
 
-/* Returns true if the lock can now be granted to its first waiter. */
-static bool may_enter(const struct lq_apply *apply, const struct lq_lock *lock)
+struct lq_lock *lq_lock_settle(struct lq_table *table, struct lq_lock *lock)
+{
+    if (lock->queue == NULL && lq_lock_is_vacant(lock)) {
+        delete_lock(table, lock);
+        return NULL;
+    }
+    lq_queue_reindex(table, lock);
+    return lock;
+}
+
+static struct lq_waiter *next_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
+                                     uint16_t *ret_slots)
 {
     if (LQ_PLANTED(LQ_PLANT_LIMIT_FORGOTTEN) && apply->command->type == LQ_COMMAND_CANCEL &&
-        lock->queue != NULL && lock->is_shared) {
-        return LQ_CONTAINER(lock->queue->waiters.next, struct lq_waiter, in_queue)->limit > 1;
+        lock->queue != NULL && lock->is_shared && !lock->may_have_pool) {
+        return lq_queue_first(lock->queue)->limit > 1 ? lq_queue_first(lock->queue) : NULL;
     }
-    return lq_queue_has_room(lock);
+    return lq_queue_next(apply->table, lock, ret_slots);
 }
 
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
 {
     struct lq_table *table = apply->table;
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+    struct lq_waiter *waiter;
     lq_queue_drop_closed(table, lock);
-    for (; max > 0 && may_enter(apply, lock); max--) {
-        struct lq_grantee first = lq_queue_take(table, lock);
-        add_sharer(apply, lock, &first);
-        table->extra_work++;
+    for (uint32_t n = 0; n < max && (waiter = next_waiter(apply, lock, slots)) != NULL;) {
+        if (waiter->origin->is_open) {
+            struct lq_grantee grantee = lq_queue_take(table, waiter, slots);
+            join(apply, lock, &grantee);
+            n += grantee.demand.count;
+            table->extra_work++;
+        } else {
+            lq_queue_drop_run(table, waiter);
+        }
         lq_queue_drop_closed(table, lock);
     }
-    lq_queue_reindex(table, lock);
+    (void)lq_lock_settle(table, lock);
 }
 
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
 {
     struct lq_table *table = apply->table;
+    uint32_t max = LQ_ADMIT_INLINE;
     lq_queue_drop_closed(table, lock);
     lq_monitor_ending(apply, grant);
     if (!lq_grant_has_ended(grant)) {
         lq_grant_report(apply, grant, LQ_GRANT_ENDS);
     }
-    if (lock->is_shared && lq_shared_holders_stored(lock->shared) > 1) {
+    if (lock->is_shared) {
         lq_lock_will_change(table, lock);
         remove_sharer(table, grant);
-        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
     } else if (lock->queue == NULL) {
         delete_lock(table, lock);
-    } else {
-        struct lq_grantee first = lq_queue_take(table, lock);
-        vacate(table, lock);
+        return;
+    } else if (lock->may_have_pool) {
+        uint64_t token = grant->token;
+        lq_lock_will_change(table, lock);
+        remove_exclusive(table, lock);
+        begin_shared(table, lock, token);
+    } else { /* the first waiter qualifies, so the lock need not be vacant in between */
+        struct lq_grantee first = lq_queue_take(table, lq_queue_first(lock->queue), NULL);
+        clear(table, lock);
         occupy(apply, lock, &first);
-        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE - 1);
+        max--;
     }
+    lq_lock_admit(apply, lock, max);
 }
 
 void lq_lock_replace_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
                            const struct lq_grantee *grantee)
 {
     struct lq_table *table = apply->table;
-    LQ_CHECK(grantee->limit == grant->limit && !lq_grant_has_ended(grant));
+    LQ_CHECK(grantee->demand.limit == grant->limit && !lq_grant_has_ended(grant));
     lq_monitor_ending(apply, grant);
     lq_grant_report(apply, grant, LQ_GRANT_ENDS);
     lq_name_hold(table, grantee->name);
@@ -286,7 +346,7 @@ void lq_lock_replace_grant(struct lq_apply *apply, struct lq_lock *lock, struct 
         remove_sharer(table, grant);
         add_sharer(apply, lock, grantee);
     } else {
-        vacate(table, lock);
+        clear(table, lock);
         occupy(apply, lock, grantee);
     }
     lq_queue_reindex(table, lock);

@@ -201,3 +201,19 @@ void lq_name_unref(struct lq_table *table, uint32_t number)
         forget(&table->names, name);
     }
 }
+
+void lq_name_count_slots(struct lq_table *table, uint32_t number, uint8_t count)
+{
+    for (; count > 1 && lq_name_parts_of(table, number).len > 0; count--) {
+        lq_ranking_increment(&table->names.usages.ranking,
+                             &lq_name_of(table, number)->usage->locks);
+    }
+}
+
+void lq_name_uncount_slots(struct lq_table *table, uint32_t number, uint8_t count)
+{
+    for (; count > 1 && lq_name_parts_of(table, number).len > 0; count--) {
+        lq_ranking_decrement(&table->names.usages.ranking,
+                             &lq_name_of(table, number)->usage->locks);
+    }
+}

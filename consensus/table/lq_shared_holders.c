@@ -1,10 +1,11 @@
 /* The holders of a shared lock (a semaphore or a read lock). Each holder has requested a maximum
  * number of holders (its limit), and the lowest of these limits applies. A lock can have up to
- * 65,535 holders, so no operation may visit them all. A hash map finds them by token, and two trees
+ * 65,535 holders, so a command visits only those that it ends. A hash map finds them by token, and two trees
  * order them by expiry and by age.
  *
  * From feature level 3 on, expiry has two steps. An EXPIRE command first advances `ended_ms`, which
- * ends all expired holders at once: they no longer count, block, renew or appear in queries. It then
+ * ends all expired holders at once: they no longer count, block, renew or appear in queries, and
+ * their slots are free. It then
  * removes one of them, and further EXPIRE commands remove the rest. Until then, an ended holder
  * counts only toward the state's size. Ended holders never delay a grant, so even an exclusive holder
  * (limit 1) may be stored among them. */
@@ -13,6 +14,11 @@
 #include "lq_mem.h"
 #include "lq_slots.h"
 #include "lq_table_impl.h"
+
+#include <string.h>
+
+/* Freeing the slots of this many holders takes about as long as removing one holder. */
+#define VACATED_PER_WORK 8
 
 static uint64_t hash_command(uint32_t node, uint64_t seq)
 {
@@ -51,17 +57,31 @@ void lq_shared_holders_end(struct lq_lock *lock)
     lq_deadline_init(&lock->grant.lease);
 }
 
-struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name, const struct lq_slot *slot)
+struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name, const struct lq_demand *demand)
 {
-    bool has_slot = slot->pool != 0;
-    struct lq_sharer *sharer = lq_malloc(sizeof *sharer + (has_slot ? sizeof *slot : 0));
+    bool has_slot = demand->pool != 0;
+    size_t slots_len = demand->count * sizeof *demand->slots;
+    struct lq_sharer *sharer =
+        lq_malloc(sizeof *sharer + (has_slot ? sizeof(struct lq_slots) + slots_len : 0));
     *sharer = (struct lq_sharer){
         .lock = lock, .name = name, .grant = {.is_sharer = true, .has_slot = has_slot}};
     if (has_slot) {
-        *sharer->slot = *slot;
+        *lq_sharer_slots(sharer) = (struct lq_slots){.pool = demand->pool, .count = demand->count};
+        memcpy(lq_sharer_slots(sharer)->numbers, demand->slots, slots_len);
     }
     lq_deadline_init(&sharer->grant.lease);
     return sharer;
+}
+
+static uint8_t count_slots(const struct lq_grant *grant)
+{
+    return grant->has_slot ? lq_grant_slots(grant)->count : 0;
+}
+
+/* The size of a pool bounds its own holder's slots, and not the other holders. */
+static uint16_t limit_on_others(const struct lq_grant *grant)
+{
+    return grant->has_slot ? UINT16_MAX : grant->limit;
 }
 
 /* Recomputes the number and the lowest limit of the holders that have not ended. */
@@ -81,9 +101,23 @@ static uint32_t count_ended(const struct lq_shared_holders *shared)
     return lq_shared_holders_stored(shared) - shared->count;
 }
 
+/* Frees the slots of the holders that are about to end. */
+static void vacate_up_to(struct lq_table *table, struct lq_shared_holders *shared, uint64_t time_ms)
+{
+    uint64_t n = 0;
+    for (struct lq_tree_node *at = lq_tree_after(&shared->ends, shared->ended_ms).first;
+         at != NULL && at->key <= time_ms; at = lq_tree_next(at), n++) {
+        lq_slots_vacate(table, LQ_CONTAINER(at, struct lq_sharer, by_end));
+    }
+    table->extra_work += n / VACATED_PER_WORK;
+}
+
 void lq_shared_holders_end_up_to(struct lq_table *table, struct lq_lock *lock, uint64_t time_ms)
 {
     struct lq_shared_holders *shared = lock->shared;
+    if (lq_lock_pool(table, lock) != NULL) {
+        vacate_up_to(table, shared, time_ms);
+    }
     table->digest -= table->is_standalone ? 0 : lq_digest_shared_lock(lock);
     table->n_ended -= count_ended(shared);
     shared->ended_ms = time_ms;
@@ -102,9 +136,8 @@ void lq_shared_holders_renewed(struct lq_sharer *sharer)
     struct lq_shared_holders *shared = sharer->lock->shared;
     const struct lq_grant *grant = &sharer->grant;
     lq_tree_remove(&shared->ends, &sharer->by_end);
-    lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, grant->limit);
+    lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, limit_on_others(grant));
     lq_tree_set_value(&shared->ages, &sharer->by_age, grant->lease.end_ms);
-    lq_slots_renewed(sharer);
 }
 
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
@@ -112,17 +145,22 @@ void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
     struct lq_shared_holders *shared = sharer->lock->shared;
     const struct lq_grant *grant = &sharer->grant;
     lq_list_append(&shared->sharers, &sharer->in_shared);
-    lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, grant->limit);
+    lq_tree_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms, limit_on_others(grant));
     lq_tree_insert(&shared->ages, &sharer->by_age, grant->token, grant->lease.end_ms);
-    lq_slots_add(table, sharer);
-    shared->count++;
-    shared->limit = grant->limit < shared->limit ? grant->limit : shared->limit;
+    if (lq_grant_has_ended(grant)) {
+        table->n_ended++;
+    } else {
+        lq_slots_hold(table, sharer);
+        shared->count++;
+        shared->limit = (uint16_t)lq_earlier(shared->limit, limit_on_others(grant));
+    }
     lq_map_insert(&table->by_token, &sharer->by_token, lq_map_hash_u64(grant->token));
     if (!table->is_standalone) {
         lq_map_insert(&table->by_command, &sharer->by_command,
                       hash_command(grant->node, grant->seq));
     }
-    table->state_bytes += LQ_SHARER_BYTES;
+    table->state_bytes += LQ_SHARER_BYTES + (uint64_t)LQ_SLOT_BYTES * count_slots(grant);
+    lq_name_count_slots(table, sharer->name, count_slots(grant));
     lq_claims_add_grant(table, &sharer->grant);
     lq_digest_grant_add(table, grant);
 }
@@ -133,12 +171,13 @@ void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
     lq_sharer_will_leave(table, sharer);
     lq_digest_grant_remove(table, &sharer->grant);
     lq_claims_remove_grant(table, &sharer->grant);
-    table->state_bytes -= LQ_SHARER_BYTES;
+    table->state_bytes -= LQ_SHARER_BYTES + (uint64_t)LQ_SLOT_BYTES * count_slots(&sharer->grant);
+    lq_name_uncount_slots(table, sharer->name, count_slots(&sharer->grant));
     if (!table->is_standalone) {
         lq_map_remove(&table->by_command, &sharer->by_command);
     }
     lq_map_remove(&table->by_token, &sharer->by_token);
-    lq_slots_remove(table, sharer);
+    lq_slots_vacate(table, sharer);
     lq_tree_remove(&shared->ages, &sharer->by_age);
     lq_tree_remove(&shared->ends, &sharer->by_end);
     lq_list_remove(&sharer->in_shared);

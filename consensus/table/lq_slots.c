@@ -1,103 +1,205 @@
-/* A pool may have 65,535 holders, so a tree indexes their slots. Its key is the slot plus 1, and its
- * value is the lease's expiry. Holders that end together thus free their slots without being visited
- * (lq_shared_holders.c). An ended holder leaves the tree when its slot is taken. It keeps the slot's
- * number until it is removed, so that the state digest and snapshots do not depend on the tree. */
 #include "lq_slots.h"
 
+#include "lq_mem.h"
 #include "lq_planted_faults.h"
 
-static struct lq_slot *slot_of(struct lq_tree_node *node)
+#include <string.h>
+
+#define WORD_BITS 64U
+
+static uint64_t word_of(const struct lq_slot_set *set, uint32_t index)
 {
-    return LQ_CONTAINER(node, struct lq_slot, by_number);
+    return index < set->n_words ? set->words[index] : 0;
 }
 
-/* Returns the indexed slot with this number, or NULL. */
-static struct lq_slot *find(const struct lq_shared_holders *shared, uint16_t number)
+static uint64_t bit_of(uint32_t slot)
 {
-    struct lq_tree_node *node = lq_tree_after(&shared->slots, number).first;
-    return node != NULL && slot_of(node)->number == number ? slot_of(node) : NULL;
+    return UINT64_C(1) << (slot % WORD_BITS);
 }
 
-/* All holders that have not ended have the same digest, so it is enough to compare one. */
-static bool holders_accept(const struct lq_shared_holders *shared, uint64_t ended_ms, uint64_t pool)
+void lq_slot_set_add(struct lq_slot_set *set, uint16_t slot)
 {
-    struct lq_tree_node *node = shared->slots.root;
-    bool is_found = (node != NULL && node->value > ended_ms) ||
-                    lq_tree_select(&shared->slots, ended_ms, 0, &node, 1) == 1;
-    return !is_found || slot_of(node)->pool == pool;
-}
-
-bool lq_slots_accept(const struct lq_lock *lock, uint64_t pool)
-{
-    const struct lq_queue *queue = lock->queue;
-    if (pool == 0) {
-        return true;
+    uint32_t n_words = slot / WORD_BITS + 1;
+    if (n_words > set->n_words) {
+        set->words = lq_realloc(set->words, n_words, sizeof *set->words);
+        memset(set->words + set->n_words, 0, (n_words - set->n_words) * sizeof *set->words);
+        set->n_words = n_words;
     }
-    if (queue != NULL && queue->n_pooled > 0 && !LQ_PLANTED(LQ_PLANT_WAITING_POOL_IGNORED)) {
-        return queue->pool == pool;
-    }
-    return !lock->is_shared || holders_accept(lock->shared, lock->shared->ended_ms, pool);
+    set->words[slot / WORD_BITS] |= bit_of(slot);
 }
 
-static void unindex(struct lq_shared_holders *shared, struct lq_slot *slot)
+void lq_slot_set_remove(struct lq_slot_set *set, uint16_t slot)
 {
-    if (slot->is_indexed) {
-        lq_tree_remove(&shared->slots, &slot->by_number);
-        slot->is_indexed = false;
+    if (lq_slot_set_has(set, slot)) {
+        set->words[slot / WORD_BITS] &= ~bit_of(slot);
     }
 }
 
-uint16_t lq_slots_take(struct lq_shared_holders *shared)
+bool lq_slot_set_has(const struct lq_slot_set *set, uint16_t slot)
 {
-    struct lq_tree_node *ended = lq_tree_first_up_to(&shared->slots, shared->ended_ms);
-    uint64_t gap = lq_tree_first_gap(&shared->slots);
-    if (LQ_PLANTED(LQ_PLANT_SLOT_BY_COUNT)) {
-        return (uint16_t)shared->count;
-    }
-    if (ended == NULL || gap < ended->key) {
-        return (uint16_t)(gap - 1);
-    }
-    unindex(shared, slot_of(ended));
-    return slot_of(ended)->number;
+    return (word_of(set, slot / WORD_BITS) & bit_of(slot)) != 0;
 }
 
-bool lq_slots_restore(struct lq_shared_holders *shared, const struct lq_slot *slot, uint64_t end_ms,
-                      uint64_t ended_ms)
+/* ---- Holders. */
+
+void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer)
 {
-    struct lq_slot *earlier = find(shared, slot->number);
-    if (earlier != NULL) {
-        if (earlier->by_number.value > ended_ms) {
+    struct lq_slots *slots = lq_sharer_slots(sharer);
+    struct lq_key_pool *pool;
+    if (!sharer->grant.has_slot) {
+        return;
+    }
+    pool = lq_key_pool_get(table, sharer->lock->key, sharer->lock->key_len);
+    slots->use = lq_pool_use_take(table, pool, sharer->grant.limit, slots->pool);
+    if (slots->use->n_holders++ == 0) {
+        lq_tree_set_value(&pool->uses, &slots->use->by_size, LQ_USERS_HOLDERS);
+    }
+    for (size_t i = 0; i < (LQ_PLANTED(LQ_PLANT_COUNT_MARKS_ONE) ? 1U : slots->count); i++) {
+        lq_slot_set_add(&pool->held, slots->numbers[i]);
+    }
+    pool->n_holders++;
+    pool->n_slots += slots->count;
+}
+
+void lq_slots_vacate(struct lq_table *table, struct lq_sharer *sharer)
+{
+    struct lq_slots *slots = lq_sharer_slots(sharer);
+    struct lq_pool_use *use = sharer->grant.has_slot ? slots->use : NULL;
+    if (use == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < slots->count; i++) {
+        lq_slot_set_remove(&use->owner->held, slots->numbers[i]);
+    }
+    use->owner->n_holders--;
+    use->owner->n_slots -= slots->count;
+    if (--use->n_holders == 0) {
+        lq_tree_set_value(&use->owner->uses, &use->by_size, LQ_USERS_ANY);
+    }
+    slots->use = NULL;
+    lq_pool_use_drop(table, use);
+}
+
+struct lq_pool_item lq_grant_item(const struct lq_table *table, const struct lq_grant *grant,
+                                  size_t index)
+{
+    const struct lq_slots *slots = lq_grant_slots(grant);
+    const struct lq_key_pool *pool = lq_lock_pool(table, lq_grant_lock(grant));
+    if (slots == NULL || !lq_item_list_has(pool, grant->limit, slots->pool)) {
+        return (struct lq_pool_item){0};
+    }
+    return lq_pool_list_item(pool->list->bytes, pool->list->len, slots->numbers[index]);
+}
+
+uint16_t lq_slots_smallest_limit(const struct lq_table *table, const struct lq_lock *lock)
+{
+    const struct lq_pool_use *use =
+        lq_pool_use_smallest(lq_lock_pool(table, lock), LQ_USERS_HOLDERS);
+    return use != NULL && use->size < lock->shared->limit ? use->size : lock->shared->limit;
+}
+
+/* ---- Admission. */
+
+uint32_t lq_slots_reach(const struct lq_waiter *waiter)
+{
+    const struct lq_tree *reservations;
+    uint32_t n_reserved;
+    if (waiter->use == NULL) {
+        return LQ_REACH_ALL;
+    }
+    reservations = &waiter->use->owner->reservations;
+    n_reserved =
+        lq_tree_after(reservations, 0).count - lq_tree_after(reservations, waiter->limit).count;
+    return waiter->count + n_reserved <= waiter->limit ? waiter->limit : 0;
+}
+
+/* Chooses the lowest slots from `first` on that are neither held nor reserved. Returns false if there
+ * are too few. */
+static bool choose(const struct lq_key_pool *pool, uint32_t first, struct lq_demand *demand)
+{
+    size_t n = 0;
+    for (uint32_t index = first / WORD_BITS; index * WORD_BITS < demand->limit; index++) {
+        uint64_t reserved =
+            LQ_PLANTED(LQ_PLANT_RESERVED_GRANTED) ? 0 : word_of(&pool->reserved, index);
+        uint64_t free = ~(word_of(&pool->held, index) | reserved);
+        if (index == first / WORD_BITS) {
+            free &= ~(bit_of(first) - 1);
+        }
+        for (; free != 0; free &= free - 1) {
+            uint32_t slot = index * WORD_BITS + (uint32_t)__builtin_ctzll(free);
+            if (slot >= demand->limit) {
+                return false;
+            }
+            demand->slots[n] =
+                (uint16_t)(LQ_PLANTED(LQ_PLANT_SLOT_BY_COUNT) ? pool->n_slots + n : slot);
+            if (++n == demand->count) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Holders without a pool take no slot, so where there is one, all holders share one capacity. Returns
+ * true if that has room for `demand`. */
+static bool has_capacity(const struct lq_shared_holders *shared, const struct lq_key_pool *pool,
+                         const struct lq_demand *demand)
+{
+    const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_HOLDERS);
+    uint32_t total = shared->count - pool->n_holders + pool->n_slots + demand->count;
+    bool fits_own = total <= demand->limit;
+    bool fits_largest = largest != NULL && total <= largest->size;
+    if (total > shared->limit) {
+        return false;
+    }
+    return demand->pool != 0 ? fits_own || fits_largest
+                             : fits_own && (largest == NULL || fits_largest);
+}
+
+bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
+                    const struct lq_key_pool *pool, uint32_t ahead, struct lq_demand *demand)
+{
+    static const struct lq_key_pool no_pool;
+    static const struct lq_shared_holders no_holders = {.limit = UINT16_MAX};
+    const struct lq_shared_holders *shared = &no_holders;
+    pool = pool == NULL ? &no_pool : pool;
+    if (pool->is_key_reserved || (lock != NULL && !lock->is_shared)) {
+        return false;
+    }
+    shared = lock == NULL ? shared : lock->shared;
+    if (table->level < LQ_LIST_LEVEL) {
+        if (ahead > 0 || shared->count >= demand->limit ||
+            (lock != NULL && shared->count >= lq_slots_smallest_limit(table, lock))) {
             return false;
         }
-        unindex(shared, earlier);
+    } else if ((demand->pool == 0 || shared->count > pool->n_holders) &&
+               (ahead > 0 || !has_capacity(shared, pool, demand))) {
+        return false;
     }
-    return end_ms <= ended_ms || holders_accept(shared, ended_ms, slot->pool);
+    if (LQ_PLANTED(LQ_PLANT_PASSING_TAKES) && ahead < demand->limit) {
+        ahead = 0;
+    }
+    return demand->pool == 0 || choose(pool, ahead, demand);
 }
 
-void lq_slots_add(struct lq_table *table, struct lq_sharer *sharer)
+bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant *grant,
+                            struct lq_demand *demand)
 {
-    struct lq_shared_holders *shared = sharer->lock->shared;
-    struct lq_slot *slot = sharer->slot;
-    if (sharer->grant.has_slot) {
-        lq_tree_insert(&shared->slots, &slot->by_number, slot->number + UINT64_C(1),
-                       sharer->grant.lease.end_ms);
-        slot->is_indexed = true;
-        table->state_bytes += LQ_SLOT_BYTES;
+    const struct lq_slots *slots = lq_grant_slots(grant);
+    const struct lq_key_pool *pool = lq_lock_pool(table, lq_grant_lock(grant));
+    bool is_reserved = pool != NULL && pool->is_key_reserved;
+    if (demand->limit != grant->limit || demand->pool != (slots == NULL ? 0 : slots->pool) ||
+        demand->count != (slots == NULL ? 1 : slots->count)) {
+        return false;
     }
-}
-
-void lq_slots_renewed(struct lq_sharer *sharer)
-{
-    if (sharer->grant.has_slot && sharer->slot->is_indexed) {
-        lq_tree_set_value(&sharer->lock->shared->slots, &sharer->slot->by_number,
-                          sharer->grant.lease.end_ms);
+    for (size_t i = 0; slots != NULL && i < slots->count; i++) {
+        is_reserved =
+            is_reserved || lq_slot_set_has(&slots->use->owner->reserved, slots->numbers[i]);
+        demand->slots[i] = slots->numbers[i];
     }
-}
-
-void lq_slots_remove(struct lq_table *table, struct lq_sharer *sharer)
-{
-    if (sharer->grant.has_slot) {
-        unindex(sharer->lock->shared, sharer->slot);
-        table->state_bytes -= LQ_SLOT_BYTES;
+    if (slots != NULL && table->level < LQ_LIST_LEVEL && choose(slots->use->owner, 0, demand) &&
+        demand->slots[0] > slots->numbers[0]) {
+        demand->slots[0] = slots->numbers[0]; /* level 4 gives the lowest, which may be its own */
     }
+    return !is_reserved || LQ_PLANTED(LQ_PLANT_REPLACEMENT_UNTESTED);
 }

@@ -1,43 +1,68 @@
-/* The slots of a pool (lq_slot.h). A holder with a slot is always stored as a shared holder, even if
- * its limit is 1, so that other locks need no space for slots. */
+/* The slots of a pool (lq_slot.h), and the test that every grant on its key passes. A holder with slots
+ * is always stored as a shared holder, even if its limit is 1, so that other locks need no space for
+ * slots. */
 #ifndef LQ_SLOTS_H
 #define LQ_SLOTS_H
 
-#include "lq_table_impl.h"
+#include "lq_key_pool.h"
 
-/* Returns the slot of `grant`, or NULL. */
-static inline const struct lq_slot *lq_grant_slot(const struct lq_grant *grant)
+/* The slots of one holder. They follow its struct lq_sharer in memory. */
+struct lq_slots {
+    uint64_t pool;
+    struct lq_pool_use *use; /* NULL once the holder has ended */
+    uint8_t count;
+    uint16_t numbers[]; /* ascending */
+};
+
+static inline struct lq_slots *lq_sharer_slots(struct lq_sharer *sharer)
 {
-    return grant->has_slot ? LQ_CONTAINER(grant, const struct lq_sharer, grant)->slot : NULL;
+    return (struct lq_slots *)(sharer + 1);
 }
 
-/* Returns the digest of the grant's pool, or 0. */
-static inline uint64_t lq_grant_pool(const struct lq_grant *grant)
+/* Returns the slots of `grant`, or NULL. */
+static inline const struct lq_slots *lq_grant_slots(const struct lq_grant *grant)
 {
-    return grant->has_slot ? lq_grant_slot(grant)->pool : 0;
+    return grant->has_slot ? lq_sharer_slots(LQ_CONTAINER(grant, struct lq_sharer, grant)) : NULL;
 }
 
-/* Returns the number of the grant's slot, or 0 as in struct lq_outcome. */
+/* Returns the grant's lowest slot, or 0 as in struct lq_outcome. */
 static inline uint16_t lq_grant_slot_number(const struct lq_grant *grant)
 {
-    return grant->has_slot ? lq_grant_slot(grant)->number : 0;
+    return grant->has_slot ? lq_grant_slots(grant)->numbers[0] : 0;
 }
 
-/* Returns true if an acquire with the digest `pool` may hold or wait for `lock`: either it has no
- * pool, or no holder and no waiter has another. */
-bool lq_slots_accept(const struct lq_lock *lock, uint64_t pool);
+/* Returns the item of the grant's slot at `index`, or an empty one if the table does not know it. */
+struct lq_pool_item lq_grant_item(const struct lq_table *table, const struct lq_grant *grant,
+                                  size_t index);
 
-/* Returns the lowest slot that is free, or whose holder has ended, for the holder that is added next. */
-uint16_t lq_slots_take(struct lq_shared_holders *shared);
+void lq_slot_set_add(struct lq_slot_set *set, uint16_t slot);
+void lq_slot_set_remove(struct lq_slot_set *set, uint16_t slot);
+bool lq_slot_set_has(const struct lq_slot_set *set, uint16_t slot);
 
-/* Takes `slot` for the next holder of a snapshot, whose lease ends at `end_ms`. Returns false if it
- * conflicts with another holder. Holders whose lease ends by `ended_ms` have ended. */
-bool lq_slots_restore(struct lq_shared_holders *shared, const struct lq_slot *slot, uint64_t end_ms,
-                      uint64_t ended_ms);
+/* These functions mark the slots of a holder as held and as free. They do nothing for a holder without
+ * slots, and the second also for one whose slots are already free. */
+void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer);
+void lq_slots_vacate(struct lq_table *table, struct lq_sharer *sharer);
 
-/* These functions keep the index up to date. They do nothing for a holder without a slot. */
-void lq_slots_add(struct lq_table *table, struct lq_sharer *sharer);
-void lq_slots_renewed(struct lq_sharer *sharer);
-void lq_slots_remove(struct lq_table *table, struct lq_sharer *sharer);
+/* ---- Admission (docs/protocol.md, "Granting slots"). */
+
+/* A waiter's reach is the number of slots, from 0, that it keeps from later requests. A waiter without
+ * a pool reaches further than any pool, and one that is not blocking has a reach of 0. */
+#define LQ_REACH_ALL (LQ_POOL_SIZE_MAX + 1U)
+
+uint32_t lq_slots_reach(const struct lq_waiter *waiter);
+
+/* Returns true if `demand` can be granted now, behind waiters whose highest reach is `ahead`. If so,
+ * and if it has a pool, stores its slots in `demand`. `lock` and `pool` are those of the key, and
+ * either may be NULL. */
+bool lq_slots_admit(const struct lq_table *table, const struct lq_lock *lock,
+                    const struct lq_key_pool *pool, uint32_t ahead, struct lq_demand *demand);
+
+/* Returns true if `demand` can take the place of `grant`. If so, stores the slots in `demand`. */
+bool lq_slots_admit_instead(const struct lq_table *table, const struct lq_grant *grant,
+                            struct lq_demand *demand);
+
+/* Returns the smallest limit among the holders of a shared lock, or UINT16_MAX if it has none. */
+uint16_t lq_slots_smallest_limit(const struct lq_table *table, const struct lq_lock *lock);
 
 #endif

@@ -52,7 +52,17 @@
  * pool has `marker u8 = 253 | digest u64`. Such a holder is a shared holder, whatever its limit. It may
  * have the slot of an earlier holder that has ended.
  *
- * From level 4 on, the set of revocations (lq_revocation.h) follows the records of claims. */
+ * From level 4 on, the set of revocations (lq_revocation.h) follows the records of claims.
+ *
+ * From level 5 on, a holder or waiter of several slots has `marker u8 = 252 | digest u64 | count u8`
+ * instead, and a holder then its slots in ascending order. A lock with waiters may have no holders, in the
+ * form of a lock with ended holders. The lists and reservations follow the revocations. Each text is
+ * `len u16, bytes`:
+ *
+ *   pools        lists u16 | reservations u16
+ *   list         key | size u16 | items, each followed by an LF     the first to be forgotten first
+ *   reservation  key | name | reason | item | since_ms u64 | wall_ms u64       oldest first
+ *                | digest u64 | size u16 | slot u16 */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 

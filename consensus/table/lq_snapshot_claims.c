@@ -1,8 +1,7 @@
-/* Writes and reads the claims, arrival numbers, records and pools of a snapshot, in the format that
+/* Writes and reads the claims, arrival numbers and records of a snapshot, in the format that
  * lq_snapshot.h describes. */
 #include "lq_check.h"
 #include "lq_claims.h"
-#include "lq_slots.h"
 #include "lq_snapshot_impl.h"
 
 /* Upper bound on arrival numbers. No real table comes close, and a waiter's position cannot overflow. */
@@ -57,8 +56,7 @@ bool lq_snapshot_read_records(struct lq_table *table, struct lq_reader *reader)
 
 /* ---- Holders and waiters. */
 
-/* Consumes `marker`, and returns false if something else comes next. */
-static bool read_marker(const struct lq_table *table, struct lq_reader *reader, uint8_t marker)
+bool lq_snapshot_read_marker(const struct lq_table *table, struct lq_reader *reader, uint8_t marker)
 {
     struct lq_reader after = *reader;
     if (table->level < LQ_CLAIM_LEVEL || lq_read_u8(&after) != marker) {
@@ -83,7 +81,7 @@ bool lq_snapshot_read_holder_claim(const struct lq_table *table, struct lq_reade
                                    struct lq_grant *grant)
 {
     uint8_t is_immune;
-    if (!read_marker(table, reader, LQ_SNAPSHOT_CLAIM_MARKER)) {
+    if (!lq_snapshot_read_marker(table, reader, LQ_SNAPSHOT_CLAIM_MARKER)) {
         return true;
     }
     lq_claim_read(reader, &grant->claim);
@@ -115,7 +113,7 @@ bool lq_snapshot_read_waiter_claim(const struct lq_table *table, struct lq_reade
 {
     const struct lq_claim *claim = &waiter->claim;
     uint64_t previous = last_arrival_of(waiter->lock);
-    if (!read_marker(table, reader, LQ_SNAPSHOT_CLAIM_MARKER)) {
+    if (!lq_snapshot_read_marker(table, reader, LQ_SNAPSHOT_CLAIM_MARKER)) {
         return previous == 0;
     }
     lq_claim_read(reader, &waiter->claim);
@@ -123,50 +121,4 @@ bool lq_snapshot_read_waiter_claim(const struct lq_table *table, struct lq_reade
     return (lq_claim_is_valid(claim) || memcmp(claim, &(struct lq_claim){0}, sizeof *claim) == 0) &&
            waiter->arrival > previous && waiter->arrival <= table->last_arrival &&
            !lq_claims_is_in_use(table, waiter->lock, claim);
-}
-
-/* ---- Pools. */
-
-void lq_snapshot_encode_holder_pool(const struct lq_grant *grant, struct lq_buffer *out)
-{
-    if (grant->has_slot) {
-        struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_HOLDER_POOL);
-        lq_write_u8(&writer, LQ_SNAPSHOT_POOL_MARKER);
-        lq_write_u64(&writer, lq_grant_pool(grant));
-        lq_write_u16(&writer, lq_grant_slot_number(grant));
-        LQ_CHECK(!writer.failed && writer.left == 0);
-    }
-}
-
-bool lq_snapshot_read_holder_pool(const struct lq_table *table, struct lq_reader *reader,
-                                  struct lq_slot *ret_slot)
-{
-    *ret_slot = (struct lq_slot){0};
-    if (!read_marker(table, reader, LQ_SNAPSHOT_POOL_MARKER)) {
-        return true;
-    }
-    ret_slot->pool = lq_read_u64(reader);
-    ret_slot->number = lq_read_u16(reader);
-    return ret_slot->pool != 0;
-}
-
-void lq_snapshot_encode_waiter_pool(const struct lq_waiter *waiter, struct lq_buffer *out)
-{
-    if (waiter->pool != 0) {
-        struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_WAITER_POOL);
-        lq_write_u8(&writer, LQ_SNAPSHOT_POOL_MARKER);
-        lq_write_u64(&writer, waiter->pool);
-        LQ_CHECK(!writer.failed && writer.left == 0);
-    }
-}
-
-bool lq_snapshot_read_waiter_pool(const struct lq_table *table, struct lq_reader *reader,
-                                  struct lq_waiter *waiter)
-{
-    if (!read_marker(table, reader, LQ_SNAPSHOT_POOL_MARKER)) {
-        return true;
-    }
-    waiter->pool = lq_read_u64(reader);
-    return waiter->pool != 0 && lq_claim_is_set(&waiter->claim) &&
-           lq_slots_accept(waiter->lock, waiter->pool);
 }

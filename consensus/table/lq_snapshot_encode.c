@@ -146,7 +146,7 @@ void lq_snapshot_encode_holder(const struct lq_table *table, const struct lq_gra
 static void write_lock_2(const struct lq_table *table, const struct lq_lock *lock,
                          struct lq_buffer *out)
 {
-    bool has_ended = lock->is_shared && lock->shared->ended_ms != 0;
+    bool has_ended = lock->is_shared && (lock->shared->ended_ms != 0 || lq_lock_is_vacant(lock));
     uint32_t n_holders = lock->is_shared ? lq_shared_holders_stored(lock->shared) : 1;
     struct lq_writer writer = lq_snapshot_writer(out, LQ_SNAPSHOT_LOCK_2 + (size_t)lock->key_len +
                                                           (has_ended ? LQ_SNAPSHOT_ENDED : 0));
@@ -181,6 +181,9 @@ void lq_snapshot_encode_start(const struct lq_table *table, struct lq_buffer *ou
     }
     if (table->level >= LQ_REVOCATION_LEVEL) {
         lq_revocations_put(out, &table->revocations);
+    }
+    if (table->level >= LQ_LIST_LEVEL) {
+        lq_snapshot_encode_pools(table, out);
     }
 }
 

@@ -31,13 +31,13 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_RECORD       (LQ_CLAIM_LEN + 32)
 #define LQ_SNAPSHOT_HOLDER_CLAIM (LQ_CLAIM_LEN + 2)
 #define LQ_SNAPSHOT_WAITER_CLAIM (LQ_CLAIM_LEN + 9)
-#define LQ_SNAPSHOT_WAITER_POOL  9
-#define LQ_SNAPSHOT_HOLDER_POOL  11
 
-/* In the place of a name's length, these bytes announce a value, a claim and a pool. */
+/* In the place of a name's length, these bytes announce a value, a claim, a pool, and a pool with
+ * a count. */
 #define LQ_SNAPSHOT_VALUE_MARKER 255
 #define LQ_SNAPSHOT_CLAIM_MARKER 254
 #define LQ_SNAPSHOT_POOL_MARKER  253
+#define LQ_SNAPSHOT_COUNT_MARKER 252
 
 /* Appends `len` bytes to `out`, and returns a writer for them. */
 static inline struct lq_writer lq_snapshot_writer(struct lq_buffer *out, size_t len)
@@ -47,6 +47,10 @@ static inline struct lq_writer lq_snapshot_writer(struct lq_buffer *out, size_t 
 
 /* ---- lq_snapshot_claims.c: the parts of a snapshot that feature level 4 added. The readers return
  * false if their input is invalid. */
+
+/* Consumes `marker`, and returns false if something else comes next. */
+bool lq_snapshot_read_marker(const struct lq_table *table, struct lq_reader *reader,
+                             uint8_t marker);
 
 void lq_snapshot_encode_records(const struct lq_table *table, struct lq_buffer *out);
 bool lq_snapshot_read_records(struct lq_table *table, struct lq_reader *reader);
@@ -60,14 +64,25 @@ bool lq_snapshot_read_holder_claim(const struct lq_table *table, struct lq_reade
 bool lq_snapshot_read_waiter_claim(const struct lq_table *table, struct lq_reader *reader,
                                    struct lq_waiter *waiter);
 
-/* These functions write and read nothing for a holder or waiter without a pool. The result's `pool`
- * is then 0. */
+/* ---- lq_snapshot_pools.c. The readers return false if their input is invalid. */
+
+/* These functions write and read nothing for a holder or waiter without a pool, whose digest is then
+ * 0. The readers need its limit. */
 void lq_snapshot_encode_holder_pool(const struct lq_grant *grant, struct lq_buffer *out);
 void lq_snapshot_encode_waiter_pool(const struct lq_waiter *waiter, struct lq_buffer *out);
 bool lq_snapshot_read_holder_pool(const struct lq_table *table, struct lq_reader *reader,
-                                  struct lq_slot *ret_slot);
+                                  struct lq_demand *demand);
 bool lq_snapshot_read_waiter_pool(const struct lq_table *table, struct lq_reader *reader,
-                                  struct lq_waiter *waiter);
+                                  struct lq_waiter *waiter, uint64_t *ret_pool);
+
+/* Returns false if the pool or the slots of a holder that has not ended conflict with another's. */
+bool lq_snapshot_may_hold(const struct lq_table *table, const struct lq_lock *lock,
+                          const struct lq_demand *demand);
+
+/* Encodes the numbers of lists and reservations, and then each of them. */
+void lq_snapshot_encode_pools(const struct lq_table *table, struct lq_buffer *out);
+bool lq_snapshot_read_list(struct lq_table *table, struct lq_reader *reader);
+bool lq_snapshot_read_reservation(struct lq_table *table, struct lq_reader *reader);
 
 /* ---- lq_snapshot_encode.c: each function appends records to `out`. `level` is the feature level
  * at which the snapshot started. */

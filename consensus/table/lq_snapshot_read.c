@@ -144,6 +144,14 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
            is_valid_grant(restore->table, &grant);
 }
 
+static bool read_grant_and_slots(struct restore *restore, struct lq_grant *ret_grant,
+                                 struct lq_demand *demand)
+{
+    bool is_read = read_grant(restore, ret_grant);
+    demand->limit = ret_grant->limit;
+    return is_read && lq_snapshot_read_holder_pool(restore->table, &restore->reader, demand);
+}
+
 /* Copies a decoded grant to its final location, `place`. Its lease is started later. */
 static void put_grant(struct restore *restore, struct lq_grant *place,
                       const struct lq_grant *fields)
@@ -166,16 +174,7 @@ static void put_exclusive(struct restore *restore, struct lq_lock *lock,
     lq_digest_grant_add(restore->table, &lock->grant);
 }
 
-static bool read_slot(struct restore *restore, const struct lq_lock *lock,
-                      const struct lq_grant *grant, uint64_t ended_ms, struct lq_slot *ret_slot)
-{
-    return lq_snapshot_read_holder_pool(restore->table, &restore->reader, ret_slot) &&
-           (ret_slot->pool == 0 ||
-            (ret_slot->number < grant->limit &&
-             lq_slots_restore(lock->shared, ret_slot, grant->lease.end_ms, ended_ms)));
-}
-
-static bool read_sharer(struct restore *restore, struct lq_lock *lock, uint64_t ended_ms)
+static bool read_sharer(struct restore *restore, struct lq_lock *lock)
 {
     const struct lq_list *last = lock->shared->sharers.prev;
     uint64_t above = last == &lock->shared->sharers
@@ -183,17 +182,20 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock, uint64_t 
                          : LQ_CONTAINER(last, const struct lq_sharer, in_shared)->grant.token;
     struct lq_sharer *sharer;
     struct lq_grant fields;
-    struct lq_slot slot;
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+    struct lq_demand demand = {.slots = slots};
     uint32_t name;
-    if (!read_grant(restore, &fields) || !read_slot(restore, lock, &fields, ended_ms, &slot) ||
+    if (!read_grant_and_slots(restore, &fields, &demand) ||
+        (fields.lease.end_ms > lock->shared->ended_ms &&
+         !lq_snapshot_may_hold(restore->table, lock, &demand)) ||
         !read_name(restore, &name) || fields.token <= above ||
         lq_claims_is_in_use(restore->table, lock, &fields.claim) ||
-        (fields.limit == 1 && slot.pool == 0 &&
+        (fields.limit == 1 && demand.pool == 0 &&
          (restore->table->level < 3 || fields.token == lock->shared->token))) {
         return false;
     }
     lq_name_hold(restore->table, name);
-    sharer = lq_sharer_new(lock, name, &slot);
+    sharer = lq_sharer_new(lock, name, &demand);
     put_grant(restore, &sharer->grant, &fields);
     lq_shared_holders_add(restore->table, sharer);
     return true;
@@ -206,28 +208,32 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
     struct lq_table *table = restore->table;
     lq_shared_holders_begin(lock, token);
     table->digest += lq_digest_shared_lock(lock);
+    lq_shared_holders_end_up_to(table, lock, ended_ms);
     for (uint32_t i = 0; i < n_holders; i++) {
         want(restore, PART_MAX);
-        if (!read_sharer(restore, lock, ended_ms)) {
+        if (!read_sharer(restore, lock)) {
             return false;
         }
     }
-    if (ended_ms != 0) {
-        lq_shared_holders_end_up_to(table, lock, ended_ms);
-    }
-    return lock->shared->count <= lock->shared->limit;
+    return lock->shared->count <= (table->level < LQ_LIST_LEVEL
+                                       ? lq_slots_smallest_limit(table, lock)
+                                       : lock->shared->limit);
 }
 
-/* Reads the rest of a lock that stores ended holders. If all of them have ended, the lock cannot
- * have waiters. */
+/* Reads the rest of a lock that stores ended holders, or none. Only a reservation makes waiters wait
+ * for a lock without a holder, but they may outlast it until they are admitted. */
 static bool read_ended_sharers(struct restore *restore, struct lq_lock *lock, uint64_t token,
                                uint32_t n_waiters)
 {
+    const struct lq_table *table = restore->table;
     uint32_t n_holders = lq_read_u32(&restore->reader);
     uint64_t ended_ms = lq_read_u64(&restore->reader);
-    return restore->table->level >= 3 && ended_ms <= restore->table->time_ms &&
-           read_sharers(restore, lock, token, n_holders, ended_ms) &&
-           lock->shared->count < n_holders && (lock->shared->count > 0 || n_waiters == 0);
+    if (table->level < 3 || ended_ms > table->time_ms || token > table->last_token ||
+        !read_sharers(restore, lock, token, n_holders, ended_ms) ||
+        (lock->shared->count == 0 && n_waiters > 0 && table->level < LQ_LIST_LEVEL)) {
+        return false;
+    }
+    return n_holders > 0 ? lock->shared->count < n_holders : ended_ms == 0 && n_waiters > 0;
 }
 
 /* ---- Reading lock records. */
@@ -269,7 +275,8 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     struct lq_lock *lock = read_key(restore);
     struct lq_reader at = *reader;
     struct lq_grant fields;
-    struct lq_slot slot;
+    uint16_t slots[LQ_POOL_COUNT_MAX];
+    struct lq_demand demand = {.slots = slots};
     *ret_waiters = n_waiters;
     if (lock == NULL || token == 0) {
         return NULL;
@@ -277,11 +284,10 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     if (n_holders == 0) {
         return read_ended_sharers(restore, lock, token, n_waiters) ? lock : NULL;
     }
-    if (!read_grant(restore, &fields) ||
-        !lq_snapshot_read_holder_pool(restore->table, reader, &slot)) {
+    if (!read_grant_and_slots(restore, &fields, &demand)) {
         return NULL;
     }
-    if (fields.limit > 1 || slot.pool != 0 || fields.token != token) {
+    if (fields.limit > 1 || demand.pool != 0 || fields.token != token) {
         *reader = at; /* rewind to reread this grant as the first shared holder */
         return read_sharers(restore, lock, token, n_holders, 0) ? lock : NULL;
     }
@@ -309,6 +315,7 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
     struct lq_origin *origin = lq_origin_of_node(restore->table, lq_read_u32(reader));
     struct lq_waiter fields = {.lock = lock, .origin = origin, .seq = lq_read_u64(reader)};
     struct lq_waiter *waiter;
+    uint64_t pool;
     fields.owner = lq_read_u64(reader);
     fields.length = read_length(restore);
     fields.limit = read_limit(restore);
@@ -318,7 +325,7 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
         return false;
     }
     if (!lq_snapshot_read_waiter_claim(restore->table, reader, &fields) ||
-        !lq_snapshot_read_waiter_pool(restore->table, reader, &fields) ||
+        !lq_snapshot_read_waiter_pool(restore->table, reader, &fields, &pool) ||
         !read_name(restore, &fields.name) || origin == NULL ||
         (!origin->is_open && restore->table->level < 3) || fields.seq == 0 ||
         fields.seq > origin->last_seq || fields.length == 0 || fields.limit == 0 ||
@@ -327,7 +334,7 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
     }
     waiter = lq_malloc(sizeof *waiter);
     *waiter = fields;
-    lq_queue_add(restore->table, waiter);
+    lq_queue_add(restore->table, waiter, pool);
     return true;
 }
 
@@ -404,6 +411,22 @@ static bool read_revocations(struct lq_table *table, struct lq_reader *reader)
     return is_read;
 }
 
+static bool read_pools(struct restore *restore)
+{
+    uint32_t n_lists, n_reservations;
+    want(restore, PART_MAX);
+    n_lists = lq_read_u16(&restore->reader);
+    n_reservations = lq_read_u16(&restore->reader);
+    for (uint32_t i = 0; i < n_lists + n_reservations; i++) {
+        want(restore, PART_MAX);
+        if (i < n_lists ? !lq_snapshot_read_list(restore->table, &restore->reader)
+                        : !lq_snapshot_read_reservation(restore->table, &restore->reader)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool read_parts(struct restore *restore)
 {
     struct lq_reader *reader = &restore->reader;
@@ -431,6 +454,9 @@ static bool read_parts(struct restore *restore)
     }
     want(restore, LQ_REVOCATIONS_LEN_MAX);
     if (restore->table->level >= LQ_REVOCATION_LEVEL && !read_revocations(restore->table, reader)) {
+        return false;
+    }
+    if (restore->table->level >= LQ_LIST_LEVEL && !read_pools(restore)) {
         return false;
     }
     if (header.n_locks > restore->stream.len / LQ_SNAPSHOT_LOCK) {

@@ -271,7 +271,7 @@ static void save_lock(struct lq_snapshot *snapshot, struct lq_lock *lock)
     saved = lq_malloc(sizeof *saved + scratch->len);
     *saved = (struct saved_lock){.by_token.place = LQ_HEAP_OUT, .len = (uint32_t)scratch->len};
     memcpy(saved->bytes, scratch->bytes, scratch->len);
-    if (lock->is_shared) {
+    if (lock->is_shared && !lq_lock_is_vacant(lock)) {
         struct lq_shared_holders *shared = lock->shared;
         saved->lists[HOLDERS] =
             list_new(HOLDERS, shared->sharers.next, shared->sharers.prev, &shared->in_snapshot);

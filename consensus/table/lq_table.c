@@ -1,11 +1,12 @@
 /* Applies commands to the lock table, with one function per command (see also
- * lq_acquire.c and lq_claims.c). The functions mirror the
+ * lq_acquire.c, lq_claims.c and lq_reservations.c). The functions mirror the
  * outcome tables in docs/protocol.md. */
 #include "lq_table.h"
 
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_feature_level.h"
+#include "lq_key_pool.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
@@ -40,6 +41,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_map_init(&table->by_token, lq_sharer_hash_token, table);
     lq_map_init(&table->by_command, lq_sharer_hash_command, table);
     lq_claims_init(table);
+    lq_key_pools_init(table);
     lq_names_init(table);
     lq_lock_pools_init(table);
     lq_deadlines_init(&table->leases);
@@ -70,7 +72,7 @@ static struct lq_grant *find_grant(const struct lq_apply *apply, struct lq_lock 
     }
     if (command->type == LQ_COMMAND_FORCE_RELEASE && command->token == 0) {
         struct lq_grant *oldest = lq_grant_first(lock);
-        return lq_grant_has_ended(oldest) ? NULL : oldest;
+        return oldest == NULL || lq_grant_has_ended(oldest) ? NULL : oldest;
     }
     return lq_grant_find(apply->table, lock, command->token);
 }
@@ -267,6 +269,12 @@ static void apply_from_origin(struct lq_apply *apply)
     case LQ_COMMAND_ABANDON:
         lq_claims_abandon(apply);
         break;
+    case LQ_COMMAND_RESERVE:
+        lq_reserve(apply);
+        break;
+    case LQ_COMMAND_UNRESERVE:
+        lq_unreserve(apply);
+        break;
     case LQ_COMMAND_WHO:
         lq_apply_emit(apply, LQ_OUTCOME_WHO);
         break;
@@ -279,14 +287,36 @@ static void apply_from_origin(struct lq_apply *apply)
     }
 }
 
-static bool is_well_formed(const struct lq_command *command)
+static bool is_well_formed_pool(const struct lq_command *command, uint8_t level)
+{
+    if (command->count == 0 && !command->has_list && command->list_len == 0) {
+        return true;
+    }
+    return level >= LQ_LIST_LEVEL && command->pool != 0 && command->count <= command->limit &&
+           command->count <= LQ_POOL_COUNT_MAX && command->list_len <= LQ_LIST_BYTES_MAX;
+}
+
+static bool is_well_formed_reservation(const struct lq_command *command, uint8_t level)
+{
+    return level >= LQ_LIST_LEVEL && command->value_len <= LQ_POOL_ITEM_MAX &&
+           command->name_len <= LQ_NAME_MAX && command->reason_len <= LQ_NAME_MAX &&
+           (command->type == LQ_COMMAND_UNRESERVE || command->reason_len > 0) &&
+           (command->pool == 0 || (command->value_len > 0 && command->index < command->limit)) &&
+           is_well_formed_pool(command, level);
+}
+
+static bool is_well_formed(const struct lq_command *command, uint8_t level)
 {
     bool has_key = command->key_len >= 1 && command->key_len <= LQ_KEY_MAX;
     bool has_lease = command->lease_ms >= LQ_LEASE_MIN_MS && command->lease_ms <= LQ_LEASE_MAX_MS;
     switch ((enum lq_command_type)command->type) {
     case LQ_COMMAND_ACQUIRE:
         return has_key && has_lease && command->limit >= 1 && command->value_len <= LQ_VALUE_MAX &&
-               (command->pool == 0 || lq_claim_is_set(&command->claim));
+               (command->pool == 0 || lq_claim_is_set(&command->claim)) &&
+               is_well_formed_pool(command, level);
+    case LQ_COMMAND_RESERVE:
+    case LQ_COMMAND_UNRESERVE:
+        return has_key && is_well_formed_reservation(command, level);
     case LQ_COMMAND_RENEW:
     case LQ_COMMAND_EXTEND_ONLY:
     case LQ_COMMAND_CONFIRM:
@@ -318,7 +348,7 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
                              .stamp = stamp,
                              .outcomes = outcomes,
                              .key_hash = key_hash};
-    LQ_CHECK(is_well_formed(command));
+    LQ_CHECK(is_well_formed(command, table->level));
     LQ_CHECK(stamp->time_ms >= table->time_ms);
     table->time_ms = stamp->time_ms;
     if (table->records.by_claim.count > 0) {
@@ -335,6 +365,8 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
     case LQ_COMMAND_FORCE_RELEASE:
     case LQ_COMMAND_WHO:
     case LQ_COMMAND_ABANDON:
+    case LQ_COMMAND_RESERVE:
+    case LQ_COMMAND_UNRESERVE:
         apply_from_origin(&apply);
         break;
     case LQ_COMMAND_ADMIT:

@@ -40,19 +40,24 @@
 #define LQ_NAME_BYTES         96 /* per distinct pair of client name and value, plus the name length */
 #define LQ_HOLDER_CLAIM_BYTES 24  /* per holder with a claim */
 #define LQ_WAITER_CLAIM_BYTES 144 /* per waiter with a claim */
-#define LQ_SLOT_BYTES         80 /* per slot held; its holder always counts as a shared holder */
+#define LQ_SLOT_BYTES         80  /* per slot held; its holder always counts as a shared holder */
 
 static inline uint64_t lq_waiter_bytes(size_t key_len)
 {
     return LQ_WAITER_BYTES + 2 * (uint64_t)key_len;
 }
 
-/* ---- Maximum number of waiters that one command grants. The limit keeps an event loop iteration
+/* ---- Maximum number of waiters that one command grants, where a waiter counts once for each of its
+ * slots and the last may exceed the limit. The limit keeps an event loop iteration
  * short, even if 10,000 readers wait for one writer. The command that frees a lock grants up to
  * LQ_ADMIT_INLINE waiters. ADMIT commands then grant the others, up to LQ_ADMIT_MAX each. These
  * values are part of the state machine. */
 #define LQ_ADMIT_INLINE 8
 #define LQ_ADMIT_MAX    256
+
+/* The search for a waiter that can be granted tests at most this many (docs/protocol.md, "Granting
+ * slots"). This value is part of the state machine. */
+#define LQ_PASSING_MAX 64
 
 /* From feature level 3 on, one ORIGIN_CLOSE drops at most this many waiters, oldest first. Further
  * ORIGIN_CLOSE commands drop the rest, which are never granted. This value is part of the state
@@ -240,7 +245,7 @@ void lq_table_due_contended(const struct lq_table *table, uint64_t time_ms,
 /* Describes one holder of a key. To respond to a holder query (the WHO command), fetch this struct
  * immediately after applying the command. */
 struct lq_holder {
-    uint16_t n_holders; /* if 0, the key is free and only `n_waiters` is meaningful */
+    uint16_t n_holders; /* if 0, the key has no holder and only `n_waiters` is meaningful */
     uint16_t limit;     /* maximum number of holders: the lowest limit that any holder requested */
     uint32_t n_waiters;
     uint64_t token;
@@ -254,8 +259,8 @@ struct lq_holder {
     uint8_t name_len;
     uint8_t n_slots;
     const uint16_t *slots; /* ascending; owned like `name`; NULL if the holder has no pool */
-    const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
-    const uint8_t *value; /* owned like `name`; NULL if the grant has no value */
+    const uint8_t *name;   /* owned by the table, valid until the next command; NULL if unknown */
+    const uint8_t *value;  /* owned like `name`; NULL if the grant has no value */
 };
 
 /* Fills `ret_holder` with the holder at `index`, where 0 is the oldest. If there is no such holder,
@@ -279,7 +284,7 @@ struct lq_waiting {
     uint16_t value_len;
     uint8_t name_len;
     bool wants_slot;
-    uint8_t count; /* how many slots it waits for; 1 if it has no pool */
+    uint8_t count;        /* how many slots it waits for; 1 if it has no pool */
     const uint8_t *name;  /* owned by the table, valid until the next command; NULL if unknown */
     const uint8_t *value; /* owned like `name`; NULL if the acquire has no value */
 };

@@ -2,6 +2,7 @@
 #ifndef LQ_TABLE_IMPL_H
 #define LQ_TABLE_IMPL_H
 
+#include "lq_limits.h"
 #include "lq_table_state.h"
 
 /* ---- lq_table.c */
@@ -93,6 +94,11 @@ static inline void lq_name_drop(struct lq_table *table, uint32_t number)
     }
 }
 
+/* A holder or waiter of `count` slots counts that many times toward its identity's quota, and its
+ * reference to its name is one of them. These functions count and uncount the others. */
+void lq_name_count_slots(struct lq_table *table, uint32_t number, uint8_t count);
+void lq_name_uncount_slots(struct lq_table *table, uint32_t number, uint8_t count);
+
 /* Returns the name with the id `number`, or NULL for id 0. */
 static inline const struct lq_name *lq_name_of(const struct lq_table *table, uint32_t number)
 {
@@ -153,19 +159,28 @@ struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t
 /* Creates the lock for an ACQUIRE of a free key, grants it and emits GRANTED. */
 void lq_lock_create_and_grant(struct lq_apply *apply, const struct lq_grantee *grantee);
 
-/* Returns true if the lock has room for another holder that allows at most `limit` holders. Ignores
- * the wait queue. */
-bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit);
+/* Creates the lock for an ACQUIRE that has to wait for a key without a holder. */
+struct lq_lock *lq_lock_create_vacant(struct lq_apply *apply);
 
-/* Adds a shared holder and emits GRANTED. lq_lock_fits must be true for the grantee. */
-void lq_lock_add_sharer(struct lq_apply *apply, struct lq_lock *lock,
-                        const struct lq_grantee *grantee);
+/* Returns true if the lock stores no holder, not even one that has ended. */
+static inline bool lq_lock_is_vacant(const struct lq_lock *lock)
+{
+    return lock->is_shared && lq_list_is_empty(&lock->shared->sharers);
+}
+
+/* Grants the lock to an ACQUIRE that has been admitted (lq_slots.h), and emits GRANTED. */
+void lq_lock_grant(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee);
+
+/* Call this function after waiters have left. Deletes the lock and returns NULL if it has neither
+ * holders nor waiters. Otherwise calls lq_queue_reindex, and returns the lock. */
+struct lq_lock *lq_lock_settle(struct lq_table *table, struct lq_lock *lock);
 
 /* Ends a grant, then grants the lock to the waiters that now have room, as lq_lock_admit does.
  * Deletes the lock if it has no holders or waiters left. */
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
-/* Ends a grant and gives its place to `grantee`, which must have the same limit. Emits GRANTED. */
+/* Ends a grant and gives its place to `grantee`, which lq_slots_admit_instead has admitted.
+ * Emits GRANTED. */
 void lq_lock_replace_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
                            const struct lq_grantee *grantee);
 
@@ -173,8 +188,8 @@ void lq_lock_replace_grant(struct lq_apply *apply, struct lq_lock *lock, struct 
  * From feature level 3 on, only `grant` is removed, and the others remain as ended holders. */
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
-/* Grants the lock to up to `max` waiters from the head of the queue, stopping at the first waiter
- * that would exceed a holder limit. Emits GRANTED for each. */
+/* Grants the lock to the waiters that qualify, until `max` holders or slots have been granted. Emits
+ * GRANTED for each, and then calls lq_lock_settle. */
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max);
 
 /* Restarts the grant's lease at the current time. `length` is the new duration, as an index into
@@ -199,11 +214,10 @@ bool lq_grant_has_ended(const struct lq_grant *grant);
 struct lq_grant *lq_grant_find(const struct lq_table *table, struct lq_lock *lock, uint64_t token);
 
 /* Returns the grant of the oldest holder that has not ended. If all holders have ended, returns the
- * oldest of them. */
+ * oldest of them. Returns NULL if the lock is vacant. */
 struct lq_grant *lq_grant_first(struct lq_lock *lock);
 
-/* Returns the grant whose lease expires first among those that have not ended. There must be one,
- * which is always true of a lock with waiters. */
+/* Returns the grant whose lease expires first among those that have not ended, or NULL. */
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock);
 
 /* Returns the oldest grant whose lease has expired at `time_ms`, ended or not, or NULL. */
@@ -227,11 +241,12 @@ void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token);
 void lq_shared_holders_end(struct lq_lock *lock);
 
 /* Allocates a shared holder for `lock` without linking it. Takes over the caller's reference to
- * `name`. The holder gets a copy of `slot`, unless its pool is 0. */
-struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name, const struct lq_slot *slot);
+ * `name`. The holder gets a copy of the demand's slots, if it has a pool. */
+struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name,
+                                const struct lq_demand *demand);
 
 /* lq_shared_holders_add adds `sharer` to its lock's holders; sharer->grant must already be filled
- * in. lq_shared_holders_remove removes a holder and frees it. Neither function starts or stops the
+ * in, and has ended only if it comes from a snapshot. lq_shared_holders_remove removes a holder and frees it. Neither function starts or stops the
  * holder's lease; the caller does that. */
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer);
 void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer);
@@ -260,10 +275,15 @@ struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struc
 /* ---- lq_wait_queue.c: waiters and their queues. */
 
 /* Returns what a waiter counts toward the state's size, apart from its claim and its reference to `name`. */
-static inline uint64_t lq_waiter_bytes_of(const struct lq_table *table, const struct lq_lock *lock,
+static inline uint64_t lq_waiter_bytes_of(const struct lq_table *table, size_t key_len,
                                           uint32_t name)
 {
-    return lq_waiter_bytes(lock->key_len) + lq_name_parts_of(table, name).value_len;
+    return lq_waiter_bytes(key_len) + lq_name_parts_of(table, name).value_len;
+}
+
+static inline struct lq_waiter *lq_queue_first(const struct lq_queue *queue)
+{
+    return LQ_CONTAINER(queue->waiters.next, struct lq_waiter, in_queue);
 }
 
 uint64_t lq_waiter_hash(const struct lq_map_node *node, const void *table);
@@ -271,28 +291,34 @@ struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_o
                                  uint64_t seq);
 
 /* Adds an initialized waiter to the queue of its lock, ahead of all waiters with a higher arrival
- * number. A waiter without one is appended. */
-void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter);
+ * number. A waiter without one is appended. `pool` is the digest of its pool, or 0. */
+void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter, uint64_t pool);
 
-/* Returns true if a waiter with this arrival number, which must not be 0, would be the lock's first. */
-bool lq_queue_would_lead(const struct lq_lock *lock, uint64_t arrival);
+/* Returns the highest reach (lq_slots.h) among the waiters ahead of an acquire with this arrival
+ * number. 0 stands for a new acquire, which is behind all. */
+uint32_t lq_queue_reach_ahead(const struct lq_lock *lock, uint64_t arrival);
+
+/* Call this function after an item of the lock's key was reserved or unreserved. */
+void lq_queue_update_reach(struct lq_table *table, struct lq_lock *lock);
 
 /* Returns true if one of the lock's waiters has this arrival number, which must not be 0. */
 bool lq_queue_has_arrival(const struct lq_lock *lock, uint64_t arrival);
 
-/* Removes and frees the lock's first waiter. Returns the waiter's details as a struct lq_grantee,
- * which owns a reference to the client name. */
-struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock);
+/* Returns the first waiter that can be granted now, or NULL. Stores its slots in `ret_slots`. */
+struct lq_waiter *lq_queue_next(const struct lq_table *table, const struct lq_lock *lock,
+                                uint16_t ret_slots[LQ_POOL_COUNT_MAX]);
 
-/* Returns true if the lock has a waiter and the first waiter can be granted. */
-bool lq_queue_has_room(const struct lq_lock *lock);
+/* Removes and frees a waiter. Returns its details as a struct lq_grantee, which refers to `slots` and
+ * owns a reference to the client name. */
+struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_waiter *waiter, uint16_t *slots);
 
 /* Updates the wait queue of `lock` in two indexes: repositions the queue in table->contended, and
  * adds it to or removes it from table->admits. Call this function after the lock's holders or
  * waiters have changed. */
 void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 
-/* Removes a waiter from its queue because of the current command, and frees it. */
+/* Removes a waiter from its queue because of the current command, and frees it. The caller must call
+ * lq_lock_settle afterward. */
 void lq_waiter_remove(const struct lq_apply *apply, struct lq_waiter *waiter);
 
 /* Removes and frees a waiter whose origin is closing. */
@@ -302,8 +328,11 @@ void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter);
  * the waiters come from the same node. This is cheaper than removing them one by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
+/* Like lq_waiter_remove_run, but the caller must call lq_lock_settle afterward. */
+void lq_queue_drop_run(struct lq_table *table, struct lq_waiter *first);
+
 /* Removes the waiters of closed origins from the head of the lock's queue, if it has one. The caller
- * must call lq_queue_reindex afterward. */
+ * must call lq_lock_settle afterward. */
 void lq_queue_drop_closed(struct lq_table *table, struct lq_lock *lock);
 
 /* ---- lq_table_queries.c */
@@ -317,6 +346,10 @@ void lq_monitor_acquire(const struct lq_apply *apply);
 void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
                         const struct lq_grantee *grantee);
 void lq_monitor_late_renewal(const struct lq_apply *apply);
+
+enum lq_reservation_step { LQ_RESERVED, LQ_UNRESERVED };
+void lq_monitor_reservation(const struct lq_apply *apply, const struct lq_reservation *reservation,
+                            enum lq_reservation_step step);
 
 /* Call these hooks before a grant is renewed, before a grant ends, before a client's command
  * removes a waiter, and before the waiter of a closed origin is dropped. */
@@ -433,9 +466,11 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 
 /* ---- lq_digest.c */
 
-/* Each function returns one object's contribution to the table's digest (checksum). There are four
- * kinds of object: a grant; a shared lock, not counting its holders; a waiter, including its
- * position in the queue; and the record of a claim. */
+/* Each function returns one object's contribution to the table's digest (checksum). That of a shared
+ * lock leaves out its holders, and that of a waiter includes its position in the queue. */
+struct lq_item_list;
+uint64_t lq_digest_list(const struct lq_item_list *list);
+uint64_t lq_digest_reservation(const struct lq_reservation *reservation);
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant);
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);

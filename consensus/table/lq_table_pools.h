@@ -40,6 +40,7 @@ struct lq_pool_view {
      * none, the size of the list that the key last had, or 0. */
     uint16_t size;
     bool is_in_use;
+    bool is_numbered; /* the pool in use is only a size */
     uint16_t list_len;
     const uint8_t *list; /* exactly `size` items (lq_pool_digest.h); NULL if they are unknown */
     uint32_t n_slots_held;
@@ -47,6 +48,11 @@ struct lq_pool_view {
 };
 
 struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len);
+
+/* Fills one element of `ret_holders` for each slot in `slots`. Its token is 0 if the slot has no holder.
+ * Visits all of the key's holders at most once. */
+void lq_table_slot_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                           struct lq_range slots, struct lq_holder *ret_holders);
 
 /* Returns the key's reservation at `index`, or NULL. That of the whole key comes first, then those of
  * items by slot. */

@@ -11,17 +11,20 @@ static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key,
 
 /* ---- Listing a lock's holders. */
 
-static struct lq_holder count_of(const struct lq_lock *lock)
+static struct lq_holder count_of(const struct lq_table *table, const struct lq_lock *lock)
 {
-    return (struct lq_holder){.n_holders = lock->is_shared ? (uint16_t)lock->shared->count : 1,
-                              .limit = lock->is_shared ? lock->shared->limit : 1,
-                              .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
+    struct lq_holder counts = {.n_holders = lock->is_shared ? (uint16_t)lock->shared->count : 1,
+                               .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
+    if (counts.n_holders > 0) {
+        counts.limit = lock->is_shared ? lq_slots_smallest_limit(table, lock) : 1;
+    }
+    return counts;
 }
 
 struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant)
 {
     struct lq_name_parts name = lq_name_parts_of(table, lq_grant_name(grant));
-    struct lq_holder holder = count_of(lq_grant_lock(grant));
+    struct lq_holder holder = count_of(table, lq_grant_lock(grant));
     if (holder.n_holders == 0) {
         /* Only a listing shows a lock whose holders have all ended. It looks like any expired lock.
          */
@@ -34,7 +37,12 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
     holder.lease_ms = lq_deadline_ms(grant->length);
     holder.node = grant->node;
     holder.own_limit = grant->limit;
-    holder.slot = grant->has_slot ? lq_grant_slot_number(grant) : LQ_NO_SLOT;
+    holder.slot = LQ_NO_SLOT;
+    if (grant->has_slot) {
+        holder.slots = lq_grant_slots(grant)->numbers;
+        holder.n_slots = lq_grant_slots(grant)->count;
+        holder.slot = holder.slots[0];
+    }
     holder.name = name.text;
     holder.name_len = name.len;
     holder.value = name.value;
@@ -48,7 +56,7 @@ static size_t copy_holders(const struct lq_table *table, const struct lq_lock *l
     struct lq_tree_node *nodes[LQ_PAGE_MAX];
     size_t n;
     LQ_CHECK(range.max <= LQ_PAGE_MAX);
-    if (range.max == 0 || range.offset >= count_of(lock).n_holders) {
+    if (range.max == 0 || range.offset >= count_of(table, lock).n_holders) {
         return 0;
     }
     if (!lock->is_shared) {
@@ -67,11 +75,11 @@ bool lq_table_holder(const struct lq_table *table, const uint8_t *key, size_t ke
                      struct lq_holder *ret_holder)
 {
     const struct lq_lock *lock = lock_of(table, key, key_len);
-    if (lock == NULL || (lock->is_shared && lock->shared->count == 0)) {
+    if (lock == NULL) {
         *ret_holder = (struct lq_holder){0};
         return false;
     }
-    *ret_holder = count_of(lock);
+    *ret_holder = count_of(table, lock);
     return copy_holders(table, lock, (struct lq_range){.offset = index, .max = 1}, ret_holder) == 1;
 }
 
@@ -103,7 +111,8 @@ static struct lq_waiting waiting_of(const struct lq_table *table, const struct l
                                .lease_ms = lq_deadline_ms(waiter->length),
                                .node = waiter->origin->id.node,
                                .limit = waiter->limit,
-                               .wants_slot = waiter->pool != 0,
+                               .wants_slot = waiter->use != NULL,
+                               .count = waiter->count,
                                .value_len = name.value_len,
                                .name_len = name.len,
                                .name = name.text,

@@ -11,6 +11,7 @@
 #include "lq_map.h"
 #include "lq_pool.h"
 #include "lq_table.h"
+#include "lq_table_pools.h"
 #include "lq_tree.h"
 #include "lq_watched_keys.h"
 
@@ -45,12 +46,12 @@ struct lq_queue {
     uint64_t count;
     uint64_t
         last_position; /* position of the last waiter that was added without an arrival number */
-    struct lq_tree arrivals; /* the waiters that have an arrival number, by that number */
-    uint64_t n_pooled, pool; /* the number of waiters with a pool, and their digest */
+    /* the waiters that have an arrival number; key: that number, value: their reach (lq_slots.h) */
+    struct lq_tree arrivals;
     struct lq_lock *lock;
     struct lq_snapshot_list *in_snapshot; /* set while a snapshot has waiters left to write */
     struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
-    struct lq_list in_admits; /* in table->admits while the first waiter is eligible for the lock */
+    struct lq_list in_admits;        /* in table->admits while a waiter is eligible for the lock */
     struct lq_list in_queues;
     /* A listing of the wait queues skips this queue if `scan_id` equals table->scan_id. The two are
      * equal if the listing has already visited the queue, or if the queue was created after the
@@ -58,8 +59,8 @@ struct lq_queue {
     uint64_t scan_id;
 };
 
-/* A held key. The fields are ordered to minimize padding, since a table may hold millions of locks.
- */
+/* A key with holders or waiters. The fields are ordered to minimize padding, since a table may hold
+ * millions of locks. */
 struct lq_lock {
     struct lq_list in_order;
     struct lq_map_node by_key;
@@ -71,8 +72,9 @@ struct lq_lock {
     uint32_t name; /* name id of the exclusive holder (lq_name_intern.c) */
     uint16_t key_len;
     bool is_shared;
-    bool is_preserved : 1; /* the snapshot in progress has saved a copy of this lock */
-    bool is_searched : 1;  /* a cached prefix search may hold a pointer to this lock */
+    bool is_preserved : 1;  /* the snapshot in progress has saved a copy of this lock */
+    bool is_searched : 1;   /* a cached prefix search may hold a pointer to this lock */
+    bool may_have_pool : 1; /* if false, the key has no struct lq_key_pool */
     uint8_t key[];
 };
 
@@ -82,23 +84,15 @@ struct lq_shared_holders {
     uint64_t token; /* token of the lock's first shared grant; sorts the lock in table->in_order */
     /* Holders whose lease ends at or before this time have ended. 0 if there are none. */
     uint64_t ended_ms;
-    uint32_t count;         /* number of holders that have not ended */
-    uint16_t limit;         /* the lowest limit among those holders; UINT16_MAX if there are none */
+    uint32_t count; /* number of holders that have not ended */
+    uint16_t limit; /* the lowest limit of those without slots; UINT16_MAX if there are none */
     struct lq_list sharers; /* every struct lq_sharer, in ascending token order */
-    struct lq_tree ends;    /* every struct lq_sharer; key: lease expiry, value: holder limit */
-    struct lq_tree ages;    /* every struct lq_sharer; key: token, value: lease expiry */
-    struct lq_tree slots;   /* see lq_slots.c */
+    struct lq_tree ends; /* every struct lq_sharer; key: lease expiry, value: its part in `limit` */
+    struct lq_tree ages; /* every struct lq_sharer; key: token, value: lease expiry */
     struct lq_snapshot_list *in_snapshot; /* set while a snapshot has holders left to write */
 };
 
-/* The slot of a holder in a pool. */
-struct lq_slot {
-    uint64_t pool;
-    struct lq_tree_node by_number;
-    uint16_t number;
-    bool is_indexed; /* false once the holder has ended and another has taken the slot */
-};
-
+/* If `grant.has_slot`, a struct lq_slots follows. */
 struct lq_sharer {
     struct lq_list in_shared;
     struct lq_map_node by_token; /* in table->by_token */
@@ -110,7 +104,6 @@ struct lq_sharer {
     uint32_t name;
     uint32_t saved_in; /* number of the last snapshot that saved a copy of this holder */
     struct lq_tree_node by_end, by_age;
-    struct lq_slot slot[]; /* exists if `grant.has_slot` */
 };
 
 /* A queued acquire. */
@@ -136,8 +129,9 @@ struct lq_waiter {
     uint16_t length;
     uint16_t limit;
     uint32_t added_in; /* number of the last snapshot that had started when the waiter was added */
-    uint64_t pool;
+    struct lq_pool_use *use; /* its pool, or NULL */
     struct lq_claim claim;
+    uint8_t count;               /* how many slots it waits for; 1 if it has no pool */
     struct lq_map_node by_claim; /* in table->claimed_waiters, if the waiter has a claim */
     struct lq_tree_node by_arrival;
 };
@@ -197,6 +191,14 @@ struct lq_origin {
     uint64_t n_claimed; /* how many of those waiters have a claim */
 };
 
+/* The lists of all keys (lq_item_list.c). */
+struct lq_lists {
+    struct lq_tree by_age;
+    uint64_t last_age; /* only the order of the ages is replicated */
+    uint64_t bytes, bytes_in_use;
+    uint32_t n_in_use;
+};
+
 /* Number of size classes of locks that are pooled. They cover keys of up to 128 bytes. */
 #define LQ_LOCK_POOLS 17
 
@@ -210,13 +212,18 @@ struct lq_table {
     struct lq_map by_command;
     struct lq_map claimed_sharers, claimed_waiters; /* those with a claim, by lock and claim */
     struct lq_claim_records records;
+    struct lq_map pools; /* struct lq_key_pool, by key */
+    struct lq_lists lists;
+    struct lq_list reservations; /* struct lq_stored_reservation, oldest first */
+    uint32_t n_reservations;
+    uint64_t pools_digest; /* sum of the hashes of the lists and reservations */
     struct lq_names names;
     struct lq_pool lock_pools[LQ_LOCK_POOLS]; /* a lock from a pool may also be freed by lq_free */
     struct lq_deadlines leases;               /* the lease of every struct lq_grant */
     struct lq_heap contended; /* every wait queue, keyed by the earliest lease expiry of its lock */
     struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, sorted by node id */
-    struct lq_list admits;    /* the wait queues whose first waiter could be granted the lock now */
+    struct lq_list admits;    /* the wait queues with a waiter that could be granted the lock now */
     uint64_t last_token;
     uint64_t last_arrival; /* the highest arrival number given to a waiter */
     uint64_t time_ms;
@@ -252,16 +259,23 @@ struct lq_apply {
     uint64_t key_hash; /* hash of the command's key, if it has a key */
 };
 
+/* What an acquire asks for. */
+struct lq_demand {
+    uint64_t pool;   /* the digest, or 0 */
+    uint16_t *slots; /* the caller's space for LQ_POOL_COUNT_MAX slots, which admission chooses */
+    uint16_t limit;
+    uint8_t count; /* 1 if there is no pool */
+};
+
 /* The recipient of a grant: either a new acquire or a former waiter. */
 struct lq_grantee {
     struct lq_origin_id origin;
     uint64_t seq;
     uint64_t owner;
-    uint64_t pool;
+    struct lq_demand demand;
     uint64_t queued_ms; /* when the recipient began to wait; set only for a former waiter */
     uint32_t name;
     uint16_t length;
-    uint16_t limit;
     bool has_waited;
     struct lq_claim claim;
 };

@@ -286,3 +286,11 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
         lq_history_add(monitor->history, &event, apply->key_hash);
     }
 }
+
+void lq_monitor_reservation(const struct lq_apply *apply, const struct lq_reservation *reservation,
+                            enum lq_reservation_step step)
+{
+    (void)apply;
+    (void)reservation;
+    (void)step;
+}

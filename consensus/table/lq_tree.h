@@ -48,8 +48,15 @@ struct lq_tree_tail lq_tree_after(const struct lq_tree *tree, uint64_t key);
 /* Returns the first node whose value is at most `value`, or NULL. */
 struct lq_tree_node *lq_tree_first_up_to(const struct lq_tree *tree, uint64_t value);
 
-/* Returns the lowest positive key that no node has. The keys must be positive and distinct. */
-uint64_t lq_tree_first_gap(const struct lq_tree *tree);
+/* These functions return the first and the last node whose value is greater than `value`, or NULL. */
+struct lq_tree_node *lq_tree_first_above(const struct lq_tree *tree, uint64_t value);
+struct lq_tree_node *lq_tree_last_above(const struct lq_tree *tree, uint64_t value);
+
+/* Returns the largest value among the nodes whose key is less than `key`, or 0. */
+uint64_t lq_tree_max_before(const struct lq_tree *tree, uint64_t key);
+
+/* Returns the node after `node`, or NULL. Visiting a run of nodes takes constant time for each. */
+struct lq_tree_node *lq_tree_next(const struct lq_tree_node *node);
 
 /* Lists the nodes whose value is greater than `value`, in key order. Skips `offset` of them, stores
  * up to `max` in `ret_nodes`, and returns the number stored.

@@ -8,7 +8,7 @@
 #include "lq_check.h"
 #include "lq_claims.h"
 #include "lq_mem.h"
-#include "lq_table_impl.h"
+#include "lq_slots.h"
 
 /* The position of a waiter with an arrival number is that number plus this offset, which puts it
  * above the positions of waiters without one. */
@@ -42,9 +42,15 @@ struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_o
     return NULL;
 }
 
-static struct lq_waiter *first_of(const struct lq_queue *queue)
+static struct lq_waiter *waiter_of(struct lq_tree_node *node)
 {
-    return LQ_CONTAINER(queue->waiters.next, struct lq_waiter, in_queue);
+    return node == NULL ? NULL : LQ_CONTAINER(node, struct lq_waiter, by_arrival);
+}
+
+static uint64_t first_expiry_ms(const struct lq_lock *lock)
+{
+    const struct lq_grant *grant = lq_grant_ends_first(lock);
+    return grant == NULL ? LQ_NEVER : grant->lease.end_ms;
 }
 
 /* Creates the queue for a lock's first waiter, and adds it to table->contended, which orders the
@@ -57,7 +63,7 @@ static void make_queue(struct lq_table *table, struct lq_lock *lock)
     lq_list_append(&table->queues, &queue->in_queues);
     lq_list_init(&queue->waiters);
     lq_list_init(&queue->in_admits);
-    lq_heap_insert(&table->contended, &queue->by_deadline, lq_grant_ends_first(lock)->lease.end_ms);
+    lq_heap_insert(&table->contended, &queue->by_deadline, first_expiry_ms(lock));
     lock->queue = queue;
 }
 
@@ -74,13 +80,29 @@ static void drop_queue(struct lq_table *table, struct lq_lock *lock)
 /* Returns the first waiter whose arrival number is above `arrival`, or NULL. */
 static struct lq_waiter *first_after(const struct lq_queue *queue, uint64_t arrival)
 {
-    struct lq_tree_node *node = lq_tree_after(&queue->arrivals, arrival).first;
-    return node == NULL ? NULL : LQ_CONTAINER(node, struct lq_waiter, by_arrival);
+    return waiter_of(lq_tree_after(&queue->arrivals, arrival).first);
 }
 
-bool lq_queue_would_lead(const struct lq_lock *lock, uint64_t arrival)
+uint32_t lq_queue_reach_ahead(const struct lq_lock *lock, uint64_t arrival)
 {
-    return lock->queue == NULL || arrival < first_of(lock->queue)->arrival;
+    const struct lq_queue *queue = lock->queue;
+    if (queue == NULL) {
+        return 0;
+    }
+    if (lq_queue_first(queue)->arrival == 0) {
+        return LQ_REACH_ALL;
+    }
+    return (uint32_t)(arrival == 0 ? queue->arrivals.root->max_value
+                                   : lq_tree_max_before(&queue->arrivals, arrival));
+}
+
+void lq_queue_update_reach(struct lq_table *table, struct lq_lock *lock)
+{
+    struct lq_waiter *waiter = lock->queue == NULL ? NULL : first_after(lock->queue, 0);
+    for (; waiter != NULL; waiter = waiter_of(lq_tree_next(&waiter->by_arrival))) {
+        lq_tree_set_value(&lock->queue->arrivals, &waiter->by_arrival, lq_slots_reach(waiter));
+        table->extra_work++;
+    }
 }
 
 bool lq_queue_has_arrival(const struct lq_lock *lock, uint64_t arrival)
@@ -100,7 +122,8 @@ static void link_waiter(struct lq_table *table, struct lq_queue *queue, struct l
     } else {
         waiter->position = ARRIVAL_POSITIONS + waiter->arrival;
         next = first_after(queue, waiter->arrival);
-        lq_tree_insert(&queue->arrivals, &waiter->by_arrival, waiter->arrival, 0);
+        lq_tree_insert(&queue->arrivals, &waiter->by_arrival, waiter->arrival,
+                       lq_slots_reach(waiter));
     }
     if (next == NULL) {
         lq_list_append(&queue->waiters, &waiter->in_queue);
@@ -111,42 +134,74 @@ static void link_waiter(struct lq_table *table, struct lq_queue *queue, struct l
     lq_digest_waiter_add(table, next);
 }
 
-void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
+void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter, uint64_t pool)
 {
     struct lq_lock *lock = waiter->lock;
     lq_lock_will_change(table, lock);
     if (lock->queue == NULL) {
         make_queue(table, lock);
     }
+    if (pool != 0) {
+        waiter->use = lq_pool_use_take(table, lq_key_pool_get(table, lock->key, lock->key_len),
+                                       waiter->limit, pool);
+    }
     link_waiter(table, lock->queue, waiter);
     lock->queue->count++;
-    if (waiter->pool != 0) {
-        lock->queue->n_pooled++;
-        lock->queue->pool = waiter->pool;
-    }
     waiter->added_in = table->n_snapshots;
     lq_claims_add_waiter(table, waiter);
     lq_list_append(&waiter->origin->waiters, &waiter->in_origin);
     waiter->origin->n_waiters++;
     lq_map_insert(&table->waiters, &waiter->by_command, hash_command(waiter->origin, waiter->seq));
-    table->state_bytes += lq_waiter_bytes_of(table, lock, waiter->name);
+    table->state_bytes += lq_waiter_bytes_of(table, lock->key_len, waiter->name);
     lq_name_hold(table, waiter->name);
+    lq_name_count_slots(table, waiter->name, waiter->count);
     lq_digest_waiter_add(table, waiter);
 }
 
-bool lq_queue_has_room(const struct lq_lock *lock)
+static struct lq_demand demand_of(const struct lq_waiter *waiter, uint16_t *slots)
 {
-    return lock->queue != NULL && lq_lock_fits(lock, first_of(lock->queue)->limit);
+    return (struct lq_demand){.pool = waiter->use == NULL ? 0 : waiter->use->digest,
+                              .slots = slots,
+                              .limit = waiter->limit,
+                              .count = waiter->count};
+}
+
+/* Only a waiter that reaches further than all ahead of it can qualify, so the search skips the others.
+ */
+struct lq_waiter *lq_queue_next(const struct lq_table *table, const struct lq_lock *lock,
+                                uint16_t ret_slots[LQ_POOL_COUNT_MAX])
+{
+    const struct lq_key_pool *pool;
+    struct lq_waiter *waiter;
+    uint32_t ahead = 0;
+    if (lock->queue == NULL || !lock->is_shared) {
+        return NULL;
+    }
+    pool = lq_lock_pool(table, lock);
+    waiter = lq_queue_first(lock->queue);
+    if (waiter->use != NULL) {
+        waiter = waiter_of(lq_tree_first_above(&lock->queue->arrivals, 0));
+    }
+    for (int i = 0; i < LQ_PASSING_MAX && waiter != NULL; i++) {
+        struct lq_demand demand = demand_of(waiter, ret_slots);
+        if (lq_slots_admit(table, lock, pool, ahead, &demand)) {
+            return waiter;
+        }
+        ahead = waiter->use == NULL ? LQ_REACH_ALL : waiter->limit;
+        waiter = waiter_of(lq_tree_first_above(&lock->queue->arrivals, ahead));
+    }
+    return NULL;
 }
 
 void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock)
 {
     struct lq_queue *queue = lock->queue;
+    uint16_t slots[LQ_POOL_COUNT_MAX];
     if (queue == NULL) {
         return;
     }
-    lq_heap_move(&table->contended, &queue->by_deadline, lq_grant_ends_first(lock)->lease.end_ms);
-    if (!lq_queue_has_room(lock)) {
+    lq_heap_move(&table->contended, &queue->by_deadline, first_expiry_ms(lock));
+    if (lq_queue_next(table, lock, slots) == NULL) {
         lq_list_remove(&queue->in_admits);
     } else if (lq_list_is_empty(&queue->in_admits)) {
         lq_list_append(&table->admits, &queue->in_admits);
@@ -173,10 +228,13 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
     lq_list_remove(&waiter->in_origin);
     waiter->origin->n_waiters--;
     lq_map_remove(&table->waiters, &waiter->by_command);
-    table->state_bytes -= lq_waiter_bytes_of(table, waiter->lock, waiter->name);
+    table->state_bytes -= lq_waiter_bytes_of(table, waiter->lock->key_len, waiter->name);
+    lq_name_uncount_slots(table, waiter->name, waiter->count);
     lq_name_drop(table, waiter->name);
     waiter->lock->queue->count--;
-    waiter->lock->queue->n_pooled -= waiter->pool != 0;
+    if (waiter->use != NULL) {
+        lq_pool_use_drop(table, waiter->use);
+    }
     lq_free(waiter);
 }
 
@@ -213,17 +271,10 @@ static void remove_range(struct lq_table *table, struct lq_waiter *first, struct
     }
 }
 
-static void remove_one(struct lq_table *table, struct lq_waiter *waiter)
-{
-    struct lq_lock *lock = waiter->lock;
-    remove_range(table, waiter, waiter);
-    lq_queue_reindex(table, lock);
-}
-
 void lq_waiter_remove(const struct lq_apply *apply, struct lq_waiter *waiter)
 {
     lq_monitor_leaving(apply, waiter);
-    remove_one(apply->table, waiter);
+    remove_range(apply->table, waiter, waiter);
 }
 
 static void prepare_drop(struct lq_table *table, const struct lq_waiter *waiter)
@@ -235,11 +286,13 @@ static void prepare_drop(struct lq_table *table, const struct lq_waiter *waiter)
 
 void lq_waiter_drop(struct lq_table *table, struct lq_waiter *waiter)
 {
+    struct lq_lock *lock = waiter->lock;
     prepare_drop(table, waiter);
-    remove_one(table, waiter);
+    remove_range(table, waiter, waiter);
+    (void)lq_lock_settle(table, lock);
 }
 
-static void drop_run(struct lq_table *table, struct lq_waiter *first)
+void lq_queue_drop_run(struct lq_table *table, struct lq_waiter *first)
 {
     struct lq_waiter *last, *next = first;
     do {
@@ -253,31 +306,29 @@ static void drop_run(struct lq_table *table, struct lq_waiter *first)
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first)
 {
     struct lq_lock *lock = first->lock;
-    drop_run(table, first);
-    lq_queue_reindex(table, lock);
+    lq_queue_drop_run(table, first);
+    (void)lq_lock_settle(table, lock);
 }
 
 void lq_queue_drop_closed(struct lq_table *table, struct lq_lock *lock)
 {
-    while (lock->queue != NULL && !first_of(lock->queue)->origin->is_open) {
-        drop_run(table, first_of(lock->queue));
+    while (lock->queue != NULL && !lq_queue_first(lock->queue)->origin->is_open) {
+        lq_queue_drop_run(table, lq_queue_first(lock->queue));
     }
 }
 
-struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
+struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_waiter *waiter, uint16_t *slots)
 {
-    struct lq_waiter *first = first_of(lock->queue);
-    struct lq_grantee grantee = {.origin = first->origin->id,
-                                 .seq = first->seq,
-                                 .owner = first->owner,
-                                 .pool = first->pool,
-                                 .queued_ms = first->queued_ms,
-                                 .name = first->name,
-                                 .length = first->length,
-                                 .limit = first->limit,
+    struct lq_grantee grantee = {.origin = waiter->origin->id,
+                                 .seq = waiter->seq,
+                                 .owner = waiter->owner,
+                                 .demand = demand_of(waiter, slots),
+                                 .queued_ms = waiter->queued_ms,
+                                 .name = waiter->name,
+                                 .length = waiter->length,
                                  .has_waited = true,
-                                 .claim = first->claim};
+                                 .claim = waiter->claim};
     lq_name_hold(table, grantee.name); /* this reference passes to the new grant */
-    remove_range(table, first, first);
+    remove_range(table, waiter, waiter);
     return grantee;
 }

@@ -33,10 +33,11 @@
 #define LQ_LIST_BYTES_MAX 16384
 
 /* Bounds on the lists of all keys together, and on the reservations. Neither counts toward
- * max_state_bytes, so that neither makes an acquire fail. They are part of the state machine. */
+ * max_state_bytes, so that neither makes an acquire fail, and a snapshot copies both at once. They
+ * are part of the state machine. */
 #define LQ_LISTS_MAX        16384
-#define LQ_LISTS_BYTES_MAX  (32 << 20)
-#define LQ_RESERVATIONS_MAX 1024
+#define LQ_LISTS_BYTES_MAX  (8 << 20)
+#define LQ_RESERVATIONS_MAX 1000 /* as many as a holder query can index */
 
 /* A waiter with a claim leaves its queue after half a lease of silence, but no sooner than this.
  * Clients ping once per second, so this allows for two late pings. */

@@ -70,7 +70,12 @@ enum lq_planted_fault {
     LQ_PLANT_CHECK_LOCAL_READ = 55,     /* a check reads the node's table without the log */
     LQ_PLANT_SLOW_TRANSFER = 56,        /* a leadership transfer stops all commits for 9 s */
     LQ_PLANT_REMOVAL_UNPROVEN = 57, /* a voter leaves before the others have shown that they work */
-    LQ_PLANT_LAST = LQ_PLANT_REMOVAL_UNPROVEN,
+    LQ_PLANT_ANY_LIST_AGREES = 58,  /* lists of different sizes are not compared */
+    LQ_PLANT_COUNT_MARKS_ONE = 59,  /* only the lowest slot of a grant counts as held */
+    LQ_PLANT_RESERVED_GRANTED = 60, /* a reserved item is granted */
+    LQ_PLANT_REPLACEMENT_UNTESTED = 61, /* a later attempt replaces a grant despite a reservation */
+    LQ_PLANT_PASSING_TAKES = 62,        /* a request passes a waiter onto slots that it could use */
+    LQ_PLANT_LAST = LQ_PLANT_PASSING_TAKES,
 };
 
 /* Mutants in parts of loquetd that the simulator does not include. Each has a dedicated test. */

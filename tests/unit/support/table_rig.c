@@ -2,6 +2,9 @@
 
 #include "lq_check.h"
 #include "lq_frame.h"
+#include "lq_pool_digest.h"
+#include "lq_snapshot.h"
+#include "lq_table_pools.h"
 #include "word_parser.h"
 
 #include <inttypes.h>
@@ -21,7 +24,8 @@ struct lq_table_limits lq_table_rig_no_limits(void)
 void lq_table_rig_init(struct lq_table_rig *rig)
 {
     static const uint8_t secret[16] = {1, 2, 3};
-    *rig = (struct lq_table_rig){.stamp = {.time_ms = 1000, .limits = lq_table_rig_no_limits()}};
+    *rig = (struct lq_table_rig){.stamp = {.time_ms = 1000, .limits = lq_table_rig_no_limits()},
+                                 .reason = "broken"};
     rig->table = lq_table_new(secret, 1);
     lq_outcomes_init(&rig->outcomes);
     LQ_CHECK(strcmp(lq_table_rig_do(rig, "O 1; O 2"), "1/0 opened; 2/0 opened") == 0);
@@ -59,13 +63,65 @@ static void origin(struct lq_table_rig *rig, const char **at, struct lq_command 
 static enum lq_command_type type_of(char letter)
 {
     /* each command's script letter, in the order of enum lq_command_type */
-    static const char letters[] = "ARKCXOQFWD--ZUM";
-    const char *found = strchr(letters, letter == 'S' || letter == 'T' ? 'A'
-                                        : letter == 'L'                ? 'K'
-                                        : letter == 'G'                ? 'F'
-                                                                       : letter);
+    static const char letters[] = "ARKCXOQFWD--ZUMVY";
+    const char *found = strchr(letters, strchr("STJ", letter) != NULL ? 'A'
+                                        : letter == 'L'               ? 'K'
+                                        : letter == 'G'               ? 'F'
+                                                                      : letter);
     LQ_CHECK(letter != '\0' && found != NULL);
     return (enum lq_command_type)(found - letters + 1);
+}
+
+/* Parses a pool of feature level 5. If the command has an item, finds its slot. */
+static void pool(struct lq_table_rig *rig, const char **at, struct lq_command *command)
+{
+    const char *word = lq_words_next(at), *item = word + (*word == '?' || *word == '#');
+    uint16_t len = 0;
+    if (*word == '-') {
+        return;
+    }
+    if (*word >= '0' && *word <= '9') {
+        command->limit = (uint16_t)strtoul(word, NULL, 10);
+        command->pool = lq_pool_size_digest(command->limit);
+        command->index =
+            command->value_len == 0 ? 0 : (uint16_t)strtoul((const char *)command->value, NULL, 10);
+        return;
+    }
+    for (size_t n; item < *at; item += n + 1, command->limit++) {
+        n = strcspn(item, ", ");
+        if (n == command->value_len && memcmp(item, command->value, n) == 0) {
+            command->index = command->limit;
+        }
+        LQ_CHECK(len + n < sizeof rig->list);
+        memcpy(rig->list + len, item, n);
+        len = (uint16_t)(len + n);
+        rig->list[len++] = '\n';
+    }
+    command->pool = lq_pool_list_digest(rig->list, len, command->limit);
+    command->has_list = *word != '#' && command->type == LQ_COMMAND_ACQUIRE;
+    command->list = rig->list;
+    command->list_len = *word == '?' || *word == '#' ? 0 : len;
+}
+
+static void pool_arguments(struct lq_table_rig *rig, const char **at, struct lq_command *command)
+{
+    if (command->type == LQ_COMMAND_ACQUIRE) {
+        command->claim = lq_words_claim(at);
+        command->wait_ms = 1000 * (uint32_t)lq_words_number(at);
+        command->count = (uint8_t)lq_words_number(at);
+        command->count = command->count > 1 ? command->count : 0;
+        command->lease_ms = 30000;
+    } else {
+        command->value = (const uint8_t *)lq_words_next(at);
+        command->value_len =
+            *command->value == '-' ? 0 : (uint16_t)(*at - (const char *)command->value);
+        command->reason = (const uint8_t *)rig->reason;
+        command->reason_len =
+            command->type == LQ_COMMAND_RESERVE ? (uint8_t)strlen(rig->reason) : 0;
+    }
+    if (command->type != LQ_COMMAND_UNRESERVE) {
+        pool(rig, at, command);
+    }
 }
 
 /* Parses the numeric arguments of a script command, such as its wait, lease and token. */
@@ -109,14 +165,18 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     if (type != LQ_COMMAND_EXPIRE && type != LQ_COMMAND_ADMIT) {
         origin(rig, at, &command);
     }
-    numbers(at, letter, &command);
+    if (strchr("JVY", letter) != NULL) {
+        pool_arguments(rig, at, &command);
+    } else {
+        numbers(at, letter, &command);
+    }
     if (lq_command_is_cancel(command.type)) {
         command.target = lq_words_number(at);
     } else if (type != LQ_COMMAND_ORIGIN_OPEN && type != LQ_COMMAND_ORIGIN_CLOSE) {
         key(at, &command);
     }
     if (type <= LQ_COMMAND_RENEW || type == LQ_COMMAND_FORCE_RELEASE ||
-        type == LQ_COMMAND_ABANDON) {
+        type == LQ_COMMAND_ABANDON || type >= LQ_COMMAND_RESERVE) {
         command.name = (const uint8_t *)rig->name;
         command.name_len = (uint8_t)strlen(rig->name);
     }
@@ -143,15 +203,21 @@ static bool take_name(struct lq_table_rig *rig, const char **at)
 
 /* ---- Outcomes. */
 
-static const char *name_of(uint8_t kind)
+static const char *name_of(const struct lq_outcome *outcome)
 {
     static const char *const names[] = {
-        "?",        "granted",   "queued",      "timeout",    "busy",     "released",
-        "not held", "renewed",   "cancelled",   "not queued", "skipped",  "opened",
-        "refused",  "closed",    "expired",     "stale",      "looked",   "too long",
-        "admitted", "unchanged", "quarantined", "superseded", "abandoned"};
-    LQ_CHECK(kind >= 1 && kind < sizeof names / sizeof *names);
-    return names[kind];
+        "?",        "granted",   "queued",      "timeout",    "busy",      "released",
+        "not held", "renewed",   "cancelled",   "not queued", "skipped",   "opened",
+        "refused",  "closed",    "expired",     "stale",      "looked",    "too long",
+        "admitted", "unchanged", "quarantined", "superseded", "abandoned", "also"};
+    static const char *const results[] = {"changed", "unchanged",  "no list",
+                                          "no item", "other pool", "too many"};
+    if (outcome->kind == LQ_OUTCOME_RESERVATION) {
+        LQ_CHECK(outcome->cause <= LQ_RESERVATION_TOO_MANY);
+        return results[outcome->cause];
+    }
+    LQ_CHECK(outcome->kind >= 1 && outcome->kind < sizeof names / sizeof *names);
+    return names[outcome->kind];
 }
 
 __attribute__((format(printf, 2, 3))) static void append_text(struct lq_table_rig *rig,
@@ -176,7 +242,7 @@ static void write_outcome(struct lq_table_rig *rig, const struct lq_outcome *out
         }
         append_text(rig, "/%" PRIu64 " ", outcome->seq);
     }
-    append_text(rig, "%s", name_of(outcome->kind));
+    append_text(rig, "%s", name_of(outcome));
     if (outcome->kind == LQ_OUTCOME_GRANTED) {
         append_text(rig, " %" PRIu64, outcome->token);
     }
@@ -186,19 +252,21 @@ static void write_outcome(struct lq_table_rig *rig, const struct lq_outcome *out
     if (outcome->kind == LQ_OUTCOME_BUSY && outcome->cause == LQ_REASON_OTHER_POOL) {
         append_text(rig, " with another pool");
     }
+    if (outcome->kind == LQ_OUTCOME_BUSY && outcome->cause == LQ_REASON_NEEDS_LIST) {
+        append_text(rig, " without its list");
+    }
 }
 
 const char *lq_table_rig_do(struct lq_table_rig *rig, const char *script)
 {
     rig->text[0] = '\0';
     for (const char *at = script; *at != '\0'; at += strspn(at, "; ")) {
-        struct lq_command command;
         if (take_name(rig, &at)) {
             continue;
         }
-        command = command_of(rig, &at);
+        rig->command = command_of(rig, &at);
         rig->outcomes.count = 0;
-        lq_table_apply(rig->table, &command, &rig->stamp, &rig->outcomes);
+        lq_table_apply(rig->table, &rig->command, &rig->stamp, &rig->outcomes);
         LQ_CHECK(lq_table_digest(rig->table) == lq_table_digest_recomputed(rig->table));
         for (size_t i = 0; i < rig->outcomes.count; i++) {
             write_outcome(rig, &rig->outcomes.items[i]);
@@ -211,6 +279,22 @@ const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char
 {
     rig->stamp.time_ms += ms;
     return lq_table_rig_do(rig, script);
+}
+
+bool lq_table_rig_restore(struct lq_table_rig *rig)
+{
+    struct lq_buffer bytes = {0};
+    struct lq_snapshot *snapshot = lq_snapshot_begin(rig->table, &bytes);
+    struct lq_table *restored;
+    LQ_CHECK(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
+    lq_snapshot_end(snapshot);
+    restored = lq_snapshot_restore(bytes.bytes, bytes.len, (const uint8_t[16]){9});
+    lq_buffer_done(&bytes);
+    if (restored != NULL) {
+        lq_table_free(rig->table);
+        rig->table = restored;
+    }
+    return restored != NULL;
 }
 
 const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_lease_filter which)

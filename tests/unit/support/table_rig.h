@@ -33,10 +33,19 @@
  *     U origin target                             suspend the acquire with the seq `target`
  *     M origin lease_ms token key                 confirm
  *
+ * These commands need feature level 5. A pool is a size, or items such as "a,b,c". The items are sent,
+ * unless "?" (they would be sent if asked) or "#" (they would not) precedes them. An item is "-" for the
+ * whole key, and a pool "-" for none. The reason is `rig->reason`.
+ *
+ *     J origin claim wait count pool key          acquire slots for 30 s
+ *     V origin item pool key                      reserve
+ *     Y origin item key                           unreserve
+ *
  * An origin is the node incarnation that submits a command. It can submit only while it is open. It
  * is written NODE[.INCARNATION][/SEQ]. The incarnation defaults to 1, and the sequence number to
  * the next unused one of that node. Each outcome is printed after the origin/seq of the command
- * that it responds to, and "granted" is followed by the token, and by "slot N" unless the slot is 0. */
+ * that it responds to, and "granted" is followed by the token, and by "slot N" unless the slot is 0.
+ * The further slots of a grant precede it, as "also slot N". */
 #ifndef LQ_TABLE_RIG_H
 #define LQ_TABLE_RIG_H
 
@@ -52,6 +61,9 @@ struct lq_table_rig {
     char name[64];
     const uint8_t *value;
     uint16_t value_len;
+    const char *reason;
+    uint8_t list[256];
+    struct lq_command command; /* the last one */
     char text[4096];
 };
 
@@ -69,6 +81,9 @@ const char *lq_table_rig_do(struct lq_table_rig *rig, const char *script);
 
 /* Advances the time by `ms`, then behaves like lq_table_rig_do. */
 const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char *script);
+
+/* Replaces the table with one that is restored from its snapshot, unless that is rejected. */
+bool lq_table_rig_restore(struct lq_table_rig *rig);
 
 /* Returns "token key" for the earliest expired lease among those selected, or "" if none has
  * expired. */

@@ -1,7 +1,6 @@
-/* Tests of pools in the lock table and in its snapshots. tests/sim/test_table_model.c compares random
+/* Tests of the pools of feature level 4 in the lock table and in its snapshots. tests/sim/test_table_model.c compares random
  * commands with a reference model. */
 #include "lq_slots.h"
-#include "lq_snapshot.h"
 #include "lq_test.h"
 #include "support/fast_assert.h"
 #include "support/table_rig.h"
@@ -24,27 +23,10 @@ static void teardown(void)
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
-/* Replaces the table with one that is restored from its snapshot, unless that is rejected. */
-static bool restore(void)
-{
-    struct lq_buffer bytes = {0};
-    struct lq_snapshot *snapshot = lq_snapshot_begin(rig.table, &bytes);
-    struct lq_table *restored;
-    ck_assert(lq_snapshot_step(snapshot, UINT64_MAX, &bytes));
-    lq_snapshot_end(snapshot);
-    restored = lq_snapshot_restore(bytes.bytes, bytes.len, (const uint8_t[16]){9});
-    lq_buffer_done(&bytes);
-    if (restored != NULL) {
-        lq_table_free(rig.table);
-        rig.table = restored;
-    }
-    return restored != NULL;
-}
-
 /* Loop tests run once as they are, and once with a snapshot at this point. */
 static void maybe_restore(int iteration)
 {
-    ck_assert(iteration == 0 || restore());
+    ck_assert(iteration == 0 || lq_table_rig_restore(&rig));
 }
 
 /* ---- Slots. */
@@ -102,7 +84,7 @@ LQ_TEST(the_largest_pool_grants_each_slot_once)
         ck_assert_uint_eq(apply(LQ_COMMAND_RELEASE, freed[i] + UINT64_C(1)).kind,
                           LQ_OUTCOME_RELEASED);
     }
-    ck_assert(restore());
+    ck_assert(lq_table_rig_restore(&rig));
     for (size_t i = 0; i < 4; i++) {
         struct lq_outcome outcome = apply(LQ_COMMAND_ACQUIRE, 0);
         ck_assert(outcome.kind == LQ_OUTCOME_GRANTED && outcome.slot == freed[i]);
@@ -206,10 +188,10 @@ LQ_TABLE_TEST(a_snapshot_with_conflicting_slots_or_pools_is_rejected, forgeries)
     waiter = LQ_CONTAINER(lock->queue->waiters.next, struct lq_waiter, in_queue);
     lq_digest_grant_remove(rig.table, &holder->grant);
     lq_digest_waiter_remove(rig.table, waiter);
-    holder->slot->pool = forgeries[_i].holder_pool;
-    holder->slot->number = forgeries[_i].slot;
-    waiter->pool = forgeries[_i].waiter_pool;
+    lq_sharer_slots(holder)->pool = forgeries[_i].holder_pool;
+    lq_sharer_slots(holder)->numbers[0] = forgeries[_i].slot;
+    waiter->use->digest = forgeries[_i].waiter_pool;
     lq_digest_grant_add(rig.table, &holder->grant);
     lq_digest_waiter_add(rig.table, waiter);
-    ck_assert(restore() == forgeries[_i].is_valid);
+    ck_assert(lq_table_rig_restore(&rig) == forgeries[_i].is_valid);
 }

@@ -77,6 +77,25 @@ static void check_values(uint64_t value, size_t offset, size_t max)
     LQ_FAST_ASSERT(lq_tree_first_up_to(&tree, value) == first_up_to);
 }
 
+static void check_ends(uint64_t key, uint64_t value)
+{
+    struct lq_tree_node *first = NULL, *last = NULL;
+    uint64_t max_before = 0;
+    for (size_t i = 0; i < n_sorted; i++) {
+        LQ_FAST_ASSERT(lq_tree_next(sorted[i]) == (i + 1 < n_sorted ? sorted[i + 1] : NULL));
+        if (sorted[i]->value > value) {
+            first = first == NULL ? sorted[i] : first;
+            last = sorted[i];
+        }
+        if (sorted[i]->key < key && sorted[i]->value > max_before) {
+            max_before = sorted[i]->value;
+        }
+    }
+    LQ_FAST_ASSERT(lq_tree_first_above(&tree, value) == first);
+    LQ_FAST_ASSERT(lq_tree_last_above(&tree, value) == last);
+    LQ_FAST_ASSERT(lq_tree_max_before(&tree, key) == max_before);
+}
+
 LQ_FIXTURE(.timeout_s = 120);
 
 LQ_TEST(the_tree_matches_a_sorted_array)
@@ -91,6 +110,7 @@ LQ_TEST(the_tree_matches_a_sorted_array)
         }
         check_balance();
         check_after(lq_rand_below(&rand, KEYS));
+        check_ends(lq_rand_below(&rand, KEYS), lq_rand_below(&rand, VALUES + 1));
         check_values(lq_rand_below(&rand, VALUES + 1), lq_rand_below(&rand, n_sorted + 1),
                      lq_rand_below(&rand, 10));
     }
@@ -99,18 +119,4 @@ LQ_TEST(the_tree_matches_a_sorted_array)
         check_balance();
     }
     ck_assert_ptr_null(tree.root);
-}
-
-LQ_TEST(the_first_gap_is_the_lowest_unused_key)
-{
-    struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
-    for (int i = 0; i < 20000; i++) {
-        size_t n_dense = 0, at;
-        while (n_dense < n_sorted && sorted[n_dense]->key == n_dense + 1) {
-            n_dense++;
-        }
-        LQ_FAST_ASSERT(lq_tree_first_gap(&tree) == n_dense + 1);
-        at = n_dense < NODES && lq_rand_below(&rand, 3) > 0 ? n_dense : lq_rand_below(&rand, NODES);
-        toggle(&nodes[at], at + 1, 1);
-    }
 }

@@ -1,0 +1,175 @@
+/* The lists of items, and the agreement between pools that they prove (docs/protocol.md, "Lists").
+ *
+ * The pools that use a key are all prefixes of the largest of them. A request that agrees with that
+ * one thus agrees with all, and one list per key is enough: it names the items of every shorter pool.
+ * A list belongs to its key, because the digest does not resist forgery, and a client must not be able
+ * to rename the items of a key that it may not lock. */
+#include "lq_key_pool.h"
+#include "lq_mem.h"
+#include "lq_planted_faults.h"
+
+#include <string.h>
+
+static struct lq_item_list *list_of(struct lq_tree_node *node)
+{
+    return node == NULL ? NULL : LQ_CONTAINER(node, struct lq_item_list, by_age);
+}
+
+/* ---- Agreement. */
+
+bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t digest)
+{
+    struct lq_item_list *list = pool == NULL ? NULL : pool->list;
+    if (list == NULL || size > list->size) {
+        return false;
+    }
+    if (list->digests[size - 1] == 0) {
+        list->digests[size - 1] = lq_pool_list_digest(list->bytes, list->len, size);
+    }
+    return list->digests[size - 1] == digest;
+}
+
+bool lq_pool_agrees(const struct lq_table *table, const struct lq_key_pool *pool,
+                    const struct lq_command *command)
+{
+    const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
+    const struct lq_pool_use *same_size = lq_pool_use_find(pool, command->limit);
+    if (largest == NULL || (LQ_PLANTED(LQ_PLANT_WAITING_POOL_IGNORED) && pool->n_holders == 0)) {
+        return true;
+    }
+    if (table->level < LQ_LIST_LEVEL) {
+        return largest->digest == command->pool;
+    }
+    if (same_size != NULL) {
+        return same_size->digest == command->pool;
+    }
+    if (lq_pool_use_is_numbered(largest)) {
+        return command->pool == lq_pool_size_digest(command->limit);
+    }
+    if (LQ_PLANTED(LQ_PLANT_ANY_LIST_AGREES)) {
+        return true;
+    }
+    if (command->list_len > 0 && command->limit > largest->size) {
+        return lq_pool_list_digest(command->list, command->list_len, largest->size) ==
+               largest->digest;
+    }
+    return lq_item_list_has(pool, largest->size, largest->digest) &&
+           lq_item_list_has(pool, command->limit, command->pool);
+}
+
+/* ---- Storing lists. */
+
+/* Returns what a list counts toward LQ_LISTS_BYTES_MAX. */
+static uint64_t bytes_of(uint16_t key_len, uint16_t size, uint16_t len)
+{
+    return (uint64_t)key_len + len + size * sizeof(uint64_t);
+}
+
+static uint64_t bytes_of_list(const struct lq_item_list *list)
+{
+    return bytes_of(list->owner->key_len, list->size, list->len);
+}
+
+static void link_list(struct lq_lists *lists, struct lq_item_list *list)
+{
+    bool is_in_use = list->owner->uses.root != NULL;
+    lq_tree_insert(&lists->by_age, &list->by_age, ++lists->last_age, is_in_use);
+    lists->bytes += bytes_of_list(list);
+    lists->n_in_use += is_in_use;
+    lists->bytes_in_use += is_in_use ? bytes_of_list(list) : 0;
+}
+
+static void unlink_list(struct lq_lists *lists, struct lq_item_list *list)
+{
+    bool was_in_use = list->by_age.value == 1;
+    lq_tree_remove(&lists->by_age, &list->by_age);
+    lists->bytes -= bytes_of_list(list);
+    lists->n_in_use -= was_in_use;
+    lists->bytes_in_use -= was_in_use ? bytes_of_list(list) : 0;
+}
+
+/* A list that comes into use keeps its place, so that reading a snapshot leaves the order as it was. */
+void lq_item_list_use_changed(struct lq_table *table, struct lq_item_list *list)
+{
+    struct lq_lists *lists = &table->lists;
+    if (list->owner->uses.root == NULL) {
+        unlink_list(lists, list);
+        link_list(lists, list);
+    } else {
+        lq_tree_set_value(&lists->by_age, &list->by_age, 1);
+        lists->n_in_use++;
+        lists->bytes_in_use += bytes_of_list(list);
+    }
+}
+
+static void store(struct lq_table *table, const struct lq_command *command)
+{
+    struct lq_key_pool *pool = lq_key_pool_get(table, command->key, command->key_len);
+    struct lq_item_list *list =
+        lq_calloc(1, sizeof *list + command->limit * sizeof(uint64_t) + command->list_len);
+    list->owner = pool;
+    list->size = command->limit;
+    list->len = command->list_len;
+    list->bytes = memcpy(list->digests + list->size, command->list, list->len);
+    pool->list = list;
+    link_list(&table->lists, list);
+    table->pools_digest += lq_digest_list(list);
+}
+
+static void forget(struct lq_table *table, struct lq_item_list *list)
+{
+    struct lq_key_pool *pool = list->owner;
+    table->pools_digest -= lq_digest_list(list);
+    unlink_list(&table->lists, list);
+    pool->list = NULL;
+    lq_free(list);
+    lq_key_pool_settle(table, pool);
+}
+
+/* Returns true if the command's list fits beside `n` lists of `bytes` in all. */
+static bool fits(const struct lq_command *command, uint32_t n, uint64_t bytes)
+{
+    return n < LQ_LISTS_MAX &&
+           bytes + bytes_of(command->key_len, command->limit, command->list_len) <=
+               LQ_LISTS_BYTES_MAX;
+}
+
+void lq_item_list_learn(const struct lq_apply *apply)
+{
+    const struct lq_command *command = apply->command;
+    struct lq_lists *lists = &apply->table->lists;
+    const struct lq_key_pool *pool = command->list_len == 0 ? NULL : lq_apply_pool(apply);
+    struct lq_item_list *old = pool == NULL ? NULL : pool->list;
+    bool is_old_in_use = old != NULL && pool->uses.root != NULL;
+    if (command->list_len == 0 || lq_item_list_has(pool, command->limit, command->pool) ||
+        !fits(command, lists->n_in_use - is_old_in_use,
+              lists->bytes_in_use - (is_old_in_use ? bytes_of_list(old) : 0))) {
+        return;
+    }
+    if (old != NULL) {
+        forget(apply->table, old);
+    }
+    while (!fits(command, lq_tree_count(&lists->by_age), lists->bytes)) {
+        forget(apply->table, list_of(lq_tree_first_up_to(&lists->by_age, 0)));
+        apply->table->extra_work++;
+    }
+    store(apply->table, command);
+}
+
+bool lq_item_list_restore(struct lq_table *table, const struct lq_command *fields)
+{
+    const struct lq_key_pool *pool =
+        lq_key_pool_find(table, fields->key, fields->key_len, lq_command_hash(table, fields));
+    if (pool != NULL || !fits(fields, lq_tree_count(&table->lists.by_age), table->lists.bytes)) {
+        return false;
+    }
+    store(table, fields);
+    return true;
+}
+
+const struct lq_item_list *lq_item_list_next(const struct lq_table *table,
+                                             const struct lq_item_list *after)
+{
+    return list_of(after == NULL ? lq_tree_after(&table->lists.by_age, 0).first
+                                 : lq_tree_next(&after->by_age));
+}

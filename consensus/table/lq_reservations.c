@@ -1,0 +1,252 @@
+/* Applies RESERVE and UNRESERVE commands (docs/protocol.md, "Reservations"). */
+#include "lq_mem.h"
+#include "lq_slots.h"
+
+#include <string.h>
+
+struct lq_stored_reservation *lq_reservation_at(const struct lq_key_pool *pool, size_t index)
+{
+    struct lq_tree_node *node;
+    return pool == NULL || lq_tree_select(&pool->reservations, 0, index, &node, 1) == 0
+               ? NULL
+               : LQ_CONTAINER(node, struct lq_stored_reservation, by_slot);
+}
+
+/* Returns the key's reservation of `item`, which is empty for the whole key, or NULL. */
+static struct lq_stored_reservation *find(const struct lq_key_pool *pool, const uint8_t *item,
+                                          size_t len)
+{
+    struct lq_stored_reservation *at;
+    for (size_t i = 0; (at = lq_reservation_at(pool, i)) != NULL; i++) {
+        if (at->fields.item_len == len && (len == 0 || memcmp(at->item, item, len) == 0)) {
+            return at;
+        }
+    }
+    return NULL;
+}
+
+static const uint8_t *copy_text(uint8_t *to, const uint8_t *from, size_t len)
+{
+    return len == 0 ? to : memcpy(to, from, len);
+}
+
+static struct lq_stored_reservation *add(struct lq_table *table,
+                                         const struct lq_reservation *fields)
+{
+    struct lq_key_pool *pool = lq_key_pool_get(table, fields->key, fields->key_len);
+    struct lq_stored_reservation *stored = lq_calloc(1, sizeof *stored + fields->item_len);
+    stored->fields = *fields;
+    stored->fields.key = pool->key;
+    stored->fields.name = copy_text(stored->name, fields->name, fields->name_len);
+    stored->fields.reason = copy_text(stored->reason, fields->reason, fields->reason_len);
+    stored->fields.item = copy_text(stored->item, fields->item, fields->item_len);
+    if (fields->item_len == 0) {
+        pool->is_key_reserved = true;
+    } else {
+        stored->use = lq_pool_use_take(table, pool, fields->size, fields->pool);
+        lq_slot_set_add(&pool->reserved, fields->slot);
+    }
+    lq_tree_insert(&pool->reservations, &stored->by_slot,
+                   fields->item_len == 0 ? 0 : fields->slot + UINT64_C(1), 1);
+    lq_list_append(&table->reservations, &stored->in_table);
+    table->n_reservations++;
+    table->pools_digest += lq_digest_reservation(&stored->fields);
+    return stored;
+}
+
+static void lift(struct lq_table *table, struct lq_key_pool *pool,
+                 struct lq_stored_reservation *stored)
+{
+    table->pools_digest -= lq_digest_reservation(&stored->fields);
+    table->n_reservations--;
+    lq_list_remove(&stored->in_table);
+    lq_tree_remove(&pool->reservations, &stored->by_slot);
+    if (stored->use == NULL) {
+        pool->is_key_reserved = false;
+        lq_key_pool_settle(table, pool);
+    } else {
+        lq_slot_set_remove(&pool->reserved, stored->fields.slot);
+        lq_pool_use_drop(table, stored->use);
+    }
+    lq_free(stored);
+}
+
+static bool is_reserved(const struct lq_key_pool *pool, uint16_t slot)
+{
+    return pool != NULL && lq_slot_set_has(&pool->reserved, slot);
+}
+
+bool lq_reservation_restore(struct lq_table *table, const struct lq_reservation *fields)
+{
+    const struct lq_key_pool *pool = lq_key_pool_find(
+        table, fields->key, fields->key_len, lq_key_hash(table, fields->key, fields->key_len));
+    const struct lq_pool_use *use = lq_pool_use_find(pool, fields->size);
+    if (find(pool, fields->item, fields->item_len) != NULL || is_reserved(pool, fields->slot) ||
+        (use != NULL && use->digest != fields->pool)) {
+        return false;
+    }
+    (void)add(table, fields);
+    return true;
+}
+
+/* ---- Finding the slot of an item. */
+
+/* Returns the number that `text` spells without leading zeros, or LQ_NO_SLOT. */
+static uint16_t slot_of_number(const uint8_t *text, size_t len)
+{
+    uint32_t number = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] < '0' || text[i] > '9' || (i > 0 && number == 0) || number >= LQ_NO_SLOT) {
+            return LQ_NO_SLOT;
+        }
+        number = 10 * number + (uint32_t)(text[i] - '0');
+    }
+    return number < LQ_NO_SLOT ? (uint16_t)number : LQ_NO_SLOT;
+}
+
+static uint16_t slot_of_item(const struct lq_item_list *list, const uint8_t *text, size_t len)
+{
+    size_t offset = 0;
+    for (uint16_t slot = 0; slot < list->size; slot++) {
+        struct lq_pool_item item = lq_pool_list_next(list->bytes, list->len, &offset);
+        if (item.len == len && memcmp(item.text, text, len) == 0) {
+            return slot;
+        }
+    }
+    return LQ_NO_SLOT;
+}
+
+/* Fills in the slot and the pool of an item from what the table knows about its key. */
+static enum lq_reservation_result look_up(const struct lq_key_pool *pool,
+                                          struct lq_reservation *fields)
+{
+    const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
+    const struct lq_item_list *list = pool == NULL ? NULL : pool->list;
+    if (largest != NULL && lq_pool_use_is_numbered(largest)) {
+        fields->slot = slot_of_number(fields->item, fields->item_len);
+        list = NULL;
+    } else if (list != NULL &&
+               (largest == NULL || lq_item_list_has(pool, largest->size, largest->digest))) {
+        fields->slot = slot_of_item(list, fields->item, fields->item_len);
+    } else {
+        return LQ_RESERVATION_NO_LIST;
+    }
+    if (largest != NULL && fields->slot < largest->size) {
+        fields->size = largest->size;
+        fields->pool = largest->digest;
+    } else if (list != NULL && fields->slot < list->size) {
+        fields->size = list->size;
+        fields->pool = lq_pool_list_digest(list->bytes, list->len, list->size);
+    } else {
+        return LQ_RESERVATION_NO_ITEM;
+    }
+    return LQ_RESERVATION_CHANGED;
+}
+
+/* Fills in the slot and the pool of the item that a RESERVE names. */
+static enum lq_reservation_result
+place(const struct lq_apply *apply, const struct lq_key_pool *pool, struct lq_reservation *fields)
+{
+    const struct lq_command *command = apply->command;
+    enum lq_reservation_result result;
+    if (command->pool == 0) {
+        result = look_up(pool, fields);
+    } else {
+        fields->slot = command->index;
+        fields->size = command->limit;
+        fields->pool = command->pool;
+        result = lq_pool_agrees(apply->table, pool, command) ? LQ_RESERVATION_CHANGED
+                                                             : LQ_RESERVATION_OTHER_POOL;
+    }
+    /* A slot that is reserved under another name belongs to another pool, whatever the digests say. */
+    return result == LQ_RESERVATION_CHANGED && is_reserved(pool, fields->slot)
+               ? LQ_RESERVATION_OTHER_POOL
+               : result;
+}
+
+/* ---- The commands. */
+
+static void emit(struct lq_apply *apply, enum lq_reservation_result result)
+{
+    lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = LQ_OUTCOME_RESERVATION,
+                                                         .origin = apply->command->origin,
+                                                         .seq = apply->command->seq,
+                                                         .cause = result});
+}
+
+/* Lifting a reservation frees slots, and a new one can stop a waiter from blocking others. */
+static void admit(struct lq_apply *apply)
+{
+    struct lq_lock *lock = lq_apply_lock(apply);
+    if (lock != NULL) {
+        lq_queue_update_reach(apply->table, lock);
+        lq_lock_admit(apply, lock, LQ_ADMIT_INLINE);
+    }
+}
+
+static enum lq_reservation_result update(struct lq_apply *apply,
+                                         struct lq_stored_reservation *stored)
+{
+    const struct lq_command *command = apply->command;
+    struct lq_reservation *fields = &stored->fields;
+    if (fields->name_len == command->name_len && fields->reason_len == command->reason_len &&
+        (command->name_len == 0 || memcmp(fields->name, command->name, command->name_len) == 0) &&
+        memcmp(fields->reason, command->reason, command->reason_len) == 0) {
+        return LQ_RESERVATION_UNCHANGED;
+    }
+    apply->table->pools_digest -= lq_digest_reservation(fields);
+    fields->name = copy_text(stored->name, command->name, command->name_len);
+    fields->name_len = command->name_len;
+    fields->reason = copy_text(stored->reason, command->reason, command->reason_len);
+    fields->reason_len = command->reason_len;
+    apply->table->pools_digest += lq_digest_reservation(fields);
+    lq_monitor_reservation(apply, fields, LQ_RESERVED);
+    return LQ_RESERVATION_CHANGED;
+}
+
+void lq_reserve(struct lq_apply *apply)
+{
+    const struct lq_command *command = apply->command;
+    const struct lq_key_pool *pool = lq_apply_pool(apply);
+    struct lq_stored_reservation *stored = find(pool, command->value, command->value_len);
+    struct lq_reservation fields = {.key = command->key,
+                                    .name = command->name,
+                                    .reason = command->reason,
+                                    .item = command->value,
+                                    .since_ms = apply->stamp->time_ms,
+                                    .wall_ms = command->wall_ms,
+                                    .slot = LQ_NO_SLOT,
+                                    .key_len = command->key_len,
+                                    .name_len = command->name_len,
+                                    .reason_len = command->reason_len,
+                                    .item_len = (uint8_t)command->value_len};
+    enum lq_reservation_result result = LQ_RESERVATION_CHANGED;
+    if (stored != NULL) {
+        emit(apply, update(apply, stored));
+        return;
+    }
+    if (apply->table->n_reservations >= LQ_RESERVATIONS_MAX) {
+        result = LQ_RESERVATION_TOO_MANY;
+    } else if (fields.item_len > 0) {
+        result = place(apply, pool, &fields);
+    }
+    emit(apply, result);
+    if (result == LQ_RESERVATION_CHANGED) {
+        lq_item_list_learn(apply);
+        lq_monitor_reservation(apply, &add(apply->table, &fields)->fields, LQ_RESERVED);
+        admit(apply);
+    }
+}
+
+void lq_unreserve(struct lq_apply *apply)
+{
+    struct lq_key_pool *pool = lq_apply_pool(apply);
+    struct lq_stored_reservation *stored =
+        find(pool, apply->command->value, apply->command->value_len);
+    emit(apply, stored == NULL ? LQ_RESERVATION_UNCHANGED : LQ_RESERVATION_CHANGED);
+    if (stored != NULL) {
+        lq_monitor_reservation(apply, &stored->fields, LQ_UNRESERVED);
+        lift(apply->table, pool, stored);
+        admit(apply);
+    }
+}

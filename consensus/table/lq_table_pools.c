@@ -1,0 +1,163 @@
+#include "lq_table_pools.h"
+
+#include "lq_check.h"
+#include "lq_slots.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct lq_key_pool *pool_of(const struct lq_table *table, const uint8_t *key,
+                                         size_t key_len)
+{
+    return table->pools.count == 0
+               ? NULL
+               : lq_key_pool_find(table, key, key_len, lq_key_hash(table, key, key_len));
+}
+
+struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *key, size_t key_len)
+{
+    const struct lq_key_pool *pool = pool_of(table, key, key_len);
+    const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
+    struct lq_pool_view view = {.is_in_use = largest != NULL};
+    if (pool == NULL) {
+        return view;
+    }
+    view.n_slots_held = pool->n_slots;
+    view.n_reservations = lq_tree_count(&pool->reservations);
+    view.size = largest == NULL ? 0 : largest->size;
+    view.is_numbered = largest != NULL && lq_pool_use_is_numbered(largest);
+    if (pool->list != NULL &&
+        (largest == NULL || lq_item_list_has(pool, largest->size, largest->digest))) {
+        view.size = largest == NULL ? pool->list->size : largest->size;
+        view.list = pool->list->bytes;
+        view.list_len = (uint16_t)lq_pool_list_prefix(view.list, pool->list->len, view.size);
+    }
+    return view;
+}
+
+void lq_table_slot_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                           struct lq_range slots, struct lq_holder *ret_holders)
+{
+    const struct lq_lock *lock =
+        lq_lock_find(table, key, key_len, lq_key_hash(table, key, key_len));
+    memset(ret_holders, 0, slots.max * sizeof *ret_holders);
+    if (lock == NULL || !lock->is_shared) {
+        return;
+    }
+    for (struct lq_list *at = lock->shared->sharers.next; at != &lock->shared->sharers;
+         at = at->next) {
+        const struct lq_grant *grant = &LQ_CONTAINER(at, struct lq_sharer, in_shared)->grant;
+        const struct lq_slots *held = lq_grant_slots(grant);
+        for (size_t i = 0; held != NULL && held->use != NULL && i < held->count; i++) {
+            if (held->numbers[i] >= slots.offset && held->numbers[i] - slots.offset < slots.max) {
+                ret_holders[held->numbers[i] - slots.offset] = lq_holder_of(table, grant);
+            }
+        }
+    }
+}
+
+const struct lq_reservation *lq_table_reservation(const struct lq_table *table, const uint8_t *key,
+                                                  size_t key_len, size_t index)
+{
+    const struct lq_stored_reservation *stored =
+        lq_reservation_at(pool_of(table, key, key_len), index);
+    return stored == NULL ? NULL : &stored->fields;
+}
+
+const struct lq_reservation *lq_table_next_reservation(const struct lq_table *table,
+                                                       const struct lq_reservation *after)
+{
+    const struct lq_list *next =
+        after == NULL
+            ? table->reservations.next
+            : LQ_CONTAINER(after, const struct lq_stored_reservation, fields)->in_table.next;
+    return next == &table->reservations
+               ? NULL
+               : &LQ_CONTAINER(next, const struct lq_stored_reservation, in_table)->fields;
+}
+
+size_t lq_table_count_reservations(const struct lq_table *table)
+{
+    return table->n_reservations;
+}
+
+/* ---- Explaining a mismatch. The text has room for three items. */
+
+/* Compares the command's list with the key's, which differ. Returns the length of the text, and the
+ * first slot that differs in `ret_slot`. */
+static int compare_lists(const struct lq_item_list *list, const struct lq_command *command,
+                         char *ret_text, uint16_t *ret_slot)
+{
+    struct lq_pool_item own, other;
+    size_t own_offset = 0, other_offset = 0;
+    uint16_t slot = 0;
+    for (;; slot++) {
+        own = lq_pool_list_next(command->list, command->list_len, &own_offset);
+        other = lq_pool_list_next(list->bytes, list->len, &other_offset);
+        if (own.len == 0 || own.len != other.len || memcmp(own.text, other.text, own.len) != 0) {
+            break;
+        }
+    }
+    *ret_slot = slot;
+    return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX,
+                    "slot %u is '%.*s' in this list, but '%.*s' in the list that is in use", slot,
+                    (int)own.len, own.len == 0 ? "" : own.text, (int)other.len,
+                    other.len == 0 ? "" : other.text);
+}
+
+/* Explains a mismatch that the names of the items cannot. */
+static int compare_sizes(const struct lq_key_pool *pool, const struct lq_pool_use *largest,
+                         const struct lq_command *command, char *ret_text)
+{
+    bool is_known = command->list_len > 0 || lq_item_list_has(pool, command->limit, command->pool);
+    bool is_provable = command->limit > largest->size
+                           ? is_known
+                           : lq_pool_use_find(pool, command->limit) != NULL ||
+                                 lq_item_list_has(pool, largest->size, largest->digest);
+    if (lq_pool_use_is_numbered(largest)) {
+        return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX,
+                        "this pool is a list, but the one in use is only a size (%u)",
+                        largest->size);
+    }
+    if (command->pool == lq_pool_size_digest(command->limit)) {
+        return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX,
+                        "this pool is only a size, but the one in use is a list (size %u)",
+                        largest->size);
+    }
+    if (is_provable) {
+        return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX,
+                        "this list differs from the one in use below slot %u",
+                        command->limit < largest->size ? command->limit : largest->size);
+    }
+    return snprintf(ret_text, LQ_MISMATCH_TEXT_MAX,
+                    "this list (size %u) cannot be compared with the one in use (size %u), because "
+                    "the server does not know the items of the longer one: it has more than %u "
+                    "items or %u bytes, or comes from an older client",
+                    command->limit, largest->size, LQ_LIST_ITEMS_MAX, LQ_LIST_BYTES_MAX);
+}
+
+size_t lq_table_explain_mismatch(const struct lq_table *table, const struct lq_command *command,
+                                 char ret_text[LQ_MISMATCH_TEXT_MAX])
+{
+    const struct lq_key_pool *pool = pool_of(table, command->key, command->key_len);
+    const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
+    const struct lq_stored_reservation *stored;
+    uint16_t slot = 0;
+    int len;
+    if (largest == NULL || lq_pool_agrees(table, pool, command)) {
+        return (size_t)snprintf(ret_text, LQ_MISMATCH_TEXT_MAX, "another pool was in use");
+    }
+    len = command->list_len > 0 && lq_item_list_has(pool, largest->size, largest->digest)
+              ? compare_lists(pool->list, command, ret_text, &slot)
+              : compare_sizes(pool, largest, command, ret_text);
+    for (size_t i = 0; (stored = lq_reservation_at(pool, i)) != NULL; i++) {
+        if (stored->fields.size > slot) {
+            len += snprintf(ret_text + len, LQ_MISMATCH_TEXT_MAX - (size_t)len,
+                            "; the reservation of '%.*s' keeps that pool in use",
+                            stored->fields.item_len, (const char *)stored->item);
+            break;
+        }
+    }
+    LQ_CHECK(len < LQ_MISMATCH_TEXT_MAX);
+    return (size_t)len;
+}
