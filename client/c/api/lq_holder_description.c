@@ -30,6 +30,23 @@ static const char *waiters_text(uint32_t others, uint32_t waiters)
     return waiters == 1 ? "other waits" : "others wait";
 }
 
+/* The server's `name` is "reserved WHAT: REASON (BY)". It has the item and the operator's own name, but
+ * may be cut before the end of the reason. */
+static void describe_reservation(char *ret_text, size_t cap, const struct lq_holder *holder,
+                                 const char *address, const char *name)
+{
+    const char *after_what = strstr(name, ": ");
+
+    if (after_what != NULL && strstr(after_what, holder->reason) != NULL) {
+        (void)snprintf(ret_text, cap, "%s, who %s", address, name);
+    } else if (holder->count > 0) {
+        (void)snprintf(ret_text, cap, "%s, who reserved slot %d: %s", address, holder->slots[0],
+                       holder->reason);
+    } else {
+        (void)snprintf(ret_text, cap, "%s, who reserved the key: %s", address, holder->reason);
+    }
+}
+
 void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder)
 {
     char address[sizeof holder->name], about[LQ_DURATION_TEXT_MAX];
@@ -38,6 +55,10 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
     uint32_t others = holder->holders > 1 ? holder->holders - 1U : 0;
 
     lq_holder_split(holder, address, sizeof address, &name);
+    if (holder->reason[0] != '\0') {
+        describe_reservation(ret_text, cap, holder, address, name);
+        return;
+    }
     if (name[0] == '\0') {
         name = address[0] != '\0' ? address : "another";
     }
@@ -59,19 +80,11 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap)
 {
-    char shown[LQ_KEY_QUOTED_MAX], whom[400], slot[16] = "", all[1024];
+    char shown[LQ_KEY_QUOTED_MAX], whom[400], all[sizeof shown + sizeof whom + 20];
 
     lq_printable_key(shown, key, key_len);
-    if (holder->reason[0] == '\0') {
-        lq_holder_describe(whom, sizeof whom, holder);
-        (void)snprintf(all, sizeof all, "%s is held by %s", shown, whom);
-    } else {
-        if (holder->count > 0) {
-            (void)snprintf(slot, sizeof slot, "slot %d of ", holder->slots[0]);
-        }
-        (void)snprintf(all, sizeof all, "%s%s is reserved by %.*s: %s", slot, shown,
-                       (int)strcspn(holder->name, " "), holder->name, holder->reason);
-    }
+    lq_holder_describe(whom, sizeof whom, holder);
+    (void)snprintf(all, sizeof all, "%s is held by %s", shown, whom);
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 

@@ -10,12 +10,12 @@
 void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t cap,
                      const char **ret_name);
 
-/* Writes the text that follows "is held by", such as "web-3/4711 deploy for 12 min, 2 others wait".
- * It uses the holder's address if the holder reported no name. Both are untrusted text, and this
+/* Writes the text that follows "is held by", such as "web-3/4711 deploy for 12 min, 2 others wait"
+ * or "alice, who reserved gpu1: broken fan". * It uses the holder's address if the holder reported no name. Both are untrusted text, and this
  * function does not sanitize them. */
 void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder);
 
-/* Writes "'KEY' is held by ..." or "'KEY' is reserved by ...", sanitized for printing. */
+/* Writes "'KEY' is held by ...", sanitized for printing. */
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap);
 

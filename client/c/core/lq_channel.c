@@ -295,6 +295,21 @@ static struct lq_operation *match_key(struct lq_channel *channel, const struct l
 }
 #endif
 
+/* Returns whether `failed` may be meant for a later query of the other kind. No response names the kind,
+ * and FAILED may overtake DETAILS, so a wrong guess would report a holder as a reservation. */
+static bool is_ambiguous(const struct lq_list *list, const struct lq_operation *oldest,
+                         const struct lq_frame *failed)
+{
+    for (const struct lq_list *at = oldest->link.next; at != list; at = at->next) {
+        const struct lq_operation *later = LQ_CONTAINER(at, struct lq_operation, link);
+        if (later->op == LQ_OP_DETAILS && later->is_reservation != oldest->is_reservation &&
+            later->index == oldest->index && has_key(later, failed)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Finds the oldest request with the response's ID and key. The server answers releases and renewals
  * of one token in the order they were sent, so the oldest is the right one. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame)
@@ -312,6 +327,10 @@ struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct l
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         if (kind_of(request->op) == kind && lq_operation_match_id(request) == number &&
             has_key(request, frame)) {
+            bool is_failed_query = kind == LQ_OP_DETAILS && frame->op == LQ_OP_FAILED;
+            if (is_failed_query && is_ambiguous(list, request, frame)) {
+                return NULL; /* the queries are resent on another channel */
+            }
             return is_valid_response(request, frame) ? request : NULL;
         }
     }

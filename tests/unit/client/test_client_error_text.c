@@ -64,7 +64,7 @@ LQ_TEST(messages_report_uncertainty)
 
 /* ---- Descriptions of a lock's holder. */
 
-LQ_LOOP_TEST(holder_descriptions, 0, 5)
+LQ_LOOP_TEST(holder_descriptions, 0, 8)
 {
     static const struct {
         struct lq_holder holder;
@@ -79,6 +79,12 @@ LQ_LOOP_TEST(holder_descriptions, 0, 5)
          "a b for 1 s and by 1 other, 1 more waits"},
         {{.holders = 4, .held_ms = 1000, .waiters = 5, .name = "h a"},
          "a for 1 s and by 3 others, 5 more wait"},
+        {{.holders = 1, .name = "h reserved gpu1: fan (ann)", .reason = "fan", .count = 1},
+         "h, who reserved gpu1: fan (ann)"},
+        {{.holders = 1, .name = "h reserved gpu1: f", .reason = "fan", .count = 1, .slots = {1}},
+         "h, who reserved slot 1: fan"},
+        {{.holders = 1, .name = "h reserved the key: f", .reason = "freeze"},
+         "h, who reserved the key: freeze"},
     };
 
     lq_holder_describe(text, sizeof text, &cases[_i].holder);

@@ -235,6 +235,18 @@ LQ_TEST(a_reservation_is_queried_only_at_level_5)
     ck_assert_int_eq(outcome.why, LQ_WHY_FEATURE_LEVEL);
 }
 
+LQ_TEST(a_failure_that_fits_queries_of_both_kinds_is_given_to_neither)
+{
+    struct lq_channel *channel = connect_for(reservation_params());
+    struct lq_frame frame = written(channel, 0);
+
+    (void)submit(LQ_GOAL_WHO, 0);
+    ck_assert_int_eq(written(channel, 0).kind, LQ_DETAILS_HOLDER);
+    refuse(channel, frame, LQ_REASON_NO_RIGHT, 0);
+    ck_assert(lq_core_is_closed(channel));
+    expect_nothing(0);
+}
+
 LQ_LOOP_TEST(truncated_repeated_or_too_many_items_are_a_protocol_error, 0, 3)
 {
     struct lq_channel *channel = connect_for(reservation_params());
