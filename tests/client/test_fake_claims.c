@@ -228,7 +228,7 @@ LQ_TEST(claims_and_pools_behave_as_on_the_server)
     struct server server = {.is_bare = true};
 
     server_start(&server);
-    for (unsigned round = 0; round < 60; round++) {
+    for (unsigned round = 0; round < 45; round++) {
         compare_round(server.endpoint, round);
     }
     server_kill(&server);

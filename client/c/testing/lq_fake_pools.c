@@ -66,14 +66,16 @@ bool lq_fake_pools_agree(const struct lq_fake_table *table, const struct lq_fram
 
     for (struct lq_list *at = table->entries.next; at != &table->entries; at = at->next) {
         const struct lq_fake_entry *entry = LQ_CONTAINER(at, struct lq_fake_entry, link);
-        if (entry->pool != 0 && lq_fake_entry_has_key(entry, request) &&
-            (largest == NULL || entry->limit > largest->limit)) {
-            largest = entry;
+        if (request->pool == 0 || entry->pool == 0 || !lq_fake_entry_has_key(entry, request)) {
+            continue;
         }
+        if (entry->limit == request->limit) {
+            return entry->pool == request->pool;
+        }
+        largest = largest == NULL || entry->limit > largest->limit ? entry : largest;
     }
-    if (request->pool == 0 || largest == NULL || largest->pool == request->pool ||
-        (largest->pool == lq_pool_size_digest(largest->limit) &&
-         request->pool == lq_pool_size_digest(request->limit))) {
+    if (largest == NULL || (largest->pool == lq_pool_size_digest(largest->limit) &&
+                            request->pool == lq_pool_size_digest(request->limit))) {
         return true;
     }
     if (request->limit > largest->limit) {
