@@ -1,5 +1,5 @@
-/* The history consists of two ring buffers, one for events about lost locks and one for all other
- * events. Adding a record only copies it into a buffer. Records are never removed, only
+/* The history consists of two ring buffers, one for lost locks and reservations, and one for all
+ * other events. Adding a record only copies it into a buffer. Records are never removed, only
  * overwritten.
  *
  * A record's position is the total number of bytes written to the buffer before it. The position
@@ -29,11 +29,11 @@ struct record {
     uint64_t before; /* position of the next older record in the same hash chain */
     uint64_t number; /* sequence number, which orders records across both rings */
     struct lq_event_fields facts;
-    /* the strings of struct lq_event, concatenated: `key`, `name`, `by` and `reason` */
+    /* the strings of struct lq_event, concatenated: `key`, `name`, `by`, `reason` and `slots` */
     uint8_t texts[];
 };
 
-#define RECORD_MAX (sizeof(struct record) + LQ_KEY_MAX + 3 * UINT8_MAX + 8)
+#define RECORD_MAX (sizeof(struct record) + LQ_KEY_MAX + 3 * UINT8_MAX + LQ_EVENT_SLOTS_BYTES + 8)
 
 struct mark {
     uint64_t position, time_ms;
@@ -86,13 +86,42 @@ void lq_history_free(struct lq_history *history)
 
 static size_t size_of(const struct lq_event_fields *facts)
 {
-    size_t texts = (size_t)facts->key_len + facts->name_len + facts->by_len + facts->reason_len;
+    size_t texts = (size_t)facts->key_len + facts->name_len + facts->by_len + facts->reason_len +
+                   facts->slots_len;
     return sizeof(struct record) + (texts + 7) / 8 * 8;
 }
 
 static bool is_kept(const struct ring *ring, uint64_t position)
 {
     return ring->head - position <= ring->size;
+}
+
+/* ---- The slots of an event. Each is its number in two bytes, its item's length, and the item. */
+
+void lq_event_add_slot(struct lq_event *event, uint8_t memory[LQ_EVENT_SLOTS_BYTES], uint16_t slot,
+                       struct lq_pool_item item)
+{
+    uint8_t *to = memory + event->fields.slots_len;
+    LQ_CHECK(event->fields.slots_len + 3 + item.len <= LQ_EVENT_SLOTS_BYTES);
+    memcpy(to, &slot, 2);
+    to[2] = (uint8_t)item.len;
+    if (item.len > 0) {
+        memcpy(to + 3, item.text, item.len);
+    }
+    event->slots = memory;
+    event->fields.slots_len += (uint16_t)(3 + item.len);
+}
+
+bool lq_event_next_slot(const struct lq_event *event, size_t *at, uint16_t *ret_slot,
+                        struct lq_pool_item *ret_item)
+{
+    if (*at == event->fields.slots_len) {
+        return false;
+    }
+    memcpy(ret_slot, event->slots + *at, 2);
+    *ret_item = (struct lq_pool_item){(const char *)event->slots + *at + 3, event->slots[*at + 2]};
+    *at += 3 + ret_item->len;
+    return true;
 }
 
 /* ---- Adding events. */
@@ -127,7 +156,10 @@ void lq_history_add(struct lq_history *history, const struct lq_event *event, ui
     to = put(record->texts, event->key, facts->key_len);
     to = put(to, event->name, facts->name_len);
     to = put(to, event->by, facts->by_len);
-    (void)put(to, event->reason, facts->reason_len);
+    to = put(to, event->reason, facts->reason_len);
+    if (facts->slots_len > 0) {
+        memcpy(to, event->slots, facts->slots_len);
+    }
     record->before = ring->chains[key_hash % CHAINS];
     record->number = ++history->n_records;
     record->facts = *facts;
@@ -138,7 +170,9 @@ void lq_history_add(struct lq_history *history, const struct lq_event *event, ui
     ring->chains[key_hash % CHAINS] = ring->head;
     ring->head += size;
     ring->at += size;
-    ring->at -= ring->at >= ring->size ? ring->size : 0;
+    while (ring->at >= ring->size) { /* a record can be larger than the smallest ring */
+        ring->at -= ring->size;
+    }
 }
 
 /* ---- Queries. */
@@ -168,7 +202,7 @@ struct lq_history_reach lq_history_reach(const struct lq_history *history)
 void lq_history_search_begin(struct lq_history_search *search, const struct lq_history *history,
                              uint64_t key_hash)
 {
-    search->n = 0;
+    search->n = search->slots_bytes = 0;
     search->has_more = false;
     lq_buffer_init(&search->found);
     search->next[REGULAR] =
@@ -190,6 +224,7 @@ bool lq_history_search_next(const struct lq_history_search *search, size_t *at,
     ret_event->name = ret_event->key + record->facts.key_len;
     ret_event->by = ret_event->name + record->facts.name_len;
     ret_event->reason = ret_event->by + record->facts.by_len;
+    ret_event->slots = ret_event->reason + record->facts.reason_len;
     return true;
 }
 
@@ -238,6 +273,7 @@ static bool is_outdated(const struct lq_history_search *search, const struct lq_
 static bool is_wanted(const struct lq_history_search *search, const struct record *record)
 {
     return (search->token == 0 || record->facts.token == search->token) &&
+           !(search->only_losses && lq_event_is_reservation(record->facts.kind)) &&
            record->facts.key_len == search->key_len &&
            memcmp(record->texts, search->key, search->key_len) == 0 &&
            !is_outdated(search, &record->facts);
@@ -279,12 +315,13 @@ bool lq_history_search_step(struct lq_history_search *search, const struct lq_hi
         if (record->facts.kind == LQ_EVENT_LATE_RENEWAL) {
             drop_late_between(search, record->facts.token);
         }
-        if (search->n == search->limit) {
+        if (search->n == search->limit || search->slots_bytes >= LQ_HISTORY_PAGE_BYTES) {
             search->has_more = true;
             return true;
         }
         lq_buffer_add(&search->found, record, size_of(&record->facts));
         search->n++;
+        search->slots_bytes += record->facts.slots_len;
     }
     return false;
 }

@@ -4,6 +4,8 @@
 #define LQ_EVENT_HISTORY_H
 
 #include "lq_buffer.h"
+#include "lq_limits.h"
+#include "lq_pool_digest.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,27 +23,34 @@ enum lq_event_kind {
     LQ_EVENT_SUSPENDED,         /* a waiter left the queue, and its claim keeps its position */
     LQ_EVENT_WAITER_SUPERSEDED, /* a later attempt of its claim replaced a waiter */
     LQ_EVENT_WAITER_ABANDONED,
-    /* The remaining events report lost locks. They are stored separately, so that the far more
-     * frequent events above do not evict them. */
+    /* The remaining events report lost locks and reservations. They are stored separately, so that
+     * the far more frequent events above do not evict them. */
     LQ_EVENT_EXPIRED,
     LQ_EVENT_FORCED,
     LQ_EVENT_LATE_RENEWAL, /* a renewal was refused because the lock was no longer held */
     LQ_EVENT_SUPERSEDED, /* a later attempt of its claim replaced a grant that nobody had received */
     LQ_EVENT_ABANDONED,
     LQ_EVENT_RELEASED_BY_OTHER, /* released with its token, but not by the holder's identity */
+    LQ_EVENT_RESERVED,
+    LQ_EVENT_UNRESERVED,
 };
+
+static inline bool lq_event_is_reservation(uint8_t kind)
+{
+    return kind == LQ_EVENT_RESERVED || kind == LQ_EVENT_UNRESERVED;
+}
 
 /* The fixed-size fields of an event. */
 struct lq_event_fields {
     uint64_t index, time_ms;
-    uint64_t token; /* 0 if the event concerns a waiter */
+    uint64_t token; /* 0 if the event concerns a waiter or a reservation */
     /* When the lock was granted, or LQ_NEVER if unknown. For LQ_EVENT_GRANTED_AFTER_WAIT and for
      * events about a waiter, this field instead holds the time when the acquire was queued. */
     uint64_t since_ms;
     uint64_t end_ms;   /* expiry time of the grant's lease */
     uint32_t lease_ms; /* 0 if unknown */
     uint32_t node;     /* 0 if unknown */
-    uint16_t key_len;
+    uint16_t key_len, slots_len;
     uint8_t name_len, by_len, reason_len;
     uint8_t kind; /* enum lq_event_kind */
 };
@@ -53,7 +62,19 @@ struct lq_event {
     const uint8_t *name; /* name of the holder or waiter */
     const uint8_t *by;   /* name of the client that caused the event */
     const uint8_t *reason;
+    const uint8_t *slots; /* of the grant or reservation, as written by lq_event_add_slot */
 };
+
+#define LQ_EVENT_SLOTS_BYTES (LQ_POOL_COUNT_MAX * (3 + LQ_POOL_ITEM_MAX))
+
+/* Appends one of at most LQ_POOL_COUNT_MAX slots to `event`, whose `slots` then point to `memory`.
+ * `item` is empty if the slot has no known name. */
+void lq_event_add_slot(struct lq_event *event, uint8_t memory[LQ_EVENT_SLOTS_BYTES], uint16_t slot,
+                       struct lq_pool_item item);
+
+/* Iterates over the slots of an event. `*at` must start at 0. */
+bool lq_event_next_slot(const struct lq_event *event, size_t *at, uint16_t *ret_slot,
+                        struct lq_pool_item *ret_item);
 
 struct lq_history;
 
@@ -77,16 +98,20 @@ struct lq_history_reach lq_history_reach(const struct lq_history *history);
 /* ---- Incremental search for the events of a key. Events may be added between the calls to
  * lq_history_search_step. */
 
+/* Counts each slot as 3 bytes plus its item. The response then stays below the 1 MiB that `loquet`
+ * accepts. */
+#define LQ_HISTORY_PAGE_BYTES 65536
+
 struct lq_history_search {
     /* Query parameters, set by the caller. */
     const uint8_t *key; /* not owned */
     size_t key_len;
     uint64_t token; /* 0 matches any token */
     bool only_losses;
-    size_t limit;
+    size_t limit; /* the results also end after LQ_HISTORY_PAGE_BYTES of slots and items */
 
     /* Results of the search. */
-    size_t n;
+    size_t n, slots_bytes;
     bool has_more;
     struct lq_buffer found;
 

@@ -38,7 +38,13 @@ static void copy(const struct lq_table *table, struct lq_lock *lock,
                  struct lq_listing_sort_key place, struct lq_row *ret_row)
 {
     ret_row->place = place;
-    ret_row->holder = lq_holder_of(table, lq_grant_first(lock));
+    ret_row->holder = lq_lock_is_vacant(lock)
+                          ? (struct lq_holder){.n_waiters = (uint32_t)lock->queue->count}
+                          : lq_holder_of(table, lq_grant_first(lock));
+    if (ret_row->holder.slots != NULL) {
+        ret_row->holder.slots = memcpy(ret_row->slots, ret_row->holder.slots,
+                                       ret_row->holder.n_slots * sizeof *ret_row->slots);
+    }
     if (ret_row->holder.name != NULL) {
         ret_row->holder.name =
             memcpy(ret_row->name, ret_row->holder.name, ret_row->holder.name_len);

@@ -40,8 +40,11 @@ struct lq_moment {
 /* A copy of a lock and its oldest holder. */
 struct lq_row {
     struct lq_listing_sort_key place;
-    struct lq_holder holder; /* its name and value point to the arrays below */
+    /* Its name, value and slots point to the arrays below. If the lock has only waiters, only
+     * `n_waiters` is set. */
+    struct lq_holder holder;
     uint16_t key_len;
+    uint16_t slots[LQ_POOL_COUNT_MAX];
     uint8_t name[LQ_NAME_MAX];
     uint8_t value[LQ_VALUE_MAX];
     uint8_t key[LQ_KEY_MAX];

@@ -1,6 +1,7 @@
 /* Turns changes of the lock table into counters and history events. */
 #include "lq_table_stats.h"
 
+#include "lq_slots.h"
 #include "lq_table_impl.h"
 
 #include <string.h>
@@ -69,6 +70,18 @@ static inline void describe(const struct lq_apply *apply, const struct lq_grant 
     set_name(ret_event, apply->table, lq_grant_name(grant));
 }
 
+/* Adds an event about `grant` to the history, with the names that its slots have now. */
+static inline void record(const struct lq_table *table, const struct lq_grant *grant,
+                          struct lq_event *event, uint64_t key_hash)
+{
+    const struct lq_slots *slots = lq_grant_slots(grant);
+    for (size_t i = 0; slots != NULL && i < slots->count; i++) {
+        lq_event_add_slot(event, table->monitor->slots, slots->numbers[i],
+                          lq_grant_item(table, grant, i));
+    }
+    lq_history_add(table->monitor->history, event, key_hash);
+}
+
 /* ---- Acquires and grants. */
 
 void lq_monitor_acquire(const struct lq_apply *apply)
@@ -96,9 +109,9 @@ void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *gra
         describe(apply, grant, has_waited ? LQ_EVENT_GRANTED_AFTER_WAIT : LQ_EVENT_GRANTED, &event);
         event.fields.since_ms = has_waited ? grantee->queued_ms : grant->granted_ms;
         event.fields.by_len = event.fields.reason_len = 0;
-        lq_history_add(monitor->history, &event,
-                       is_hashed ? apply->key_hash
-                                 : lq_key_hash(apply->table, event.key, event.fields.key_len));
+        record(apply->table, grant, &event,
+               is_hashed ? apply->key_hash
+                         : lq_key_hash(apply->table, event.key, event.fields.key_len));
     }
 }
 
@@ -151,7 +164,7 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
     struct lq_event event;
     if (is_recording(monitor)) {
         describe(apply, grant, kind, &event);
-        lq_history_add(monitor->history, &event, apply->key_hash);
+        record(apply->table, grant, &event, apply->key_hash);
     }
     if (!is_counting(monitor)) {
         return;
@@ -245,7 +258,7 @@ void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *gr
         describe(apply, grant, LQ_EVENT_RENEWED, &event);
         event.fields.lease_ms = lq_deadline_ms(length);
         if (!is_by_holder(&event)) {
-            lq_history_add(monitor->history, &event, apply->key_hash);
+            record(apply->table, grant, &event, apply->key_hash);
         }
     }
 }
@@ -287,10 +300,37 @@ void lq_monitor_late_renewal(const struct lq_apply *apply)
     }
 }
 
+/* ---- Reservations. */
+
 void lq_monitor_reservation(const struct lq_apply *apply, const struct lq_reservation *reservation,
                             enum lq_reservation_step step)
 {
-    (void)apply;
-    (void)reservation;
-    (void)step;
+    struct lq_monitor *monitor = apply->table->monitor;
+    struct lq_event event;
+    if (monitor == NULL) {
+        return;
+    }
+    event = (struct lq_event){
+        .fields = {.index = monitor->index,
+                   .time_ms = apply->table->time_ms,
+                   .since_ms = LQ_NEVER,
+                   .key_len = reservation->key_len,
+                   .by_len = apply->command->name_len,
+                   .reason_len = reservation->reason_len,
+                   .kind = step == LQ_RESERVED ? LQ_EVENT_RESERVED : LQ_EVENT_UNRESERVED},
+        .key = reservation->key,
+        .by = apply->command->name,
+        .reason = reservation->reason};
+    if (reservation->slot != LQ_NO_SLOT) {
+        bool has_name = reservation->pool != lq_pool_size_digest(reservation->size);
+        lq_event_add_slot(&event, monitor->slots, reservation->slot,
+                          (struct lq_pool_item){(const char *)reservation->item,
+                                                has_name ? reservation->item_len : 0});
+    }
+    if (is_recording(monitor)) {
+        lq_history_add(monitor->history, &event, apply->key_hash);
+    }
+    if (is_counting(monitor) && monitor->on_loss != NULL) {
+        monitor->on_loss(monitor->context, &event);
+    }
 }

@@ -4,9 +4,11 @@
  *
  *   GET  /                           the web UI
  *   GET  /metrics                    Prometheus metrics (docs/metrics.md)
- *   GET  /v1/locks, /v1/lock, /v1/history, /v1/activity, /v1/ping
+ *   GET  /v1/locks, /v1/lock, /v1/pool, /v1/reservations, /v1/history, /v1/activity, /v1/ping
  *                                    inspect locks (docs/locks-api.md)
  *   POST /v1/lock/release            force-release a lock
+ *   POST /v1/lock/reserve, /v1/lock/unreserve
+ *                                    reserve a key or an item, or lift that
  *   GET  /v1/grants                  count the grants of a key prefix or a holder
  *   POST /v1/grants/release          force-release those grants
  *   GET  /livez                      200 "ok" while the event loop runs

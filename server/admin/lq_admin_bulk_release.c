@@ -5,6 +5,7 @@
  * releases. Each release is an ordinary FORCE_RELEASE command that names its token, so a stale
  * table cannot cause the release of a successor. */
 #include "lq_admin_grants.h"
+#include "lq_admin_pools.h"
 #include "lq_log.h"
 
 /* Limits of a batch, which is all that one request has in flight. Each release may grant the lock
@@ -59,6 +60,7 @@ static struct lq_admin_response respond(const struct lq_admin_scan *scan,
     lq_json_set_number(response.json, "unknown", count_unknown(force));
     lq_admin_scan_set_next(response.json, next);
     lq_json_set_text(response.json, "message", problem == NULL ? "" : problem);
+    lq_json_set_number(response.json, "reservations_left", scan->release.n_reservations);
     audit(scan);
     return response;
 }
@@ -93,7 +95,10 @@ static struct lq_admin_response step(struct lq_admin_job *job, const struct lq_n
 {
     struct lq_admin_scan *scan = job->scan;
     if (!job->is_waiting) {
+        const struct lq_grant_filter *filter = &scan->grants.filter;
         const char *obstacle = lq_admin_force_obstacle(view);
+        scan->release.n_reservations =
+            lq_admin_count_reservations(view->locks, filter->prefix, filter->prefix_len);
         if (obstacle != NULL) {
             return respond(scan, &scan->release.batch_start, obstacle);
         }

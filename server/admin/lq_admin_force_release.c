@@ -1,6 +1,7 @@
 /* Handlers for the forced release of a lock and for /v1/ping. Before a forced release, a client
  * uses /v1/ping to check that the admin address and its lock connection lead to the same server. */
 #include "lq_admin_grants.h"
+#include "lq_admin_pools.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -50,12 +51,14 @@ static bool is_still_shown(const struct lq_admin_job *job, const struct lq_node_
 
 static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_node_view *view)
 {
+    struct lq_admin_response response = {0};
     switch (job->force->outcome) {
     case LQ_OPERATOR_RELEASED:
-        if (is_still_shown(job, view)) {
-            break;
+        if (!is_still_shown(job, view)) {
+            response = lq_admin_success(LQ_STATUS_OK, "released");
+            lq_admin_set_reservations(response.json, job, view);
         }
-        return lq_admin_success(LQ_STATUS_OK, "released");
+        break;
     case LQ_OPERATOR_NOT_HELD:
         return lq_admin_error(LQ_STATUS_CONFLICT, "not_held",
                               "nothing was released: that token does not currently hold the key");
@@ -67,7 +70,7 @@ static struct lq_admin_response await(struct lq_admin_job *job, const struct lq_
     case LQ_OPERATOR_PENDING:
         break;
     }
-    return (struct lq_admin_response){0};
+    return response;
 }
 
 /* ---- Parsing and starting a forced release. */
@@ -122,19 +125,14 @@ static struct lq_admin_response check_server(const struct lq_admin_request *requ
     return (struct lq_admin_response){0};
 }
 
-struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token)
+struct lq_operator_request *lq_admin_operator_new(struct lq_admin_query *query, json_t *body,
+                                                  uint64_t *ret_token)
 {
     const struct lq_admin_request *request = query->request;
     const char *requester = request->names != NULL ? request->names : request->address, *name;
     char who[LQ_NAME_MAX + 1];
     struct lq_operator_params params = {.address = who, .by = request->by, .reason = ""};
-    struct lq_operator_request *force = NULL;
-    struct lq_admin_response error;
-    json_t *body = lq_admin_body(request, &error), *value;
-    if (body == NULL) {
-        lq_admin_query_fail(query, error);
-        return NULL;
-    }
+    json_t *value;
     (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(requester, " "), requester);
     json_object_foreach(body, name, value)
     {
@@ -144,11 +142,27 @@ struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, u
         lq_admin_query_fail(
             query, LQ_ADMIN_INVALID("token: required field is missing; get it from GET /v1/lock"));
     }
-    if (lq_admin_query_end(query)) {
-        query->fault = check_server(request);
-        force = query->fault.status == 0 ? lq_operator_request_new(&params) : NULL;
+    return lq_operator_request_new(&params);
+}
+
+struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token)
+{
+    struct lq_operator_request *force;
+    struct lq_admin_response error;
+    json_t *body = lq_admin_body(query->request, &error);
+    if (body == NULL) {
+        lq_admin_query_fail(query, error);
+        return NULL;
     }
+    force = lq_admin_operator_new(query, body, ret_token);
     json_decref(body);
+    if (lq_admin_query_end(query)) {
+        query->fault = check_server(query->request);
+    }
+    if (query->fault.status != 0) {
+        lq_operator_request_drop(force);
+        return NULL;
+    }
     return force;
 }
 

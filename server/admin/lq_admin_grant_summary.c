@@ -32,7 +32,7 @@ static bool count_grant(void *context, const struct lq_grant_match *match)
         scan->summary.keys++;
         scan->summary.waiters += match->holder.n_waiters;
         if (json_array_size(scan->rows) < SAMPLE_MAX) {
-            (void)json_array_append_new(scan->rows, lq_admin_match_row(scan->view, match));
+            (void)lq_admin_add_row(scan->rows, scan->view, match, lq_admin_now(scan->view).time_ms);
         }
     }
     return true;

@@ -21,7 +21,7 @@ struct lq_admin_scan {
     uint64_t last_lock_token;        /* identifies the lock of the latest match */
     union {
         struct {
-            size_t limit, bytes; /* `bytes` counts keys and values */
+            size_t limit, bytes; /* `bytes` counts keys, values and items */
             bool has_more;
         } page;
         struct {
@@ -31,7 +31,8 @@ struct lq_admin_scan {
             /* the start of the latest batch; all matches before it have a definite outcome */
             struct lq_grant_cursor batch_start;
             size_t batch_bytes;
-            bool is_scanned; /* the latest batch is the last one */
+            bool is_scanned;       /* the latest batch is the last one */
+            size_t n_reservations; /* under the prefix, at the latest step */
         } release;
     };
     json_t *identities;                /* summary: the number of grants of each identity */
@@ -67,11 +68,18 @@ void lq_admin_scan_set_table_id(json_t *object, const struct lq_node_view *view)
 /* Frees the state of a request. Accepts NULL. */
 void lq_admin_scan_free(struct lq_admin_scan *scan);
 
-/* Returns a row of a lock listing that shows the holder in `match` (lq_admin_locks.c). */
-json_t *lq_admin_match_row(const struct lq_node_view *view, const struct lq_grant_match *match);
+/* Appends the row of a lock listing that shows the holder in `match` (lq_admin_locks.c). Returns
+ * what it counts toward LQ_PAGE_BYTES. */
+size_t lq_admin_add_row(json_t *rows, const struct lq_node_view *view,
+                        const struct lq_grant_match *match, uint64_t now_ms);
 
-/* Parses the body of a forced release, and starts it without any grants (lq_admin_force_release.c).
- * `ret_token` receives the required field "token"; if it is NULL, that field is not allowed. Ends
+/* Returns a request with the fields "by" and "reason" of `body` (lq_admin_force_release.c).
+ * `ret_token` receives the required field "token"; if it is NULL, that field is not allowed. Any other
+ * field fails the query. Even then, the caller must pass the result to lq_operator_request_drop. */
+struct lq_operator_request *lq_admin_operator_new(struct lq_admin_query *query, json_t *body,
+                                                  uint64_t *ret_token);
+
+/* Parses the body of a forced release like that, and starts the release without any grants. Ends
  * the query, and returns NULL with the error in `query->fault` if it is invalid or the server cannot
  * release locks now. The caller must pass the result to lq_operator_request_drop. */
 struct lq_operator_request *lq_admin_force_begin(struct lq_admin_query *query, uint64_t *ret_token);

@@ -1,5 +1,5 @@
 /* GET /v1/history: the recent events of one key. docs/locks-api.md lists every field. */
-#include "lq_admin_impl.h"
+#include "lq_admin_pools.h"
 #include "lq_deadlines.h"
 #include "lq_holder_name.h"
 
@@ -22,6 +22,8 @@ static const struct kind {
     [LQ_EVENT_SUPERSEDED] = {.name = "superseded", .was_held = true, .has_ended = true},
     [LQ_EVENT_ABANDONED] = {.name = "abandoned", .was_held = true, .has_ended = true},
     [LQ_EVENT_RELEASED_BY_OTHER] = {.name = "released", .was_held = true, .has_ended = true},
+    [LQ_EVENT_RESERVED] = {.name = "reserved"},
+    [LQ_EVENT_UNRESERVED] = {.name = "unreserved"},
 };
 
 static void set_times(json_t *object, const struct lq_event_fields *fields)
@@ -41,6 +43,16 @@ static void set_times(json_t *object, const struct lq_event_fields *fields)
                        fields->time_ms);
 }
 
+static void set_slots(json_t *object, const struct lq_event *event)
+{
+    struct lq_admin_slots slots = {0};
+    size_t at = 0;
+    while (lq_event_next_slot(event, &at, &slots.numbers[slots.n], &slots.items[slots.n])) {
+        slots.n++;
+    }
+    lq_admin_set_slots(object, &slots);
+}
+
 static json_t *event_of(const struct lq_node_view *view, const struct lq_event *event,
                         uint64_t now_ms)
 {
@@ -50,7 +62,7 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
     lq_json_set_number(object, "index", fields->index);
     lq_json_set_number(object, "time_ms", fields->time_ms);
     lq_admin_set_since(object, "ago_ms", fields->time_ms, now_ms);
-    if (fields->token == 0 && kinds[fields->kind].has_waited) {
+    if (fields->token == 0) {
         lq_json_set(object, "token", json_null());
     } else {
         lq_admin_set_u64_string(object, "token", fields->token);
@@ -60,6 +72,7 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
     lq_admin_set_bytes(object, "by", event->by,
                        lq_name_len_without_address(event->by, fields->by_len));
     lq_admin_set_bytes(object, "reason", event->reason, fields->reason_len);
+    set_slots(object, event);
     set_times(object, fields);
     return object;
 }

@@ -15,6 +15,8 @@
 static const struct lq_http_rules rules = {.target_max = LQ_HTTP_HEAD_MAX,
                                            .fields_max = LQ_ADMIN_FIELDS_MAX,
                                            .body_max = LQ_ADMIN_BODY_MAX,
+                                           .large_target = "/v1/lock/reserve?",
+                                           .large_body_max = LQ_ADMIN_POOL_BODY_MAX,
                                            .framing_max = LQ_HTTP_HEAD_MAX,
                                            .target_advice = "",
                                            .body_advice = "",

@@ -21,6 +21,8 @@
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_live_stats.c
  *                                 lock inspection
  *   lq_admin_force_release.c      forced release (in bulk: see lq_admin_grants.h)
+ *   lq_admin_pools.c              reporting pools and reservations
+ *   lq_admin_reserve.c            making and lifting reservations
  *   lq_admin_limits.c             usage of the limits and quotas, for the status and metrics
  *   lq_admin_snapshot.c           snapshot download
  *   lq_admin_backups.c            the results of backups
@@ -55,6 +57,10 @@
 
 /* Maximum size of a request body. Valid bodies are far shorter. */
 #define LQ_ADMIN_BODY_MAX 4096
+
+/* The same for a reservation, whose body may list a pool: 4,000 of the longest items, or the
+ * largest pool with items of 13 bytes. */
+#define LQ_ADMIN_POOL_BODY_MAX ((size_t)1 << 20)
 
 /* Maximum number of headers and cookies in a request, and likewise of query parameters. */
 #define LQ_ADMIN_FIELDS_MAX 200
@@ -298,7 +304,13 @@ struct lq_admin_job {
     struct lq_history_search search; /* for /v1/history */
     const char *names;               /* for /v1/activity: the requester's certificate names */
     struct lq_moment as_of;
-    struct lq_operator_request *force;  /* for a forced release; owned by the job */
+    struct {
+        bool is_reserve;
+        uint8_t item_len; /* 0 for the whole key */
+        uint8_t item[LQ_POOL_ITEM_MAX];
+    } change; /* for the change of a reservation */
+
+    struct lq_operator_request *force;  /* for that or a forced release; owned by the job */
     struct lq_admin_download *download; /* for /v1/snapshot; owned by the job */
 
     struct lq_admin *admin;

@@ -1,11 +1,36 @@
 /* GET /v1/locks and /v1/lock: the holders and waiters of a page of keys, or of one key.
  * docs/locks-api.md lists every field. */
 #include "lq_admin_grants.h"
+#include "lq_admin_pools.h"
 #include "lq_deadlines.h"
 
 #include <inttypes.h>
 #include <string.h>
 
+/* What a slot counts toward LQ_PAGE_BYTES, in addition to its item. */
+#define SLOT_BYTES 8
+
+/* Sets the holder's slots, and their names in `pool`. Returns the total length of the names. */
+static size_t set_slots(json_t *object, const struct lq_holder *holder,
+                        const struct lq_pool_view *pool)
+{
+    struct lq_admin_slots slots = {.n = holder->n_slots};
+    struct lq_pool_item item = {0};
+    size_t offset = 0, next = 0, bytes = 0;
+    for (size_t i = 0; i < slots.n; i++) {
+        for (; pool->list != NULL && next <= holder->slots[i]; next++) {
+            item = lq_pool_list_next(pool->list, pool->list_len, &offset);
+        }
+        slots.numbers[i] = holder->slots[i];
+        slots.items[i] = item;
+        bytes += item.len;
+    }
+    lq_json_set_number(object, "slot", holder->slot == LQ_NO_SLOT ? LQ_NEVER : holder->slot);
+    lq_admin_set_slots(object, &slots);
+    return bytes;
+}
+
+/* Describes a holder, apart from its slots. */
 static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder *holder,
                          uint64_t now_ms)
 {
@@ -21,12 +46,11 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
                        lq_deadline_renewed_ms(holder->granted_ms, holder->end_ms, holder->lease_ms),
                        now_ms);
     lq_json_set_number(object, "limit", holder->own_limit);
-    lq_json_set_number(object, "slot", holder->slot == LQ_NO_SLOT ? LQ_NEVER : holder->slot);
     return object;
 }
 
-static void set_lock(json_t *object, const uint8_t *key, size_t key_len,
-                     const struct lq_holder *any)
+void lq_admin_set_lock(json_t *object, const uint8_t *key, size_t key_len,
+                       const struct lq_holder *any)
 {
     lq_admin_set_bytes(object, "key", key, key_len);
     lq_json_set_number(object, "holders", any->n_holders);
@@ -35,6 +59,29 @@ static void set_lock(json_t *object, const uint8_t *key, size_t key_len,
 }
 
 /* ---- Listing locks. */
+
+size_t lq_admin_add_row(json_t *rows, const struct lq_node_view *view,
+                        const struct lq_grant_match *match, uint64_t now_ms)
+{
+    const struct lq_holder *holder = &match->holder;
+    size_t bytes = match->key_len + holder->value_len + (size_t)holder->n_slots * SLOT_BYTES;
+    json_t *row = json_object(), *object = json_null();
+    struct lq_pool_view pool = {0};
+    struct lq_holder live;
+    /* A page may show an earlier moment. The key's list names a grant's slots only while it lasts. */
+    if (holder->n_slots > 0 &&
+        lq_table_grant(view->locks, match->key, match->key_len, holder->token, &live)) {
+        pool = lq_table_pool(view->locks, match->key, match->key_len);
+    }
+    if (holder->n_holders > 0) {
+        object = holder_of(view, holder, now_ms);
+        bytes += set_slots(object, holder, &pool);
+    }
+    lq_admin_set_lock(row, match->key, match->key_len, holder);
+    lq_json_set(row, "holder", object);
+    (void)json_array_append_new(rows, row);
+    return bytes;
+}
 
 static json_t *cursor_of(struct lq_listing_sort_key place)
 {
@@ -66,38 +113,35 @@ static struct lq_admin_response list(struct lq_admin_job *job, const struct lq_n
     const struct lq_listing *listing =
         lq_table_list(view->locks, &job->query, lq_admin_now(view), LQ_ITERATION_SEARCHED);
     struct lq_admin_response response = {0};
-    json_t *locks;
+    json_t *locks, *unheld;
     size_t n = 0;
     if (listing == NULL) {
         return response;
     }
     response = lq_admin_response_as_of(view, listing->as_of);
     locks = json_array();
+    unheld = json_array();
     for (size_t bytes = 0; n < listing->n && n < job->query.limit && bytes < LQ_PAGE_BYTES; n++) {
         const struct lq_row *row = listing->rows[n];
-        json_t *lock = json_object();
-        set_lock(lock, row->key, row->key_len, &row->holder);
-        lq_json_set(lock, "holder", holder_of(view, &row->holder, listing->as_of.time_ms));
-        (void)json_array_append_new(locks, lock);
-        bytes += (size_t)row->key_len + row->holder.value_len;
+        struct lq_grant_match match = {
+            .key = row->key, .key_len = row->key_len, .holder = row->holder};
+        /* Releases up to 0.4.0 require a holder in each row of "locks". */
+        bytes += lq_admin_add_row(row->holder.n_holders > 0 ? locks : unheld, view, &match,
+                                  listing->as_of.time_ms);
     }
     lq_json_set_number(response.json, "keys", listing->counts.keys);
     lq_json_set_number(response.json, "waiters", listing->counts.waiters);
     lq_json_set(response.json, "next",
                 n > 0 && n < listing->n ? cursor_of(listing->rows[n - 1]->place) : json_null());
     lq_json_set(response.json, "locks", locks);
+    lq_json_set(response.json, "unheld", unheld);
+    lq_json_set_number(
+        response.json, "reserved",
+        lq_admin_count_reservations(view->locks, job->query.prefix, job->query.prefix_len));
     return response;
 }
 
 /* ---- Listing the locks of one holder. */
-
-json_t *lq_admin_match_row(const struct lq_node_view *view, const struct lq_grant_match *match)
-{
-    json_t *row = json_object();
-    set_lock(row, match->key, match->key_len, &match->holder);
-    lq_json_set(row, "holder", holder_of(view, &match->holder, lq_admin_now(view).time_ms));
-    return row;
-}
 
 static bool add_row(void *context, const struct lq_grant_match *match)
 {
@@ -106,8 +150,8 @@ static bool add_row(void *context, const struct lq_grant_match *match)
         scan->page.has_more = true;
         return false;
     }
-    (void)json_array_append_new(scan->rows, lq_admin_match_row(scan->view, match));
-    scan->page.bytes += match->key_len + match->holder.value_len;
+    scan->page.bytes +=
+        lq_admin_add_row(scan->rows, scan->view, match, lq_admin_now(scan->view).time_ms);
     scan->last_lock_token = match->lock_token;
     return true;
 }
@@ -116,6 +160,7 @@ static struct lq_admin_response list_by_holder(struct lq_admin_job *job,
                                                const struct lq_node_view *view)
 {
     const struct lq_admin_scan *scan = job->scan;
+    const struct lq_grant_filter *filter = &scan->grants.filter;
     struct lq_admin_response response = {0};
     if (!lq_admin_scan_step(job, view) && !scan->page.has_more) {
         return response;
@@ -128,6 +173,10 @@ static struct lq_admin_response list_by_holder(struct lq_admin_job *job,
                     ? cursor_of((struct lq_listing_sort_key){.token = scan->last_lock_token})
                     : json_null());
     lq_json_set(response.json, "locks", json_incref(scan->rows));
+    lq_json_set(response.json, "unheld", json_array());
+    lq_json_set_number(
+        response.json, "reserved",
+        lq_admin_count_reservations(view->locks, filter->prefix, filter->prefix_len));
     return response;
 }
 
@@ -169,17 +218,20 @@ struct lq_admin_response lq_admin_locks(const struct lq_admin_request *request)
 
 /* ---- Reporting the holders and waiters of one lock. */
 
-static json_t *holding_of(const struct lq_admin_job *job, const struct lq_node_view *view,
-                          uint64_t now_ms)
+/* The items do not count toward the page's size, because together they are at most one list. */
+json_t *lq_admin_holding(const struct lq_admin_job *job, const struct lq_node_view *view)
 {
+    struct lq_pool_view pool = lq_table_pool(view->locks, job->key, job->key_len);
     struct lq_holder holders[LQ_PAGE_MAX];
     size_t n = job->token == 0
                    ? lq_table_holders(view->locks, job->key, job->key_len, job->range, holders)
                    : lq_table_grant(view->locks, job->key, job->key_len, job->token, holders);
     json_t *array = json_array();
     for (size_t i = 0, bytes = 0; i < n && bytes < LQ_PAGE_BYTES; i++) {
-        (void)json_array_append_new(array, holder_of(view, &holders[i], now_ms));
-        bytes += holders[i].value_len;
+        json_t *object = holder_of(view, &holders[i], lq_admin_now(view).time_ms);
+        (void)set_slots(object, &holders[i], &pool);
+        (void)json_array_append_new(array, object);
+        bytes += holders[i].value_len + (size_t)holders[i].n_slots * SLOT_BYTES;
     }
     return array;
 }
@@ -204,6 +256,7 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
         lq_json_set_number(object, "lease_ms", waiter->lease_ms);
         lq_json_set_number(object, "limit", waiter->limit);
         lq_json_set_bool(object, "wants_slot", waiter->wants_slot);
+        lq_json_set_number(object, "count", waiter->count);
         (void)json_array_append_new(array, object);
         bytes += waiter->value_len;
     }
@@ -216,9 +269,11 @@ static struct lq_admin_response show(struct lq_admin_job *job, const struct lq_n
     struct lq_admin_response response = lq_admin_response_as_of(view, now);
     struct lq_holder first;
     (void)lq_table_holder(view->locks, job->key, job->key_len, 0, &first);
-    set_lock(response.json, job->key, job->key_len, &first);
-    lq_json_set(response.json, "holding", holding_of(job, view, now.time_ms));
+    lq_admin_set_lock(response.json, job->key, job->key_len, &first);
+    lq_json_set(response.json, "holding", lq_admin_holding(job, view));
     lq_json_set(response.json, "queue", queue_of(job, view, now.time_ms));
+    lq_admin_set_pool(response.json, job, view);
+    lq_admin_set_reservations(response.json, job, view);
     return response;
 }
 

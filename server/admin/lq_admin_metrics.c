@@ -6,6 +6,7 @@
 #include "lq_admin_reload_status.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
+#include "lq_table_pools.h"
 #include "lq_sync_times.h"
 
 #include <inttypes.h>
@@ -64,6 +65,8 @@ static void expose_table(struct lq_prometheus_text *out, const struct lq_node_vi
     lq_expose_gauge(out, "loquet_waiters", view->table.waiters, "Requests waiting for a lock.");
     lq_expose_gauge(out, "loquet_waiters_limit", view->limits.waiters,
                     "Maximum number of waiting requests (max_waiters).");
+    lq_expose_gauge(out, "loquet_reservations", lq_table_count_reservations(view->locks),
+                    "Keys and items of pools that an operator has reserved.");
     lq_expose_gauge(out, "loquet_state_bytes", view->table.state_bytes,
                     "Memory used by the lock table.");
     lq_expose_gauge(out, "loquet_state_limit_bytes", view->limits.state_bytes,

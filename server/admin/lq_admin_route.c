@@ -1,6 +1,7 @@
 /* Routes admin requests to their handlers by method and path. */
 #include "lq_admin_backups.h"
 #include "lq_admin_grants.h"
+#include "lq_admin_pools.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,10 +22,14 @@ static const struct route {
     {"GET", "/metrics", lq_admin_metrics, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"GET", "/v1/locks", lq_admin_locks, ANY, LQ_ACCESS_SEE_PREFIX},
     {"GET", "/v1/lock", lq_admin_lock, ANY, LQ_ACCESS_SEE_KEY},
+    {"GET", "/v1/pool", lq_admin_pool, ANY, LQ_ACCESS_SEE_KEY},
+    {"GET", "/v1/reservations", lq_admin_reservations, ANY, LQ_ACCESS_SEE_PREFIX},
     {"GET", "/v1/history", lq_admin_history, ANY, LQ_ACCESS_SEE_KEY},
     {"GET", "/v1/activity", lq_admin_activity, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"GET", "/v1/ping", lq_admin_ping, ANY, LQ_ACCESS_SEE_ANY_KEY},
     {"POST", "/v1/lock/release", lq_admin_force, ANY, LQ_ACCESS_ADMIN_KEY},
+    {"POST", "/v1/lock/reserve", lq_admin_reserve, ANY, LQ_ACCESS_ADMIN_KEY},
+    {"POST", "/v1/lock/unreserve", lq_admin_unreserve, ANY, LQ_ACCESS_ADMIN_KEY},
     {"GET", "/v1/grants", lq_admin_grant_summary, ANY, LQ_ACCESS_SEE_PREFIX},
     {"POST", "/v1/grants/release", lq_admin_bulk_release, ANY, LQ_ACCESS_ADMIN_PREFIX},
     {"GET", "/v1/revocations", lq_admin_revocations, ANY, LQ_ACCESS_SEE_ALL},

@@ -28,6 +28,9 @@ enum lq_http_header {
 /* What a port accepts. On every port, the head has at most LQ_HTTP_HEAD_MAX bytes. */
 struct lq_http_rules {
     size_t target_max, body_max, framing_max; /* see lq_http_limits.h */
+    /* If not NULL, a request whose target starts with this may have a body of `large_body_max`. */
+    const char *large_target;
+    size_t large_body_max;
     size_t fields_max; /* of query parameters, and of headers, cookies and trailers together */
     const char *target_advice, *body_advice; /* end the messages about these two limits */
     /* Accepts what handwritten probes and scripts send: lines that end with a bare LF, no Host,

@@ -17,12 +17,21 @@ static const char *const header_names[LQ_HEADERS] = {
     [LQ_HEADER_USER_AGENT] = "User-Agent",
 };
 
+/* Call it once the target is complete. */
+static size_t body_max(const struct lq_http_parser *parser)
+{
+    const char *large = parser->rules->large_target;
+    return large != NULL && strncmp((const char *)parser->text.bytes, large, strlen(large)) == 0
+               ? parser->rules->large_body_max
+               : parser->rules->body_max;
+}
+
 /* ---- Checks. They return false after filling `parser->error`. */
 
 static bool reject_large_body(struct lq_http_parser *parser)
 {
     return lq_http_fail(parser->error, LQ_HTTP_BODY_TOO_LARGE, "body",
-                        "the request body exceeds %zu bytes%s", parser->rules->body_max,
+                        "the request body exceeds %zu bytes%s", body_max(parser),
                         parser->rules->body_advice);
 }
 
@@ -87,7 +96,7 @@ static bool check_head(struct lq_http_parser *parser)
                             "Transfer-Encoding must be chunked, with HTTP/1.1 and without "
                             "Content-Length");
     }
-    return llhttp->content_length <= parser->rules->body_max || reject_large_body(parser);
+    return llhttp->content_length <= body_max(parser) || reject_large_body(parser);
 }
 
 /* ---- llhttp's callbacks. They return -1 after filling `parser->error`. */
@@ -199,7 +208,7 @@ static int on_body(llhttp_t *llhttp, const char *bytes, size_t len)
 {
     struct lq_http_parser *parser = llhttp->data;
     if (!lq_http_parser_check_framing(parser, bytes) ||
-        (len > parser->rules->body_max - (parser->text.len - parser->token_at) &&
+        (len > body_max(parser) - (parser->text.len - parser->token_at) &&
          !reject_large_body(parser))) {
         return -1;
     }

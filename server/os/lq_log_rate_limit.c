@@ -13,6 +13,8 @@ static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_FORCED] = "a lock was released by force",
     [LQ_NOTICE_RELEASED_BY_OTHER] = "a lock was released by another identity",
     [LQ_NOTICE_SHORTENED_BY_OTHER] = "a lease was shortened by another identity",
+    [LQ_NOTICE_RESERVED] = "a reservation was made",
+    [LQ_NOTICE_UNRESERVED] = "a reservation was lifted",
     [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
     [LQ_NOTICE_REFUSED] = "refused a connection",
     [LQ_NOTICE_DENIED] = "a client lacks a right",
@@ -101,6 +103,21 @@ static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
            LQ_NUMBER("lease_ms", fields->lease_ms), causes[0], causes[1], causes[2]);
 }
 
+static void log_reservation(const struct lq_event *event, enum lq_notice_kind kind)
+{
+    const struct lq_event_fields *fields = &event->fields;
+    struct lq_log_field what[2] = {{.key = NULL}, {.key = NULL}};
+    struct lq_pool_item item;
+    uint16_t slot;
+    if (lq_event_next_slot(event, &(size_t){0}, &slot, &item)) {
+        what[0] = LQ_NUMBER("slot", slot);
+        what[1] = lq_log_bytes(item.len == 0 ? NULL : "item", (const uint8_t *)item.text, item.len);
+    }
+    lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, fields->key_len),
+           lq_log_bytes("by", event->by, fields->by_len),
+           lq_log_bytes("reason", event->reason, fields->reason_len), what[0], what[1]);
+}
+
 static enum lq_notice_kind notice_of(uint8_t event_kind)
 {
     switch (event_kind) {
@@ -110,6 +127,10 @@ static enum lq_notice_kind notice_of(uint8_t event_kind)
         return LQ_NOTICE_RELEASED_BY_OTHER;
     case LQ_EVENT_RENEWED:
         return LQ_NOTICE_SHORTENED_BY_OTHER;
+    case LQ_EVENT_RESERVED:
+        return LQ_NOTICE_RESERVED;
+    case LQ_EVENT_UNRESERVED:
+        return LQ_NOTICE_UNRESERVED;
     default:
         return LQ_NOTICE_EXPIRED;
     }
@@ -118,7 +139,12 @@ static enum lq_notice_kind notice_of(uint8_t event_kind)
 void lq_log_rate_limit_loss(void *context, const struct lq_event *event)
 {
     enum lq_notice_kind kind = notice_of(event->fields.kind);
-    if (may_log(context, kind)) {
+    if (!may_log(context, kind)) {
+        return;
+    }
+    if (lq_event_is_reservation(event->fields.kind)) {
+        log_reservation(event, kind);
+    } else {
         log_loss(event, kind);
     }
 }

@@ -1,6 +1,6 @@
-/* Rate-limited logging of events that clients cause: lost locks, malformed frames and rejections.
- * Each kind is limited to LQ_LOG_LINES_PER_S lines per second, followed by a count of the
- * suppressed lines. */
+/* Rate-limited logging of events that clients cause: lost locks, reservations, malformed frames and
+ * rejections. Each kind is limited to LQ_LOG_LINES_PER_S lines per second, followed by a count of
+ * the suppressed lines. */
 #ifndef LQ_LOG_RATE_LIMIT_H
 #define LQ_LOG_RATE_LIMIT_H
 
@@ -15,6 +15,8 @@ enum lq_notice_kind {
     LQ_NOTICE_FORCED,
     LQ_NOTICE_RELEASED_BY_OTHER,
     LQ_NOTICE_SHORTENED_BY_OTHER,
+    LQ_NOTICE_RESERVED,
+    LQ_NOTICE_UNRESERVED,
     LQ_NOTICE_BAD_FRAME,
     LQ_NOTICE_REFUSED,
     LQ_NOTICE_DENIED,

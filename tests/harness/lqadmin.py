@@ -56,6 +56,13 @@ class AdminServer(lqserver.Server):
         status, body = self.ask("POST", path, {"token": str(token), **fields}, timeout=PATIENCE)
         return status, body and body.get("result", body.get("error"))
 
+    def reserve(self, key, verb="reserve", **fields):
+        """(status, body)"""
+        return self.ask("POST", f"/v1/lock/{verb}?" + urllib.parse.urlencode({"key": key}), fields, timeout=PATIENCE)
+
+    def unreserve(self, key, **fields):
+        return self.reserve(key, "unreserve", **fields)
+
     def samples(self):
         """The metrics: {name with its labels: value}."""
         lines = self.ask("GET", "/metrics", timeout=PATIENCE)[1].splitlines()

@@ -15,9 +15,10 @@ COVERED_BY = {"jobs/a": ("all", "jobs", "one"), "jobs/ab": ("all", "jobs"), "job
 KEYS = ("jobs/a", "jobs/ab", "jobs")
 
 ROUTES = [("GET", path, "see", "any") for path in ("/", "/v1/status", "/metrics", "/v1/activity", "/v1/ping?nonce=1", "/v1/members")]
-ROUTES += [("GET", "/v1/locks?prefix=" + prefix[:-1], "see", prefix) for prefix in ("*", "jobs/*", "jobs/a*")]
-ROUTES += [("GET", f"/v1/{route}?key={key}", "see", key) for route in ("lock", "history") for key in KEYS]
-ROUTES += [("POST", f"/v1/lock/release?key={key}", "admin", key) for key in KEYS]
+ROUTES += [("GET", f"/v1/{route}?prefix={prefix[:-1]}", "see", prefix) for prefix in ("*", "jobs/*", "jobs/a*")
+           for route in ("locks", "reservations")]
+ROUTES += [("GET", f"/v1/{route}?key={key}", "see", key) for route in ("lock", "pool", "history") for key in KEYS]
+ROUTES += [("POST", f"/v1/lock/{verb}?key={key}", "admin", key) for verb in ("release", "reserve", "unreserve") for key in KEYS]
 ROUTES += [(method, f"/v1/{path}?prefix={prefix[:-1]}", right, prefix) for prefix in ("*", "jobs/*", "jobs/a*")
            for method, path, right in (("GET", "grants", "see"), ("POST", "grants/release", "admin"))]
 ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote", "demote", "replace", "update", "remove")]

@@ -22,7 +22,7 @@ export const maySee = key => may(permission => covers(permission, key));
 export const mayList = prefix => may(permission => permission.prefix !== undefined && covers(permission, prefix));
 
 /** @param {string} key */
-export const mayRelease = key => may(permission => permission.right === "admin" && covers(permission, key));
+export const mayAdminister = key => may(permission => permission.right === "admin" && covers(permission, key));
 
 /** Returns the prefixes that the caller may list, without those that a shorter one covers. */
 function prefixes() {

@@ -26,20 +26,32 @@ interface Status {
 
 interface Client { name: string | null; node: number | null; remote_address?: string }
 interface Valued { value?: string; value_base64?: string }
-interface Holder extends Client, Valued {
+interface Slotted { slots: number[] | null; items: string[] | null }
+interface Holder extends Client, Valued, Slotted {
   token: string; held_ms: number | null; lease_ms: number | null; left_ms: number; renewed_ago_ms: number | null;
   slot: number | null; limit: number;
 }
 interface Waiter extends Client, Valued {
-  wants_slot: boolean;
+  wants_slot: boolean; count: number;
   position: number; lease_ms: number; limit: number; waited_ms: number | null; wait_left_ms: number | null;
 }
 interface Counts { key: string; holders: number; limit: number | null; waiters: number }
-interface Listed extends Counts { holder: Holder }
-interface Listing { as_of: AsOf; keys: number; waiters: number; next: string | null; locks: Listed[] }
-interface OneLock extends Counts { as_of: AsOf; holding: Holder[]; queue: Waiter[] }
+interface Listed extends Counts { holder: Holder | null }
+interface Listing { as_of: AsOf; keys: number; waiters: number; next: string | null; locks: Listed[]; unheld: Listed[]; reserved: number }
+interface OneLock extends Counts {
+  as_of: AsOf; holding: Holder[]; queue: Waiter[]; reserved: number; reservations: Reservation[];
+  pool: { size: number; items: string[] | null; held: number } | null;
+}
 
-interface LockEvent extends Client {
+interface Reservation { item: string | null; slot: number | null; by: string | null; reason: string; ago_ms: number }
+interface Reservations { total: number; reservations: (Reservation & Counts)[] }
+interface Slot {
+  slot: number; item: string | null; reservation: Reservation | null;
+  holder: { name: string | null; remote_address?: string; held_ms: number | null } | null;
+}
+interface Pool { size: number; numbered: boolean; slots: Slot[] }
+
+interface LockEvent extends Client, Slotted {
   event: string; index: number; ago_ms: number; token: string | null; by: string | null; reason: string | null;
   lease_ms: number | null; held_ms: number | null; renewed_before_ms: number | null; overdue_ms: number | null;
   waited_ms: number | null;

@@ -2,7 +2,7 @@
 
 import { el } from "./dom.js";
 import { clock, duration, foreign } from "./text.js";
-import { client, table } from "./widgets.js";
+import { client, slotsPhrase, table } from "./widgets.js";
 
 /**
  * The title of each kind of event, its tone, what it means, and what it means for a waiter if that differs.
@@ -21,6 +21,8 @@ const KINDS = {
   superseded: ["Superseded", "", "The client never received this grant. Its retry replaced it.", "A retry took this place in the queue."],
   abandoned: ["Abandoned", "", "The client never received this grant, and gave it up.", "The client gave up the wait."],
   suspended: ["Suspended", "", "The waiter was disconnected or silent. It keeps its place if it returns."],
+  reserved: ["Reserved", "bad"],
+  unreserved: ["Unreserved", "good"],
 };
 
 /** @param {LockEvent} event */
@@ -35,16 +37,18 @@ function timesOf(event) {
 /** @param {LockEvent} event @param {AsOf} now */
 function rowOf(event, now) {
   const [title, tone, meaning = "", forWaiter = ""] = KINDS[event.event] || [event.event, ""];
-  const name = event.event === "late_renewal" ? event.by : event.name;
+  const isReservation = event.event === "reserved" || event.event === "unreserved";
+  const name = event.event === "late_renewal" || isReservation ? event.by : event.name;
   const by = event.by && (event.by !== name || event.event === "forced") ? [meaning ? " By " : "By ", foreign(event.by)] : [];
-  const reason = event.reason ? [": ", el("q", foreign(event.reason))] : [];
+  const reason = event.reason ? [!isReservation && ": ", el("q", foreign(event.reason))] : [];
+  const what = el("small", slotsPhrase(event) || (isReservation && "whole key"));
   return {
-    id: `${event.index} ${event.event} ${event.token}`,
+    id: `${event.index} ${event.event} ${event.token} ${event.slots}`,
     cells: [
       [clock(now.wall_ms - event.ago_ms), el("small", `${duration(event.ago_ms)} ago`)],
       el(`span.state.${tone}`, title),
       client({ ...event, name }),
-      [(event.token === null && forWaiter) || meaning, ...by, ...reason, el("small", timesOf(event))],
+      [(event.token === null && forWaiter) || meaning, ...by, ...reason, what, el("small", timesOf(event))],
       event.token !== null && el("code", event.token),
     ],
   };
@@ -68,7 +72,7 @@ export function historyOf(past) {
   if (!past.enabled) {
     return el("p.quiet", "This server keeps no history because history_bytes is 0.");
   }
-  const columns = { When: "time.lead", Event: "time.lead", Client: "lead", Details: "lead", Token: "token" };
+  const columns = { When: "time.lead", Event: "badges.lead", Client: "lead", Details: "lead", Token: "token" };
   const rows = past.events.map(event => rowOf(event, past.as_of));
   return [table("History", columns, rows) || el("p.quiet", "No events."), el("p.note", limitsOf(past))];
 }

@@ -1,14 +1,16 @@
-// The two lists of the overview: the longest queues, and the search over all locks.
+// The lists of the overview: the longest queues, and the search over all locks and reservations.
 
 import { mayList, scopeOf } from "./access.js";
 import { Feed } from "./api.js";
 import { announce, byId, el, field, render, replace, set } from "./dom.js";
 import { releaseButton } from "./release.js";
+import { RESERVATION_COLUMNS, reservationCells } from "./reservations.js";
 import { count, duration, foreign, number } from "./text.js";
-import { asOf, client, failure, hasSlot, keyLink, leaseLeft, pager, table, valueOf } from "./widgets.js";
+import { asOf, client, failure, keyLink, leaseLeft, pager, slotsPhrase, table, valueOf } from "./widgets.js";
 
 const QUEUES = 5;
 const PAGE = 20;
+const RESERVATIONS = 10;
 const VALUE_CHARACTERS = 60;
 const TYPING_MS = 300;
 // A listing of queues has to look at each of them. It is repeated so seldom that this many a second are looked at.
@@ -18,29 +20,40 @@ const SEARCHED_PER_S = 50000;
 const queues = new Feed("locks", showQueues, why => render("queues", failure(why)));
 /** @type {Feed<Listing>} */
 const locks = new Feed("locks", showLocks, why => render("locks", failure(why)));
+/** @type {Feed<Reservations>} */
+const reservations = new Feed("reservations", showReservations, why => render("reservations", failure(why)));
 
 let search = { prefix: "", show: "" };
 // `after` of each page up to the present one.
 let cursors = [""];
+let reservationsPage = 0;
 let size = { keys: 0, waiters: 0 };
 let announced = true;
 let typing = 0;
 
 /** @param {Listed} lock */
-function cellsOf(lock) {
+function cellsOf({ key, holder, holders, waiters }) {
   return [
-    keyLink(lock.key),
-    [...client(lock.holder), hasSlot(lock.holder) && el("small", `in slot ${lock.holder.slot}`),
-      valueOf(lock.holder, VALUE_CHARACTERS), lock.holders > 1 && el("small", `and ${count(lock.holders - 1, "other")}`)],
-    lock.waiters ? el("span.state.warn", number(lock.waiters)) : el("span.quiet", "0"),
-    duration(lock.holder.held_ms),
+    keyLink(key),
+    holder === null ? el("span.state.bad", "Reserved") : [
+      ...client(holder), holder.slots !== null && el("small", holder.items ? "with " : "in ", slotsPhrase(holder)),
+      valueOf(holder, VALUE_CHARACTERS), holders > 1 && el("small", `and ${count(holders - 1, "other")}`)],
+    waiters ? el("span.state.warn", number(waiters)) : el("span.quiet", "0"),
+    holder !== null && duration(holder.held_ms),
   ];
 }
+
+/**
+ * The keys of a page, with or without a holder.
+ * @param {Listing} listing @param {boolean} isByWaiters
+ */
+const keysOf = (listing, isByWaiters) => [...listing.unheld, ...listing.locks].sort((a, b) => isByWaiters ? b.waiters - a.waiters : 0);
 
 /** @param {Listing} listing */
 function showQueues(listing) {
   const columns = { Key: "lead", "Blocked by": "", Waiters: "count", "Held for": "time", Action: "action" };
-  const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), releaseButton(lock, lock.holder)] }));
+  const rows = keysOf(listing, true)
+    .map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && releaseButton(lock, lock.holder)] }));
   const scope = scopeOf(search.prefix);
   render("queues", table("Longest queues", columns, rows) || el("p.quiet", "No clients are waiting for a lock."),
     !!scope && el("p.note", "Keys that start with ", el("code", foreign(scope)), "."),
@@ -61,8 +74,10 @@ function nothingFound() {
 /** @param {Listing} listing */
 function showLocks(listing) {
   size = listing;
+  pollReservations(listing.reserved);
   const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", "Lease left": "time.last" };
-  const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), leaseLeft(lock.holder)] }));
+  const rows = keysOf(listing, search.show === "queues")
+    .map(lock => ({ id: lock.key, cells: [...cellsOf(lock), lock.holder !== null && leaseLeft(lock.holder)] }));
   const more = listing.next !== null;
   const known = [...cursors, listing.next || ""];
   render("locks", table("Locks", columns, rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
@@ -73,14 +88,39 @@ function showLocks(listing) {
   }
 }
 
+/** @param {Reservations} listing */
+function showReservations(listing) {
+  const rows = listing.reservations
+    .map(row => ({ id: `${row.slot} ${row.key}`, cells: [keyLink(row.key), ...reservationCells(row.key, row)] }));
+  const place = { page: reservationsPage, more: (reservationsPage + 1) * RESERVATIONS < listing.total };
+  render("reservations", table("Reservations", { Key: "lead", ...RESERVATION_COLUMNS }, rows), pager("Reservation pages", place, page => {
+    reservationsPage = page;
+    pollReservations(listing.total);
+  }));
+}
+
+const listedPrefix = () => search.prefix || scopeOf("") || "";
+
+/** @param {number} total how many the listed prefix had last */
+function pollReservations(total) {
+  if (total === 0) {
+    reservations.reset();
+    render("reservations");
+    return;
+  }
+  reservationsPage = Math.min(reservationsPage, Math.ceil(total / RESERVATIONS) - 1);
+  reservations.poll({ prefix: listedPrefix(), limit: RESERVATIONS, offset: reservationsPage * RESERVATIONS });
+}
+
 /** @param {number} searched how many keys the server may have to look at */
 const restMs = searched => 1000 * Math.floor(searched / SEARCHED_PER_S);
 
 function pollLocks() {
   const { show } = search;
-  const prefix = search.prefix || scopeOf("") || "";
+  const prefix = listedPrefix();
   if (!mayList(prefix)) {
     locks.reset();
+    pollReservations(0);
     render("locks", el("p.quiet", search.prefix ? "You lack the permission to list this prefix." : "Select one of your keys."));
     render("locks-pages");
     return;
@@ -112,6 +152,7 @@ function readForm() {
   if (wanted.prefix !== search.prefix || wanted.show !== search.show) {
     search = wanted;
     cursors = [""];
+    reservationsPage = 0;
     announced = false;
     replace("locks-pages");
   }
@@ -151,7 +192,6 @@ export const overview = {
   },
   reset() {
     clearTimeout(typing);
-    queues.reset();
-    locks.reset();
+    [queues, locks, reservations].forEach(feed => feed.reset());
   },
 };

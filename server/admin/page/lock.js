@@ -1,12 +1,14 @@
-// One key: its holders, its queue and its history.
+// One key: its reservations, its pool, its holders, its queue and its history.
 
 import { maySee } from "./access.js";
 import { Feed } from "./api.js";
 import { byId, el, field, render, replace } from "./dom.js";
 import { historyOf } from "./history.js";
+import { POOL_PAGE, openPool, resetPool, showPool } from "./pool.js";
 import { releaseButton } from "./release.js";
+import { RESERVATION_COLUMNS, reservationCells, reserveButton } from "./reservations.js";
 import { count, duration, foreign, number } from "./text.js";
-import { asOf, client, failure, hasSlot, leaseLeft, pager, table, valueOf } from "./widgets.js";
+import { asOf, client, failure, hasSlot, leaseLeft, pager, slotsOf, table, valueOf } from "./widgets.js";
 
 const PAGE = 20;
 const HISTORY_REST_MS = 2000;
@@ -52,14 +54,14 @@ function showPager(list, length) {
 function showHolders(lock) {
   const hasSlots = lock.holding.some(hasSlot);
   const columns = {
-    ...hasSlots && { Slot: "count" },
+    ...hasSlots && (lock.holding.some(holder => holder.items) ? { Items: "" } : { Slot: "count" }),
     Holder: "lead", Token: "", "Held for": "time", "Lease left": "time", Renewed: "time", Action: "action",
   };
   const rows = lock.holding.map(holder => {
     const without = holder.held_ms === null ? "unknown" : "never";
     const renewed = holder.renewed_ago_ms === null ? without : `${duration(holder.renewed_ago_ms)} ago`;
     const left = [leaseLeft(holder), holder.lease_ms !== null && el("small", `of ${duration(holder.lease_ms)}`)];
-    const slot = hasSlots ? [hasSlot(holder) ? String(holder.slot) : el("span.quiet", "none")] : [];
+    const slot = hasSlots ? [hasSlot(holder) ? slotsOf(holder) : el("span.quiet", "none")] : [];
     return {
       id: holder.token,
       cells: [...slot, [...client(holder), valueOf(holder)], el("code", holder.token), duration(holder.held_ms), left, renewed,
@@ -76,19 +78,37 @@ function showQueue(lock) {
   const rows = lock.queue.map(waiter => ({
     id: String(waiter.position),
     cells: [number(waiter.position), [...client(waiter), valueOf(waiter)],
-      `${kindOf(waiter.limit, waiter.wants_slot)}, lease ${duration(waiter.lease_ms)}`,
+      [waiter.count > 1 && `${waiter.count} slots of `, `${kindOf(waiter.limit, waiter.wants_slot)}, lease ${duration(waiter.lease_ms)}`],
       duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
   }));
   render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."));
   showPager("queue", lock.waiters);
 }
 
+/**
+ * Those of items are listed here only if the pool's table cannot show them all at once.
+ * @param {OneLock} lock
+ */
+function showReservations({ reservations, reserved, pool }) {
+  const isWhole = reservations.some(({ item }) => item === null);
+  const rows = reservations.filter(({ item }) => item === null || (pool !== null && pool.size > POOL_PAGE))
+    .map(reservation => ({ id: String(reservation.slot), cells: reservationCells(key, reservation) }));
+  byId("reserved-section").hidden = rows.length === 0;
+  render("reserved", table("Reservations", RESERVATION_COLUMNS, rows),
+    reserved > reservations.length && el("p.note", `These are the first ${reservations.length} of ${number(reserved)}.`));
+  render("reserve-key", !isWhole && reserveButton({ key, item: null }));
+}
+
 /** @param {OneLock} lock */
 function showLock(lock) {
-  const pooled = lock.holding.find(hasSlot);
-  const kind = kindOf((pooled || lock).limit, !!pooled);
+  const kind = lock.pool && lock.pool.held > 0 ? kindOf(lock.pool.size, true) : kindOf(lock.limit, false);
+  const unheld = lock.reserved + lock.waiters > 0
+    ? `This key has no holder, ${count(lock.reserved, "reservation")} and ${number(lock.waiters)} waiting. `
+    : "This key is free. ";
   const held = `Held as ${kind} by ${count(lock.holders, "client")}, with ${number(lock.waiters)} waiting. `;
-  render("summary", lock.holders ? held : "This key is free. ", el("span.quiet", asOf(lock.as_of)));
+  render("summary", lock.holders ? held : unheld, el("span.quiet", asOf(lock.as_of)));
+  showReservations(lock);
+  showPool(lock);
   showHolders(lock);
   if (pages.queue === pages.holders) {
     showQueue(lock);
@@ -102,7 +122,7 @@ function pollHistory() {
 }
 
 function poll() {
-  byId("lock").querySelectorAll("section").forEach(section => { section.hidden = !maySee(key); });
+  ["lock-details", "reserve-key"].forEach(id => { byId(id).hidden = !maySee(key); });
   if (!maySee(key)) {
     render("summary", "You lack the permission to see this key.");
     return;
@@ -126,11 +146,14 @@ export const lockView = {
     key = place.get("key") || "";
     pages = { holders: 0, queue: 0 };
     replace("lock-title", el("code", foreign(key)));
-    ["summary", "holders-pages", "queue-pages"].forEach(id => replace(id));
+    openPool(key);
+    byId("reserved-section").hidden = true;
+    ["summary", "reserve-key", "holders-pages", "queue-pages"].forEach(id => replace(id));
     ["holders", "queue", "history"].forEach(id => replace(id, el("p.quiet", "Loading…")));
   },
   poll,
   reset() {
     [lockFeed, queueFeed, historyFeed].forEach(feed => feed.reset());
+    resetPool();
   },
 };

@@ -91,12 +91,12 @@ byId("pause").addEventListener("click", () => {
     showPause();
   }
 });
-byId("release").addEventListener("outcome", () => {
+byId("action").addEventListener("outcome", () => {
   view.reset();
   view.poll();
 });
 // The button that opened the dialog may be gone with its grant.
-byId("release").addEventListener("close", () => byId(view.id).contains(document.activeElement) || focusTitle());
+byId("action").addEventListener("close", () => byId(view.id).contains(document.activeElement) || focusTitle());
 
 openView();
 round();

@@ -17,6 +17,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 IMPORT = re.compile(r'^import (\{[\w\s,]+\}) from "\./(\w+)\.js";$', re.M)
 EXPORT = re.compile(r"^export ((?:async function|function|class|const) (\w+))", re.M)
 COMMENT = re.compile(r"^ *(?://[^\n]*|/\*.*?\*/)", re.M | re.S)
+# The page has to stay below 64 KiB, so it loses the blanks around CSS punctuation, and the line ends that a script can do without.
+CSS_BLANKS = re.compile(r"\s*([{};,>])\s*|(:) ")
+LINE_END = re.compile(r"^((?:(?!//).)*[{}\[(,;])\n", re.M)
 BYTES_PER_LINE = 16
 
 
@@ -57,8 +60,8 @@ def constant(name: str, text: str) -> str:
 
 
 def main(out: pathlib.Path) -> None:
-    style = read("page.css")
-    script = "".join(modules("main").values())
+    style = CSS_BLANKS.sub(r"\1\2", read("page.css"))
+    script = LINE_END.sub(r"\1", "".join(modules("main").values()))
     html = inline(read("page.html"), '<link rel="stylesheet" href="page.css">', f"<style>{style}</style>")
     html = inline(html, '<script type="module" src="main.js">', f'<script type="module">{script}')
     policy = (

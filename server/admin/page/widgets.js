@@ -33,6 +33,20 @@ export function valueOf({ value, value_base64: encoded }, max = Infinity) {
 /** @param {Holder} holder */
 export const hasSlot = holder => holder.slot !== null;
 
+/**
+ * The items of a holder or event, or else the numbers of its slots.
+ * @param {Slotted} who
+ */
+export const slotsOf = ({ slots, items }) =>
+  items ? items.flatMap((item, at) => [at > 0 && ", ", el("code", foreign(item))]) : [(slots || []).join(", ")];
+
+/**
+ * The same with a noun, or false without slots.
+ * @param {Slotted} who
+ */
+export const slotsPhrase = who =>
+  who.slots !== null && [`${who.items ? "item" : "slot"}${who.slots.length > 1 ? "s" : ""} `, ...slotsOf(who)];
+
 /** @param {Holder} holder */
 export const leaseLeft = holder => holder.left_ms === 0 ? "expired" : duration(holder.left_ms);
 
