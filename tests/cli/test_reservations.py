@@ -21,7 +21,8 @@ class OneServer(CliCase):
     def test_a_key(self):
         token = self.ask("acquire", "--name", "deploy", "k")["token"]
         self.assertEqual(self.reserve("k"), "reserved 'k'\ndeploy (127.0.0.1) still holds it, with token %d, and may renew it\n" % token)
-        self.assertIn("was already reserved", self.reserve("k", reason="freeze"))
+        self.assertIn("was already reserved", self.reserve("k"))
+        self.reserve("k", reason="freeze")
         self.assertRegex(self.loquet("acquire", "k")[2], "^loquet: 'k' " + BY + "freeze")
         self.assertRegex(self.output("force-release", "--yes", "k"), "\nReservations stay .*\n'k' " + BY)
         self.assertSays(self.loquet("force-release", "--yes", "k"), 76, "loquet unreserve", "freeze")
@@ -91,7 +92,7 @@ class OneServer(CliCase):
         self.assertRegex(self.output("show", "gpus"), r"(?s)3 items: gpu0,gpu1,gpu2\n.*\n 1,2  gpu1,gpu2 .*slots 1,2 \(gpu1,gpu2\)")
         self.assertIn("in slot 0 (gpu0) and 1 more", self.output("locks"))
         self.assertIn("still holds slot 0 (gpu0) of 'gpus'", self.output("why", "gpus", first))
-        self.output("release", "gpus", second)
+        self.output("release", "--name", "b", "gpus", second)
         self.assertIn("released slots 1,2 (gpu1,gpu2) of 'gpus'", self.output("why", "gpus", second))
 
     def test_the_next_holder_is_that_of_the_same_item(self):
@@ -111,12 +112,21 @@ class OneServer(CliCase):
             self.assertTrue(text.replace("\n", "").isprintable(), text)
 
 
+class Quarantine(CliCase):
+    options = ("--quarantine", "1h")
+
+    def test_a_key_can_be_reserved_before_anything_is_granted(self):
+        self.environment["LOQUET_ADMIN"] = self.server.admin_text()
+        self.assertEqual(self.ask("reserve", "k", "--reason", "why")["reserved"], 1)
+        self.assertEqual(self.ask("unreserve", "k")["reserved"], 0)
+
+
 class Failures(FakeNodeCase):
     def test_each_has_its_exit_code(self):
         (node,) = self.start_fakes("leader")
         for response, code, result in (((404, {"error": "not_found", "message": "no such path"}), 69, "unsupported"),
                                        ((409, {"error": "level", "message": "level 4"}), 69, "unsupported"),
-                                       ((409, {"error": "too_many", "message": "1024"}), 78, "too_many"),
+                                       ((409, {"error": "too_many", "message": "full"}), 78, "too_many"),
                                        ((504, {"error": "unknown", "message": "late"}), 70, "unknown"),
                                        ((200, {"result": "released"}), 70, "unknown"), (None, 70, "unknown")):
             node.requests.clear()

@@ -104,6 +104,7 @@ class Commands(TlsCase):
         self.assertDenied(viewer, "viewer lacks the right 'lock'", (("check", "jobs/a", token), ("run", "--pool", 2, "k", "true")))
         self.assertEqual(self.ask("check", "jobs/a", token, *worker)["result"], "held")
         self.assertDenied(worker, "worker lacks the right 'admin'", (("force-release", "-y", "jobs/a"), ("transfer", 1), *OTHERS[-2:]))
+        self.assertDenied(worker, "worker lacks the right 'admin'", (("reserve", "jobs/a", "--reason", "why"), ("unreserve", "jobs/a")))
         self.ask("release", "jobs/a", token, *worker)
 
     def test_run_loses_its_permission(self):

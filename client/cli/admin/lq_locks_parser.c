@@ -344,13 +344,13 @@ bool lq_locks_json_reservations(const json_t *json,
 bool lq_locks_json_reserved(const json_t *json, const char *result,
                             struct lq_locks_json_reserved *ret_reserved)
 {
-    const json_t *holding = json_object_get(json, "holding");
+    const json_t *holding = optional(json, "holding");
     bool ok = lq_locks_json_reservations(json, &ret_reserved->reservations);
 
     ret_reserved->is_changed = flag(&ok, json, "changed");
     ret_reserved->is_standalone = flag(&ok, json, "standalone");
-    ret_reserved->holders = number(&ok, json, "holders");
-    ret_reserved->n_holding = length(&ok, holding, LQ_LOCKS_JSON_ROWS_MAX);
+    ret_reserved->holders = number_or(&ok, json, "holders", 0);
+    ret_reserved->n_holding = holding == NULL ? 0 : length(&ok, holding, LQ_LOCKS_JSON_ROWS_MAX);
     for (size_t i = 0; i < ret_reserved->n_holding; i++) {
         ret_reserved->holding[i] = holder_of(&ok, json_array_get(holding, i));
     }

@@ -105,7 +105,7 @@ bool lq_locks_json_reservations(const json_t *json,
 struct lq_locks_json_reserved {
     bool is_changed, is_standalone;
     struct lq_locks_json_reservations reservations;
-    uint64_t holders;
+    uint64_t holders; /* of what was reserved; 0 in the response to unreserve */
     size_t n_holding;
     struct lq_locks_json_holder holding[LQ_LOCKS_JSON_ROWS_MAX];
 };

@@ -50,8 +50,8 @@ static void print_holders(const struct job *job)
 
 static enum lq_exit report_done(const struct job *job)
 {
-    static const char *const fields[] = {"changed",      "standalone", "holders", "holding",
-                                         "reservations", "reserved",   NULL};
+    static const char *const fields[] = {"changed", "standalone", "reservations", "reserved", NULL};
+    static const char *const of_holders[] = {"holders", "holding", NULL};
     const struct lq_locks_json_reserved *response = &job->response;
     const struct lq_cli *cli = job->cli;
     uint64_t n_left = response->reservations.total;
@@ -62,6 +62,9 @@ static enum lq_exit report_done(const struct job *job)
         lq_json_set_text(object, "key", job->key);
         lq_json_set(object, "item", cli->item != NULL ? json_string(cli->item) : json_null());
         lq_report_copy_fields(object, job->source->call.json, fields);
+        if (is_reserving(cli)) {
+            lq_report_copy_fields(object, job->source->call.json, of_holders);
+        }
         return lq_report_end_json(object);
     }
     if (is_reserving(cli)) {
