@@ -11,10 +11,11 @@ target_link_libraries(loquet_sim PRIVATE lq_sim)
 # Only the simulator runs long enough to repay LTO.
 loquet_link_quickly()
 
+file(GLOB model_files CONFIGURE_DEPENDS sim_reference_model*.c sim_client_key_names.c sim_client_pools.c)
+
 # Tests the checker with handwritten histories, using stubs for the world and the replicas.
-add_library(lq_sim_checks_alone OBJECT sim_client_key_names.c
-    sim_checks.c sim_check_log.c sim_reference_model.c sim_reference_model_state.c sim_check_leases.c
-    sim_reference_model_claims.c sim_reference_model_acquire.c
+add_library(lq_sim_checks_alone OBJECT ${model_files}
+    sim_checks.c sim_check_log.c sim_check_leases.c sim_check_reservations.c
     sim_check_requests.c sim_check_responses.c sim_check_fencing.c sim_check_holder_queries.c
     sim_check_availability.c sim_check_nodes.c sim_check_dead_waiters.c sim_check_holders.c
     sim_check_watches.c sim_check_progress.c sim_check_claims.c sim_check_stalls.c)
@@ -27,8 +28,7 @@ foreach(name sim_checks sim_availability_checks sim_watch_checks)
 endforeach()
 
 # Tests that the real lock table and the checker's reference model agree on every command.
-add_executable(test_table_model test_table_model.c table_gen.c sim_reference_model.c sim_reference_model_state.c
-    sim_reference_model_claims.c sim_reference_model_acquire.c sim_client_key_names.c)
+add_executable(test_table_model test_table_model.c table_gen.c ${model_files})
 target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_table_model>)

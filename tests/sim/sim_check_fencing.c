@@ -58,13 +58,30 @@ static bool is_old(const struct sim_beliefs *beliefs, const struct sim_belief *b
            (belief->token == beliefs->last_token && belief->acquire != beliefs->last_by);
 }
 
-static uint16_t smallest_limit(const struct sim_beliefs *beliefs)
+static bool exceeds_limit(const struct sim_beliefs *beliefs, const struct sim_belief *belief)
 {
-    uint16_t limit = UINT16_MAX;
+    uint16_t limit = belief->limit;
+    size_t n = sim_slots_weight(&belief->slots);
     for (size_t i = 0; i < beliefs->n; i++) {
         limit = beliefs->items[i].limit < limit ? beliefs->items[i].limit : limit;
+        n += sim_slots_weight(&beliefs->items[i].slots);
     }
-    return limit;
+    return n > limit;
+}
+
+/* Returns whether two clients have the same slot, or the same item by their own lists. */
+static bool overlap(const struct sim_belief *a, const struct sim_belief *b)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < a->slots.n; i++) {
+        struct sim_item item = sim_pool_item(a->pool.digest, a->pool.size, a->slots.at[i]);
+        for (size_t j = 0; j < b->slots.n; j++) {
+            struct sim_item other = sim_pool_item(b->pool.digest, b->pool.size, b->slots.at[j]);
+            is_found |=
+                a->slots.at[i] == b->slots.at[j] || sim_item_equals(&item, other.text, other.len);
+        }
+    }
+    return is_found;
 }
 
 const char *sim_store_believe(struct sim_store *store, uint32_t key,
@@ -80,8 +97,13 @@ const char *sim_store_believe(struct sim_store *store, uint32_t key,
     if (belief->until_us <= now_us) {
         return NULL;
     }
-    if (beliefs->n >= belief->limit || beliefs->n >= smallest_limit(beliefs)) {
+    if (exceeds_limit(beliefs, belief)) {
         return "more clients are certain to hold the key than one of them allows";
+    }
+    for (size_t i = 0; i < beliefs->n; i++) {
+        if (overlap(&beliefs->items[i], belief)) {
+            return "two clients are certain to hold the same slot or item";
+        }
     }
     if (is_old(beliefs, belief)) {
         return "a holder's token is not greater than an earlier holder's";

@@ -7,6 +7,7 @@
 #define SIM_CHECK_FENCING_H
 
 #include "sim_client_key_names.h"
+#include "sim_client_pools.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,6 +19,8 @@ struct sim_belief {
     uint64_t token;
     uint16_t limit;    /* holder limit; 1 means exclusive (a writer) */
     uint64_t until_us; /* the client is certain to hold the key until this time */
+    struct sim_pool pool;
+    struct sim_slots slots;
 };
 
 /* The beliefs about one key. */

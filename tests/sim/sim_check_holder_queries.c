@@ -1,4 +1,4 @@
-/* Checks responses to WHO, the query for a key's holders. Each response must describe the key's
+/* Checks responses to WHO and DETAILS, the queries for a key's holders. Each response must describe the key's
  * state at some time between request and response. Every WHO query passes through the log as a
  * command. When that command is applied, the checker records the key's state in the reference
  * model, and later compares the response with that record. A token check uses the same command. */
@@ -48,12 +48,18 @@ void sim_who_applied(struct sim_checks *checks, const struct lq_command *command
         checks->queries = lq_realloc(checks->queries, checks->cap_queries, sizeof *checks->queries);
     }
     query = &checks->queries[checks->n_queries++];
-    *query = (struct sim_who_query){.us = sim_now(checks->sim),
-                                    .now_ms = model->time_ms,
-                                    .key = key,
-                                    .index = command->index,
-                                    .n_holders = (uint32_t)lock->n_holders,
-                                    .n_waiters = (uint32_t)lock->n_waiters};
+    *query =
+        (struct sim_who_query){.us = sim_now(checks->sim),
+                               .now_ms = model->time_ms,
+                               .key = key,
+                               .index = command->index,
+                               .n_holders = (uint32_t)lock->n_holders,
+                               .n_waiters = (uint32_t)lock->n_waiters,
+                               .has_names = sim_model_knows(lock, sim_model_largest_pool(lock)),
+                               .n_reservations = (uint32_t)lock->n_reservations};
+    if (command->index < lock->n_reservations) {
+        query->reservation = lock->reservations[command->index];
+    }
     if (command->index < lock->n_holders) {
         query->holder = lock->holders[command->index];
         query->limit = sim_model_limit(lock);
@@ -65,18 +71,63 @@ static bool is_about(uint64_t reported_ms, uint64_t actual_ms)
     return reported_ms <= actual_ms + LATE_MS && actual_ms <= reported_ms + LATE_MS;
 }
 
+/* Returns whether a DETAILS response has these slots, with their true names if `has_names`. */
+static bool has_items(const struct lq_frame *response, const struct sim_slots *slots,
+                      struct sim_pool pool, bool has_names)
+{
+    struct lq_reader reader = lq_reader_of(response->items, response->items_len);
+    for (size_t i = 0; i < slots->n && response->op == LQ_OP_DETAILS; i++) {
+        struct sim_item item =
+            has_names ? sim_pool_item(pool.digest, pool.size, slots->at[i]) : (struct sim_item){0};
+        uint16_t slot = lq_read_u16(&reader);
+        uint8_t len = lq_read_u8(&reader);
+        if (reader.left < len || slot != slots->at[i] ||
+            !sim_item_equals(&item, lq_read_bytes(&reader, len), len)) {
+            return false;
+        }
+    }
+    return reader.left == 0 &&
+           (response->op != LQ_OP_DETAILS || response->items_len >= 3 * slots->n);
+}
+
+static bool matches_reservation(const struct sim_who_query *query, const struct lq_frame *response)
+{
+    const struct sim_model_reservation *reservation = &query->reservation;
+    struct sim_slots slots = {reservation->slot != LQ_NO_SLOT, {reservation->slot}};
+    struct sim_pool pool = reservation->pool;
+    return response->limit == 1 && response->lease_ms == UINT32_MAX &&
+           is_about(response->held_ms, query->now_ms - reservation->since_ms) &&
+           has_items(response, &slots, pool, pool.digest != lq_pool_size_digest(pool.size)) &&
+           (response->op == LQ_OP_WHO ||
+            sim_item_equals(&reservation->reason, response->reason, response->reason_len));
+}
+
 /* Returns whether the response matches the model's state recorded for this query. */
-static bool matches(const struct sim_who_query *query, const struct lq_frame *response)
+static bool matches(const struct sim_who_query *query, const struct sim_request *request,
+                    const struct lq_frame *response)
 {
     uint64_t left_ms =
         query->holder.end_ms > query->now_ms ? query->holder.end_ms - query->now_ms : 0;
-    if (response->holders != query->n_holders || response->waiters != query->n_waiters) {
+    /* If a key has no holder, its first reservation appears as one. */
+    bool stands_in =
+        !request->wants_reservation && query->n_holders == 0 && query->n_reservations > 0;
+    if (response->holders != query->n_holders + stands_in ||
+        response->waiters != query->n_waiters ||
+        (response->op == LQ_OP_DETAILS && response->reservations != query->n_reservations)) {
         return false;
+    }
+    if (request->wants_reservation || stands_in) {
+        return query->index >= (stands_in ? 1 : query->n_reservations) ||
+               matches_reservation(query, response);
     }
     if (query->limit == 0) {
         return true; /* there is no holder at that index, so the other fields are unused */
     }
     return response->limit == query->limit && is_about(response->lease_ms, left_ms) &&
+           response->reason_len == 0 &&
+           has_items(response, &query->holder.slots,
+                     (struct sim_pool){query->holder.pool, query->holder.limit},
+                     query->has_names) &&
            (response->held_ms == LQ_HELD_UNKNOWN
                 ? query->holder.granted_ms == LQ_NEVER
                 : query->holder.granted_ms != LQ_NEVER &&
@@ -91,7 +142,7 @@ void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
          i--) {
         const struct sim_who_query *query = &checks->queries[i - 1];
         if (query->key == request->key && query->index == response->index &&
-            matches(query, response)) {
+            matches(query, request, response)) {
             return;
         }
     }
@@ -113,7 +164,7 @@ static bool matches_check(struct sim_checks *checks, const struct sim_request *r
         return false;
     }
     acquire = sim_requests_at(checks, sim_requests_grant(checks, request->token)->acquire);
-    return response->slot == sim_requests_acquire(checks, acquire)->slot &&
+    return response->slot == sim_slots_lowest(&sim_requests_acquire(checks, acquire)->slots) &&
            response->lease_ms >= request->least_left_ms &&
            response->lease_ms <= request->most_left_ms;
 }

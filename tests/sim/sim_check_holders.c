@@ -1,6 +1,7 @@
-/* Checks that a key never has more holders than the smallest limit that those holders requested,
- * that no slot has two holders, and that waiters are granted in FIFO order. The reference model's rules should guarantee this;
- * this file checks the properties directly. */
+/* Checks that a key never has more holders than their limits allow, that no slot has two holders, and
+ * that a request passes a waiter only if it takes nothing from it. The reference model's rules should
+ * guarantee this; this file checks the properties directly. */
+#include "lq_heap.h"
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
@@ -33,33 +34,69 @@ static void take(struct sim_id_list *list, uint64_t number)
     }
 }
 
+/* From feature level 5, the size of a pool bounds only its own slots, unless a holder has no pool. */
 static void check_holder_limits(struct sim_checks *checks, const struct sim_fact *fact)
 {
     const struct sim_id_list *holders = &checks->holders[fact->key];
+    uint64_t n = 0, limit = UINT64_MAX, largest_pool = 0;
     for (size_t i = 0; i < holders->n; i++) {
-        if (holders->n > holders->items[i].limit) {
+        const struct sim_id_item *holder = &holders->items[i];
+        n += sim_slots_weight(&holder->slots);
+        if (holder->count > 0 && checks->model.is_level_5) {
+            largest_pool = lq_later(largest_pool, holder->limit);
+        } else {
+            limit = lq_earlier(limit, holder->limit);
+        }
+    }
+    limit = largest_pool > 0 ? lq_earlier(limit, largest_pool) : limit;
+    if (n > limit) {
+        sim_fail(checks->sim,
+                 "holders: key %u has %" PRIu64 " holders after the grant of token %" PRIu64
+                 ", but they allow only %" PRIu64,
+                 fact->key, n, fact->token, limit);
+    }
+}
+
+static void check_slot(struct sim_checks *checks, const struct sim_fact *fact, uint16_t slot)
+{
+    const struct sim_id_list *holders = &checks->holders[fact->key];
+    if (slot >= fact->limit) {
+        sim_fail(checks->sim, "slots: token %" PRIu64 " gets slot %u in a pool of %u", fact->token,
+                 slot, fact->limit);
+    }
+    for (size_t i = 0; i < holders->n; i++) {
+        if (sim_slots_include(&holders->items[i].slots, slot)) {
             sim_fail(checks->sim,
-                     "holders: key %u has %zu holders after the grant of token %" PRIu64
-                     ", but token %" PRIu64 " allows only %u",
-                     fact->key, holders->n, fact->token, holders->items[i].number,
-                     holders->items[i].limit);
-            return;
+                     "slots: tokens %" PRIu64 " and %" PRIu64 " both hold slot %u of key %u",
+                     holders->items[i].number, fact->token, slot, fact->key);
         }
     }
 }
 
-static void check_slot(struct sim_checks *checks, const struct sim_fact *fact)
+/* Returns whether the grant takes nothing from an earlier waiter: either reservations keep that from
+ * being granted anyway, or it could use none of the slots, and no holder's limit counts them. */
+static bool may_pass(const struct sim_checks *checks, const struct sim_fact *grant,
+                     const struct sim_id_item *waiter)
 {
-    const struct sim_id_list *holders = &checks->holders[fact->key];
-    if (fact->slot >= fact->limit) {
-        sim_fail(checks->sim, "slots: token %" PRIu64 " gets slot %u in a pool of %u", fact->token,
-                 fact->slot, fact->limit);
+    const struct sim_id_list *holders = &checks->holders[grant->key];
+    bool is_beyond = grant->slots.n > 0 && grant->slots.at[0] >= waiter->limit;
+    size_t n_usable = 0;
+    for (uint16_t slot = 0; slot < waiter->limit && n_usable < waiter->count; slot++) {
+        n_usable += !sim_model_is_reserved(&checks->model.locks[grant->key], slot);
     }
     for (size_t i = 0; i < holders->n; i++) {
-        if (holders->items[i].slot == fact->slot) {
-            sim_fail(checks->sim,
-                     "slots: tokens %" PRIu64 " and %" PRIu64 " both hold slot %u of key %u",
-                     holders->items[i].number, fact->token, fact->slot, fact->key);
+        is_beyond = is_beyond && holders->items[i].count > 0;
+    }
+    return checks->model.is_level_5 && waiter->count > 0 && (n_usable < waiter->count || is_beyond);
+}
+
+static void check_order(struct sim_checks *checks, const struct sim_fact *fact)
+{
+    const struct sim_id_list *queue = &checks->queues[fact->key];
+    for (size_t i = 0; i < queue->n && queue->items[i].arrival < fact->arrival; i++) {
+        if (!may_pass(checks, fact, &queue->items[i])) {
+            sim_fail(checks->sim, "fifo: owner %" PRIu64 " overtakes owner %" PRIu64 " at key %u",
+                     fact->owner, queue->items[i].number, fact->key);
         }
     }
 }
@@ -69,20 +106,16 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
     struct sim_id_list *queue = &checks->queues[fact->key];
     switch (fact->kind) {
     case SIM_FACT_QUEUED:
-        add(queue, (struct sim_id_item){fact->owner, fact->limit, fact->arrival, LQ_NO_SLOT});
+        add(queue, (struct sim_id_item){fact->owner, fact->limit, fact->arrival, fact->count, {0}});
         break;
     case SIM_FACT_GRANTED:
         take(queue, fact->owner);
-        if (queue->n > 0 && queue->items[0].arrival < fact->arrival) {
-            sim_fail(checks->sim, "fifo: owner %" PRIu64 " overtakes owner %" PRIu64 " at key %u",
-                     fact->owner, queue->items[0].number, fact->key);
-        }
-        if (fact->has_slot) {
-            check_slot(checks, fact);
+        check_order(checks, fact);
+        for (size_t i = 0; i < fact->slots.n; i++) {
+            check_slot(checks, fact, fact->slots.at[i]);
         }
         add(&checks->holders[fact->key],
-            (struct sim_id_item){fact->token, fact->limit, 0,
-                                 fact->has_slot ? fact->slot : LQ_NO_SLOT});
+            (struct sim_id_item){fact->token, fact->limit, 0, fact->slots.n, fact->slots});
         check_holder_limits(checks, fact);
         break;
     case SIM_FACT_CANCELLED:

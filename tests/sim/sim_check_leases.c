@@ -91,7 +91,7 @@ void sim_leases_command(struct sim_checks *checks, const struct lq_command *comm
                      " sees the holder with token %" PRIu64 ", whose lease ended at %" PRIu64,
                      command->type == LQ_COMMAND_ACQUIRE ? "an acquire"
                      : command->type == LQ_COMMAND_WHO   ? "a WHO query"
-                                                         : "a release",
+                                                         : "another command",
                      key, stamp->time_ms, holder->token, holder->end_ms);
             return;
         }
@@ -186,7 +186,7 @@ static void check_overdue(struct sim_checks *checks, const struct sim_entry *ent
 void sim_leases_measure(struct sim_checks *checks, const struct lq_command *command)
 {
     struct sim_batch *batch = &checks->batch;
-    batch->entry_len += LQ_SEGMENT_HEADER + LQ_COMMAND_BYTES(command->key_len + command->value_len);
+    batch->entry_len += LQ_SEGMENT_HEADER + LQ_COMMAND_BYTES(lq_command_len(command));
     if (command->type == LQ_COMMAND_EXPIRE) {
         batch->n++;
         batch->len += LQ_EXPIRE_BYTES(command->key_len);

@@ -17,19 +17,20 @@
 static const char *command_name(uint8_t type)
 {
     static const char *const names[] = {
-        "?",           "ACQUIRE",      "RELEASE",       "RENEW",  "CANCEL", "EXPIRE",
-        "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "WHO",    "ADMIT",  "EXTEND_ONLY",
-        "QUARANTINE",  "ABANDON",      "SUSPEND",       "CONFIRM"};
+        "?",           "ACQUIRE",      "RELEASE",       "RENEW",   "CANCEL",  "EXPIRE",
+        "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "WHO",     "ADMIT",   "EXTEND_ONLY",
+        "QUARANTINE",  "ABANDON",      "SUSPEND",       "CONFIRM", "RESERVE", "UNRESERVE"};
     return type < sizeof names / sizeof *names ? names[type] : names[0];
 }
 
 static const char *outcome_name(uint8_t kind)
 {
     static const char *const names[] = {
-        "?",        "GRANTED",   "QUEUED",      "TIMEOUT",    "BUSY",     "RELEASED",
-        "NOT_HELD", "RENEWED",   "CANCELLED",   "NOT_QUEUED", "SKIPPED",  "OPENED",
-        "REFUSED",  "CLOSED",    "EXPIRED",     "STALE",      "LOOKED",   "TOO_LONG",
-        "ADMITTED", "UNCHANGED", "QUARANTINED", "SUPERSEDED", "ABANDONED"};
+        "?",           "GRANTED",    "QUEUED",    "TIMEOUT",   "BUSY",
+        "RELEASED",    "NOT_HELD",   "RENEWED",   "CANCELLED", "NOT_QUEUED",
+        "SKIPPED",     "OPENED",     "REFUSED",   "CLOSED",    "EXPIRED",
+        "STALE",       "LOOKED",     "TOO_LONG",  "ADMITTED",  "UNCHANGED",
+        "QUARANTINED", "SUPERSEDED", "ABANDONED", "SLOT",      "RESERVATION"};
     return kind < sizeof names / sizeof *names ? names[kind] : names[0];
 }
 
@@ -79,6 +80,10 @@ static void write_item(struct lq_buffer *out, const struct lq_stamp *stamp,
                           command->name_len,
                           command->claim.attempt,
                           command->pool,
+                          command->count,
+                          command->has_list,
+                          command->list_len,
+                          command->wall_ms,
                           n_outcomes};
     out->len = 0;
     put(out, numbers, sizeof numbers);
@@ -157,6 +162,9 @@ static void check_new_command(struct sim_checks *checks, uint64_t index,
     sim_handover_command(checks, index, command, outcomes, n_outcomes);
     if (n_outcomes > 0 && outcomes[0].kind == LQ_OUTCOME_WHO) {
         sim_who_applied(checks, command);
+    }
+    if (model->n_outcomes > 0 && model->outcomes[0].kind == LQ_OUTCOME_RESERVATION) {
+        sim_reservations_command(checks, command);
     }
     if (n_outcomes > 0 && outcomes[0].kind != LQ_OUTCOME_SKIPPED) {
         sim_requests_command(checks, command);
@@ -269,7 +277,8 @@ static void follow_level(const struct sim_observed_node *node)
     struct sim_model *model = &node->checks->model;
     const struct lq_table *table = lq_replica_table(node->replica);
     uint64_t last_token = lq_table_counts(table).last_token;
-    if (lq_table_level(table) > 1 + model->is_level_2 + model->is_level_3 + model->is_level_4) {
+    if (lq_table_level(table) >
+        1 + model->is_level_2 + model->is_level_3 + model->is_level_4 + model->is_level_5) {
         if (last_token < SIM_WALL_US) {
             sim_fail(node->checks->sim,
                      "tokens: the feature level was raised, but the last token is still %" PRIu64,

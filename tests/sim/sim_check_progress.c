@@ -2,6 +2,8 @@
  * - a grant that a live client with a claim never received, or
  * - a frozen waiter with a claim. Those leave the queue together, so they cost one lease at most.
  *
+ * Nor does a waiter stay in its queue if it could be granted.
+ *
  * A quorum counts as working from the latest disturbance or long pause between commits. */
 #include "lq_frame.h"
 #include "sim_checks_impl.h"
@@ -57,6 +59,19 @@ static void check_waiter(struct sim_checks *checks, const struct sim_request *re
     }
 }
 
+static void check_queue(struct sim_checks *checks, uint32_t key)
+{
+    uint64_t now_us = sim_now(checks->sim), *since_us = &checks->admissible_us[key];
+    if (!sim_model_admits(&checks->model, &checks->model.locks[key])) {
+        *since_us = 0;
+    } else if (*since_us == 0) {
+        *since_us = now_us;
+    } else if (now_us > lq_later(*since_us, checks->working_us) + REMOVE_US) {
+        sim_fail(checks->sim, "progress: key %u has had a waiter to grant for %" PRIu64 " ms", key,
+                 (now_us - *since_us) / SIM_MS);
+    }
+}
+
 void sim_progress_entry(struct sim_checks *checks)
 {
     uint64_t now_us = sim_now(checks->sim);
@@ -72,6 +87,7 @@ void sim_progress_entry(struct sim_checks *checks)
         for (size_t i = 0; i < lock->n_holders; i++) {
             check_grant(checks, sim_requests_grant(checks, lock->holders[i].token));
         }
+        check_queue(checks, key);
     }
     for (size_t i = 0; i < checks->n_open; i++) {
         check_waiter(checks, sim_requests_at(checks, checks->open[i]));

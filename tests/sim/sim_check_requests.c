@@ -51,7 +51,7 @@ struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token)
 static bool has_value(const struct sim_request *request, const uint8_t *value, size_t len)
 {
     uint16_t sent_len = 0;
-    const uint8_t *sent = request->frame_op == LQ_OP_VALUE || request->frame_op == LQ_OP_CLAIM
+    const uint8_t *sent = request->frame_op == LQ_OP_VALUE || sim_op_is_claimed(request->frame_op)
                               ? sim_value_of(request->owner, &sent_len)
                               : NULL;
     return len == sent_len && (sent_len == 0 || memcmp(value, sent, len) == 0);
@@ -104,6 +104,7 @@ static void command_acquire(struct sim_checks *checks, const struct lq_command *
                  command->owner, request->response);
     } else if (request->key != sim_key_of(command->key, command->key_len) ||
                request->lease_ms != command->lease_ms || request->pool != command->pool ||
+               (request->count > 0 ? request->count : 1) != lq_command_count(command) ||
                !sim_claims_match(request, command) ||
                !has_value(request, command->value, command->value_len)) {
         sim_fail(checks->sim, "requests: the acquire of owner %" PRIu64 " differs from the request",
@@ -153,8 +154,8 @@ static void fact_of_acquire(struct sim_checks *checks, const struct sim_fact *fa
     }
     acquire->fact = fact->kind;
     acquire->token = fact->token;
-    acquire->is_other_pool = fact->is_other_pool;
-    acquire->slot = fact->has_slot ? fact->slot : LQ_NO_SLOT;
+    acquire->cause = fact->cause;
+    acquire->slots = fact->slots;
     if (fact->kind == SIM_FACT_GRANTED) {
         struct sim_grant *grant = sim_requests_grant(checks, fact->token);
         if (grant->acquire != 0) {
@@ -314,7 +315,11 @@ void sim_checks_allow_delay(struct sim_checks *checks, uint64_t id)
 
 static struct sim_belief belief_of(const struct sim_request *request, uint64_t token)
 {
-    return (struct sim_belief){.acquire = request->id, .token = token, .limit = request->limit};
+    /* The holders of a pool are bounded by their slots, because a larger pool may join them. */
+    return (struct sim_belief){.acquire = request->id,
+                               .token = token,
+                               .limit = request->pool != 0 ? UINT16_MAX : request->limit,
+                               .pool = {request->pool, request->limit}};
 }
 
 void sim_checks_believe(struct sim_checks *checks, uint64_t acquire, uint64_t until_us)
@@ -324,6 +329,7 @@ void sim_checks_believe(struct sim_checks *checks, uint64_t acquire, uint64_t un
     const char *fault;
     sim_requests_grant(checks, belief.token)->is_accepted = true;
     belief.until_us = until_us;
+    belief.slots = checks->acquires[acquire - 1].slots;
     fault = sim_store_believe(&checks->store, request->key, &belief, sim_now(checks->sim));
     if (fault != NULL) {
         sim_fail(checks->sim, "certain leases: key %u, owner %" PRIu64 ": %s", request->key,

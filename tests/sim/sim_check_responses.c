@@ -104,16 +104,37 @@ static void check_granted(struct sim_checks *checks, const struct sim_request *r
     grant->is_delivered = true;
 }
 
+static bool has_slots(const struct lq_frame *grant, const struct sim_slots *slots)
+{
+    struct lq_reader reader = lq_reader_of(grant->slots, grant->slots_len);
+    bool is_same = grant->slots_len == 2 * slots->n;
+    if (grant->op != LQ_OP_POOL) {
+        return slots->n == 0 || grant->slot == slots->at[0];
+    }
+    for (size_t i = 0; i < slots->n; i++) {
+        is_same = is_same && lq_read_u16(&reader) == slots->at[i];
+    }
+    return is_same;
+}
+
 void sim_checks_grant_slot(struct sim_checks *checks, uint64_t id, const struct lq_frame *response)
 {
     const struct sim_request *request = sim_requests_at(checks, id);
     const struct sim_acquire *acquire = sim_requests_acquire(checks, request);
-    if ((response->op == LQ_OP_SLOT) != (request->pool != 0)) {
-        fail_response(checks, request, response->op, "exactly the grants in a pool have a slot");
-    } else if (request->pool != 0 && acquire->fact == SIM_FACT_GRANTED &&
-               response->slot != acquire->slot) {
-        fail_response(checks, request, response->op, "the slot differs from the committed one");
+    uint8_t op = request->frame_op == LQ_OP_POOL ? LQ_OP_POOL
+                 : request->pool != 0            ? LQ_OP_SLOT
+                                                 : LQ_OP_ACQUIRE;
+    if (response->op != op) {
+        fail_response(checks, request, response->op, "the grant does not fit the request");
+    } else if (acquire->fact == SIM_FACT_GRANTED && !has_slots(response, &acquire->slots)) {
+        fail_response(checks, request, response->op, "the slots differ from the committed ones");
     }
+    sim_reservations_granted(checks, request, &acquire->slots);
+}
+
+static bool is_about_pool(uint8_t reason)
+{
+    return reason == LQ_REASON_OTHER_POOL || reason == LQ_REASON_NEEDS_LIST;
 }
 
 static void check_denied(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
@@ -130,7 +151,7 @@ static void check_denied(struct sim_checks *checks, const struct sim_request *re
     } else if (is_busy && fact != 0 && fact != SIM_FACT_BUSY && fact != SIM_FACT_CANCELLED) {
         fail_response(checks, request, op, "the log has a different outcome");
     } else if (fact == SIM_FACT_BUSY &&
-               (!is_busy || sim_requests_acquire(checks, request)->is_other_pool)) {
+               (!is_busy || is_about_pool(sim_requests_acquire(checks, request)->cause))) {
         fail_response(checks, request, op, "the log has a different outcome");
     } else if (!is_busy && request->wait_ms > 0 && !request->is_cancelled &&
                sim_now(checks->sim) < request->sent_us + SIM_SHORTEST_US(request->wait_ms)) {
@@ -191,14 +212,13 @@ static void check_claim_reason(struct sim_checks *checks, const struct sim_reque
     /* A node that is paused cannot tell when the client last sent something. */
     bool was_silent = silent_us >= SIM_SHORTEST_US(sim_progress_silent_us(request) / SIM_MS) ||
                       !sim_availability_is_required(checks, request->node, request->connected_us);
-    if (request->frame_op != LQ_OP_CLAIM) {
+    if (!sim_op_is_claimed(request->frame_op)) {
         fail_response(checks, request, LQ_OP_FAILED, "the request has no claim");
     } else if (reason == LQ_REASON_SUPERSEDED && fact != SIM_FACT_SUPERSEDED &&
                !sim_requests_was_withdrawn(checks, request)) {
         fail_response(checks, request, LQ_OP_FAILED, "the attempt was not superseded");
-    } else if (reason == LQ_REASON_OTHER_POOL &&
-               !sim_requests_acquire(checks, request)->is_other_pool) {
-        fail_response(checks, request, LQ_OP_FAILED, "the key had no other pool");
+    } else if (is_about_pool(reason) && reason != sim_requests_acquire(checks, request)->cause) {
+        fail_response(checks, request, LQ_OP_FAILED, "the log says otherwise about the pool");
     } else if (reason == LQ_REASON_SILENT && !was_silent) {
         fail_response(checks, request, LQ_OP_FAILED, "the client was not silent for long enough");
     }
@@ -212,17 +232,17 @@ void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t re
     if (reason == LQ_REASON_NO_LEADER) {
         node->refused_us = sim_now(checks->sim);
     } else if (reason == LQ_REASON_SUPERSEDED || reason == LQ_REASON_SILENT ||
-               reason == LQ_REASON_OTHER_POOL) {
+               is_about_pool(reason)) {
         check_claim_reason(checks, request, reason, silent_us);
     } else if (reason == LQ_REASON_RANGE && !request->is_invalid &&
                !request->may_exceed_max_lease) {
         fail_response(checks, request, LQ_OP_FAILED,
                       "a valid request was rejected as out of range");
     } else if (reason == LQ_REASON_LEVEL &&
-               (request->frame_op == LQ_OP_CLAIM || request->op == LQ_OP_ABANDON ||
-                request->op == LQ_OP_CHECK)) {
+               (sim_op_is_claimed(request->frame_op) || request->frame_op == LQ_OP_DETAILS ||
+                request->op == LQ_OP_ABANDON || request->op == LQ_OP_CHECK)) {
         fail_response(checks, request, LQ_OP_FAILED,
-                      "the node had already reported feature level 4");
+                      "the node had already reported the feature level");
     } else if (reason == LQ_REASON_LEVEL &&
                (request->frame_op == request->op && request->op != LQ_OP_WHO)) {
         fail_response(checks, request, LQ_OP_FAILED,

@@ -34,6 +34,7 @@ void sim_checks_free(struct sim_checks *checks)
     lq_free(checks->grants);
     lq_free(checks->open);
     lq_free(checks->queries);
+    lq_free(checks->targets);
     sim_store_done(&checks->store);
     sim_holders_done(checks);
     sim_watches_done(checks);

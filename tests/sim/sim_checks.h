@@ -9,6 +9,7 @@
  *              sim_check_responses.c    responses match what was committed during the request
  *   claims     sim_check_claims.c       only clients abandon, renew, or give up a position
  *   holders    sim_check_holders.c      limits hold; a slot has one holder; queues are FIFO
+ *   reservations sim_check_reservations.c what is reserved is not granted
  *   watches    sim_check_watches.c      events match the model; watches catch up or end
  *   store      sim_check_fencing.c      fencing tokens and leases protect a shared store
  *   service    sim_check_availability.c healthy nodes keep serving their clients
@@ -21,14 +22,15 @@
 #define SIM_CHECKS_H
 
 #include "lq_claim.h"
+#include "lq_frame.h"
 #include "lq_replica.h"
 #include "sim.h"
+#include "sim_client_pools.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-struct lq_frame;
 struct sim_checks;
 
 struct sim_checks *sim_checks_new(struct sim *sim);
@@ -85,7 +87,27 @@ bool sim_checks_has_healthy_quorum(const struct sim_checks *checks, uint64_t sin
 /* Finds a lock that is held, although its client has lost the connection before the response. */
 bool sim_checks_find_lost_grant(struct sim_checks *checks, uint32_t *ret_key, uint64_t *ret_token);
 
+/* An operator's request to reserve a key or an item, or to lift that. */
+struct sim_reservation_change {
+    uint32_t key;
+    bool is_lift;
+    struct sim_item item; /* empty for the whole key */
+    uint64_t sent_us;     /* set by the checker */
+};
+
+/* The first function records that the request is being sent now. The second checks its result, an enum
+ * lq_reservation_result. */
+void sim_checks_reservation_sent(struct sim_checks *checks, struct sim_reservation_change *change);
+void sim_checks_reservation_result(struct sim_checks *checks,
+                                   const struct sim_reservation_change *change, uint8_t result);
+
 /* ---- Called by the clients. Keys are numbers here; sim_client_key_names.h maps them to names. */
+
+/* Returns whether a request with this opcode on the wire is an attempt of a claim. */
+static inline bool sim_op_is_claimed(uint8_t frame_op)
+{
+    return frame_op == LQ_OP_CLAIM || frame_op == LQ_OP_POOL;
+}
 
 /* A client request. The client fills in all fields except `id` and the fields marked "set by the
  * checker". */
@@ -96,19 +118,21 @@ struct sim_request {
     uint8_t frame_op;
     bool is_invalid;           /* a field is out of range, so the request must be rejected */
     bool may_exceed_max_lease; /* the lease exceeds the max_lease of some nodes */
+    bool wants_reservation;    /* DETAILS: the index is that of a reservation */
+    uint8_t count;             /* POOL: the number of slots */
     uint16_t limit;            /* acquire: the most simultaneous holders allowed */
     uint32_t wait_ms, lease_ms;
     uint32_t node; /* the node that the request was sent to */
     uint32_t key;
     uint64_t owner;        /* acquire: an id unique in the run; ping: the nonce */
     uint64_t token;        /* for a release, renewal or check */
-    uint64_t pool;         /* CLAIM */
+    uint64_t pool;         /* CLAIM and POOL */
     uint64_t connected_us; /* when the request's connection was opened */
     uint64_t sent_us;      /* set by the checker */
     bool is_cancelled;     /* the client sent a cancel or is closing the connection */
     bool is_closing;       /* the client is closing the connection */
     bool is_slow_reader;   /* the client may pause reading, so the response may be late */
-    struct lq_claim claim; /* CLAIM and ABANDON */
+    struct lq_claim claim; /* CLAIM, POOL and ABANDON */
     /* acquire: the client stays alive, and follows the client rules for an unknown attempt */
     bool is_recoverable;
     /* The remaining fields are set by the checker. */
@@ -137,12 +161,12 @@ void sim_checks_failed_reason(struct sim_checks *checks, uint64_t id, uint8_t re
  * must be the same, on all nodes and at all times. */
 void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance);
 
-/* Checks the contents of a WHO response. Call before sim_checks_response. */
+/* Checks the contents of a WHO or DETAILS response. Call before sim_checks_response. */
 void sim_checks_who_response(struct sim_checks *checks, uint64_t id,
                              const struct lq_frame *response);
 
-/* These functions check the contents of a CHECK response, and the slot of a grant. Call them before
- * sim_checks_response, to which a grant with a slot is LQ_OP_ACQUIRE. */
+/* These functions check the contents of a CHECK response, and the slots of a grant. Call them before
+ * sim_checks_response, to which every grant is LQ_OP_ACQUIRE. */
 void sim_checks_check_response(struct sim_checks *checks, uint64_t id,
                                const struct lq_frame *response);
 void sim_checks_grant_slot(struct sim_checks *checks, uint64_t id, const struct lq_frame *response);

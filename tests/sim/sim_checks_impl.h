@@ -4,6 +4,7 @@
 
 #include "lq_buffer.h"
 #include "lq_check.h"
+#include "lq_table_pools.h"
 #include "sim_check_fencing.h"
 #include "sim_checks.h"
 #include "sim_hash_table.h"
@@ -65,6 +66,19 @@ struct sim_who_query {
      * number of holders that this holder allows, or 0 if there is no holder at `index`. */
     uint16_t index, limit;
     struct sim_model_holder holder; /* the queried holder */
+    bool has_names;                 /* the key's list has the items of its pools */
+    uint32_t n_reservations;
+    struct sim_model_reservation reservation; /* the one at `index`, if any */
+};
+
+/* A key or an item that an operator has named. The arrays are indexed by `is_lift`. */
+struct sim_target {
+    uint32_t key;
+    struct sim_item item;
+    uint64_t confirmed_us; /* since when an operator knows that it is reserved, or 0 */
+    uint64_t lifted_us;    /* when an UNRESERVE was last sent or applied */
+    uint64_t n_unapplied[2];
+    uint64_t decided_us[2][LQ_RESERVATION_TOO_MANY + 1]; /* when each result was last committed */
 };
 
 /* What a watch must report about a key, from the entry `revision` on. */
@@ -87,8 +101,9 @@ struct sim_id_list {
     struct sim_id_item {
         uint64_t number;
         uint16_t limit;
-        uint64_t arrival; /* of a waiter; see struct sim_fact */
-        uint16_t slot;    /* of a holder, or LQ_NO_SLOT */
+        uint64_t arrival;       /* of a waiter; see struct sim_fact */
+        uint8_t count;          /* how many slots it has or wants */
+        struct sim_slots slots; /* of a holder */
     } * items;
     size_t n, cap;
 };
@@ -96,8 +111,8 @@ struct sim_id_list {
 /* What the committed log says about an acquire request. An abandon is WITHDRAWN once committed. */
 struct sim_acquire {
     enum sim_fact_kind fact; /* the latest committed event of this acquire; 0 if none */
-    bool is_other_pool;      /* see struct sim_fact */
-    uint16_t slot;           /* of its grant, or LQ_NO_SLOT */
+    uint8_t cause;           /* see struct sim_fact */
+    struct sim_slots slots;  /* of its grant */
     uint64_t token;
 };
 
@@ -191,6 +206,11 @@ struct sim_checks {
     /* ---- sim_check_progress.c */
     uint64_t working_us; /* since when a quorum has worked */
     uint64_t progress_scanned_us;
+    uint64_t admissible_us[SIM_KEYS]; /* since when every scan found a waiter to grant, or 0 */
+
+    /* ---- sim_check_reservations.c */
+    struct sim_target *targets;
+    size_t n_targets;
 
     /* ---- sim_check_requests.c, sim_check_responses.c. Request ids start at 1. */
     struct sim_request *requests;
@@ -253,7 +273,7 @@ static inline bool sim_depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
            command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_WHO ||
-           command->type == LQ_COMMAND_ABANDON;
+           command->type == LQ_COMMAND_ABANDON || lq_command_is_reservation(command->type);
 }
 
 /* Checks that no log entry both grants an expired key to a waiter and then cancels that waiter,
@@ -286,6 +306,13 @@ bool sim_claims_match(const struct sim_request *request, const struct lq_command
  * limits, slots and FIFO order. */
 void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact);
 void sim_holders_done(struct sim_checks *checks);
+
+/* Records a RESERVE or UNRESERVE, once the model has applied it for the first time. */
+void sim_reservations_command(struct sim_checks *checks, const struct lq_command *command);
+
+/* Checks a grant that reaches its client now against the confirmed reservations. */
+void sim_reservations_granted(struct sim_checks *checks, const struct sim_request *request,
+                              const struct sim_slots *slots);
 
 /* Checks progress when a node first finishes applying an entry, before `last_us` is updated. */
 void sim_progress_entry(struct sim_checks *checks);

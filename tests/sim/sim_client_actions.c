@@ -149,6 +149,13 @@ static void call(struct sim_client *client)
     sim_client_acquire_claimed(client, chance(client, 40) ? key : SIM_HOT_KEYS + key, wait_s);
 }
 
+/* The last two keys of the calls have few users without a pool, whom nobody could pass. */
+static void crowd_pool(struct sim_client *client)
+{
+    uint32_t key = 2 * SIM_HOT_KEYS - 1 - (uint32_t)below(client, 2);
+    sim_client_crowd_pool(client, key, 1 + below(client, 5));
+}
+
 static void burst(struct sim_client *client)
 {
     uint64_t n = 3 + below(client, BURST_MAX - 2);
@@ -200,7 +207,9 @@ static void cancel(struct sim_client *client)
 
 static void query_who(struct sim_client *client)
 {
-    sim_client_query_who(client, chance(client, 70) ? hot_key(client) : cold_key(client));
+    uint32_t key = chance(client, 70) ? hot_key(client) : cold_key(client);
+    sim_client_query_who(client,
+                         key < SIM_HOT_KEYS && chance(client, 30) ? SIM_HOT_KEYS + key : key);
 }
 
 static void check_token(struct sim_client *client)
@@ -275,7 +284,7 @@ static const struct {
     {60, acquire_briefly}, {20, burst},         {60, cancel},         {40, ping},
     {40, query_who},       {40, use_old_token}, {30, close_hard},     {15, half_close},
     {15, stop_reading},    {4, send_garbage},   {8, outwait_readers}, {250, call},
-    {40, check_token},
+    {40, check_token},     {40, crowd_pool},
 };
 
 static unsigned total_weight(void)

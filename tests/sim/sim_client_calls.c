@@ -1,4 +1,4 @@
-/* Calls that follow client rules 24 to 27 of docs/protocol.md. A call is one acquisition under one
+/* Calls that follow client rules 24 to 27 and 32 of docs/protocol.md. A call is one acquisition under one
  * claim, on a connection of its own. It pings while it waits, supersedes an unknown attempt through
  * another node, and abandons what stays unknown.
  *
@@ -82,6 +82,9 @@ static void on_failed(struct sim_call *call, uint8_t reason)
 {
     if (reason == LQ_REASON_SUPERSEDED) {
         give_up(call);
+    } else if (reason == LQ_REASON_NEEDS_LIST) {
+        call->request.sends_list = true;
+        call->phase = SIM_CALL_SEEKING;
     } else if (reason == LQ_REASON_RANGE || reason == LQ_REASON_OTHER_POOL ||
                lq_reason_is_limit(reason)) {
         conclude(call);
@@ -211,7 +214,8 @@ static bool is_in_doubt(const struct sim_call *call)
 {
     uint64_t now_us = now_of(call);
     if (!call->has_sent) {
-        return !sim_link_takes_claims(call->link) && now_us >= call->link->since_us + STEP_US;
+        return !sim_link_takes(call->link, &call->request) &&
+               now_us >= call->link->since_us + STEP_US;
     }
     return (call->ping_us != 0 && now_us >= call->ping_us + DOUBT_US) ||
            (call->unready_us != 0 && now_us >= call->unready_us + DOUBT_US);
@@ -234,9 +238,9 @@ static void use_link(struct sim_call *call)
 {
     if (call->has_sent) {
         keep_waiting(call);
-    } else if (sim_link_takes_claims(call->link) && call->phase == SIM_CALL_SEEKING) {
+    } else if (sim_link_takes(call->link, &call->request) && call->phase == SIM_CALL_SEEKING) {
         send_attempt(call);
-    } else if (sim_link_takes_claims(call->link)) {
+    } else if (sim_link_takes(call->link, &call->request)) {
         send(call, &(struct sim_pending){.op = LQ_OP_ABANDON,
                                          .key = call->request.key,
                                          .owner = ++call->client->clients->last_owner,
@@ -301,8 +305,10 @@ void sim_client_call(struct sim_client *client, const struct sim_pending *reques
             now_of(call) + (request->wait_ms > 0 ? request->wait_ms : 1000) * SIM_MS;
         call->will_freeze = request->wait_ms > 0 && chance(call, FREEZE_PERCENT);
         call->request.is_recoverable = !call->will_freeze;
-        call->request.frame_op = sends_claims(call) ? LQ_OP_CLAIM : LQ_OP_VALUE;
-        call->request.pool = sends_claims(call) ? request->pool : 0;
+        if (!sends_claims(call)) {
+            call->request.frame_op = LQ_OP_VALUE;
+            call->request.pool = call->request.count = 0;
+        }
         call->request.claim = sim_claim_of(request->owner, 0);
         step_at(call, now_of(call));
         return;

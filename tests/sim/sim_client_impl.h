@@ -170,6 +170,9 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
  * client's connection has reported a feature level with claims. */
 void sim_client_acquire_claimed(struct sim_client *client, uint32_t key, uint64_t wait_s);
 
+/* Queues `n` acquires with pools, which compete for the key's slots. Needs a level with pools. */
+void sim_client_crowd_pool(struct sim_client *client, uint32_t key, uint64_t n);
+
 /* Queues an acquire with a near-minimum lease, shared if possible. The client will release or renew
  * the lock at about the time the lease expires. */
 void sim_client_acquire_briefly(struct sim_client *client, uint32_t key);
@@ -185,7 +188,7 @@ void sim_client_outwait_readers(struct sim_client *client, uint32_t key, uint64_
 /* Queues a renewal of `hold`. Returns false if the connection does not support the needed frame. */
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
-/* Queues a WHO query for the holders of `key`. Does nothing unless sim_client_uses_level_2() is
+/* Queues a WHO or DETAILS query for the holders of `key`. Does nothing unless sim_client_uses_level_2() is
  * true. */
 void sim_client_query_who(struct sim_client *client, uint32_t key);
 

@@ -100,8 +100,14 @@ static struct lq_frame frame_of(const struct sim_pending *request, uint8_t name[
                              .owner = request->owner,
                              .token = request->token,
                              .pool = request->pool,
-                             .claim = request->claim};
-    if (frame.op == LQ_OP_VALUE || frame.op == LQ_OP_CLAIM) {
+                             .claim = request->claim,
+                             .count = request->count,
+                             .has_list = request->has_list,
+                             .kind = request->wants_reservation};
+    if (request->sends_list) {
+        frame.list = sim_pool_list(request->pool, request->limit, &frame.list_len);
+    }
+    if (frame.op == LQ_OP_VALUE || sim_op_is_claimed(frame.op)) {
         frame.value = sim_value_of(request->owner, &frame.value_len);
     }
     if (request->op != LQ_OP_PING) {
@@ -133,6 +139,8 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
                                             .wait_ms = request->wait_ms,
                                             .lease_ms = request->lease_ms,
                                             .pool = request->pool,
+                                            .count = request->count,
+                                            .wants_reservation = request->wants_reservation,
                                             .node = link->node,
                                             .connected_us = link->since_us,
                                             .key = request->key,
@@ -144,9 +152,9 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
                                                               link->n_pending >= BACKPRESSURE_AT});
     sim_trace(link->sim,
               "    client %u: sends %c owner %" PRIu64 " key %u token %" PRIu64
-              " wait %u lease %u limit %u attempt %u to node %u",
+              " wait %u lease %u limit %u count %u attempt %u to node %u",
               link->number, sim_pending_frame_op(request), request->owner, request->key,
-              request->token, request->wait_ms, request->lease_ms, request->limit,
+              request->token, request->wait_ms, request->lease_ms, request->limit, request->count,
               request->claim.attempt, link->node);
     queue_frame(link, &frame);
     return stored->id;

@@ -13,7 +13,7 @@
 struct sim_pending {
     uint64_t id; /* assigned by the checker */
     uint8_t op;  /* LQ_OP_ACQUIRE, RELEASE, RENEW, WHO, CHECK, ABANDON or PING */
-    /* opcode sent instead of `op`: SHARE, VALUE, CLAIM, EXTEND or EXTEND_ONLY; 0 if none */
+    /* opcode sent instead of `op`: SHARE, VALUE, CLAIM, POOL, EXTEND, EXTEND_ONLY or DETAILS; 0 if none */
     uint8_t frame_op;
     /* Renewal: send a lease of 0, which tells the server to reuse the current lease length. The
      * current length is at least `lease_ms`. */
@@ -30,10 +30,13 @@ struct sim_pending {
     uint32_t key;
     uint64_t owner, token;
     uint64_t acquire; /* release, renewal: id of the acquire request that obtained the lock, or 0 */
-    struct lq_claim claim; /* CLAIM and ABANDON */
-    uint64_t pool;         /* CLAIM */
-    bool is_recoverable;   /* see struct sim_request */
-    uint8_t reason;        /* of a FAILED response */
+    struct lq_claim claim;     /* CLAIM, POOL and ABANDON */
+    uint64_t pool;             /* CLAIM and POOL */
+    uint8_t count;             /* POOL */
+    bool has_list, sends_list; /* POOL: it sends its list if asked; it does so in this request */
+    bool wants_reservation;    /* DETAILS */
+    bool is_recoverable;       /* see struct sim_request */
+    uint8_t reason;            /* of a FAILED response */
     uint64_t sent_us;
     uint64_t silent_us; /* the longest time since `sent_us` in which the client sent nothing */
 };
@@ -85,10 +88,11 @@ struct sim_link {
 struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint32_t node,
                                const struct sim_link_user *user, void *owner, unsigned number);
 
-/* Returns whether the node has reported that it is ready, at a feature level with claims. */
-static inline bool sim_link_takes_claims(const struct sim_link *link)
+/* Returns whether the node has reported that it is ready, at the feature level of a claim's request. */
+static inline bool sim_link_takes(const struct sim_link *link, const struct sim_pending *request)
 {
-    return link->is_ready && link->level >= LQ_CLAIM_LEVEL;
+    return link->is_ready &&
+           link->level >= (request->frame_op == LQ_OP_POOL ? LQ_LIST_LEVEL : LQ_CLAIM_LEVEL);
 }
 
 /* Queues a request and returns its id. The link sets `id` and `sent_us`. Must not be called on a

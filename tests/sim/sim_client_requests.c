@@ -3,7 +3,7 @@
  * the cluster supports them. Those requests provide shared locks, long leases in milliseconds, and
  * holder queries. At feature level 3, some of their acquires have a value. At level 4, some
  * are the only attempt of a claim, for which the client neither pings nor sends an abandon. Some claims
- * have a pool. */
+ * have a pool. At level 5, most of those use POOL, beside others that send only the digest. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "sim_client_impl.h"
@@ -52,10 +52,29 @@ static uint16_t draw_limit(struct sim_client *client, uint32_t key)
     }
 }
 
-/* Picks the digest of a pool, or 0. Mostly semaphores are pools, and few clients disagree on one. */
-static uint64_t draw_pool(struct sim_client *client, uint32_t key)
+/* Gives a claim a pool in place of its limit, and picks the frame that asks for it. */
+static void draw_pool(struct sim_client *client, struct sim_pending *request)
 {
-    return !chance(client, key % 4 >= 2 ? 80 : 20) ? 0 : chance(client, 92) ? 1 : UINT64_MAX;
+    struct sim_pool pool =
+        sim_pool_draw(&client->clients->rand, request->key, sim_now(client->clients->sim) / SIM_S);
+    uint16_t len;
+    request->pool = pool.digest;
+    request->limit = pool.size;
+    if (client->link->level >= LQ_LIST_LEVEL && chance(client, 70)) {
+        request->frame_op = LQ_OP_POOL;
+        request->count = (uint8_t)(chance(client, 60) ? 1 : 1 + below(client, pool.size));
+        request->has_list =
+            sim_pool_list(pool.digest, pool.size, &len) != NULL && chance(client, 90);
+    }
+}
+
+/* Picks CLAIM or POOL. Mostly semaphores are pools. */
+static void draw_claim_op(struct sim_client *client, struct sim_pending *request)
+{
+    request->frame_op = LQ_OP_CLAIM;
+    if (chance(client, request->key % 4 >= 2 ? 85 : 20)) {
+        draw_pool(client, request);
+    }
 }
 
 static bool may_exceed_max_lease(const struct sim_client *client, uint32_t lease_ms)
@@ -77,7 +96,9 @@ static uint32_t draw_lease(struct sim_client *client, uint32_t key, uint32_t lea
 static void make_invalid(struct sim_client *client, struct sim_pending *request)
 {
     request->is_invalid = true;
-    switch (below(client, request->frame_op == LQ_OP_CLAIM ? 6 : 4)) {
+    switch (below(client, request->frame_op == LQ_OP_POOL    ? 7
+                          : request->frame_op == LQ_OP_CLAIM ? 6
+                                                             : 4)) {
     case 0:
         request->limit = 0;
         break;
@@ -93,19 +114,22 @@ static void make_invalid(struct sim_client *client, struct sim_pending *request)
     case 4:
         request->claim.attempt = 0;
         break;
-    default:
+    case 5:
         request->claim = (struct lq_claim){.attempt = 1};
+        break;
+    default:
+        request->count = chance(client, 50) ? 0 : (uint8_t)(request->limit + 1);
         break;
     }
 }
 
-/* Picks SHARE or, if the connection supports them, VALUE or CLAIM. */
+/* Picks SHARE or, if the connection supports them, VALUE, CLAIM or POOL. */
 static void draw_share_op(struct sim_client *client, struct sim_pending *request)
 {
     if (client->link->level >= LQ_CLAIM_LEVEL && chance(client, 40)) {
-        request->frame_op = LQ_OP_CLAIM;
         request->claim = sim_claim_of(request->owner, 1);
-        request->pool = draw_pool(client, request->key);
+        draw_claim_op(client, request);
+        request->sends_list = request->has_list && chance(client, 70);
     } else {
         request->frame_op =
             client->link->level >= 3 && chance(client, 40) ? LQ_OP_VALUE : LQ_OP_SHARE;
@@ -122,8 +146,8 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
     if (sim_client_uses_level_2(client, client->link)) {
-        draw_share_op(client, &request);
         request.limit = draw_limit(client, key);
+        draw_share_op(client, &request);
         request.lease_ms = draw_lease(client, key, request.lease_ms);
         request.may_exceed_max_lease = may_exceed_max_lease(client, request.lease_ms);
         request.wait_ms -= wait_s > 0 ? (uint32_t)below(client, 1000) : 0;
@@ -141,9 +165,25 @@ void sim_client_acquire_claimed(struct sim_client *client, uint32_t key, uint64_
     if (client->link->level >= LQ_CLAIM_LEVEL) {
         request.owner = ++client->clients->last_owner;
         request.limit = draw_limit(client, key);
-        request.pool = draw_pool(client, key);
+        draw_claim_op(client, &request);
         request.lease_ms = 1000 + (uint32_t)below(client, 19000);
         sim_client_call(client, &request);
+    }
+}
+
+void sim_client_crowd_pool(struct sim_client *client, uint32_t key, uint64_t n)
+{
+    for (uint64_t i = 0; i < n && client->link->level >= LQ_POOL_LEVEL; i++) {
+        struct sim_pending request = {.op = LQ_OP_ACQUIRE,
+                                      .frame_op = LQ_OP_CLAIM,
+                                      .wait_ms = 2500,
+                                      .key = key,
+                                      .owner = ++client->clients->last_owner};
+        request.claim = sim_claim_of(request.owner, 1);
+        request.lease_ms = 1000 + (uint32_t)below(client, 1000);
+        draw_pool(client, &request);
+        request.sends_list = request.has_list && chance(client, 70);
+        sim_link_request(client->link, &request);
     }
 }
 
@@ -156,8 +196,8 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
                                   .key = key,
                                   .owner = ++client->clients->last_owner};
     if (sim_client_uses_level_2(client, client->link)) {
-        draw_share_op(client, &request);
         request.limit = UINT16_MAX;
+        draw_share_op(client, &request);
         request.lease_ms += (uint32_t)below(client, 16);
     }
     sim_link_request(client->link, &request);
@@ -263,6 +303,10 @@ void sim_client_query_who(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_WHO, .key = key};
     if (sim_client_uses_level_2(client, client->link)) {
+        if (client->link->level >= LQ_LIST_LEVEL && chance(client, 70)) {
+            request.frame_op = LQ_OP_DETAILS;
+            request.wants_reservation = chance(client, 30);
+        }
         request.is_invalid = chance(client, INVALID_PERCENT);
         request.index = (uint16_t)(request.is_invalid   ? LQ_HOLDER_INDEX_MAX + 1
                                    : chance(client, 70) ? 0

@@ -27,7 +27,8 @@ static bool is_response_to(const struct sim_pending *request, const struct lq_fr
     case LQ_OP_CHECK:
         return frame->op == request->op && request->owner == frame->owner && request->key == key;
     case LQ_OP_WHO:
-        return frame->op == LQ_OP_WHO && request->index == frame->index && request->key == key;
+        return frame->op == sim_pending_frame_op(request) && request->index == frame->index &&
+               request->key == key;
     default: /* releases and renewals of the same token get their responses in order */
         return (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW ||
                 frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_NOT_HELD) &&
@@ -121,7 +122,22 @@ static bool handle_notification(struct sim_link *link, const struct lq_frame *fr
 
 static uint8_t op_of(const struct lq_frame *frame)
 {
-    return lq_op_is_grant(frame->op) ? LQ_OP_ACQUIRE : frame->op;
+    return lq_op_is_grant(frame->op)    ? LQ_OP_ACQUIRE
+           : frame->op == LQ_OP_DETAILS ? LQ_OP_WHO
+                                        : frame->op;
+}
+
+/* Turns a MISMATCH into the FAILED frame that it replaces. */
+static void unify_mismatch(const struct sim_link *link, struct lq_frame *frame)
+{
+    if (frame->op == LQ_OP_FAILED && frame->failed_op == LQ_OP_POOL &&
+        frame->code == LQ_REASON_OTHER_POOL) {
+        sim_fail(link->sim, "frames: node %u sent FAILED in place of MISMATCH", link->node);
+    } else if (frame->op == LQ_OP_MISMATCH) {
+        frame->op = LQ_OP_FAILED;
+        frame->failed_op = LQ_OP_POOL;
+        frame->code = LQ_REASON_OTHER_POOL;
+    }
 }
 
 /* Returns the opcode of a response, or BUSY for a FAILED frame that names a limit. */
@@ -170,7 +186,7 @@ static void on_frame(struct sim_link *link, const struct lq_frame *frame)
             request.reason = frame->code;
             sim_checks_failed_reason(link->checks, request.id, frame->code,
                                      sim_link_silence_us(link, &request));
-        } else if (frame->op == LQ_OP_WHO) {
+        } else if (op_of(frame) == LQ_OP_WHO) {
             sim_checks_who_response(link->checks, request.id, frame);
         } else if (frame->op == LQ_OP_CHECK) {
             sim_checks_check_response(link->checks, request.id, frame);
@@ -205,6 +221,7 @@ void sim_link_on_bytes(void *argument, const uint8_t *bytes, size_t len)
             sim_fail(link->sim, "frames: node %u sent an invalid response frame", link->node);
             return;
         }
+        unify_mismatch(link, &frame);
         on_frame(link, &frame);
         at += used;
     }

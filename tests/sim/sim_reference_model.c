@@ -207,7 +207,7 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
     is_imposed = is_foreign(model, holder, command);
     sim_model_end(model, lock, holder, is_forced ? SIM_FACT_FORCED : SIM_FACT_RELEASED);
     model->facts[model->n_facts - 1].is_imposed = is_imposed;
-    sim_model_grant_next(model, lock);
+    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
 }
 
 /* Ends all expired leases on the key. Below feature level 3, the command has no effect unless its
@@ -230,10 +230,20 @@ static void expire(struct sim_model *model, struct sim_model_lock *lock,
         do {
             sim_model_remove_ended(model, lock, command->token);
         } while (lock->n_ended > 0 && !model->is_level_3);
-        sim_model_grant_next(model, lock);
+        sim_model_admit(model, lock, LQ_ADMIT_INLINE);
     } else {
         sim_model_outcome(model, LQ_OUTCOME_STALE, command->origin, command->seq);
     }
+}
+
+static void change_reservation(struct sim_model *model, struct sim_model_lock *lock,
+                               const struct lq_command *command)
+{
+    enum lq_reservation_result result = command->type == LQ_COMMAND_RESERVE
+                                            ? sim_model_reserve(model, lock, command)
+                                            : sim_model_unreserve(lock, command);
+    sim_model_outcome(model, LQ_OUTCOME_RESERVATION, command->origin, command->seq)->cause = result;
+    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
 }
 
 static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
@@ -255,6 +265,8 @@ static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
         renew(model, lock, command, limits);
     } else if (command->type == LQ_COMMAND_WHO) {
         sim_model_outcome(model, LQ_OUTCOME_WHO, command->origin, command->seq);
+    } else if (lq_command_is_reservation(command->type)) {
+        change_reservation(model, lock, command);
     } else {
         release(model, lock, command);
     }
@@ -264,7 +276,7 @@ const char *sim_model_apply(struct sim_model *model, const struct lq_command *co
                             const struct lq_stamp *stamp)
 {
     uint32_t key = 0;
-    model->n_outcomes = model->n_facts = 0;
+    model->n_outcomes = model->n_facts = model->n_granted = 0;
     model->busy = SIM_LIMIT_NONE;
     if (stamp->time_ms < model->time_ms) {
         return "cluster time went backward";

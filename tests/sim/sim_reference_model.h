@@ -8,6 +8,7 @@
 #include "lq_limits.h"
 #include "lq_table.h"
 #include "sim_client_key_names.h"
+#include "sim_client_pools.h"
 
 #define SIM_MODEL_NODES 64 /* exclusive upper bound on node ids */
 
@@ -15,7 +16,7 @@ enum sim_fact_kind {
     SIM_FACT_QUEUED = 1, /* QUEUED, GRANTED, TIMEOUT and BUSY are results of an acquire */
     SIM_FACT_GRANTED,
     SIM_FACT_TIMEOUT,
-    SIM_FACT_BUSY,      /* a table limit was exceeded, or the key has another pool */
+    SIM_FACT_BUSY,      /* a table limit was exceeded, or the pool was not accepted */
     SIM_FACT_CANCELLED, /* a waiter was canceled */
     /* a waiter was removed because the node incarnation that submitted it ended */
     SIM_FACT_DROPPED,
@@ -36,12 +37,12 @@ enum sim_fact_kind {
 /* The effect of a command on an acquire or a grant. */
 struct sim_fact {
     enum sim_fact_kind kind;
-    bool is_imposed;    /* RELEASED, RENEWED: another identity has ended or shortened the grant */
-    bool is_other_pool; /* BUSY: the key has another pool */
-    bool has_slot;      /* GRANTED */
-    uint16_t slot;
-    uint16_t limit;    /* the acquire's limit on the number of simultaneous holders */
-    uint32_t lease_ms; /* for GRANTED and RENEWED, the length of the new lease */
+    bool is_imposed; /* RELEASED, RENEWED: another identity has ended or shortened the grant */
+    uint8_t cause;   /* BUSY: an enum lq_wire_reason */
+    uint8_t count;   /* QUEUED: the number of slots that it waits for; 0 without a pool */
+    struct sim_slots slots; /* GRANTED */
+    uint16_t limit;         /* the acquire's limit on the number of simultaneous holders */
+    uint32_t lease_ms;      /* for GRANTED and RENEWED, the length of the new lease */
     uint32_t key;
     uint64_t owner; /* owner id of the acquire */
     uint64_t token; /* token of the grant, or the token that was rejected */
@@ -55,7 +56,8 @@ struct sim_model_waiter {
     uint64_t seq, owner, pool;
     uint32_t lease_ms;
     uint16_t limit;
-    size_t name; /* index into sim_model.names; 0 if there is neither a name nor a value */
+    uint8_t count; /* 1 without a pool */
+    size_t name;   /* index into sim_model.names; 0 if there is neither a name nor a value */
     struct lq_claim claim;
     uint64_t arrival; /* see struct sim_fact */
 };
@@ -66,7 +68,7 @@ struct sim_model_holder {
     uint64_t end_ms;
     uint32_t lease_ms;
     uint16_t limit;
-    uint16_t slot; /* LQ_NO_SLOT without a pool */
+    struct sim_slots slots;
     size_t name;
     struct lq_claim claim;
     bool is_immune; /* a client has renewed it */
@@ -85,13 +87,22 @@ struct sim_model_record {
 struct sim_model_name {
     uint8_t len;
     uint16_t value_len;
-    size_t count; /* number of holders and waiters with this pair */
+    size_t count;  /* number of holders and waiters with this pair */
+    size_t weight; /* the same, counting each as often as it has or wants slots */
     uint8_t text[LQ_NAME_MAX];
     uint8_t *value; /* NULL if there is none */
 };
 
+struct sim_model_reservation {
+    struct sim_item item, name, reason;
+    struct sim_pool pool;
+    uint16_t slot; /* LQ_NO_SLOT for the whole key, which has neither an item nor a pool */
+    uint64_t since_ms, wall_ms;
+};
+
 struct sim_model_lock {
     size_t key_len;
+    bool is_counted;                  /* toward the number of keys and the state size */
     struct sim_model_holder *holders; /* oldest grant first */
     size_t n_holders, cap_holders;
     /* holders whose lease has ended, but which count toward the state size until they are removed */
@@ -103,6 +114,10 @@ struct sim_model_lock {
     size_t n_waiters, cap_waiters;
     struct sim_model_record *records;
     size_t n_records;
+    uint8_t *list; /* the key's list, or NULL */
+    uint16_t list_len, list_size;
+    struct sim_model_reservation *reservations; /* that of the whole key first, then by slot */
+    size_t n_reservations;
 };
 
 enum sim_model_limit {
@@ -115,6 +130,7 @@ enum sim_model_limit {
     SIM_LIMIT_SHARER_BYTES,
     SIM_LIMIT_WAITER_BYTES,
     SIM_LIMIT_POOL, /* the key has another pool */
+    SIM_LIMIT_LIST, /* the pool's list is unknown */
     SIM_N_LIMITS,
 };
 
@@ -124,7 +140,8 @@ struct sim_model_node {
 };
 
 struct sim_model {
-    bool is_level_2, is_level_3, is_level_4; /* whether the feature level is at least that */
+    bool is_level_2, is_level_3, is_level_4,
+        is_level_5; /* whether the feature level is at least that */
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, last_arrival, time_ms;
@@ -135,6 +152,7 @@ struct sim_model {
     size_t n_outcomes, cap_outcomes;
     struct sim_fact *facts; /* the last command's effects on acquires and grants */
     size_t n_facts, cap_facts;
+    size_t n_granted; /* by the last command, counting each grant as often as it has slots */
     enum sim_model_limit busy; /* the limit that made the last command BUSY */
 };
 
@@ -163,8 +181,17 @@ struct sim_model_claim sim_model_claim_of(const struct sim_model *model,
 /* Sets the feature level to `level` (2 or more) and raises the last token to at least `token`. */
 void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);
 
-/* Returns whether the lock has a waiter at the head of its queue that could be granted now. */
-bool sim_model_admits(const struct sim_model_lock *lock);
+/* Returns whether the lock has a waiter that could be granted now. */
+bool sim_model_admits(const struct sim_model *model, const struct sim_model_lock *lock);
+
+/* Returns the largest pool among the lock's holders, waiters and reserved items. */
+struct sim_pool sim_model_largest_pool(const struct sim_model_lock *lock);
+
+/* Returns whether the pool is a prefix of the key's list. */
+bool sim_model_knows(const struct sim_model_lock *lock, struct sim_pool pool);
+
+/* Returns whether the slot is reserved, or for LQ_NO_SLOT the whole key. */
+bool sim_model_is_reserved(const struct sim_model_lock *lock, uint16_t slot);
 
 /* Applies a command. Its outcomes and facts stay valid until the next call. Returns NULL, or an
  * error message if the command itself is invalid. */

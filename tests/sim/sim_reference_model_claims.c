@@ -111,6 +111,6 @@ void sim_model_abandon(struct sim_model *model, struct sim_model_lock *lock,
         sim_model_admit(model, lock, LQ_ADMIT_INLINE);
     } else if (found.may_withdraw) {
         sim_model_end(model, lock, found.holder, SIM_FACT_WITHDRAWN);
-        sim_model_grant_next(model, lock);
+        sim_model_admit(model, lock, LQ_ADMIT_INLINE);
     }
 }

@@ -1,8 +1,9 @@
-/* Internals of the reference model. sim_reference_model.c, _acquire.c and _claims.c decide what each
- * command does, using the state updates in sim_reference_model_state.c. */
+/* Internals of the reference model. sim_reference_model_state.c has the state updates, and the other
+ * files decide what each command does. */
 #ifndef SIM_REFERENCE_MODEL_IMPL_H
 #define SIM_REFERENCE_MODEL_IMPL_H
 
+#include "lq_table_pools.h"
 #include "sim_reference_model.h"
 
 /* These two functions add to the results of the current command. The first adds an outcome, and the
@@ -17,7 +18,7 @@ uint32_t sim_model_key(const struct sim_model *model, const struct sim_model_loc
 size_t sim_model_name_of(struct sim_model *model, const struct lq_command *command);
 
 /* For the identity of a client name, these two functions return its lock quota (0 if it has none),
- * and its number of holders and waiters. */
+ * and what its holders and waiters count toward that. */
 uint64_t sim_model_quota(const struct sim_model *model, size_t name, const struct lq_quota *quota);
 uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name);
 
@@ -32,14 +33,10 @@ uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock,
 /* Returns whether two client names have the same identity. The second must not be anonymous. */
 bool sim_model_shares_identity(const struct sim_model *model, size_t name, size_t other);
 
-/* Returns whether the lock can take another holder without exceeding `limit` or the holder limit of
- * any current holder. */
-bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit);
-
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
-                     const struct sim_model_waiter *to);
+                     const struct sim_model_waiter *to, const struct sim_slots *slots);
 
-/* Ends the grant of `holder` and gives its place to `to`, which has the same holder limit and pool. */
+/* Ends the grant of `holder` and gives its place to `to`, which has the same limit, pool and count. */
 void sim_model_replace(struct sim_model *model, struct sim_model_lock *lock,
                        const struct sim_model_holder *holder, const struct sim_model_waiter *to);
 
@@ -55,9 +52,6 @@ void sim_model_end_later(struct sim_model *model, struct sim_model_lock *lock,
 /* Removes the ended holder with `token`, or else the oldest ended holder. */
 void sim_model_remove_ended(struct sim_model *model, struct sim_model_lock *lock, uint64_t token);
 
-/* Grants the lock to waiters after a grant has ended, or frees the key if no holder is left. */
-void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock);
-
 /* Inserts the waiter in the order of arrival. */
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter);
@@ -66,8 +60,39 @@ void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
 void sim_model_leave(struct sim_model *model, struct sim_model_lock *lock, size_t at,
                      enum sim_fact_kind kind);
 
-/* Grants the lock to up to `max` waiters from the head of the queue, while there is room. */
-void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max);
+/* Grants the lock to waiters while the command has granted fewer than `max` slots, and frees the key
+ * if nobody is left. */
+void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, size_t max);
+
+/* ---- sim_reference_model_admission.c */
+
+/* Returns the lowest slots from `from` on that `to` could use, which may be too few. */
+struct sim_slots sim_model_free_slots(const struct sim_model_lock *lock,
+                                      const struct sim_model_waiter *to, uint16_t from);
+
+/* Returns whether `to`, which has its position, may be granted now, and with which slots. */
+bool sim_model_may_grant(const struct sim_model *model, const struct sim_model_lock *lock,
+                         const struct sim_model_waiter *to, struct sim_slots *ret_slots);
+
+/* Returns the first waiter that may be granted now, or NULL. */
+const struct sim_model_waiter *sim_model_next_waiter(const struct sim_model *model,
+                                                     const struct sim_model_lock *lock,
+                                                     struct sim_slots *ret_slots);
+
+/* ---- sim_reference_model_pools.c */
+
+/* Returns whether the command has no pool, or one that provably agrees with those of the key. */
+bool sim_model_agrees(const struct sim_model *model, const struct sim_model_lock *lock,
+                      const struct lq_command *command);
+
+/* Makes the command's list, if it has one, the key's, unless it is a prefix of that. */
+void sim_model_learn_list(struct sim_model_lock *lock, const struct lq_command *command);
+
+enum lq_reservation_result sim_model_reserve(const struct sim_model *model,
+                                             struct sim_model_lock *lock,
+                                             const struct lq_command *command);
+enum lq_reservation_result sim_model_unreserve(struct sim_model_lock *lock,
+                                               const struct lq_command *command);
 
 /* ---- sim_reference_model_acquire.c */
 

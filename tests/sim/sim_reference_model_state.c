@@ -13,6 +13,8 @@ void sim_model_done(struct sim_model *model)
         lq_free(model->locks[key].ended);
         lq_free(model->locks[key].waiters);
         lq_free(model->locks[key].records);
+        lq_free(model->locks[key].list);
+        lq_free(model->locks[key].reservations);
     }
     for (size_t i = 1; i <= model->n_names; i++) {
         lq_free(model->names[i].value);
@@ -27,6 +29,7 @@ void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
     model->is_level_2 = true;
     model->is_level_3 = level >= 3;
     model->is_level_4 = level >= 4;
+    model->is_level_5 = level >= 5;
     model->last_token = token > model->last_token ? token : model->last_token;
 }
 
@@ -145,24 +148,26 @@ uint64_t sim_model_identity_locks(const struct sim_model *model, size_t name)
     uint64_t sum = 0;
     for (size_t i = 1; i <= model->n_names; i++) {
         if (model->names[i].count > 0 && sim_model_shares_identity(model, i, name)) {
-            sum += model->names[i].count;
+            sum += model->names[i].weight;
         }
     }
     return sum;
 }
 
-static void take_name(struct sim_model *model, size_t name)
+static void take_name(struct sim_model *model, size_t name, uint8_t weight)
 {
     model->bytes += sim_model_name_bytes(model, name);
     if (name != 0) {
         model->names[name].count++;
+        model->names[name].weight += weight;
     }
 }
 
-static void drop_name(struct sim_model *model, size_t name)
+static void drop_name(struct sim_model *model, size_t name, uint8_t weight)
 {
     if (name != 0) {
         model->names[name].count--;
+        model->names[name].weight -= weight;
     }
     model->bytes -= sim_model_name_bytes(model, name);
 }
@@ -193,40 +198,43 @@ static bool will_be_shared(const struct sim_model_lock *lock, const struct sim_m
     return lock->n_holders + lock->n_ended == 0 ? to->limit > 1 || to->pool != 0 : lock->is_shared;
 }
 
-static uint64_t grant_bytes(bool is_shared, const struct lq_claim *claim, uint64_t pool)
+static uint64_t grant_bytes(bool is_shared, const struct lq_claim *claim, uint64_t n_slots)
 {
-    return (pool != 0 ? LQ_SLOT_BYTES : 0U) + (is_shared ? LQ_SHARER_BYTES : 0U) +
+    return n_slots * LQ_SLOT_BYTES + (is_shared ? LQ_SHARER_BYTES : 0U) +
            (claim->attempt != 0 ? LQ_HOLDER_CLAIM_BYTES : 0U);
 }
 
 uint64_t sim_model_holder_bytes(const struct sim_model_lock *lock,
                                 const struct sim_model_waiter *to)
 {
-    return grant_bytes(will_be_shared(lock, to), &to->claim, to->pool);
+    return grant_bytes(will_be_shared(lock, to), &to->claim, to->pool != 0 ? to->count : 0);
 }
 
-bool sim_model_has_room(const struct sim_model_lock *lock, uint16_t limit)
+/* A key counts while it has a holder, even an ended one, or a waiter. */
+static void count_key(struct sim_model *model, struct sim_model_lock *lock)
 {
-    return lock->n_holders < limit && lock->n_holders < sim_model_limit(lock);
-}
-
-static bool is_taken(const struct sim_model_lock *lock, uint16_t slot)
-{
-    for (size_t i = 0; i < lock->n_holders; i++) {
-        if (lock->holders[i].slot == slot) {
-            return true;
-        }
+    bool is_used = lock->n_holders + lock->n_ended + lock->n_waiters > 0;
+    if (is_used && !lock->is_counted) {
+        model->n_keys++;
+        model->bytes += LQ_LOCK_BYTES + lock->key_len;
+    } else if (!is_used && lock->is_counted) {
+        model->n_keys--;
+        model->bytes -= LQ_LOCK_BYTES + lock->key_len;
     }
-    return false;
+    lock->is_counted = is_used;
 }
 
 static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
-                       const struct sim_model_waiter *to)
+                       const struct sim_model_waiter *to, const struct sim_slots *slots)
 {
-    struct lq_outcome *outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
-    while (to->pool != 0 && is_taken(lock, outcome->slot)) {
-        outcome->slot++;
+    struct lq_outcome *outcome;
+    for (uint32_t i = 1; i < slots->n; i++) {
+        outcome = sim_model_outcome(model, LQ_OUTCOME_SLOT, to->origin, to->seq);
+        outcome->slot = slots->at[i];
+        outcome->lease_ms = i;
     }
+    outcome = sim_model_outcome(model, LQ_OUTCOME_GRANTED, to->origin, to->seq);
+    outcome->slot = slots->n > 0 ? slots->at[0] : 0;
     if (lock->n_holders == lock->cap_holders) {
         lock->cap_holders = 2 * lock->cap_holders + 4;
         lock->holders = lq_realloc(lock->holders, lock->cap_holders, sizeof *lock->holders);
@@ -239,17 +247,17 @@ static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
                                   .lease_ms = to->lease_ms,
                                   .limit = to->limit,
                                   .pool = to->pool,
-                                  .slot = to->pool != 0 ? outcome->slot : LQ_NO_SLOT,
+                                  .slots = *slots,
                                   .name = to->name,
                                   .claim = to->claim};
-    model->bytes += grant_bytes(lock->is_shared, &to->claim, to->pool);
-    take_name(model, to->name);
+    model->bytes += grant_bytes(lock->is_shared, &to->claim, slots->n);
+    model->n_granted += to->count;
+    take_name(model, to->name, to->count);
     outcome->token = model->last_token;
     outcome->lease_ms = to->lease_ms;
     outcome->stamp_ms = model->time_ms;
     sim_model_fact(model, (struct sim_fact){.kind = SIM_FACT_GRANTED,
-                                            .has_slot = to->pool != 0,
-                                            .slot = outcome->slot,
+                                            .slots = *slots,
                                             .limit = to->limit,
                                             .lease_ms = to->lease_ms,
                                             .key = sim_model_key(model, lock),
@@ -259,24 +267,29 @@ static void add_holder(struct sim_model *model, struct sim_model_lock *lock,
 }
 
 void sim_model_grant(struct sim_model *model, struct sim_model_lock *lock,
-                     const struct sim_model_waiter *to)
+                     const struct sim_model_waiter *to, const struct sim_slots *slots)
 {
     lock->is_shared = will_be_shared(lock, to);
-    add_holder(model, lock, to);
+    add_holder(model, lock, to, slots);
+    count_key(model, lock);
 }
 
 void sim_model_replace(struct sim_model *model, struct sim_model_lock *lock,
                        const struct sim_model_holder *holder, const struct sim_model_waiter *to)
 {
+    struct sim_slots slots = holder->slots;
     sim_model_end(model, lock, holder, SIM_FACT_WITHDRAWN);
-    add_holder(model, lock, to);
+    if (!model->is_level_5) {
+        slots = sim_model_free_slots(lock, to, 0);
+    }
+    add_holder(model, lock, to, &slots);
 }
 
 static void remove_waiter(struct sim_model *model, struct sim_model_lock *lock, size_t at)
 {
     model->n_waiters--;
     model->bytes -= sim_model_waiter_bytes(model, lock, &lock->waiters[at]);
-    drop_name(model, lock->waiters[at].name);
+    drop_name(model, lock->waiters[at].name, lock->waiters[at].count);
     lock->n_waiters--;
     memmove(&lock->waiters[at], &lock->waiters[at + 1],
             (lock->n_waiters - at) * sizeof *lock->waiters);
@@ -293,11 +306,7 @@ void sim_model_leave(struct sim_model *model, struct sim_model_lock *lock, size_
         model,
         (struct sim_fact){.kind = kind, .key = sim_model_key(model, lock), .owner = waiter->owner});
     remove_waiter(model, lock, at);
-}
-
-bool sim_model_admits(const struct sim_model_lock *lock)
-{
-    return lock->n_waiters > 0 && sim_model_has_room(lock, lock->waiters[0].limit);
+    count_key(model, lock);
 }
 
 /* Drops the waiters of closed origins from the head of the queue. */
@@ -308,15 +317,23 @@ static void drop_closed(struct sim_model *model, struct sim_model_lock *lock)
     }
 }
 
-void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, int max)
+void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, size_t max)
 {
+    const struct sim_model_waiter *found;
+    struct sim_slots slots;
     drop_closed(model, lock);
-    for (; max > 0 && sim_model_admits(lock); max--) {
-        struct sim_model_waiter head = lock->waiters[0];
-        remove_waiter(model, lock, 0);
-        sim_model_grant(model, lock, &head);
+    while (model->n_granted < max && (found = sim_model_next_waiter(model, lock, &slots)) != NULL) {
+        struct sim_model_waiter next = *found;
+        size_t at = (size_t)(found - lock->waiters);
+        if (model->nodes[next.origin.node].is_open) {
+            remove_waiter(model, lock, at);
+            sim_model_grant(model, lock, &next, &slots);
+        } else {
+            sim_model_leave(model, lock, at, SIM_FACT_DROPPED);
+        }
         drop_closed(model, lock);
     }
+    count_key(model, lock);
 }
 
 static void take_holder(struct sim_model *model, struct sim_model_lock *lock,
@@ -336,8 +353,8 @@ static void take_holder(struct sim_model *model, struct sim_model_lock *lock,
 static void drop_bytes(struct sim_model *model, const struct sim_model_lock *lock,
                        const struct sim_model_holder *holder)
 {
-    model->bytes -= grant_bytes(lock->is_shared, &holder->claim, holder->pool);
-    drop_name(model, holder->name);
+    model->bytes -= grant_bytes(lock->is_shared, &holder->claim, holder->slots.n);
+    drop_name(model, holder->name, sim_slots_weight(&holder->slots));
 }
 
 void sim_model_end(struct sim_model *model, struct sim_model_lock *lock,
@@ -370,15 +387,6 @@ void sim_model_remove_ended(struct sim_model *model, struct sim_model_lock *lock
     lock->ended[at] = lock->ended[--lock->n_ended];
 }
 
-void sim_model_grant_next(struct sim_model *model, struct sim_model_lock *lock)
-{
-    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
-    if (lock->n_holders + lock->n_ended == 0) {
-        model->n_keys--;
-        model->bytes -= LQ_LOCK_BYTES + lock->key_len;
-    }
-}
-
 void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
                      const struct sim_model_waiter *waiter)
 {
@@ -391,7 +399,9 @@ void sim_model_queue(struct sim_model *model, struct sim_model_lock *lock,
         lock->waiters[at] = lock->waiters[at - 1];
     }
     lock->waiters[at] = *waiter;
-    take_name(model, waiter->name);
+    take_name(model, waiter->name, waiter->count);
+    model->last_token += !lock->is_counted; /* the table sorts its keys by a token */
+    count_key(model, lock);
     model->n_waiters++;
     model->bytes += sim_model_waiter_bytes(model, lock, waiter);
 }

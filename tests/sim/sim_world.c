@@ -6,6 +6,7 @@
 #include "sim_conn.h"
 #include "sim_observers.h"
 #include "sim_progress_run.h"
+#include "sim_reservers.h"
 
 #include <string.h>
 
@@ -191,6 +192,7 @@ struct sim_result sim_finish(struct sim *sim)
 static struct sim_result run_with_random_faults(const struct sim_options *options)
 {
     struct sim *sim = sim_new(options);
+    struct sim_reservers *reservers;
     struct sim_result result;
     sim->checks = sim_checks_new(sim);
     if (!sim_faults_init(sim, options->profile)) {
@@ -198,6 +200,7 @@ static struct sim_result run_with_random_faults(const struct sim_options *option
     }
     sim->clients = sim_clients_start(sim, sim->checks);
     sim->observers = sim_observers_start(sim, sim->checks);
+    reservers = sim_reservers_start(sim);
     sim_run_until(sim, sim->calm_us);
     if (!sim->trace.has_failed) {
         sim_faults_end(sim);
@@ -208,6 +211,7 @@ static struct sim_result run_with_random_faults(const struct sim_options *option
     }
     sim_clients_stop(sim->clients);
     sim_observers_stop(sim->observers);
+    sim_reservers_stop(reservers);
     result = sim_finish(sim);
     result.n_watched_installs = sim_checks_watched_installs(sim->checks);
     sim_checks_free(sim->checks);

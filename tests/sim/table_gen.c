@@ -153,7 +153,8 @@ static uint64_t draw_target(struct table_gen *gen, const struct lq_command *comm
 }
 
 /* Picks a random command type among those that the model's feature level supports. WHO and ADMIT
- * need level 2, EXTEND_ONLY needs level 3, and the commands for claims need level 4. */
+ * need level 2, EXTEND_ONLY needs level 3, the commands for claims level 4, and reservations
+ * level 5. */
 static enum lq_command_type draw_type(struct table_gen *gen)
 {
     static const uint8_t shares[] = {
@@ -161,8 +162,10 @@ static enum lq_command_type draw_type(struct table_gen *gen)
         [LQ_COMMAND_CANCEL] = 8,       [LQ_COMMAND_EXPIRE] = 12,       [LQ_COMMAND_ORIGIN_OPEN] = 6,
         [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_WHO] = 1,
         [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8,   [LQ_COMMAND_ABANDON] = 7,
-        [LQ_COMMAND_SUSPEND] = 8,      [LQ_COMMAND_CONFIRM] = 4};
-    uint64_t what = below(gen, gen->model.is_level_4   ? 137
+        [LQ_COMMAND_SUSPEND] = 8,      [LQ_COMMAND_CONFIRM] = 4,       [LQ_COMMAND_RESERVE] = 5,
+        [LQ_COMMAND_UNRESERVE] = 7};
+    uint64_t what = below(gen, gen->model.is_level_5   ? 149
+                               : gen->model.is_level_4 ? 137
                                : gen->model.is_level_3 ? 118
                                : gen->model.is_level_2 ? 110
                                                        : 100);
@@ -248,8 +251,11 @@ static void draw_claim(struct table_gen *gen, struct lq_command *command,
     } else if (what < 20 && lock->n_holders > 0) {
         const struct sim_model_holder *holder = &lock->holders[below(gen, lock->n_holders)];
         command->claim = holder->claim;
-        command->limit = table_gen_chance(gen, 80) ? holder->limit : command->limit;
-        command->pool = table_gen_chance(gen, 80) ? holder->pool : command->pool;
+        if (table_gen_chance(gen, 80)) {
+            command->limit = holder->limit;
+            command->pool = holder->pool;
+            command->count = table_gen_chance(gen, 80) ? holder->slots.n : command->count;
+        }
     } else if (what < 25 && lock->n_ended > 0) {
         command->claim = lock->ended[below(gen, lock->n_ended)].claim;
     } else if (what < 40 && lock->n_waiters > 0) {
@@ -268,6 +274,80 @@ static void draw_claim(struct table_gen *gen, struct lq_command *command,
     }
 }
 
+/* Picks a pool, mostly of the episode's kind. An arbitrary digest goes with any limit. */
+static void draw_pool(struct table_gen *gen, struct lq_command *command)
+{
+    static const uint16_t sizes[] = {1, 2, 2, 3, 3, 3, 4, 4, 5, 6, 8, 12, SIM_POOL_ITEMS};
+    enum sim_pool_kind kind = table_gen_chance(gen, 88)
+                                  ? gen->pool_kind
+                                  : (enum sim_pool_kind)below(gen, SIM_N_POOL_KINDS);
+    if (table_gen_chance(gen, gen->model.is_level_5 ? 2 : 70)) {
+        command->pool = table_gen_chance(gen, 90) ? 1 : UINT64_MAX;
+        return;
+    }
+    command->limit = sizes[below(gen, sizeof sizes / sizeof *sizes)];
+    command->pool = sim_pool_digest(kind, command->limit);
+    if (gen->model.is_level_5 && table_gen_chance(gen, 35)) {
+        command->count = (uint8_t)(1 + below(gen, command->limit));
+    }
+}
+
+/* Picks what a client or an operator tells about its pool's list: nothing, that it has one, or all. */
+static void draw_list(struct table_gen *gen, struct lq_command *command)
+{
+    uint16_t len;
+    const uint8_t *list = sim_pool_list(command->pool, command->limit, &len);
+    if (list != NULL && gen->model.is_level_5 && table_gen_chance(gen, 70)) {
+        command->has_list = command->type == LQ_COMMAND_ACQUIRE;
+        command->list = table_gen_chance(gen, 60) ? list : NULL;
+        command->list_len = command->list != NULL ? len : 0;
+    }
+}
+
+/* Picks the whole key or an item, which an UNRESERVE usually finds reserved. */
+static void draw_reservation(struct table_gen *gen, struct lq_command *command,
+                             const struct sim_model_lock *lock)
+{
+    bool is_reserve = command->type == LQ_COMMAND_RESERVE;
+    struct lq_command pool = {.limit = 3};
+    uint16_t slot;
+    draw_name(gen, command);
+    draw_pool(gen, &pool);
+    slot = (uint16_t)below(gen, pool.limit);
+    gen->item = sim_pool_item(pool.pool, pool.limit, slot);
+    if (lock->n_reservations > 0 && table_gen_chance(gen, is_reserve ? 15 : 85)) {
+        gen->item = lock->reservations[below(gen, lock->n_reservations)].item;
+    } else if (table_gen_chance(gen, 20)) {
+        gen->item = table_gen_chance(gen, 90) ? (struct sim_item){0} : (struct sim_item){2, "01"};
+    } else if (is_reserve && table_gen_chance(gen, 50)) {
+        command->pool = pool.pool;
+        command->limit = pool.limit;
+        command->index = slot;
+        draw_list(gen, command);
+    }
+    command->value = gen->item.len > 0 ? (const uint8_t *)gen->item.text : NULL;
+    command->value_len = gen->item.len;
+    if (is_reserve) {
+        command->reason = (const uint8_t *)"broken again";
+        command->reason_len = table_gen_chance(gen, 80) ? 6 : 12;
+        command->wall_ms = 1 + below(gen, 1000);
+    }
+}
+
+static void draw_claimed(struct table_gen *gen, struct lq_command *command,
+                         const struct sim_model_lock *lock)
+{
+    if (table_gen_chance(gen, gen->pool_percent)) {
+        draw_pool(gen, command);
+    }
+    draw_claim(gen, command, lock);
+    command->pool = command->type == LQ_COMMAND_ACQUIRE ? command->pool : 0;
+    if (command->pool == 0 || command->count == 1 || command->count > command->limit) {
+        command->count = 0;
+    }
+    draw_list(gen, command);
+}
+
 static void draw_request(struct table_gen *gen, struct lq_command *command,
                          const struct sim_model_lock *lock)
 {
@@ -284,10 +364,8 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
     }
     if (command->type == LQ_COMMAND_ABANDON ||
         (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_4 &&
-         table_gen_chance(gen, 75))) {
-        command->pool = table_gen_chance(gen, 40) ? 0 : table_gen_chance(gen, 90) ? 1 : UINT64_MAX;
-        draw_claim(gen, command, lock);
-        command->pool = command->type == LQ_COMMAND_ACQUIRE ? command->pool : 0;
+         table_gen_chance(gen, lq_later(75, gen->pool_percent)))) {
+        draw_claimed(gen, command, lock);
     }
 }
 
@@ -313,6 +391,8 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
         command.seq = 0;
     } else if (lq_command_is_cancel(command.type)) {
         command.target = draw_target(gen, &command);
+    } else if (lq_command_is_reservation(command.type)) {
+        draw_reservation(gen, &command, table_gen_lock(gen, key));
     } else {
         draw_request(gen, &command, table_gen_lock(gen, key));
     }
@@ -323,5 +403,10 @@ void table_gen_episode(struct table_gen *gen)
 {
     gen->n_keys = 1 + below(gen, TABLE_GEN_KEYS);
     gen->n_nodes = (uint32_t)(1 + below(gen, N_NODES));
+    /* Nobody passes a waiter without a pool, so some episodes have few of those, or none. */
+    gen->pool_percent = table_gen_chance(gen, 40) ? 60 : 94 + 6 * below(gen, 2);
+    if (table_gen_chance(gen, 30)) {
+        gen->pool_kind = (enum sim_pool_kind)below(gen, SIM_N_POOL_KINDS);
+    }
     table_gen_limits(gen);
 }

@@ -20,7 +20,10 @@ struct table_gen {
     size_t n_keys; /* number of keys in use */
     uint32_t n_nodes;
     uint64_t last_claim;
-    char name[32]; /* client name of the latest command */
+    uint64_t pool_percent;        /* how many acquires with a claim have a pool */
+    enum sim_pool_kind pool_kind; /* the usual one */
+    char name[32];                /* client name of the latest command */
+    struct sim_item item;         /* its item */
 };
 
 /* Initializes the generator with an empty model at feature level 1. */
@@ -35,7 +38,7 @@ const struct sim_model_lock *table_gen_lock(const struct table_gen *gen, size_t 
  * locks that have waiters count. */
 uint64_t table_gen_deadline(const struct table_gen *gen, bool only_contended);
 
-/* table_gen_episode picks a new number of keys, a new number of nodes, and new table limits.
+/* table_gen_episode picks a new number of keys, a new number of nodes, new pools and new table limits.
  * table_gen_limits picks only new limits. */
 void table_gen_episode(struct table_gen *gen);
 void table_gen_limits(struct table_gen *gen);

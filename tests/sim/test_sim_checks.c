@@ -374,6 +374,13 @@ LQ_TEST(detects_unrequested_release)
 
 /* ---- The simulated store that checks fencing tokens. */
 
+static struct sim_belief belief_of(uint64_t acquire, uint64_t token, uint16_t limit,
+                                   uint64_t until_us)
+{
+    return (struct sim_belief){
+        .acquire = acquire, .token = token, .limit = limit, .until_us = until_us};
+}
+
 static const char *add_belief(struct sim_store *store, uint32_t key, struct sim_belief belief,
                               uint64_t now_us)
 {
@@ -383,35 +390,35 @@ static const char *add_belief(struct sim_store *store, uint32_t key, struct sim_
 LQ_TEST(detects_overlapping_exclusive_beliefs)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 200}, 100));
-    ck_assert_ptr_null(add_belief(&store, 4, (struct sim_belief){2, 2, 1, 200}, 100));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(1, 1, 1, 200), 100));
+    ck_assert_ptr_null(add_belief(&store, 4, belief_of(2, 2, 1, 200), 100));
     /* the holder renews */
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 300}, 150));
-    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){3, 3, 1, 400}, 299));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(1, 1, 1, 300), 150));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, belief_of(3, 3, 1, 400), 299));
     /* the holder releases */
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 1, 1, 299}, 299));
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){3, 3, 1, 400}, 299));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(1, 1, 1, 299), 299));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(3, 3, 1, 400), 299));
     /* The same holder renews after its previous belief has run out. */
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){3, 3, 1, 600}, 500));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(3, 3, 1, 600), 500));
     /* a different acquire reuses the token */
-    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){4, 3, 1, 900}, 800));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, belief_of(4, 3, 1, 900), 800));
     sim_store_done(&store);
 }
 
 LQ_TEST(checks_shared_beliefs)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){1, 5, 3, 200}, 100));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(1, 5, 3, 200), 100));
     /* A second shared holder has a lower token, but learns of its grant later. */
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){2, 4, 2, 300}, 100));
-    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){3, 6, 3, 300}, 100));
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){3, 6, 3, 300}, 200));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(2, 4, 2, 300), 100));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, belief_of(3, 6, 3, 300), 100));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(3, 6, 3, 300), 200));
     /* an exclusive holder overlaps the shared holders */
-    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){4, 7, 1, 500}, 299));
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){4, 7, 1, 500}, 300));
-    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){5, 8, 9, 500}, 400));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, belief_of(4, 7, 1, 500), 299));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(4, 7, 1, 500), 300));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, belief_of(5, 8, 9, 500), 400));
     /* stale token */
-    ck_assert_ptr_nonnull(add_belief(&store, 3, (struct sim_belief){6, 3, 9, 700}, 600));
+    ck_assert_ptr_nonnull(add_belief(&store, 3, belief_of(6, 3, 9, 700), 600));
     sim_store_done(&store);
 }
 
@@ -427,15 +434,15 @@ static const char *store_write(struct sim_store *store, struct sim_belief belief
 LQ_TEST(store_rejects_stale_tokens)
 {
     struct sim_store store = {0};
-    ck_assert_ptr_null(store_write(&store, (struct sim_belief){1, 5, 1, 0}, 100, true));
-    ck_assert_ptr_null(store_write(&store, (struct sim_belief){2, 4, 1, 0}, 100, false));
-    ck_assert_ptr_nonnull(store_write(&store, (struct sim_belief){2, 5, 1, 0}, 100, true));
-    ck_assert_ptr_null(add_belief(&store, 3, (struct sim_belief){2, 4, 1, 200}, 100));
-    ck_assert_ptr_nonnull(store_write(&store, (struct sim_belief){2, 4, 1, 0}, 150, false));
+    ck_assert_ptr_null(store_write(&store, belief_of(1, 5, 1, 0), 100, true));
+    ck_assert_ptr_null(store_write(&store, belief_of(2, 4, 1, 0), 100, false));
+    ck_assert_ptr_nonnull(store_write(&store, belief_of(2, 5, 1, 0), 100, true));
+    ck_assert_ptr_null(add_belief(&store, 3, belief_of(2, 4, 1, 200), 100));
+    ck_assert_ptr_nonnull(store_write(&store, belief_of(2, 4, 1, 0), 150, false));
     /* The store accepts token 8 after token 9, because a write by a shared holder does not fence
      * off lower tokens. */
-    ck_assert_ptr_null(store_write(&store, (struct sim_belief){3, 9, 5, 0}, 300, true));
-    ck_assert_ptr_null(store_write(&store, (struct sim_belief){4, 8, 5, 0}, 300, true));
+    ck_assert_ptr_null(store_write(&store, belief_of(3, 9, 5, 0), 300, true));
+    ck_assert_ptr_null(store_write(&store, belief_of(4, 8, 5, 0), 300, true));
     sim_store_done(&store);
 }
 
@@ -545,7 +552,7 @@ LQ_TEST(detects_too_many_holders)
 LQ_TEST(detects_two_holders_of_a_slot)
 {
     struct sim_fact grant = {
-        .kind = SIM_FACT_GRANTED, .has_slot = true, .slot = 1, .limit = 3, .key = 3, .token = 1};
+        .kind = SIM_FACT_GRANTED, .slots = {1, {1}}, .limit = 3, .key = 3, .token = 1};
     sim_holders_fact(checks, &grant);
     fact(SIM_FACT_EXPIRED, 1, 3);
     grant.token++;
@@ -554,6 +561,98 @@ LQ_TEST(detects_two_holders_of_a_slot)
     grant.token++;
     sim_holders_fact(checks, &grant);
     fails("slots: tokens 2 and 3");
+}
+
+/* A waiter for `count` of 2 slots is passed onto `slot`. The first slot may be reserved. */
+static const struct {
+    uint8_t level, count;
+    uint16_t slot;
+    bool is_reserved, has_plain_holder, is_fair;
+} passes_of_waiter[] = {
+    {5, 2, 2, false, false, true},  {5, 2, 1, true, false, true},   {5, 2, 1, false, false, false},
+    {5, 1, 1, true, false, false},  {5, 0, 2, false, false, false}, {5, 2, 2, false, true, false},
+    {4, 1, 2, false, false, false},
+};
+
+LQ_TABLE_TEST(detects_passing_that_takes_from_a_waiter, passes_of_waiter)
+{
+    struct sim_model_lock *lock = &checks->model.locks[3];
+    sim_model_raise(&checks->model, passes_of_waiter[_i].level, 0);
+    lock->reservations = lq_calloc(1, sizeof *lock->reservations);
+    lock->n_reservations = passes_of_waiter[_i].is_reserved;
+    if (passes_of_waiter[_i].has_plain_holder) {
+        fact(SIM_FACT_GRANTED, 1, 9);
+    }
+    sim_holders_fact(checks, &(struct sim_fact){.kind = SIM_FACT_QUEUED,
+                                                .count = passes_of_waiter[_i].count,
+                                                .limit = 2,
+                                                .key = 3,
+                                                .owner = 2,
+                                                .arrival = 2});
+    sim_holders_fact(checks, &(struct sim_fact){.kind = SIM_FACT_GRANTED,
+                                                .slots = {1, {passes_of_waiter[_i].slot}},
+                                                .limit = 3,
+                                                .key = 3,
+                                                .owner = 3,
+                                                .arrival = 3});
+    fails(passes_of_waiter[_i].is_fair ? "" : "fifo: owner 3 overtakes owner 2");
+    ck_assert_int_eq(sim_has_failed(&sim), !passes_of_waiter[_i].is_fair);
+}
+
+LQ_TEST(detects_one_item_under_two_slots)
+{
+    struct sim_belief belief = {.limit = UINT16_MAX, .until_us = 9};
+    static const enum sim_pool_kind kinds[] = {SIM_POOL_LETTERS, SIM_POOL_FORKED, SIM_POOL_SWAPPED};
+    static const uint16_t slots[] = {0, 2, 1};
+    for (size_t i = 0; i < 3; i++) {
+        belief.acquire = belief.token = i + 1;
+        belief.pool = (struct sim_pool){sim_pool_digest(kinds[i], 3), 3};
+        belief.slots = (struct sim_slots){1, {slots[i]}};
+        ck_assert_int_eq(sim_store_believe(&checks->store, 3, &belief, 1) != NULL, i == 2);
+    }
+}
+
+/* The acquire is sent before the confirmation (0), after it (1), or also after the lifting (2). */
+LQ_LOOP_TEST(detects_grant_of_what_is_reserved, 0, 3)
+{
+    struct sim_reservation_change change = {.key = 3};
+    struct lq_command reserve = command_of(LQ_COMMAND_RESERVE, 0, 0);
+    uint64_t id;
+    sim_checks_reservation_sent(checks, &change);
+    open_origin();
+    ck_assert(sim_model_apply(&checks->model, &reserve, &(struct lq_stamp){.time_ms = LQ_NEVER}) ==
+              NULL);
+    sim_reservations_command(checks, &reserve);
+    sim_checks_reservation_result(checks, &change, LQ_RESERVATION_CHANGED);
+    sim.now_us += _i > 0;
+    if (_i == 2) {
+        change.is_lift = true;
+        sim_checks_reservation_sent(checks, &change);
+    }
+    id = send(LQ_OP_ACQUIRE, 1, 0);
+    sim_checks_grant_slot(checks, id, &(struct lq_frame){.op = LQ_OP_ACQUIRE});
+    if (_i != 1) {
+        passes();
+        sim_checks_reservation_result(checks, &change, LQ_RESERVATION_UNCHANGED);
+    }
+    fails(_i == 1 ? "which is reserved" : "was not committed");
+}
+
+/* One release grants only some of the waiting readers, and no ADMIT follows. */
+LQ_TEST(detects_waiter_that_could_be_granted)
+{
+    (void)hold(1);
+    for (uint64_t owner = 2; owner <= 2 + LQ_ADMIT_INLINE; owner++) {
+        struct lq_command reader = command_of(LQ_COMMAND_ACQUIRE, owner, 0);
+        reader.limit = UINT16_MAX;
+        (void)send(LQ_OP_ACQUIRE, owner, 0);
+        apply(reader);
+    }
+    apply(command_of(LQ_COMMAND_RELEASE, 0, 1));
+    keep_committing(2500, 500);
+    passes();
+    keep_committing(500, 500);
+    fails("progress: key 3 has had a waiter");
 }
 
 /* The token was released before the check (0), or still holds its key (1). */

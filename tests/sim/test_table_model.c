@@ -1,17 +1,20 @@
 /* Compares the lock table with the simulator's reference model (sim_reference_model.h) over long random
  * sequences of all commands (table_gen.h). Each sequence, called a history, starts at feature level
- * 1 and moves to levels 2, 3 and 4. After each command, every outcome, count, holder and deadline
- * must match.
+ * 1 and moves to each further level. After each command, every outcome, count, holder, deadline,
+ * list and reservation must match, and the true lists of a key's users must agree.
  *
  * Two tables with different hash secrets get the same commands and must have equal digests. The
  * second table is periodically rebuilt from a snapshot of the first. To be meaningful, the run must
  * produce every kind of outcome and reach every limit of the table.
  *
- * LQ_OPS sets the number of commands, and LQ_SEED sets the seed. */
+ * LQ_OPS sets the number of commands, and LQ_SEED sets the seed. In a planted build, LQ_PLANT enables
+ * a mutant. */
 #include "fast_assert.h"
 #include "lq_feature_level.h"
 #include "lq_heap.h"
+#include "lq_planted_faults.h"
 #include "lq_snapshot.h"
+#include "lq_table_pools.h"
 #include "table_gen.h"
 
 #include <stdio.h>
@@ -41,10 +44,10 @@
 #define CONTINUE  5
 
 /* The values of enum sim_model_limit, after SIM_LIMIT_NONE. */
-static const char *const limit_names[] = {"the lock quota",    "keys",
-                                          "waiters of a key",  "waiters",
-                                          "bytes of a key",    "bytes of a shared holder",
-                                          "bytes of a waiter", "pools"};
+static const char *const limit_names[] = {
+    "the lock quota",    "keys",           "waiters of a key",
+    "waiters",           "bytes of a key", "bytes of a shared holder",
+    "bytes of a waiter", "pools",          "unknown lists"};
 #define N_LIMITS (sizeof limit_names / sizeof *limit_names)
 _Static_assert(N_LIMITS == SIM_N_LIMITS - 1, "every limit has a name");
 
@@ -52,7 +55,9 @@ struct run {
     struct table_gen gen;
     struct lq_table *tables[2];
     struct lq_outcomes outcomes[2];
-    uint64_t seen[LQ_OUTCOME_ABANDONED + 1];
+    uint64_t seen[LQ_OUTCOME_RESERVATION + 1];
+    uint64_t reservation_results[LQ_RESERVATION_OTHER_POOL + 1];
+    uint64_t n_passed; /* grants that passed an earlier waiter */
     uint64_t limits_hit[N_LIMITS];
     uint64_t n_shared; /* commands that left their key with more than one holder */
     uint64_t n_ended;  /* commands that left their key with ended holders */
@@ -206,7 +211,7 @@ static void check_all_due(const struct run *run, const struct lq_table *table)
 }
 
 /* Returns true if the table's bytes equal the model's, and are NULL if empty. */
-static bool is_same(const uint8_t *actual, size_t actual_len, const uint8_t *expected, size_t len)
+static bool is_same(const void *actual, size_t actual_len, const void *expected, size_t len)
 {
     return actual_len == len && (len == 0 ? actual == NULL : memcmp(actual, expected, len) == 0);
 }
@@ -226,6 +231,7 @@ static void check_waiters(const struct run *run, const struct lq_table *table, s
     LQ_FAST_ASSERT(n == lock->n_waiters);
     for (size_t i = 0; i < n; i++) {
         const struct sim_model_name *name = name_at(run, lock->waiters[i].name);
+        LQ_FAST_ASSERT(actual[i].count == lock->waiters[i].count);
         LQ_FAST_ASSERT(is_same(actual[i].name, actual[i].name_len, name->text, name->len));
         LQ_FAST_ASSERT(is_same(actual[i].value, actual[i].value_len, name->value, name->value_len));
     }
@@ -242,7 +248,9 @@ static void check_holders(const struct run *run, const struct lq_table *table, s
         LQ_FAST_ASSERT(
             lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key], i, &actual));
         LQ_FAST_ASSERT(actual.limit == sim_model_limit(lock) && actual.token == expected->token);
-        LQ_FAST_ASSERT(actual.slot == expected->slot);
+        LQ_FAST_ASSERT(actual.slot == sim_slots_lowest(&expected->slots));
+        LQ_FAST_ASSERT(is_same(actual.slots, actual.n_slots * sizeof *actual.slots,
+                               expected->slots.at, expected->slots.n * sizeof *actual.slots));
         LQ_FAST_ASSERT(actual.granted_ms == expected->granted_ms &&
                        actual.end_ms == expected->end_ms);
         LQ_FAST_ASSERT(is_same(actual.name, actual.name_len, name->text, name->len));
@@ -251,6 +259,74 @@ static void check_holders(const struct run *run, const struct lq_table *table, s
     LQ_FAST_ASSERT(!lq_table_holder(table, run->gen.keys[key], run->gen.key_len[key],
                                     lock->n_holders, &actual));
     LQ_FAST_ASSERT(actual.n_holders == lock->n_holders && actual.n_waiters == lock->n_waiters);
+}
+
+static void check_reservations(const struct run *run, const struct lq_table *table, size_t key)
+{
+    const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
+    const uint8_t *name = run->gen.keys[key];
+    size_t len = run->gen.key_len[key];
+    for (size_t i = 0; i < lock->n_reservations; i++) {
+        const struct sim_model_reservation *expected = &lock->reservations[i];
+        const struct lq_reservation *actual = lq_table_reservation(table, name, len, i);
+        LQ_FAST_ASSERT(actual != NULL && actual->slot == expected->slot);
+        LQ_FAST_ASSERT(actual->pool == expected->pool.digest &&
+                       actual->size == expected->pool.size);
+        LQ_FAST_ASSERT(actual->since_ms == expected->since_ms &&
+                       actual->wall_ms == expected->wall_ms);
+        LQ_FAST_ASSERT(sim_item_equals(&expected->item, actual->item, actual->item_len));
+        LQ_FAST_ASSERT(sim_item_equals(&expected->name, actual->name, actual->name_len));
+        LQ_FAST_ASSERT(sim_item_equals(&expected->reason, actual->reason, actual->reason_len));
+    }
+    LQ_FAST_ASSERT(lq_table_reservation(table, name, len, lock->n_reservations) == NULL);
+}
+
+/* The table must show the true items of the pool in use if it knows them, and otherwise none. */
+static void check_pool(const struct run *run, const struct lq_table *table, size_t key)
+{
+    const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
+    struct lq_pool_view actual = lq_table_pool(table, run->gen.keys[key], run->gen.key_len[key]);
+    struct sim_pool largest = sim_model_largest_pool(lock);
+    const uint8_t *list = lock->list;
+    uint16_t len = lock->list_len;
+    size_t n_slots = 0;
+    if (largest.digest != 0) {
+        list = sim_pool_list(largest.digest, largest.size, &len);
+        len = sim_model_knows(lock, largest) ? len : 0;
+    }
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        n_slots += lock->holders[i].slots.n;
+    }
+    LQ_FAST_ASSERT(actual.is_in_use == (largest.digest != 0));
+    LQ_FAST_ASSERT(actual.size == (actual.is_in_use ? largest.size : lock->list_size));
+    LQ_FAST_ASSERT(is_same(actual.list, actual.list_len, list, len));
+    LQ_FAST_ASSERT(actual.n_slots_held == n_slots && actual.n_reservations == lock->n_reservations);
+}
+
+/* Checks what the rules for agreement are for: by the lists that the clients really have, a slot
+ * means the same item to all users of the key. It does if each has a prefix of the largest. */
+static void check_true_lists(const struct sim_model_lock *lock)
+{
+    struct sim_pool largest = sim_model_largest_pool(lock);
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        const struct sim_model_holder *user = &lock->holders[i];
+        LQ_FAST_ASSERT(user->pool == 0 ||
+                       sim_pools_agree(user->pool, user->limit, largest.digest, largest.size));
+    }
+    for (size_t i = 0; i < lock->n_waiters; i++) {
+        const struct sim_model_waiter *user = &lock->waiters[i];
+        LQ_FAST_ASSERT(user->pool == 0 ||
+                       sim_pools_agree(user->pool, user->limit, largest.digest, largest.size));
+    }
+    for (size_t i = 0; i < lock->n_reservations; i++) {
+        const struct sim_model_reservation *user = &lock->reservations[i];
+        if (user->slot != LQ_NO_SLOT) {
+            struct sim_item item = sim_pool_item(largest.digest, largest.size, user->slot);
+            LQ_FAST_ASSERT(
+                sim_pools_agree(user->pool.digest, user->pool.size, largest.digest, largest.size));
+            LQ_FAST_ASSERT(sim_item_equals(&item, user->item.text, user->item.len));
+        }
+    }
 }
 
 static void count_admit(void *context, const struct lq_command *admit)
@@ -265,10 +341,11 @@ static void check_admit(const struct run *run, const struct lq_table *table)
     struct lq_command admit;
     size_t n = 0, n_all = 0;
     for (size_t key = 0; key < TABLE_GEN_KEYS; key++) {
-        n += sim_model_admits(table_gen_lock(&run->gen, key));
+        n += sim_model_admits(&run->gen.model, table_gen_lock(&run->gen, key));
     }
     LQ_FAST_ASSERT(lq_table_admit(table, &admit) == (n > 0));
-    LQ_FAST_ASSERT(n == 0 || sim_model_admits(table_gen_lock(&run->gen, key_at(run, &admit))));
+    LQ_FAST_ASSERT(n == 0 || sim_model_admits(&run->gen.model,
+                                              table_gen_lock(&run->gen, key_at(run, &admit))));
     LQ_FAST_ASSERT(lq_table_admit_all(table, count_admit, &n_all) == n_all && n_all <= n);
     LQ_FAST_ASSERT(n == 0 || (n_all > 0 && run->gen.model.is_level_2));
 }
@@ -277,6 +354,7 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
 {
     uint64_t digest = lq_table_digest(run->tables[0]);
     LQ_FAST_ASSERT(digest == lq_table_digest(run->tables[1]));
+    check_true_lists(table_gen_lock(&run->gen, key));
     for (int i = 0; i < 2; i++) {
         check_outcomes(run, &run->outcomes[i]);
         check_counts(run, run->tables[i]);
@@ -284,6 +362,8 @@ static void check_all(const struct run *run, size_t key, uint64_t op)
         check_due(run, run->tables[i], LQ_LEASES_CONTENDED);
         check_key_due(run, run->tables[i], key);
         check_holders(run, run->tables[i], key);
+        check_pool(run, run->tables[i], key);
+        check_reservations(run, run->tables[i], key);
         check_admit(run, run->tables[i]);
         if (op % RECOMPUTE == 0) {
             check_all_due(run, run->tables[i]);
@@ -300,16 +380,22 @@ static void count_seen(struct run *run, size_t key)
     const struct sim_model *model = &run->gen.model;
     for (size_t i = 0; i < model->n_outcomes; i++) {
         run->seen[model->outcomes[i].kind]++;
+        if (model->outcomes[i].kind == LQ_OUTCOME_RESERVATION) {
+            run->reservation_results[model->outcomes[i].cause]++;
+        }
     }
     for (size_t i = 0; i < model->n_facts; i++) {
-        const struct sim_model_lock *lock = table_gen_lock(&run->gen, key);
-        if (model->facts[i].kind == SIM_FACT_QUEUED &&
-            model->facts[i].arrival < lock->waiters[lock->n_waiters - 1].arrival) {
+        const struct sim_fact *fact = &model->facts[i];
+        const struct sim_model_lock *lock = &model->locks[fact->key];
+        run->n_passed += fact->kind == SIM_FACT_GRANTED && lock->n_waiters > 0 &&
+                         lock->waiters[0].arrival < fact->arrival;
+        if (fact->kind == SIM_FACT_QUEUED && lock->n_waiters > 0 &&
+            fact->arrival < lock->waiters[lock->n_waiters - 1].arrival) {
             run->n_returned++;
             run->n_returned_in_snapshot += run->snapshot != NULL;
         }
-        for (size_t at = 0; at < lock->n_ended && model->facts[i].has_slot; at++) {
-            run->n_reused += lock->ended[at].slot == model->facts[i].slot;
+        for (size_t at = 0; at < lock->n_ended && fact->slots.n > 0; at++) {
+            run->n_reused += sim_slots_include(&lock->ended[at].slots, fact->slots.at[0]);
         }
     }
     if (model->busy != SIM_LIMIT_NONE) {
@@ -396,7 +482,7 @@ static void step(struct run *run, uint64_t op)
 /* Runs one history of `n_ops` commands, starting from empty tables. */
 static void run_history(struct run *run, uint64_t n_ops)
 {
-    uint64_t raised_at = 1000 + lq_rand_below(&run->gen.rand, HISTORY / 4);
+    uint64_t raised_at = 1000 + lq_rand_below(&run->gen.rand, HISTORY / 8);
     uint8_t level = 1;
     for (int i = 0; i < 2; i++) {
         uint8_t secret[16];
@@ -407,7 +493,7 @@ static void run_history(struct run *run, uint64_t n_ops)
         step(run, op);
         if (op == raised_at && level < LQ_LEVEL_MAX) {
             raise(run, ++level);
-            raised_at += HISTORY / 5;
+            raised_at += HISTORY / 7;
         }
     }
     abandon_snapshot(run);
@@ -423,12 +509,13 @@ static void print_coverage(const struct run *run, uint64_t n_ops)
         "%llu commands, %llu of them left several holders, %llu ended holders; outcomes by kind:",
         (unsigned long long)n_ops, (unsigned long long)run->n_shared,
         (unsigned long long)run->n_ended);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_ABANDONED; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_RESERVATION; kind++) {
         printf(" %llu", (unsigned long long)run->seen[kind]);
     }
     for (size_t i = 0; i < N_LIMITS; i++) {
         printf("; busy for %s: %llu", limit_names[i], (unsigned long long)run->limits_hit[i]);
     }
+    printf("; %llu grants passed a waiter", (unsigned long long)run->n_passed);
     printf("; %llu slots of ended holders reused", (unsigned long long)run->n_reused);
     printf("; %llu waiters returned, %llu during a snapshot\n", (unsigned long long)run->n_returned,
            (unsigned long long)run->n_returned_in_snapshot);
@@ -441,6 +528,9 @@ LQ_TEST(table_matches_reference_model)
 {
     uint64_t n_ops = lq_test_number("LQ_OPS", OPS_DEFAULT), seed = lq_test_seed();
     static struct run run;
+#ifdef LOQUET_PLANTED
+    lq_planted = (int)lq_test_number("LQ_PLANT", 0);
+#endif
     lq_outcomes_init(&run.outcomes[0]);
     lq_outcomes_init(&run.outcomes[1]);
     for (uint64_t done = 0; done < n_ops; done += HISTORY) {
@@ -448,7 +538,7 @@ LQ_TEST(table_matches_reference_model)
         run_history(&run, n_ops - done < HISTORY ? n_ops - done : HISTORY);
     }
     print_coverage(&run, n_ops);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_ABANDONED && n_ops >= OPS_DEFAULT / 10; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_RESERVATION && n_ops >= OPS_DEFAULT / 10; kind++) {
         /* The model has no quarantine. */
         ck_assert_msg(run.seen[kind] > 0 || kind == LQ_OUTCOME_QUARANTINED,
                       "outcome %zu never occurred", kind);
@@ -456,6 +546,10 @@ LQ_TEST(table_matches_reference_model)
     for (size_t i = 0; i < N_LIMITS && n_ops >= OPS_DEFAULT / 10; i++) {
         ck_assert_msg(run.limits_hit[i] > 0, "the limit on %s was never reached", limit_names[i]);
     }
+    for (size_t i = 0; i <= LQ_RESERVATION_OTHER_POOL && n_ops >= OPS_DEFAULT / 2; i++) {
+        ck_assert_msg(run.reservation_results[i] > 0, "reservation result %zu never occurred", i);
+    }
+    ck_assert(run.n_passed > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_returned_in_snapshot > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_reused > 0 || n_ops < OPS_DEFAULT / 2);
     ck_assert(run.n_ended > 0 || n_ops < OPS_DEFAULT / 10);
