@@ -398,8 +398,20 @@ uint8_t lq_table_level(const struct lq_table *table)
     return table->level;
 }
 
+/* Level 4 accepts one digest with several limits, and level 5 may grant a waiter that they held up. */
+static void reindex_pools(struct lq_table *table)
+{
+    for (struct lq_list *at = table->queues.next; at != &table->queues; at = at->next) {
+        struct lq_lock *lock = LQ_CONTAINER(at, struct lq_queue, in_queues)->lock;
+        if (lock->may_have_pool) {
+            lq_queue_reindex(table, lock);
+        }
+    }
+}
+
 void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *entry)
 {
+    bool adds_lists = table->level < LQ_LIST_LEVEL && entry->level >= LQ_LIST_LEVEL;
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {
         /* `entry` may request a quarantine (a period without grants). Only a new cluster makes that
@@ -414,4 +426,7 @@ void lq_table_raise_level(struct lq_table *table, const struct lq_level_entry *e
     }
     table->level = entry->level;
     table->last_token = entry->token > table->last_token ? entry->token : table->last_token;
+    if (adds_lists) {
+        reindex_pools(table);
+    }
 }
