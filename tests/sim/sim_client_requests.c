@@ -299,13 +299,26 @@ bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct s
     return true;
 }
 
+/* Returns whether to ask for a reservation. No response repeats that, so all of a key's pending
+ * queries ask for the same. */
+static bool draw_kind(struct sim_client *client, uint32_t key)
+{
+    for (size_t i = 0; i < client->link->n_pending; i++) {
+        const struct sim_pending *pending = &client->link->pending[i];
+        if (pending->frame_op == LQ_OP_DETAILS && pending->key == key) {
+            return pending->wants_reservation;
+        }
+    }
+    return chance(client, 30);
+}
+
 void sim_client_query_who(struct sim_client *client, uint32_t key)
 {
     struct sim_pending request = {.op = LQ_OP_WHO, .key = key};
     if (sim_client_uses_level_2(client, client->link)) {
         if (client->link->level >= LQ_LIST_LEVEL && chance(client, 70)) {
             request.frame_op = LQ_OP_DETAILS;
-            request.wants_reservation = chance(client, 30);
+            request.wants_reservation = draw_kind(client, key);
         }
         request.is_invalid = chance(client, INVALID_PERCENT);
         request.index = (uint16_t)(request.is_invalid   ? LQ_HOLDER_INDEX_MAX + 1

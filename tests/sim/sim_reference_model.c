@@ -239,11 +239,14 @@ static void expire(struct sim_model *model, struct sim_model_lock *lock,
 static void change_reservation(struct sim_model *model, struct sim_model_lock *lock,
                                const struct lq_command *command)
 {
+    size_t n_before = lock->n_reservations;
     enum lq_reservation_result result = command->type == LQ_COMMAND_RESERVE
                                             ? sim_model_reserve(model, lock, command)
                                             : sim_model_unreserve(lock, command);
     sim_model_outcome(model, LQ_OUTCOME_RESERVATION, command->origin, command->seq)->cause = result;
-    sim_model_admit(model, lock, LQ_ADMIT_INLINE);
+    if (lock->n_reservations != n_before) {
+        sim_model_admit(model, lock, LQ_ADMIT_INLINE);
+    }
 }
 
 static void from_origin(struct sim_model *model, struct sim_model_lock *lock,

@@ -201,7 +201,4 @@ void sim_model_acquire(struct sim_model *model, struct sim_model_lock *lock,
     if (!decide(model, lock, &waiter, command, limits) && earlier.arrival != 0) {
         sim_model_record(model, lock, &command->claim, earlier.arrival);
     }
-    if (earlier.waiter != NULL && model->is_level_5) {
-        sim_model_admit(model, lock, LQ_ADMIT_INLINE);
-    }
 }

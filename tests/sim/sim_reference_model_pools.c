@@ -10,26 +10,33 @@
 
 /* ---- Lists. */
 
-static void keep_larger(struct sim_pool *largest, uint64_t digest, uint16_t size)
+static void keep_larger(struct sim_pool *largest, struct sim_pool pool, uint16_t size_max)
 {
-    if (digest != 0 && size > largest->size) {
-        *largest = (struct sim_pool){digest, size};
+    if (pool.digest != 0 && pool.size > largest->size && pool.size <= size_max) {
+        *largest = pool;
     }
+}
+
+static struct sim_pool largest_up_to(const struct sim_model_lock *lock, uint16_t size_max)
+{
+    struct sim_pool largest = {0};
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        keep_larger(&largest, (struct sim_pool){lock->holders[i].pool, lock->holders[i].limit},
+                    size_max);
+    }
+    for (size_t i = 0; i < lock->n_waiters; i++) {
+        keep_larger(&largest, (struct sim_pool){lock->waiters[i].pool, lock->waiters[i].limit},
+                    size_max);
+    }
+    for (size_t i = 0; i < lock->n_reservations; i++) {
+        keep_larger(&largest, lock->reservations[i].pool, size_max);
+    }
+    return largest;
 }
 
 struct sim_pool sim_model_largest_pool(const struct sim_model_lock *lock)
 {
-    struct sim_pool largest = {0};
-    for (size_t i = 0; i < lock->n_holders; i++) {
-        keep_larger(&largest, lock->holders[i].pool, lock->holders[i].limit);
-    }
-    for (size_t i = 0; i < lock->n_waiters; i++) {
-        keep_larger(&largest, lock->waiters[i].pool, lock->waiters[i].limit);
-    }
-    for (size_t i = 0; i < lock->n_reservations; i++) {
-        keep_larger(&largest, lock->reservations[i].pool.digest, lock->reservations[i].pool.size);
-    }
-    return largest;
+    return largest_up_to(lock, UINT16_MAX);
 }
 
 static bool is_size(struct sim_pool pool)
@@ -48,11 +55,15 @@ bool sim_model_agrees(const struct sim_model *model, const struct sim_model_lock
 {
     struct sim_pool own = {command->pool, command->limit};
     struct sim_pool largest = sim_model_largest_pool(lock);
-    if (own.digest == 0 || largest.digest == 0 || own.digest == largest.digest) {
+    struct sim_pool nearest = largest_up_to(lock, own.size);
+    if (own.digest == 0 || largest.digest == 0) {
         return true;
     }
     if (!model->is_level_5) {
-        return false;
+        return own.digest == largest.digest;
+    }
+    if (nearest.size == own.size) {
+        return own.digest == nearest.digest;
     }
     if (command->list_len > 0 && own.size > largest.size) {
         return lq_pool_list_digest(command->list, command->list_len, largest.size) ==

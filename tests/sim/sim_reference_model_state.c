@@ -309,11 +309,20 @@ void sim_model_leave(struct sim_model *model, struct sim_model_lock *lock, size_
     count_key(model, lock);
 }
 
+/* Drops the waiter at `at`, and those of its origin that directly follow it. */
+static void drop_run(struct sim_model *model, struct sim_model_lock *lock, size_t at)
+{
+    uint32_t node = lock->waiters[at].origin.node;
+    while (at < lock->n_waiters && lock->waiters[at].origin.node == node) {
+        sim_model_leave(model, lock, at, SIM_FACT_DROPPED);
+    }
+}
+
 /* Drops the waiters of closed origins from the head of the queue. */
 static void drop_closed(struct sim_model *model, struct sim_model_lock *lock)
 {
     while (lock->n_waiters > 0 && !model->nodes[lock->waiters[0].origin.node].is_open) {
-        sim_model_leave(model, lock, 0, SIM_FACT_DROPPED);
+        drop_run(model, lock, 0);
     }
 }
 
@@ -329,7 +338,7 @@ void sim_model_admit(struct sim_model *model, struct sim_model_lock *lock, size_
             remove_waiter(model, lock, at);
             sim_model_grant(model, lock, &next, &slots);
         } else {
-            sim_model_leave(model, lock, at, SIM_FACT_DROPPED);
+            drop_run(model, lock, at);
         }
         drop_closed(model, lock);
     }

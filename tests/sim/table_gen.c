@@ -66,7 +66,7 @@ void table_gen_limits(struct table_gen *gen)
                                                .overrides = overrides,
                                                .overrides_len = sizeof overrides - 1};
     }
-    switch (below(gen, 7)) {
+    switch (gen->is_crowded ? 5 : below(gen, 7)) {
     case 0:
         limits->keys = below(gen, gen->n_keys + 1);
         break;
@@ -337,7 +337,7 @@ static void draw_reservation(struct table_gen *gen, struct lq_command *command,
 static void draw_claimed(struct table_gen *gen, struct lq_command *command,
                          const struct sim_model_lock *lock)
 {
-    if (table_gen_chance(gen, gen->pool_percent)) {
+    if (table_gen_chance(gen, gen->is_crowded ? 98 : 60)) {
         draw_pool(gen, command);
     }
     draw_claim(gen, command, lock);
@@ -364,7 +364,7 @@ static void draw_request(struct table_gen *gen, struct lq_command *command,
     }
     if (command->type == LQ_COMMAND_ABANDON ||
         (command->type == LQ_COMMAND_ACQUIRE && gen->model.is_level_4 &&
-         table_gen_chance(gen, lq_later(75, gen->pool_percent)))) {
+         (gen->is_crowded || table_gen_chance(gen, 75)))) {
         draw_claimed(gen, command, lock);
     }
 }
@@ -373,6 +373,9 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
 {
     struct lq_command command = {.type = (uint8_t)draw_type(gen)};
     size_t key = below(gen, gen->n_keys);
+    if (gen->is_crowded && table_gen_chance(gen, 30)) {
+        command.type = LQ_COMMAND_ACQUIRE;
+    }
     draw_time(gen);
     *ret_key = key;
     command.key = gen->keys[key];
@@ -386,8 +389,8 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
     }
     draw_origin(gen, &command);
     if (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE) {
-        command.origin.incarnation +=
-            table_gen_chance(gen, 50) && command.type == LQ_COMMAND_ORIGIN_OPEN;
+        command.origin.incarnation += table_gen_chance(gen, gen->is_crowded ? 5 : 50) &&
+                                      command.type == LQ_COMMAND_ORIGIN_OPEN;
         command.seq = 0;
     } else if (lq_command_is_cancel(command.type)) {
         command.target = draw_target(gen, &command);
@@ -403,8 +406,7 @@ void table_gen_episode(struct table_gen *gen)
 {
     gen->n_keys = 1 + below(gen, TABLE_GEN_KEYS);
     gen->n_nodes = (uint32_t)(1 + below(gen, N_NODES));
-    /* Nobody passes a waiter without a pool, so some episodes have few of those, or none. */
-    gen->pool_percent = table_gen_chance(gen, 40) ? 60 : 94 + 6 * below(gen, 2);
+    gen->is_crowded = gen->model.is_level_5 && table_gen_chance(gen, 40);
     if (table_gen_chance(gen, 30)) {
         gen->pool_kind = (enum sim_pool_kind)below(gen, SIM_N_POOL_KINDS);
     }

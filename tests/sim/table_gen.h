@@ -20,7 +20,8 @@ struct table_gen {
     size_t n_keys; /* number of keys in use */
     uint32_t n_nodes;
     uint64_t last_claim;
-    uint64_t pool_percent;        /* how many acquires with a claim have a pool */
+    /* In this episode, queues grow and nearly all acquires have a pool, so that many pass a waiter. */
+    bool is_crowded;
     enum sim_pool_kind pool_kind; /* the usual one */
     char name[32];                /* client name of the latest command */
     struct sim_item item;         /* its item */
