@@ -29,7 +29,8 @@
  *     OUTCOMES       term u64, incarnation u64, through u64, outcomes u32,
  *                    then each: kind u8, lease u8, seq u64, token u64, stamp_ms u64
  *     OUTCOMES_2     like OUTCOMES, with lease_ms u32 instead of lease; needs feature level 2.
- *                    From level 4, an outcome with bit 7 of its kind set ends with slot u16, never 0
+ *                    From level 4, an outcome with bit 7 of its kind set ends with slot u16, never 0.
+ *                    The kinds 23 and 24 need level 5
  *     PING           nothing
  *     REMOVED        index u64
  *     DIGEST         index u64, digest u64

@@ -11,6 +11,7 @@
 #include "lq_snapshot.h"
 #include "lq_snapshot_load.h"
 #include "lq_startup_recovery_impl.h"
+#include "lq_table_pools.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -256,6 +257,7 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
         old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
     result->keys = lq_table_counts(old->table).keys;
     result->revocations = lq_table_revocations(old->table)->n;
+    result->reservations = lq_table_count_reservations(old->table);
     result->last_token = lq_table_counts(old->table).last_token;
     write_snapshot(result, old->table, options);
     write_segment(result, boot, options);

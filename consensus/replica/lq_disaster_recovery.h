@@ -73,6 +73,7 @@ struct lq_disaster_recovery {
     uint64_t keys;                  /* number of locks that stay held */
     uint64_t dropped;               /* number of waiters that were dropped */
     uint64_t revocations;           /* number of revocations that stay in force */
+    uint64_t reservations;          /* likewise */
     uint64_t last_token;            /* the new cluster's fencing tokens are all greater than this */
     uint8_t old_level;              /* the old cluster's feature level (lq_feature_level.h) */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */

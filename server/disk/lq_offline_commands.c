@@ -101,6 +101,22 @@ static void print_revocations(const struct lq_disaster_recovery *recovered, FILE
     }
 }
 
+static void print_reservations(const struct lq_disaster_recovery *recovered, FILE *out)
+{
+    if (recovered->old_level >= LQ_LIST_LEVEL) {
+        (void)fprintf(out,
+                      "Reservations in the recovered state: %" PRIu64
+                      ". WARNING: any later reservation is gone, and any that was lifted later is "
+                      "back. Check loquet locks, and repeat loquet reserve before the quarantine "
+                      "ends.\n",
+                      recovered->reservations);
+    } else {
+        (void)fputs("The recovered state has no reservations. If loquet reserve was used later, "
+                    "repeat it before the quarantine ends.\n",
+                    out);
+    }
+}
+
 static void print_probes(const struct lq_offline_options *options,
                          const struct lq_disaster_recovery *recovered, FILE *out)
 {
@@ -124,6 +140,7 @@ static void print_next_steps(const struct lq_offline_options *options,
 {
     print_quarantine(recovered, out);
     print_revocations(recovered, out);
+    print_reservations(recovered, out);
     print_probes(options, recovered, out);
     (void)fprintf(
         out,

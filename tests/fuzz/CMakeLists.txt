@@ -13,7 +13,7 @@ function(loquet_fuzz name library)
 endfunction()
 
 loquet_fuzz(frame lq_props -max_len=2200)
-loquet_fuzz(entry lq_protocol)
+loquet_fuzz(entry lq_table)
 loquet_fuzz(message lq_protocol)
 loquet_fuzz(revocation lq_protocol)
 loquet_fuzz(session lq_rig)

@@ -1,9 +1,10 @@
 /* Fuzzes the log entry decoder. It must not read out of bounds, and every accepted command must be
- * well formed and survive a round trip through the encoder. */
+ * well formed and survive a round trip through the encoder. The lock table aborts on a malformed one. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_holder_name.h"
 #include "lq_key.h"
+#include "lq_table.h"
 
 #include <string.h>
 
@@ -30,28 +31,54 @@ static void check_command(const struct lq_command *command)
              again.limit == command->limit && again.index == command->index &&
              again.pool == command->pool && again.name_len == command->name_len &&
              (again.name_len == 0 || memcmp(again.name, command->name, again.name_len) == 0));
-    LQ_CHECK(again.pool == 0 ||
+    LQ_CHECK(again.count == command->count && again.has_list == command->has_list &&
+             again.list_len == command->list_len && again.wall_ms == command->wall_ms);
+    LQ_CHECK(again.pool == 0 || again.type == LQ_COMMAND_RESERVE ||
              (lq_claim_is_valid(&again.claim) && commands.level >= LQ_POOL_LEVEL));
     LQ_CHECK(again.value_len == command->value_len && again.value_len <= LQ_VALUE_MAX);
-    LQ_CHECK(again.value_len == 0 || (again.type == LQ_COMMAND_ACQUIRE && commands.level >= 3 &&
-                                      memcmp(again.value, command->value, again.value_len) == 0));
+    LQ_CHECK(again.value_len == 0 ||
+             ((again.type == LQ_COMMAND_ACQUIRE || lq_command_is_reservation(again.type)) &&
+              commands.level >= 3 && memcmp(again.value, command->value, again.value_len) == 0));
     LQ_CHECK(lq_commands_next(&commands, &again) == LQ_COMMANDS_END);
     lq_buffer_done(&out);
 }
 
+/* Applies a client's command as the next of the only origin. */
+static void apply(struct lq_table *table, struct lq_command command, struct lq_outcomes *outcomes)
+{
+    static const struct lq_stamp stamp = {
+        .limits = {.keys = 100, .waiters_per_key = 100, .waiters = 100, .state_bytes = 1 << 20}};
+    struct lq_origin_state origin = {0};
+    (void)lq_table_origin(table, 1, &origin);
+    command.origin = (struct lq_origin_id){.node = 1, .incarnation = 1};
+    command.seq = lq_command_is_from_origin(command.type) ? origin.last_seq + 1 : 0;
+    outcomes->count = 0;
+    lq_table_apply(table, &command, &stamp, outcomes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
+    struct lq_table *table;
+    struct lq_outcomes outcomes;
     struct lq_commands commands;
     struct lq_command command;
     if (!lq_entry_open(&commands, bytes, len)) {
         return 0;
     }
+    table = lq_table_new_standalone((const uint8_t[16]){0}, 1);
+    lq_outcomes_init(&outcomes);
+    apply(table, (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN}, &outcomes);
     while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE) {
         check_command(&command);
+        if (lq_command_is_from_origin(command.type)) {
+            apply(table, command, &outcomes);
+        }
         if (command.name_len > 0) {
             (void)lq_quota_of(&commands.stamp.limits.lock_quota, command.name,
                               lq_name_known_len(command.name, command.name_len));
         }
     }
+    lq_outcomes_done(&outcomes);
+    lq_table_free(table);
     return 0;
 }

@@ -8,6 +8,7 @@
 #include "fuzz_input.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
+#include "lq_pool_digest.h"
 #include "session_checker.h"
 
 #include <stdio.h>
@@ -32,6 +33,7 @@ enum event {
     EVENT_STOP,
     EVENT_SHARED, /* four bytes select a request for send_shared() */
     EVENT_WATCH,  /* two bytes select a WATCH or UNWATCH request */
+    EVENT_POOL,   /* three bytes select a POOL or DETAILS request */
     N_EVENTS,
 };
 
@@ -145,6 +147,31 @@ static void send_watch(struct input *input, struct lq_rig_client *client)
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
 
+/* The pool is a size, or a prefix of one of two lists. */
+static void send_pool(struct input *input, struct lq_rig_client *client)
+{
+    uint8_t bytes[LQ_SHORT_FRAME_MAX], pool = take(input), terms = take(input),
+                                       number = take(input);
+    struct lq_frame frame = {.op = terms >= 224 ? LQ_OP_DETAILS : LQ_OP_POOL,
+                             .kind = terms % 3,
+                             .index = number % 4,
+                             .wait_ms = 1500 * (uint32_t)(terms % 2),
+                             .lease_ms = 1000,
+                             .count = terms / 2 % 4,
+                             .claim = {{1 + terms / 8 % 8}, 1 + (uint32_t)number % 3},
+                             .limit = (uint16_t)(1 + pool % 4),
+                             .has_list = pool / 4 % 2,
+                             .list =
+                                 (const uint8_t *)(pool / 8 % 2 ? "a\nb\nc\nd\n" : "a\nx\ny\nz\n"),
+                             .owner = number,
+                             .key = (const uint8_t *)"k",
+                             .key_len = 1};
+    frame.list_len = pool / 16 % 2 ? 2 * frame.limit : 0;
+    frame.pool = pool >= 192 ? lq_pool_size_digest(frame.limit)
+                             : lq_pool_list_digest(frame.list, 8, frame.limit);
+    lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
+}
+
 static void set_window(struct input *input, struct lq_rig_client *client)
 {
     uint8_t len = take(input);
@@ -170,6 +197,9 @@ static void play_event(struct play *play)
         break;
     case EVENT_WATCH:
         send_watch(&play->input, *client);
+        break;
+    case EVENT_POOL:
+        send_pool(&play->input, *client);
         break;
     case EVENT_WINDOW:
         set_window(&play->input, *client);

@@ -585,6 +585,15 @@ class Connection:
         self.send(claim_frame(key, owner, claim, **fields))
         return self.match(lambda a: a.op in "AGTBFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
 
+    def take(self, key, owner, claim, pool, **fields):
+        """An attempt of a claim in a pool, with the fields of pool_frame()."""
+        self.send(pool_frame(key, owner, claim, pool, **fields))
+        return self.match(lambda a: a.op in "JMTBFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))
+
+    def details(self, key, index=0, kind=0):
+        self.send(details_frame(key, index, kind))
+        return self.match(lambda a: a.op in "YFE" and (a.op == "E" or (a.index, a.key) == (index, key)))
+
     def check(self, key, token, owner=0x636865636B):
         self.send(check_frame(key, token, owner))
         return self.match(lambda a: a.op in "HFE" and (a.op == "E" or (a.owner, a.key) == (owner, key)))

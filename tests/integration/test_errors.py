@@ -41,7 +41,7 @@ class Causes(LoquetCase):
 
     def test_unknown_op(self):
         for byte in range(256):
-            if byte not in b"ARKCPISLWXVOUQZH":
+            if byte not in b"ARKCPISLWXVOUQZHJY":
                 with self.subTest(byte=byte):
                     self.assertError(bytes((byte,)), lqwire.ERROR_UNKNOWN_OP)
 

@@ -73,6 +73,31 @@ class Pools(PoolCase):
         self.assertEqual(c.check(key, unseen).held, 0)
 
 
+class Lists(PoolCase):
+    def ask(self, connection, key, pool, **fields):
+        return connection.take(key, self.owner(), self.random.randbytes(16), pool, **fields)
+
+    def test_a_longer_list_joins_a_holder_that_sent_only_its_digest(self):
+        (old, new), key, longer = self.connect_many(2), self.key(), (*GPUS, b"gpu3")
+        self.take(old, key, 0)
+        self.assertEqual(self.ask(new, key, longer, sends_list=False).code, lqwire.REASON_NEEDS_LIST)
+        self.assertEqual(self.ask(new, key, longer, count=3).slots, (1, 2, 3))
+        self.assertEqual([old.details(key, index).items for index in (0, 1)], [longer[:1], longer[1:]])
+        answer = self.ask(new, key, (b"gpu0", b"GPU-1"), wait_ms=LONG_MS)
+        self.assertEqual(answer.op, "M")
+        self.assertRegex(answer.text, b"GPU-1.*gpu1")
+
+    def test_the_longest_frames_fit(self):
+        c, key, items = self.connect(), self.key().ljust(1024, b"k"), tuple(b"%0255d" % i for i in range(64))
+        self.assertEqual(self.ask(c, key, items, count=64, value=b"v" * 1024).slots, tuple(range(64)))
+        self.assertEqual(c.details(key).items, items)
+
+    def test_a_longer_list_is_an_error(self):
+        c = self.connect()
+        c.send(lqwire.pool_frame(b"k", 1, b"c" * 16, 1)[:49] + (16385).to_bytes(2, "big") + bytes(2))
+        self.assertEqual(c.receive().code, lqwire.ERROR_VALUE_TOO_LONG)
+
+
 class Checks(PoolCase):
     def assertDoesNotHold(self, connection, key, token):
         self.assertEqual(connection.check(key, token, 1), lqwire.Answer("H", owner=1, held=0, left=0, slot=lqwire.NO_SLOT, key=key))

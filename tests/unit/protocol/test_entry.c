@@ -470,3 +470,93 @@ LQ_TEST(a_pool_needs_a_claim_and_a_digest)
     ck_assert_uint_eq(level_of(&out), 0);
     lq_buffer_done(&out);
 }
+
+/* ---- Lists, counts and reservations. */
+
+#define TEXT(member, text) .member = (const uint8_t *)(text), .member##_len = sizeof(text) - 1
+#define GPUS               .pool = UINT64_C(0x9bde52d414ebf979), .limit = 3
+#define SIZE_3             .pool = UINT64_C(0x08328507b4eb6ad4), .limit = 3
+#define LIST               TEXT(list, "gpu0\ngpu1\ngpu2\n")
+#define ACQUIRE            .type = LQ_COMMAND_ACQUIRE, .lease_ms = 1000, .claim = {{1}, 2}, TEXT(key, "k")
+#define RESERVE            .type = LQ_COMMAND_RESERVE, .wall_ms = 7, TEXT(reason, "why"), TEXT(key, "k")
+#define UNRESERVE          .type = LQ_COMMAND_UNRESERVE, TEXT(key, "k")
+
+#define BYTES(text) (text), sizeof(text) - 1
+#define ACQUIRE_BYTES                                                                              \
+    "\0\0\0\0\0\0\x03\xe8\0\3\0\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\2"
+#define GPUS_BYTES "\x9b\xde\x52\xd4\x14\xeb\xf9\x79"
+#define LIST_BYTES "\0\x0fgpu0\ngpu1\ngpu2\n"
+
+static struct lq_buffer segment_with(const struct lq_command *command)
+{
+    struct lq_buffer out = {0};
+    struct lq_segment_writer at = lq_segment_begin(&out, LQ_SEGMENT_ORIGIN, origin, 1);
+    lq_segment_add(&out, &at, command);
+    return out;
+}
+
+static const struct {
+    struct lq_command command;
+    const char *bytes;
+    size_t len;
+} level_5[] = {
+    {{ACQUIRE, GPUS, .count = 2}, BYTES("\x91" ACQUIRE_BYTES GPUS_BYTES "\2\0\0\0\0\0\1k")},
+    {{ACQUIRE, GPUS, .has_list = true, LIST, TEXT(value, "v")},
+     BYTES("\xd1" ACQUIRE_BYTES GPUS_BYTES "\0\1" LIST_BYTES "\0\0\1v\0\1k")},
+    {{RESERVE}, BYTES("\x10\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\3why\0\0\1k")},
+    {{RESERVE, GPUS, LIST, .index = 1, TEXT(name, "me"), TEXT(value, "gpu1")},
+     BYTES("\x10\0\0\0\0\0\0\0\7" GPUS_BYTES "\0\3\0\1" LIST_BYTES "\2me\3why\4gpu1\0\1k")},
+    {{UNRESERVE, TEXT(value, "gpu1")}, BYTES("\x11\0\4gpu1\0\1k")},
+};
+
+LQ_TABLE_TEST(the_commands_of_level_5_are_encoded_as_documented, level_5)
+{
+    struct lq_buffer out = segment_with(&level_5[_i].command), again;
+    struct lq_commands commands;
+    struct lq_command command;
+    ck_assert_uint_eq(out.len, LQ_SEGMENT_HEADER + level_5[_i].len);
+    ck_assert_mem_eq(out.bytes + LQ_SEGMENT_HEADER, level_5[_i].bytes, level_5[_i].len);
+    ck_assert(lq_segment_open(&commands, out.bytes, out.len));
+    ck_assert_int_eq(lq_commands_next(&commands, &command), LQ_COMMANDS_ONE);
+    ck_assert_uint_eq(commands.level, 5);
+    again = segment_with(&command);
+    ck_assert_mem_eq(again.bytes, out.bytes, out.len);
+    lq_buffer_done(&again);
+    lq_buffer_done(&out);
+}
+
+static const struct lq_command malformed[] = {
+    {ACQUIRE, GPUS, .count = 1},
+    {ACQUIRE, GPUS, .count = 4},
+    {ACQUIRE, .pool = 1, .limit = 99, .count = 65},
+    {ACQUIRE, GPUS, .count = 2, LIST},
+    {ACQUIRE, SIZE_3, .has_list = true, LIST},
+    {.type = LQ_COMMAND_RESERVE, TEXT(key, "k")},
+    {RESERVE, GPUS},
+    {RESERVE, LIST, TEXT(value, "gpu0")},
+    {RESERVE, .index = 1, TEXT(value, "gpu1")},
+    {RESERVE, GPUS, .index = 3, TEXT(value, "gpu3")},
+    {RESERVE, GPUS, LIST, TEXT(value, "gpu1")},
+    {RESERVE, SIZE_3, LIST, TEXT(value, "gpu0")},
+    {RESERVE, SIZE_3, .index = 1, TEXT(value, "01")},
+    {UNRESERVE, TEXT(value, "gpu\n")},
+};
+
+LQ_TABLE_TEST(a_malformed_pool_is_rejected, malformed)
+{
+    struct lq_buffer out = segment_with(&malformed[_i]);
+    ck_assert_uint_eq(level_of(&out), 0);
+    lq_buffer_done(&out);
+}
+
+LQ_TEST(the_longest_reservation_is_within_its_bound)
+{
+    static const uint8_t text[LQ_NAME_MAX];
+    struct lq_command command = {RESERVE, .name = text, .name_len = LQ_NAME_MAX};
+    struct lq_buffer out;
+    command.reason = text;
+    command.reason_len = LQ_NAME_MAX;
+    out = segment_with(&command);
+    ck_assert_uint_eq(out.len - LQ_SEGMENT_HEADER, LQ_COMMAND_BYTES(lq_command_len(&command)));
+    lq_buffer_done(&out);
+}

@@ -89,14 +89,14 @@ LQ_TEST(a_confirmed_grant_keeps_its_slot)
                          *client = lq_nodes_connect(&nodes, 2);
     lq_rig_send_text(first, "Q 0 30000 2 6 a1 #5 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_send_text(client, "Q 20000 30000 2 7 b1 #5 key");
+    lq_rig_send_text(client, "Q 20000 30000 2 7 b1 #5 key; J 20000 30000 2 8 c1 3 other");
     lq_nodes_advance(&nodes, 1);
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 500);
-    LQ_RECEIVES(client, "G 2 7 1 key");
-    ck_assert_uint_eq(n_renewed, 1);
+    LQ_RECEIVES(client, "G 2 7 1 key; J 3 8 0,1 other");
+    ck_assert_uint_eq(n_renewed, 2);
 }
 
 LQ_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
@@ -430,6 +430,20 @@ LQ_TEST(an_installed_snapshot_has_the_slots_and_the_pools_of_waiters)
     lq_rig_send_text(holder, "R 2 key");
     lq_nodes_advance(&nodes, 100);
     ck_assert_ptr_nonnull(strstr(lq_rig_recv_text(client), " 5 1 key"));
+}
+
+LQ_TEST(an_installed_snapshot_has_all_slots_of_a_grant)
+{
+    struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
+                         *client = lq_nodes_connect(&nodes, 2);
+    lq_rig_send_text(holder, "J 0 90000 1 1 a1 4 key");
+    lq_nodes_advance(&nodes, 50);
+    cut_inbound(true);
+    lq_rig_send_text(client, "J 0 90000 3 2 b1 4 key");
+    lq_nodes_advance(&nodes, 20);
+    log_much(holder);
+    heal_with_a_snapshot();
+    LQ_RECEIVES(client, "J 2 2 1,2,3 key");
 }
 
 /* A submitted command that never reached the leader is resent and applied. */

@@ -267,7 +267,7 @@ LQ_TEST(new_cluster_can_be_inspected)
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
     (void)snprintf(data_path, sizeof data_path, "%s", new_path);
     ck_assert_int_eq(inspect(false), 0);
-    assert_contains(output, "level: 4\n");
+    assert_contains(output, "level: 5\n");
     assert_contains(output, "held_keys: 2\n");
     assert_contains(output, "waiters: 0\n");
     assert_contains(output, "member: node 3, address three.example:7000, role voter\n");

@@ -5,6 +5,7 @@
  * LQ_OPS sets the number of actions, and LQ_SEED the seed. */
 #include "lq_frame.h"
 #include "lq_limits.h"
+#include "lq_pool_digest.h"
 #include "lq_test.h"
 #include "support/session_checker.h"
 
@@ -25,7 +26,7 @@
 /* Number of actions before the server is replaced by a new one. */
 #define EPISODE 400
 
-static const char ops[] = "ATBRKNPEIFWXDOZ";
+static const char ops[] = "ATBRKNPEIFWXDOZJMY";
 static const char *const keys[] = {
     "k", "j",
     ("a rather longer key, for the second size of request, which begins beyond "
@@ -38,6 +39,7 @@ struct run {
     struct lq_session_checker *watch;
     size_t n_clients; /* number of concurrent clients */
     uint64_t n_keys;
+    bool has_pools;
     uint64_t last_owner;
     uint64_t seen[256];
     uint64_t taken_back;
@@ -90,6 +92,7 @@ static void begin(struct run *run)
     struct lq_rig_options options = draw_options(run);
     run->n_clients = 1 + below(run, 6);
     run->n_keys = 1 + below(run, N_KEYS);
+    run->has_pools = chance(run, 50);
     run->rig = lq_rig_new(&options);
     run->watch = lq_session_checker_new(run->rig, options.hub.requests_max);
 }
@@ -142,27 +145,42 @@ static uint64_t draw_token(struct run *run, const char *key)
     return chance(run, 75) ? token : lq_rig_counts(run->rig).last_token + 1 - below(run, 4);
 }
 
+/* Most pools are prefixes of one list. */
+static void draw_pool(struct run *run, struct lq_frame *frame)
+{
+    frame->limit = (uint16_t)(1 + below(run, 4));
+    frame->count = (uint8_t)PICK(run, 0, 1, 1, 1, 2, 3);
+    frame->has_list = chance(run, 90);
+    frame->list = (const uint8_t *)(chance(run, 90) ? "a\nb\nc\nd\n" : "a\nx\nc\nc\n");
+    frame->list_len = chance(run, 50) ? 2 * frame->limit : 0;
+    frame->pool = lq_pool_list_digest(frame->list, 8, frame->limit);
+}
+
 static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
-    struct lq_frame frame = {.op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZH"[below(run, 25)],
-                             .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
-                             .value = (const uint8_t *)"value",
-                             .value_len = (uint16_t)below(run, 6),
-                             .wait_s = (uint8_t)PICK(run, 0, 1, 2, 3, 255),
-                             .lease_s = (uint8_t)PICK(run, 1, 1, 2, 3, 255),
-                             .wait_ms = (uint32_t)PICK(run, 0, 0, 1, 700, 2000, 300000, 86400001),
-                             .lease_ms =
-                                 (uint32_t)PICK(run, 0, 999, 1000, 1000, 1001, 2500, 300000),
-                             .limit = (uint16_t)PICK(run, 0, 1, 2, 2, 3, 65535, 65535),
-                             .index = (uint16_t)PICK(run, 0, 0, 1, 999, 1000),
-                             .owner = chance(run, 20) ? below(run, 4) : ++run->last_owner,
-                             .token = draw_token(run, key),
-                             .key = (const uint8_t *)key,
-                             .key_len = (uint16_t)strlen(key)};
+    struct lq_frame frame = {
+        .op = (uint8_t) "AAASSVRRRKLXCPPIWOOUQQQZHYJJJJ"[below(run, run->has_pools ? 30 : 26)],
+        .mode = (uint8_t)PICK(run, 0, 0, 0, 0, 1, 2, 3),
+        .value = (const uint8_t *)"value",
+        .value_len = (uint16_t)below(run, 6),
+        .wait_s = (uint8_t)PICK(run, 0, 1, 2, 3, 255),
+        .lease_s = (uint8_t)PICK(run, 1, 1, 2, 3, 255),
+        .wait_ms = (uint32_t)PICK(run, 0, 0, 1, 700, 2000, 300000, 86400001),
+        .lease_ms = (uint32_t)PICK(run, 0, 999, 1000, 1000, 1001, 2500, 300000),
+        .limit = (uint16_t)PICK(run, 0, 1, 2, 2, 3, 65535, 65535),
+        .index = (uint16_t)PICK(run, 0, 0, 1, 999, 1000),
+        .owner = chance(run, 20) ? below(run, 4) : ++run->last_owner,
+        .token = draw_token(run, key),
+        .key = (const uint8_t *)key,
+        .key_len = (uint16_t)strlen(key)};
     frame.claim.id[0] = (uint8_t)(run->last_owner / 8 - below(run, 3)); /* a recent claim */
     frame.claim.attempt = (uint32_t)PICK(run, 0, 1, 1, 1, 2, 2, 3);
-    frame.pool = PICK(run, 0, 0, 0, 1, 1, 1, 2);
+    frame.pool = run->has_pools ? PICK(run, 0, 0, 0, 1, 1, 1, 2) : 0;
+    frame.kind = (uint8_t)PICK(run, 0, 0, 1, 2);
+    if (frame.op == LQ_OP_POOL) {
+        draw_pool(run, &frame);
+    }
     if (frame.op == LQ_OP_CANCEL && chance(run, 90)) {
         frame.owner -= frame.owner > 4 ? below(run, 4) : 0;
     }

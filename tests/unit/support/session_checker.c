@@ -34,6 +34,7 @@ struct lq_session_checker {
         const struct lq_rig_client *client;
         size_t key_at;
         uint16_t key_len;
+        uint16_t pool_size; /* 0 without a pool */
         uint64_t order;
     } * granted; /* acquires granted in the current event loop iteration */
     size_t n_granted, cap_granted;
@@ -91,7 +92,26 @@ static void record_grant(struct lq_session_checker *watch, const struct watched 
     watch->granted[watch->n_granted].client = watched->client;
     watch->granted[watch->n_granted].key_at = request->key_at;
     watch->granted[watch->n_granted].key_len = request->frame.key_len;
+    watch->granted[watch->n_granted].pool_size = request->frame.pool != 0 ? request->limit : 0;
     watch->granted[watch->n_granted++].order = request->order;
+}
+
+/* Sets a bit for each slot of a grant. Returns false if the slots do not fit the request. */
+static bool read_slots(const struct lq_pending_request *request, const struct lq_frame *answer,
+                       uint64_t *slots)
+{
+    struct lq_reader reader = lq_reader_of(answer->slots, answer->slots_len);
+    size_t n = answer->op == LQ_OP_SLOT ? 1 : answer->slots_len / 2;
+    for (size_t i = 0, lowest = 0; i < n; i++) {
+        size_t slot = answer->op == LQ_OP_SLOT ? answer->slot : lq_read_u16(&reader);
+        if (slot < lowest || slot >= request->limit) {
+            return false;
+        }
+        *slots |= UINT64_C(1) << lq_earlier(slot, 63);
+        lowest = slot + 1;
+    }
+    return request->has_duplicate ||
+           n == (request->frame.op == LQ_OP_POOL ? request->frame.count : request->frame.pool != 0);
 }
 
 static const char *check_grant(struct lq_session_checker *watch, const struct watched *watched,
@@ -99,9 +119,11 @@ static const char *check_grant(struct lq_session_checker *watch, const struct wa
                                const struct lq_frame *answer)
 {
     struct lq_grant_terms terms = {watch->rig->now_ms, request->lease_ms, request->limit,
-                                   request->frame.claim};
-    const char *fault =
-        lq_grants_granted(&watch->grants, answer->token, answer->key, answer->key_len, &terms);
+                                   request->frame.claim, 0};
+    const char *fault = !read_slots(request, answer, &terms.slots)
+                            ? "wrong slots"
+                            : lq_grants_granted(&watch->grants, answer->token, answer->key,
+                                                answer->key_len, &terms);
     record_grant(watch, watched, request);
     if (request->has_duplicate && watched->pending.has_claimed) {
         lq_grants_lost(&watch->grants, answer->token); /* its claim is not known */
@@ -168,10 +190,10 @@ static const char *check_outcome(struct lq_session_checker *watch, const struct 
     case LQ_OP_WATCH:
     case LQ_OP_UNWATCH:
         break;
-    case LQ_OP_DETAILS: /* pools of different sizes may have more holders than the smallest has slots */
-        break;
     case LQ_OP_WHO:
-        return answer->index < answer->holders && answer->holders > answer->limit
+    case LQ_OP_DETAILS: /* pools of different sizes may have more holders than the smallest has slots */
+        return !watch->grants.has_pools && request->frame.kind == 0 &&
+                       answer->index < answer->holders && answer->holders > answer->limit
                    ? "more holders than the smallest limit"
                    : NULL;
     }
@@ -290,7 +312,7 @@ static bool must_be_queued(const struct lq_pending_request *request, uint64_t no
 }
 
 /* Checks FIFO order for each of this client's waiting acquires: no later acquire of the same key
- * may have been granted in this event loop iteration. */
+ * may have been granted in this event loop iteration, unless it has a larger pool. */
 static const char *check_fifo(const struct lq_session_checker *watch, const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {
@@ -300,6 +322,7 @@ static const char *check_fifo(const struct lq_session_checker *watch, const stru
              j++) {
             if (watch->granted[j].key_len == request->frame.key_len &&
                 watch->granted[j].order > request->order &&
+                (request->frame.pool == 0 || watch->granted[j].pool_size <= request->limit) &&
                 memcmp(watch->granted[j].client->requests.at + watch->granted[j].key_at, key,
                        request->frame.key_len) == 0) {
                 return "lock granted out of FIFO order";

@@ -57,6 +57,7 @@ const char *lq_grants_granted(struct lq_grants *grants, uint64_t token, const ui
                                                 .deadline_ms = terms->now_ms + terms->lease_ms + 1,
                                                 .lease_ms = terms->lease_ms,
                                                 .limit = terms->limit,
+                                                .slots = terms->slots,
                                                 .claim = terms->claim,
                                                 .key_len = key_len};
     grants->by_token[token].key = malloc(key_len);
@@ -170,17 +171,21 @@ static bool is_held(const struct lq_grant *grant, uint64_t now_ms)
 }
 
 /* Returns true if the key's holder count stays within its limit after the grant of `token`. The
- * limit is the lowest that any current holder requested, including the new holder. */
+ * limit is the lowest that any current holder without a pool requested, including the new holder. No
+ * slot may have two holders. */
 static bool is_within_limit(const struct lq_grants *grants, uint64_t token, uint64_t now_ms)
 {
     const struct lq_grant *grant = &grants->by_token[token];
-    uint64_t n = 1, limit = grant->limit;
+    uint64_t n = 1, limit = grant->slots == 0 ? grant->limit : UINT16_MAX;
     for (uint64_t before = token - 1; before > 0; before--) {
         const struct lq_grant *other = &grants->by_token[before];
         if (is_held(other, now_ms) && is_same_key(grant, other) &&
             !is_given_up(grants, &other->claim)) {
+            if ((other->slots & grant->slots & INT64_MAX) != 0) {
+                return false;
+            }
             n++;
-            limit = other->limit < limit ? other->limit : limit;
+            limit = other->slots == 0 && other->limit < limit ? other->limit : limit;
         }
     }
     return n <= limit;

@@ -1,5 +1,6 @@
 /* Checks the lock invariants across the responses of all clients: no token is issued twice, a key's
- * tokens increase, and a key never has more holders than the smallest limit that they requested. A
+ * tokens increase, and a key never has more holders than the smallest limit of those without a pool,
+ * nor a slot more than one. A
  * grant stops counting once it is released, has expired, could not be delivered, or was given up
  * through its claim. The responses
  * of one event loop iteration may be recorded in any order and are checked at its end. Tokens are
@@ -17,6 +18,7 @@ struct lq_grant {
     uint64_t deadline_ms;
     uint32_t lease_ms;
     uint16_t limit;
+    uint64_t slots;
     bool is_known;    /* a grant response was seen */
     bool is_released; /* a release response was seen */
     bool is_lost;     /* the grant never reached its client, so the server may have released it */
@@ -33,6 +35,7 @@ struct lq_grant_terms {
     uint32_t lease_ms;
     uint16_t limit;
     struct lq_claim claim;
+    uint64_t slots; /* a bit for each slot below 63, and the last bit for all others */
 };
 
 /* A release or renewal seen in the current event loop iteration. */
@@ -51,6 +54,7 @@ struct lq_grants {
     size_t n_changes, cap_changes;
     struct lq_claim *given_up; /* these attempts and all earlier ones may have been ended */
     size_t n_given_up;
+    bool has_pools;      /* a client has asked for a slot */
     uint64_t last_token; /* highest token seen in earlier event loop iterations */
 };
 

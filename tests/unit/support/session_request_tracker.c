@@ -2,6 +2,7 @@
 #include "session_request_tracker.h"
 
 #include "lq_check.h"
+#include "lq_pool_digest.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -83,19 +84,19 @@ static bool is_extend(uint8_t op)
 
 static bool is_share(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM;
+    return op == LQ_OP_SHARE || op == LQ_OP_VALUE || op == LQ_OP_CLAIM || op == LQ_OP_POOL;
 }
 
 static bool needs_level_2(uint8_t op)
 {
     return is_share(op) || is_extend(op) || op == LQ_OP_WHO || op == LQ_OP_WATCH ||
-           op == LQ_OP_ABANDON || op == LQ_OP_CHECK;
+           op == LQ_OP_ABANDON || op == LQ_OP_CHECK || op == LQ_OP_DETAILS;
 }
 
 /* Returns the number that identifies the request in a FAILED frame. */
 static uint64_t request_id(const struct lq_frame *frame)
 {
-    if (frame->op == LQ_OP_WHO) {
+    if (frame->op == LQ_OP_WHO || frame->op == LQ_OP_DETAILS) {
         return frame->index;
     }
     return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_ABANDON || frame->op == LQ_OP_CHECK ||
@@ -104,19 +105,29 @@ static uint64_t request_id(const struct lq_frame *frame)
                : frame->token;
 }
 
+static bool has_valid_pool(const struct lq_frame *frame)
+{
+    return frame->pool != 0 && frame->count >= 1 && frame->count <= 64 &&
+           frame->count <= frame->limit && frame->has_list <= 1 &&
+           (frame->list_len == 0 ||
+            (frame->has_list == 1 &&
+             lq_pool_list_is_valid(frame->list, frame->list_len, frame->limit, frame->pool)));
+}
+
 /* Checks the field ranges that docs/protocol.md specifies. */
 static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;
-    if ((frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_ABANDON) &&
+    if ((frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_POOL || frame->op == LQ_OP_ABANDON) &&
         !lq_claim_is_valid(&frame->claim)) {
         return true;
     }
     if (is_share(frame->op)) {
-        return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0;
+        return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0 ||
+               (frame->op == LQ_OP_POOL && !has_valid_pool(frame));
     }
-    return (is_extend(frame->op) && !is_lease && frame->lease_ms != 0) ||
-           (frame->op == LQ_OP_WHO && frame->index > 999);
+    return (is_extend(frame->op) && !is_lease && frame->lease_ms != 0) || frame->index > 999 ||
+           frame->kind > 1;
 }
 
 static void record_request(struct lq_pending *pending, const struct lq_frame *frame,
@@ -138,7 +149,7 @@ static void record_request(struct lq_pending *pending, const struct lq_frame *fr
     pending->has_probed |=
         pending->supports_instance || (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE);
     pending->supports_failed |= pending->has_probed || needs_level_2(frame->op);
-    pending->has_claimed |= frame->op == LQ_OP_CLAIM;
+    pending->has_claimed |= frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_POOL;
     if (frame->op == LQ_OP_CANCEL) {
         record_cancel(pending, frame);
         return;
@@ -176,9 +187,10 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
         case LQ_DECODED_FRAME:
             record_request(pending, &frame, now_ms, ++*last_order);
             if (lq_claim_is_valid(&frame.claim)) {
-                frame.claim.attempt -= frame.op == LQ_OP_CLAIM;
+                frame.claim.attempt -= frame.op != LQ_OP_ABANDON;
                 lq_grants_give_up(grants, &frame.claim);
             }
+            grants->has_pools |= frame.pool != 0;
             pending->n_read += used;
         }
     }
