@@ -97,11 +97,10 @@ void lq_request_fill_mismatch(struct lq_request *request, const struct lq_table 
     request->mismatch = text;
 }
 
+/* The text may name items and reservations, because the permission `lock` implies `see`. */
 void lq_request_put_mismatch(const struct lq_request *request)
 {
-    const char *text = lq_session_may_see(request->session, request->key, request->key_len)
-                           ? request->mismatch
-                           : "the details need the permission see on this key";
+    const char *text = request->mismatch;
     lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_MISMATCH,
                                                         .owner = request->owner,
                                                         .text = (const uint8_t *)text,

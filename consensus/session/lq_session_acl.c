@@ -48,12 +48,6 @@ bool lq_session_is_authorized(const struct lq_session *session, const struct lq_
     return frame->op == LQ_OP_CANCEL || is_allowed(session, &need);
 }
 
-bool lq_session_may_see(const struct lq_session *session, const uint8_t *key, size_t key_len)
-{
-    struct lq_need need = need_of(LQ_OP_WHO, key, key_len);
-    return is_allowed(session, &need);
-}
-
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
 {
     if (lq_op_is_change(frame->op) && session->n_changes > 0) {

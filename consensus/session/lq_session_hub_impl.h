@@ -346,8 +346,6 @@ bool lq_session_check_watch_quota(const struct lq_session *session);
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
 
-bool lq_session_may_see(const struct lq_session *session, const uint8_t *key, size_t key_len);
-
 /* Reports to the I/O layer that the ACL denies `frame`. */
 void lq_session_report_denial(const struct lq_session *session, const struct lq_frame *frame);
 

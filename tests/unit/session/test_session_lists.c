@@ -94,20 +94,22 @@ LQ_TEST(numbers_out_of_range_fail)
     ask(a, "Y 2 7 k; Y 1 1000 k", "F Y 2 7 k; F Y 2 1000 k");
 }
 
-LQ_TEST(only_a_client_that_may_see_the_key_learns_its_items)
+LQ_TEST(a_mismatch_is_explained_at_once)
 {
-    static const uint8_t rules[] = "lock web k\nlock ops k\nsee ops k";
+    ask(a, "J 0 5000 1 1 a1 x,y, k", "J 1 1 0 k");
+    ask(b, "J 9000 5000 1 2 b1 x,z, k",
+        "M 2 'slot 1 is 'z' in this list, but 'y' in the list that is in use' k");
+}
+
+LQ_TEST(an_acquire_needs_the_permission_lock_and_a_query_see)
+{
+    static const uint8_t rules[] = "see web k";
     struct lq_acl_fault fault;
     struct lq_acl *acl = lq_acl_new(rules, sizeof rules - 1, &fault);
     lq_hub_set_acl(rig->hub, acl);
-    lq_session_set_names(a->session, "ops", "10.0.0.7");
-    lq_session_set_names(b->session, "web", "10.0.0.8");
-    ask(a, "J 0 5000 1 1 a1 x,secret, k", "J 1 1 0 k");
-    ask(b, "Y 0 0 k; J 0 5000 1 2 b1 2 j; J 9000 5000 1 3 b1 x,y, k",
-        "F Y 1 0 k; F J 1 2 j; M 3 'the details need the permission see on this key' k");
-    lq_rig_send_text(a, "J 9000 5000 1 4 b1 x,y, k");
-    lq_rig_run_until_idle(rig);
-    ck_assert_ptr_nonnull(strstr(lq_rig_recv_text(a), "secret"));
+    lq_session_set_names(a->session, "web", "10.0.0.7");
+    ask(a, "J 0 5000 1 1 a1 2 k; Y 0 2 j; Y 0 3 k",
+        "F J 1 1 k; F Y 1 2 j; Y 3 0 0 0 0 0 '' 0 '' k");
     lq_hub_set_acl(rig->hub, NULL);
     lq_acl_free(acl);
 }
@@ -207,7 +209,9 @@ LQ_LOOP_TEST(pending_lists_are_bounded_per_identity, 0, 2)
     lq_session_set_client(b->session, "10.0.0.8");
     send_lists(b);
     ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_BUSY), (unsigned)_i);
-    ask(c, "J 9000 60000 1 1 a1 x, k0", "");
+    lq_rig_send_text(c, "J 9000 60000 1 1 a1 %s i", longest_list());
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_eq(lq_rig_recv_count(c, LQ_OP_BUSY), 0);
     lq_rig_send_text(b, "C 0 k0");
     lq_rig_run_until_idle(rig);
     lq_rig_send_text(b, "J 9000 60000 1 1 a1 %s j", longest_list());

@@ -209,6 +209,10 @@ static bool is_failed(const struct lq_pending_request *request, const struct lq_
     if (request->kind == LQ_OP_ABANDON && !request->is_invalid) {
         return false; /* several abandons may have one owner */
     }
+    if (request->kind == LQ_OP_DETAILS &&
+        request->is_invalid != (answer->code == LQ_REASON_RANGE)) {
+        return false; /* queries of several kinds may have one index */
+    }
     return (request->frame.op == answer->failed_op || (request->has_duplicate && is_acquire)) &&
            request_id(&request->frame) == answer->owner;
 }
@@ -243,7 +247,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_WHO:
     case LQ_OP_DETAILS:
         return kind == answer->op && request->frame.index == answer->index &&
-               has_key(pending, request, answer);
+               !request->is_invalid && has_key(pending, request, answer);
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
