@@ -307,6 +307,7 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
     return loquet_who_items(client, key, key_len, index, ret_holder, NULL, ret_why);
 }
 
+/* NOLINTNEXTLINE(readability-function-size): the parameters of loquet_who, and one more */
 enum loquet_result loquet_who_items(struct loquet_client *client, const char *key, size_t key_len,
                                     uint32_t index, struct loquet_holder *ret_holder,
                                     struct loquet_items *ret_items, struct loquet_why *ret_why)

@@ -205,6 +205,7 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
     loquet_uv_who_items(client, key, key_len, index, NULL, on_done, context);
 }
 
+/* NOLINTNEXTLINE(readability-function-size): the parameters of loquet_uv_who, and one more */
 void loquet_uv_who_items(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
                          struct loquet_items *ret_items, loquet_uv_told_fn *on_done, void *context)
 {
