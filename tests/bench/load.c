@@ -160,7 +160,8 @@ void lq_bench_load_hold(struct lq_bench_load *load)
 {
     uint64_t begin_ns = lq_bench_net_now_ns();
     load->phase = LQ_BENCH_PHASE_HOLD;
-    set_kind(load, LQ_BENCH_KEY_HELD);
+    /* The holders of a semaphore or pool share the key of the workload. */
+    set_kind(load, load->options->limit > 1 ? LQ_BENCH_KEY_LOAD : LQ_BENCH_KEY_HELD);
     start_all(load);
     finish(load);
     load->hold_seconds = (double)(lq_bench_net_now_ns() - begin_ns) / 1e9;
