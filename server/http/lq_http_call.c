@@ -97,6 +97,24 @@ static bool read_limit(struct lq_http_call *call, const json_t *json,
     return true;
 }
 
+static bool read_count(struct lq_http_call *call, const json_t *json,
+                       struct lq_http_error *ret_error)
+{
+    uint32_t max = (uint32_t)lq_earlier(call->frame.limit, LQ_POOL_COUNT_MAX), count = 0;
+    if (call->frame.pool == 0) {
+        return lq_http_fail(ret_error, LQ_HTTP_INVALID, "pool",
+                            "count is a number of a pool's items, so it needs the field pool");
+    }
+    if (!lq_http_json_integer(json, 1, max, &count)) {
+        return lq_http_fail(
+            ret_error, LQ_HTTP_INVALID, "count",
+            "count must be an integer from 1 to %d, and at most the pool's size, %d",
+            LQ_POOL_COUNT_MAX, call->frame.limit);
+    }
+    call->frame.count = (uint8_t)count;
+    return true;
+}
+
 static bool read_value(struct lq_http_call *call, const json_t *json,
                        struct lq_http_error *ret_error)
 {
@@ -174,6 +192,29 @@ static bool ignore_item(struct lq_http_call *call, const json_t *json,
            lq_http_fail(ret_error, LQ_HTTP_INVALID, "item", "item must be a string");
 }
 
+static bool ignore_slots(struct lq_http_call *call, const json_t *json,
+                         struct lq_http_error *ret_error)
+{
+    bool is_valid = json_is_array(json);
+    for (size_t i = 0; is_valid && i < json_array_size(json); i++) {
+        is_valid = ignore_slot(call, json_array_get(json, i), ret_error);
+    }
+    return is_valid ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "slots",
+                        "slots must be an array of integers from 0 to %d", LQ_POOL_SIZE_MAX - 1);
+}
+
+static bool ignore_items(struct lq_http_call *call, const json_t *json,
+                         struct lq_http_error *ret_error)
+{
+    bool is_valid = json_is_array(json);
+    for (size_t i = 0; is_valid && i < json_array_size(json); i++) {
+        is_valid = ignore_item(call, json_array_get(json, i), ret_error);
+    }
+    return is_valid ||
+           lq_http_fail(ret_error, LQ_HTTP_INVALID, "items", "items must be an array of strings");
+}
+
 /* Accepts 32 hexadecimal digits, or a UUID, which has hyphens between groups of them. */
 static bool parse_claim(const char *text, size_t len, struct lq_claim *ret_claim)
 {
@@ -219,17 +260,13 @@ struct field {
     bool is_required;
 };
 
-static const struct field acquire_fields[] = {{"key", read_key, true},
-                                              {"lease_ms", read_lease, true},
-                                              {"wait_ms", read_wait, false},
-                                              {"pool", read_pool, false},
-                                              {"limit", read_limit, false},
-                                              {"value", read_value, false},
-                                              {"value_base64", read_value_base64, false},
-                                              {"name", read_name, false},
-                                              {"claim", read_claim, false},
-                                              {"attempt", read_attempt, false},
-                                              {NULL, NULL, false}};
+static const struct field acquire_fields[] = {
+    {"key", read_key, true},          {"lease_ms", read_lease, true},
+    {"wait_ms", read_wait, false},    {"pool", read_pool, false},
+    {"limit", read_limit, false},     {"count", read_count, false},
+    {"value", read_value, false},     {"value_base64", read_value_base64, false},
+    {"name", read_name, false},       {"claim", read_claim, false},
+    {"attempt", read_attempt, false}, {NULL, NULL, false}};
 /* A grant can be sent back as it is, so the next two lists accept all of its fields. */
 static const struct field renew_fields[] = {{"key", read_key, true},
                                             {"token", read_token, true},
@@ -237,10 +274,13 @@ static const struct field renew_fields[] = {{"key", read_key, true},
                                             {"shorten", read_shorten, false},
                                             {"slot", ignore_slot, false},
                                             {"item", ignore_item, false},
+                                            {"slots", ignore_slots, false},
+                                            {"items", ignore_items, false},
                                             {NULL, NULL, false}};
 static const struct field grant_fields[] = {
-    {"key", read_key, true},      {"token", read_token, true},  {"lease_ms", read_lease, false},
-    {"slot", ignore_slot, false}, {"item", ignore_item, false}, {NULL, NULL, false}};
+    {"key", read_key, true},        {"token", read_token, true},  {"lease_ms", read_lease, false},
+    {"slot", ignore_slot, false},   {"item", ignore_item, false}, {"slots", ignore_slots, false},
+    {"items", ignore_items, false}, {NULL, NULL, false}};
 static const struct field abandon_fields[] = {{"key", read_key, true},
                                               {"claim", read_claim, true},
                                               {"attempt", read_attempt, false},
@@ -343,8 +383,11 @@ bool lq_http_call_read_body(struct lq_http_call *call, const char *body, size_t 
     bool is_valid = object != NULL ? read_fields(call, fields, object, ret_error)
                                    : reject_syntax(fields, body + skip, &error, ret_error);
     json_decref(object);
-    if (call->operation == LQ_HTTP_ACQUIRE &&
-        (lq_claim_is_set(&call->frame.claim) || call->frame.pool != 0)) {
+    if (call->frame.pool != 0 && (call->level >= LQ_LIST_LEVEL || call->frame.count > 1)) {
+        call->frame.op = LQ_OP_POOL; /* the session refuses it if the level is too low */
+        call->frame.count = (uint8_t)lq_later(call->frame.count, 1);
+    } else if (call->operation == LQ_HTTP_ACQUIRE &&
+               (lq_claim_is_set(&call->frame.claim) || call->frame.pool != 0)) {
         call->frame.op = LQ_OP_CLAIM;
     } else if (call->frame.value_len > 0) {
         call->frame.op = LQ_OP_VALUE;

@@ -388,6 +388,7 @@ void lq_http_conn_closed(struct lq_http_conn *conn)
     lq_http_session_close(conn);
     lq_http_parser_free(conn->parser);
     lq_free(conn->items);
+    lq_buffer_done(&conn->unlisted);
     lq_buffer_done(&conn->pipelined);
     lq_buffer_done(&conn->out);
     lq_free(conn);

@@ -91,6 +91,7 @@ struct lq_http_conn {
     struct lq_http_parser *parser; /* NULL between requests */
     struct lq_http_exchange exchange;
     char *items; /* the packed items of the pending acquire (lq_http_pool.h), or NULL */
+    struct lq_buffer unlisted;  /* that acquire's frame, if it was sent without its list */
     struct lq_buffer pipelined; /* input that follows the current request; at most one read */
     struct lq_buffer out;       /* at most one response or event */
     size_t out_sent;
@@ -139,12 +140,29 @@ void lq_http_route(struct lq_http_conn *conn, const struct lq_http_request *requ
 /* Consumes the session's frames until there is output or none is left, and handles its end. */
 void lq_http_take_outcome(struct lq_http_conn *conn);
 
-/* Responds with 409. `holder` is a WATCH or WHO response, or NULL if the holder is unknown. */
-void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *holder);
-
 /* Fills in the error for a FAILED frame with this reason. Always returns false. */
 bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
                       struct lq_http_error *ret_error);
+
+/* ---- lq_http_state.c. These functions need an empty `conn->out`. */
+
+/* Responds to /v1/holders, after the WATCH response `event` has arrived. */
+void lq_http_respond_holders(struct lq_http_conn *conn, const struct lq_frame *event);
+
+/* Responds with 409. `holder` is a WATCH or WHO response, or NULL if the holder is unknown. */
+void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *holder);
+
+/* ---- lq_http_pool_request.c */
+
+/* Sends a POOL frame, with `conn->items` as its list if that is needed. */
+void lq_http_pool_request_send(struct lq_http_conn *conn, struct lq_frame *frame);
+
+/* Sends that frame again with its list. Returns false if it had one, or the connection is ending. */
+bool lq_http_pool_request_resend(struct lq_http_conn *conn);
+
+/* Appends the JSON fields for the slots of a SLOT or POOL response, each after a comma. */
+void lq_http_pool_request_add_slots(const struct lq_http_conn *conn, const struct lq_frame *grant,
+                                    struct lq_buffer *body);
 
 /* ---- lq_http_grant.c */
 

@@ -17,23 +17,27 @@ bool lq_http_json_integer(const json_t *json, uint32_t min, uint32_t max, uint32
     return true;
 }
 
-/* Returns the empty string for bytes that are not UTF-8. */
-static json_t *text_of(const uint8_t *bytes, size_t len)
+json_t *lq_http_json_text(const void *bytes, size_t len)
 {
-    return len > 0 && lq_key_is_utf8(bytes, len) ? json_stringn_nocheck((const char *)bytes, len)
+    return len > 0 && lq_key_is_utf8(bytes, len) ? json_stringn_nocheck(bytes, len)
                                                  : json_string_nocheck("");
+}
+
+void lq_http_json_append(json_t *array, json_t *value)
+{
+    LQ_CHECK(json_array_append_new(array, value) == 0);
 }
 
 json_t *lq_http_json_key(const struct lq_frame *frame)
 {
-    return text_of(frame->key, frame->key_len);
+    return lq_http_json_text(frame->key, frame->key_len);
 }
 
 static void set_value(json_t *holder, const struct lq_frame *event)
 {
     char text[sodium_base64_ENCODED_LEN(LQ_VALUE_MAX, sodium_base64_VARIANT_ORIGINAL)];
     if (event->value_len == 0 || lq_key_is_utf8(event->value, event->value_len)) {
-        lq_json_set(holder, "value", text_of(event->value, event->value_len));
+        lq_json_set(holder, "value", lq_http_json_text(event->value, event->value_len));
         return;
     }
     (void)sodium_bin2base64(text, sizeof text, event->value, event->value_len,
@@ -46,7 +50,7 @@ void lq_http_json_set_holder(json_t *object, const struct lq_frame *frame)
     json_t *holder = json_null();
     if (frame->holders > 0) {
         holder = json_object();
-        lq_json_set(holder, "name", text_of(frame->name, frame->name_len));
+        lq_json_set(holder, "name", lq_http_json_text(frame->name, frame->name_len));
         set_value(holder, frame);
     }
     lq_json_set(object, "holders", json_integer(frame->holders));

@@ -10,6 +10,12 @@
  * integers. */
 bool lq_http_json_integer(const json_t *json, uint32_t min, uint32_t max, uint32_t *ret_number);
 
+/* Returns a string, which is empty if the bytes are not UTF-8. The caller owns it. */
+json_t *lq_http_json_text(const void *bytes, size_t len);
+
+/* Takes ownership of `value`. */
+void lq_http_json_append(json_t *array, json_t *value);
+
 /* Returns the key of a frame. The caller owns the result. */
 json_t *lq_http_json_key(const struct lq_frame *frame);
 

@@ -41,6 +41,13 @@
 /* How long the response to a failed acquire waits for the description of the holder. */
 #define LQ_HTTP_DESCRIBE_MS 1000
 
+/* A response lists at most this many holders, slots and reservations: all items of a list that the
+ * server stores. The slots of its last holder may exceed that. */
+#define LQ_HTTP_LISTED_MAX 256
+
+/* Listing this many costs one unit of work (see LQ_ITERATION_WORK). */
+#define LQ_HTTP_LISTED_PER_WORK 2
+
 /* Interval of the comments on a silent event stream, well below the read timeouts of proxies. */
 #define LQ_HTTP_HEARTBEAT_MS 15000
 

@@ -70,6 +70,8 @@ bool lq_http_fail_for(const struct lq_http_conn *conn, uint8_t reason,
             ret_error, LQ_HTTP_UNKNOWN, "",
             "this attempt was already received, superseded or abandoned; " NEXT_ATTEMPT);
     case LQ_REASON_NEEDS_LIST:
+        return fail_unavailable(NULL, "the key's list changed while the connection was ending",
+                                ret_error);
     case LQ_REASON_OTHER_POOL:
         return lq_http_fail(
             ret_error, LQ_HTTP_POOL_MISMATCH, "pool",
@@ -96,19 +98,18 @@ static void respond_failed(struct lq_http_conn *conn, uint8_t reason)
 
 /* ---- Outcomes. */
 
-void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *holder)
+static void respond_mismatch(struct lq_http_conn *conn, const struct lq_frame *frame)
 {
+    struct lq_buffer text = {0};
     struct lq_http_error error;
     json_t *body;
-    (void)lq_http_fail(&error, LQ_HTTP_HELD, "", "%s",
-                       conn->exchange.may_wait && conn->is_half_closed
-                           ? "the key is held, and the client ended the wait by closing its side"
-                           : "the key is held");
+    (void)lq_http_fail_for(conn, LQ_REASON_OTHER_POOL, &error);
     body = lq_http_error_json(&error);
-    if (holder != NULL) {
-        lq_http_json_set_holder(body, holder);
-    }
-    lq_http_respond(conn, LQ_HTTP_HELD, body);
+    lq_http_add(&text, "other clients of this key use a different pool: ");
+    lq_buffer_add(&text, frame->text, frame->text_len);
+    lq_json_set(body, "message", lq_http_json_text(text.bytes, text.len));
+    lq_buffer_done(&text);
+    lq_http_respond(conn, error.code, body);
 }
 
 static void respond_not_held(struct lq_http_conn *conn)
@@ -147,7 +148,7 @@ static void on_state(struct lq_http_conn *conn, const struct lq_frame *frame)
     } else if (conn->exchange.operation == LQ_HTTP_WATCH) {
         lq_http_stream_state(conn, frame);
     } else {
-        lq_http_respond(conn, LQ_HTTP_OK, lq_http_json_state(frame));
+        lq_http_respond_holders(conn, frame);
     }
 }
 
@@ -155,7 +156,7 @@ static void on_failed(struct lq_http_conn *conn, uint8_t reason)
 {
     if (conn->phase == LQ_HTTP_DESCRIBING) {
         lq_http_respond_held(conn, NULL);
-    } else {
+    } else if (reason != LQ_REASON_NEEDS_LIST || !lq_http_pool_request_resend(conn)) {
         respond_failed(conn, reason);
     }
 }
@@ -165,6 +166,7 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
     switch (frame->op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SLOT:
+    case LQ_OP_POOL:
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND_ONLY:
@@ -176,6 +178,9 @@ static void on_frame(struct lq_http_conn *conn, const struct lq_frame *frame)
         break;
     case LQ_OP_NOT_HELD:
         respond_not_held(conn);
+        break;
+    case LQ_OP_MISMATCH:
+        respond_mismatch(conn, frame);
         break;
     case LQ_OP_TIMEOUT:
         describe_holder(conn, frame);

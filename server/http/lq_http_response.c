@@ -2,7 +2,6 @@
 #include "lq_check.h"
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
-#include "lq_http_pool.h"
 #include "lq_mem.h"
 
 #define TO_TEXT(x) #x
@@ -43,6 +42,7 @@ static void send_response(struct lq_http_conn *conn, enum lq_http_code code,
     conn->phase = keeps_alive ? LQ_HTTP_READING : LQ_HTTP_CLOSING;
     lq_free(conn->items);
     conn->items = NULL;
+    lq_buffer_done(&conn->unlisted);
 }
 
 static void send_json(struct lq_http_conn *conn, enum lq_http_code code,
@@ -77,13 +77,8 @@ void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *fram
         lq_http_add(body, ",\"lease_ms\":");
         lq_http_add_number(body, conn->exchange.lease_ms, 10, 1);
     }
-    if (frame->op == LQ_OP_SLOT) {
-        lq_http_add(body, ",\"slot\":");
-        lq_http_add_number(body, frame->slot, 10, 1);
-    }
-    if (conn->items != NULL) {
-        lq_http_add(body, ",\"item\":");
-        lq_http_json_dump(lq_http_pool_item(conn->items, frame->slot), body);
+    if (frame->op == LQ_OP_SLOT || frame->op == LQ_OP_POOL) {
+        lq_http_pool_request_add_slots(conn, frame, body);
     }
     lq_http_add(body, "}\n");
     send_response(conn, LQ_HTTP_OK, NULL, body);

@@ -227,8 +227,9 @@ static bool bind_session(struct lq_http_conn *conn, const struct credentials *cr
 /* The lock table accepts a pool only with a claim, so the server supplies one if the client did not. */
 static void complete_claim(struct lq_http_conn *conn, struct lq_frame *frame)
 {
-    bool is_missing = frame->op == LQ_OP_CLAIM && !lq_claim_is_set(&frame->claim);
-    conn->exchange.has_claim = frame->op == LQ_OP_CLAIM && !is_missing;
+    bool needs_claim = frame->op == LQ_OP_CLAIM || frame->op == LQ_OP_POOL;
+    bool is_missing = needs_claim && !lq_claim_is_set(&frame->claim);
+    conn->exchange.has_claim = needs_claim && !is_missing;
     lq_session_set_cannot_resume(conn->session, is_missing);
     if (is_missing) {
         conn->http->options.random(frame->claim.id, sizeof frame->claim.id);
@@ -252,7 +253,11 @@ static void submit(struct lq_http_conn *conn, struct lq_http_call *call)
     conn->items = call->items;
     conn->phase = LQ_HTTP_PENDING;
     conn->is_proven = !conn->is_over_quota || conn->certificate_names != NULL;
-    lq_http_session_send(conn, &call->frame);
+    if (call->frame.op == LQ_OP_POOL) {
+        lq_http_pool_request_send(conn, &call->frame);
+    } else {
+        lq_http_session_send(conn, &call->frame);
+    }
 }
 
 static bool report_readiness(struct lq_http_conn *conn, struct lq_http_error *ret_error)

@@ -92,7 +92,9 @@ void lq_http_session_send(struct lq_http_conn *conn, const struct lq_frame *fram
     uint8_t bytes[LQ_FRAME_MAX];
     size_t len = lq_request_encode(frame, bytes, sizeof bytes);
     LQ_CHECK(len > 0);
-    lq_session_input(conn->session, bytes, len);
+    for (size_t at = 0; at < len; at += LQ_READ_BYTES) {
+        lq_session_input(conn->session, bytes + at, lq_earlier(len - at, LQ_READ_BYTES));
+    }
 }
 
 size_t lq_http_session_peek(const struct lq_http_conn *conn, struct lq_frame *ret_frame)

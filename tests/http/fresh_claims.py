@@ -1,5 +1,5 @@
-"""A schemathesis hook. It applies two rules that a schema cannot express to generated values that are valid by themselves:
-a client never reuses a claim, and a limit equals the size of the pool.
+"""A schemathesis hook. It applies three rules that a schema cannot express to generated values that are valid by themselves:
+a client never reuses a claim, a limit equals the size of the pool, and a count has a pool of at least that size.
 """
 import re
 import secrets
@@ -21,5 +21,7 @@ def before_call(context, case, kwargs):
     size = len(pool) if isinstance(pool, list) else pool
     if is_count(size) and is_count(case.body.get("limit")):
         case.body["limit"] = size
+    if is_count(count := case.body.get("count")) and count <= 64:
+        case.body["count"] = min(count, size) if is_count(size) else None
     if isinstance(claim, str) and VALID.fullmatch(claim):
         case.body["claim"] = "".join(digit if digit == "-" else secrets.choice("0123456789abcdef") for digit in claim)

@@ -1,5 +1,6 @@
 """Pools and token checks over HTTP."""
 import secrets
+import signal
 import socket
 import time
 
@@ -51,12 +52,87 @@ class Pools(HttpCase):
 
     def test_another_pool_is_refused_and_is_not_busy(self):
         self.c.hold("k", pool=GPUS)
-        for pool in (GPUS[::-1], GPUS[:2], 3):
+        for pool, why in ((GPUS[::-1], "gpu2"), (["gpu0", "gpü1"], "gpü1"), ([*GPUS[1:], "a", "b"], "gpu1"), (3, "size|number")):
             response = self.c.acquire("k", wait_ms=60000, pool=pool)
             self.assertEqual((response.error, response.headers["Retry-After"]), ((409, "pool_mismatch"), None))
-            self.assertRegex(response.body["message"], "different list.*order")
+            self.assertRegex(response.body["message"], f"different pool: .*({why})")
         samples = self.server.samples()
-        self.assertEqual((samples["loquet_busy_total"], samples['loquet_http_responses_total{status="409",code="pool_mismatch"}']), (0, 3))
+        self.assertEqual((samples["loquet_busy_total"], samples['loquet_http_responses_total{status="409",code="pool_mismatch"}']), (0, 4))
+
+    def test_pools_grow_and_shrink_while_they_are_used(self):
+        largest = [f"{n:063}" for n in range(256)]  # fills a list, and several reads of the session
+        for key, pools in (("k", [GPUS[:1], GPUS, GPUS[:2]]), ("ids", [1, 3, 2]), ("largest", [largest[:1], largest, largest[:2]])):
+            self.assertEqual([place(self.c.acquire(key, pool=pool))[0] for pool in pools[:2]], [0, 1])
+            self.assertEqual(self.c.acquire(key, pool=pools[2]).error, (409, "held"))
+        for items in ([str(n) for n in range(257)], [*largest[:255], "x" * 64]):  # The server has only their digests.
+            self.assertEqual([place(self.c.acquire(items[0], pool=items)) for _ in range(2)], list(enumerate(items[:2])))
+            self.assertEqual(self.c.acquire(items[0], pool=[*items, "more"]).error, (409, "pool_mismatch"))
+            self.assertEqual([each["items"] for each in self.c.get("holders", items[0]).body["holding"]], [[], []])
+
+    def test_a_list_that_is_replaced_during_the_acquire_is_sent_after_all(self):
+        clients, pools = [self.http(), self.http()], [GPUS, GPUS[::-1]]
+        for known, other in ((0, 1), (1, 0)):  # In one of these, the server executes the request with the other list first.
+            key = str(known)
+            self.c.post("release", **self.c.acquire(key, pool=pools[known]).body)
+            self.assertEqual([c.get("holders", key).status for c in clients], [200, 200])
+            self.server.process.send_signal(signal.SIGSTOP)
+            for each in (other, known):
+                clients[each].send(acquire(key, 60000, pool=pools[each], value="v"))
+            self.server.process.send_signal(signal.SIGCONT)
+            self.assertEqual(sorted(c.receive().error for c in clients), [(200, None), (409, "pool_mismatch")])
+
+    def test_a_client_that_half_closes_can_start_a_list(self):
+        self.c.send(acquire("k", 60000, pool=GPUS))
+        self.c.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual(place(self.c.receive()), (0, "gpu0"))
+
+    def test_a_count_takes_several_items_at_once(self):
+        first, second = (self.c.acquire("k", pool=GPUS, name=name).body for name in ("ann", "bob"))
+        waiter = self.http()
+        waiter.send(acquire("k", 60000, pool=GPUS, count=2, name="cy"))
+        self.await_waiters(1)
+        self.c.post("release", **first)
+        grant = waiter.receive().body
+        self.assertEqual([grant[name] for name in ("slot", "item", "slots", "items")], [0, "gpu0", [0, 2], ["gpu0", "gpu2"]])
+        self.assertEqual(self.c.get("holders", "k").body["holding"], [
+            {"name": "127.0.0.1 bob", "slots": second["slots"], "items": ["gpu1"]},
+            {"name": "127.0.0.1 cy", "slots": [0, 2], "items": ["gpu0", "gpu2"]}])
+        numbered = self.c.acquire("ids", pool=100, count=64).body
+        self.assertEqual((numbered["slots"], numbered["items"]), (list(range(64)), []))
+        for path in ("renew", "check", "release"):
+            self.assertEqual([self.c.post(path, **body).status for body in (grant, numbered)], [200, 200])
+        for pool, count, field in ((None, 1, "pool"), (GPUS, 4, "count"), (100, 65, "count"), (3, 0, "count"), (3, "2", "count")):
+            response = self.c.acquire("k", pool=pool, count=count)
+            self.assertEqual((response.error, response.body["field"]), ((400, "invalid"), field))
+
+    def test_a_refusal_and_a_read_name_the_reservations_and_a_watch_ignores_them(self):
+        watch = self.watching("k")
+        self.assertEqual(watch.event()["data"]["holders"], 0)
+        self.server.reserve("k", item="gpu0", pool=GPUS, reason='the "fan" is kaputt: é', by="ann")
+        item = {"slot": 0, "item": "gpu0", "by": "127.0.0.1 ann", "reason": 'the "fan" is kaputt: é'}
+        refusal = {"error": "held", "holders": 0, "holder": None, "reserved": 1, "reservations": [item]}
+        self.assertEqual(self.c.acquire("k", pool=GPUS, count=3).body, {**refusal, "message": f"127.0.0.1 ann reserved gpu0: {item['reason']}"})
+        self.assertEqual(place(self.c.acquire("k", pool=GPUS)), (1, "gpu1"))
+        self.assertEqual(set(watch.event()["data"]), {"key", "holders", "holder", "instance", "revision", "reset"})
+        self.server.reserve("k", reason="freeze")
+        self.assertEqual(self.c.acquire("k", pool=GPUS, wait_ms=10).body["message"],
+                         "the key is held, and 127.0.0.1 reserved the key: freeze (the first of 2 reservations)")
+        state = self.c.get("holders", "k").body
+        self.assertEqual((state["holders"], state["reserved"], state["reservations"]), (1, 2, [{"by": "127.0.0.1", "reason": "freeze"}, item]))
+        self.server.reserve("ids", item="0", pool=1, reason="bad")
+        body = self.c.acquire("ids", pool=1).body
+        self.assertEqual((body["message"], set(body["reservations"][0])), ("127.0.0.1 reserved slot 0: bad", {"slot", "by", "reason"}))
+
+    def test_a_read_is_bounded(self):
+        for n in range(300):
+            self.c.hold("k", pool=1000)
+            self.server.reserve("k", item=str(999 - n), reason="r")
+        for _ in range(5):
+            self.c.hold("counts", pool=1000, count=64)
+        state = self.c.get("holders", "k").body
+        self.assertEqual((state["holders"], state["reserved"], len(state["reservations"])), (300, 300, 256))
+        self.assertEqual([each["slots"] for each in state["holding"]], [[n] for n in range(256)])
+        self.assertEqual(len(self.c.get("holders", "counts").body["holding"]), 4)
 
     def test_an_invalid_pool_is_explained(self):
         for pools, why in (
@@ -78,7 +154,7 @@ class Pools(HttpCase):
             self.assertEqual((response.error, response.body["field"]), ((400, "invalid"), "limit"))
             self.assertIn("the pool's size, 3", response.body["message"])
         self.assertEqual(self.c.acquire("k", pool=GPUS, attempt=2).body["field"], "claim")
-        for field, value in (("slot", "0"), ("slot", 65535), ("item", 0), ("pool", 3)):
+        for field, value in (("slot", "0"), ("slot", 65535), ("item", 0), ("pool", 3), ("slots", 0), ("slots", [0, -1]), ("items", [0])):
             self.assertEqual(self.c.post("release", key="k", token="1", **{field: value}).body["field"], field)
         self.assertEqual(self.server.status()["table"]["keys"], 0)
 
