@@ -33,6 +33,7 @@ MINIMUMS = {
     "worker": {"grants": 10},
     "fickle": {"grants": 10, "later attempts": 3, "abandons": 3},
     "pooler": {"slots": 10, "later attempts": 1},
+    "grower": {"slots": 10, "grants of several slots": 3, "grants after a reservation": 3},
     "resource": {"tokens held": 3, "tokens not held": 10},
     "httpobserver": {"first events": 3, "events": 20},
 }
@@ -151,6 +152,9 @@ def achievements(history):
     counts.update((workload_of(each.conn), "later attempts") for each in history.acquires if each.attempt > 1)
     counts.update((workload_of(each.conn), "abandons") for each in history.abandons if each.outcome == "Z")
     counts.update((workload_of(each.conn), "slots") for each in history.acquires if each.slot is not None)
+    counts.update((workload_of(each.conn), "grants of several slots") for each in history.acquires if len(each.slots) > 1)
+    reserved = min((each.answered for each in history.changes.values() if each.is_confirmed and not each.is_lift), default=history.end)
+    counts.update((workload_of(each.conn), "grants after a reservation") for each in history.acquires if each.slots and each.sent > reserved)
     counts.update((workload_of(each.conn), "tokens held" if each.answer["held"] else "tokens not held")
                   for each in history.checks if each.outcome == "H")
     counts.update((workload_of(watch.conn), "events") for watch in history.watches for _ in watch.events[1:])

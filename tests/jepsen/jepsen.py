@@ -28,7 +28,7 @@ import traceback
 
 import pythonpath  # noqa: F401
 import lqnamespaces
-from clients import Clients, Trouble
+from clients import KEY_PREFIX, Clients, Trouble
 from nemeses import NEMESES
 from schedule import Schedule, Strike
 from world import READY_S, World
@@ -41,12 +41,13 @@ import judge
 import lqtls
 import net as network
 import porcupine
+import reserver
 import timeline
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MIX = ("hot=12,churn=12,poll=4,long=4,dying=2,burst=4,cancel=4,stranger=4,brink=3,crowd=2,stall=1,cut=4,sleeper=2,reader=8,slots=6,"
        "candidate=6,incumbent=2,observer=3,resident=%(nodes)d,"
-       "worker=6,sharedworker=3,fickle=4,hotclaimant=3,pooler=6,resource=%(nodes)d,"
+       "worker=6,sharedworker=3,fickle=4,hotclaimant=3,pooler=6,grower=6,resource=%(nodes)d,"
        "httphot=4,httplong=2,httpcandidate=4,httpobserver=3,httpresident=%(nodes)d")
 # In half of the runs the log is short, so that they see many segments and snapshots; in the others a node that was away
 # goes through all of the log.
@@ -185,7 +186,7 @@ class Run:
         self.state = {}  # place -> (role, term)
         self.is_over = threading.Event()
         self.troubles = []
-        self.net = self.world = self.clients = self.schedule = None
+        self.net = self.world = self.clients = self.schedule = self.reserver = None
         self.is_loopback = is_loopback
 
     # Events
@@ -204,6 +205,10 @@ class Run:
     def installed(self, node):
         if not self.is_over.is_set():
             self.record("snapshot", node=node)
+
+    def operated(self, kind, **fields):
+        if not self.is_over.is_set():
+            self.record(kind, **fields)
 
     def watch(self, place):
         """Notes who leads, follows, or does not answer; a thread for each place."""
@@ -263,6 +268,9 @@ class Run:
         if self.forces_snapshot:
             strike = Strike(self.schedule, 0, None)
             elections.ForcedSnapshot(self.world, strike, self.record, self.clients.processes[0].out, self.mix).run()
+        if self.mix.get("grower"):
+            self.reserver = reserver.Reserver(self.world.voters, self.operated, self.options.seed, KEY_PREFIX)
+            self.reserver.start()
         self.schedule.start()
         end = time.monotonic() + self.options.time
         before = self.clients.recorded()
@@ -295,6 +303,8 @@ class Run:
                 place.layer.heal()
             place.wait_ready(READY_S)
         time.sleep(GRACE_MS / 1000)
+        if self.reserver is not None:
+            self.reserver.finish()
         self.record("calm", within_s=CALM_S)
         self.clients.wait_flowing()
         time.sleep(1)
@@ -304,6 +314,8 @@ class Run:
 
     def end(self):
         self.is_over.set()
+        if self.reserver is not None:
+            self.reserver.ending.set()
         if self.clients is not None:
             self.clients.kill()
         if self.world is not None:

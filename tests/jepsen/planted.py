@@ -51,6 +51,9 @@ FAULTS = {
     37: ("the first event does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
     53: ("the number of holders is taken as the free slot", PROCESSES),
     55: ("a check does not go through the log", "isolate-leader,isolate-follower,freeze-*,delay"),
+    58: ("lists of different sizes are not compared", PROCESSES),
+    59: ("only the lowest slot of a grant counts as held", PROCESSES),
+    60: ("a reserved item is granted", PROCESSES),
 }
 
 

@@ -10,10 +10,13 @@ import collections
 from typing import NamedTuple
 
 from history import ANY_NODE, NS, Acquire
+from reservations import reservations_of
+from room import Presence
 
 FOREVER = 1 << 62
 STALE_NS = NS // 4  # of the shortest lease, 1 s
 HOLDER_QUERY_NS = NS  # how long the HTTP API waits for the holder of a key that it could not acquire
+NOBODY = Presence(())
 
 
 class Limits(NamedTuple):
@@ -56,7 +59,8 @@ class Hold:
 
     def __init__(self, acquire):
         self.acquire = acquire
-        self.token, self.limit = acquire.token, acquire.limit
+        self.token, self.count = acquire.token, acquire.count
+        self.limit = acquire.limit  # with a pool, the size of the key's largest: its own bounds only its slots
         self.renewals, self.releases, self.refused = [], [], []  # outcome K or None, R or None, N
         self.low = acquire.sent  # the grant was not before, as far as is derived
         self.earliest_end = self.earliest_lease_end = FOREVER  # the latter if no release that was confirmed ended it
@@ -154,7 +158,10 @@ class Key:
         self.ends = []  # of them: when each, and all before it, had ended at the earliest
         self.unknown = []  # acquires that may have been granted
         self.strange = []  # touches with tokens that nobody was told for this key
-        self.is_shared = False  # somebody asked for it with a limit above 1
+        self.is_shared = False  # somebody asked for it with a limit above 1, or it is elastic
+        self.is_elastic = False  # it has counts, reservations or pools of several sizes, so waiters may be passed
+        self.reservations = []
+        self.may_be_reserved = self.is_reserved = NOBODY  # by slot
 
 
 class Case:
@@ -178,10 +185,24 @@ class Case:
                 key.unknown.append(acquire)
         for touch in history.touches:
             self._add_touch(touch)
+        for name in {change.key for change in history.changes.values()} & self.keys.keys():
+            self._add_reservations(self.keys[name])
         for key in self.keys.values():
+            sizes = {acquire.limit for acquire in key.acquires if acquire.pool}
+            key.is_elastic = len(sizes) > 1 or bool(key.reservations) or any(acquire.count > 1 for acquire in key.acquires)
+            key.is_shared |= key.is_elastic
             key.holds.sort(key=lambda hold: hold.token)
             for hold in key.holds:
+                hold.limit = max(sizes) if hold.acquire.pool else hold.limit
                 hold.find_leases()
+
+    def _add_reservations(self, key):
+        def done_by(change):
+            return change.answered if change.is_confirmed else self.stretch(change.sent, change.answered or FOREVER)
+
+        key.reservations = reservations_of((each for each in self.history.changes.values() if each.key == key.name), done_by, FOREVER)
+        key.may_be_reserved = Presence((*each.possible, each.slot) for each in key.reservations)
+        key.is_reserved = Presence((*each.certain, each.slot) for each in key.reservations if each.certain)
 
     def _add_hold(self, key, hold):
         other = self.holds.setdefault(hold.token, hold)

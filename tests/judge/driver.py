@@ -24,7 +24,7 @@ import time
 import pythonpath  # noqa: F401
 import lqtls
 import lqwire
-from history import NS, ONCE, Recorder
+from history import NS, ONCE, OTHER_POOL, Recorder
 
 DRAIN_S = 12  # for what is open at the end
 # As docs/protocol.md wants it of a client: P after so much silence, and the end of the connection after so much more. TCP
@@ -217,7 +217,7 @@ class Wire:
         self.level = max([self.level] + [a.level for a in news])
         if news and self.is_ready != bool(news[-1].ready):
             self.is_ready, self.ready_changed_at = not self.is_ready, time.monotonic()
-        answers = [a._replace(op="A") if a.op == "G" else a for a in answers]
+        answers = [_as_recorded(a) for a in answers]
         answers = [a for a in answers if a.op not in "ID" and a.nonce not in (lqwire.PROBE, PROBE_3)]
         for answer in answers:
             self._record(answer, now)
@@ -266,6 +266,12 @@ class Wire:
         self.client.disconnected()
 
 
+def _as_recorded(answer):
+    if answer.op == "M":
+        return answer._replace(op="F", failed="J", code=OTHER_POOL)
+    return answer._replace(op="A") if answer.op in "GJ" else answer
+
+
 def _in_old_words(answer):
     """To a client F is a B, or the end of what it did with a token: its lease ends that."""
     if answer.op != "F" or answer.index is not None:
@@ -288,6 +294,11 @@ def encode(op, key, fields):
     if op == "Q":
         claim, value = bytes.fromhex(fields["claim"]), fields.get("value", "").encode("latin-1")
         terms = {name: fields[name] for name in ("attempt", "wait_ms", "lease_ms", "limit")}
+        if "count" in fields:
+            size = terms.pop("limit")
+            pool = [item.encode() for item in fields.get("items", ())] or size
+            sends_list = fields.get("with_list", False)
+            return lqwire.pool_frame(raw, fields["owner"], claim, pool, fields["count"], value=value, sends_list=sends_list, **terms)
         return lqwire.claim_frame(raw, fields["owner"], claim, value=value, pool=fields.get("pool", 0), **terms)
     if op == "H":
         return lqwire.check_frame(raw, fields["token"], fields["owner"])

@@ -7,10 +7,12 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
     send      conn, op A: key owner wait lease / R: key token / K: key token lease / C: key owner / P: nonce / I: name
               S: key owner wait_ms lease_ms limit / L: key token lease_ms / W: key index
               V: as S, and value; campaign, if a client repeats it until it is granted / O: key watch mode / U: key watch
-              Q: as S or V, and claim attempt; pool, if it has one / Z: key owner claim attempt / H: key owner token
+              Q: as S or V, and claim attempt; pool, if it has one, and items, if that is a list / Z: key owner claim attempt
+              J is recorded as Q with count; with_list, if it has its list / H: key owner token
               persistent, in an acquire: its client survives all faults, so nothing excuses a grant that it does not receive
     recv      conn, op and fields of an answer         E: code; A, K: until, if the client says how long it is certain
               O: key watch instance revision holders name value / H: key owner held left slot / G is recorded as A with slot
+              J is recorded as A with slot and slots, and M as F 16
     shut      conn                                     the client says that it will send nothing more
     stall     conn                                     the client does not read for a while
     close     conn, why                                own: the client closed it; else eof, reset, refused, ...
@@ -22,6 +24,9 @@ A history is a file of JSON lines, each an event with "t", nanoseconds of CLOCK_
               down                                     true: these nodes do nothing at all, and the others are unharmed
               sync_ms                                  a quorum keeps working, and each of its syncs takes this much longer
     healed    id                                       that fault has ended
+    reserve   id, key                                  an operator asks; for an item also item, slot, pool, limit, items
+    unreserve id, key                                  likewise; for an item also item
+    decided   id, confirmed                            its response: true, false if it had no effect, or null if unknown
     lead      node, term                               a node says that it leads in that term
     snapshot  node                                     a node says that it has installed a snapshot
     store     key, token, ok                           the fenced store took or refused a write
@@ -39,11 +44,11 @@ import json
 import os
 import time
 
-from operations import MS, NS, Abandon, Acquire, Check, Claim, Connection, Fault, Look, Touch, Watch  # noqa: F401
+from operations import MS, NS, Abandon, Acquire, Change, Check, Claim, Connection, Fault, Look, Touch, Watch  # noqa: F401
 
 ANY_NODE = 0  # of clients that go where they like
 LEVEL = 3  # reason of F: the cluster does not know that request yet
-SUPERSEDED, SILENT, OTHER_POOL = 14, 15, 16  # reasons of F for an attempt of a claim
+SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST = 14, 15, 16, 17  # reasons of F for an attempt of a claim
 NO_SLOT = 65535  # in the result of a check
 EVERY_CHANGE, ONCE = 0, 2  # modes of a watch
 TORN_NS = NS  # so long a thread may take from the time in a line to its writing
@@ -123,6 +128,7 @@ class History:
         self.watches, self.snapshots = [], []
         self.claims = {}  # (key, claim) -> Claim
         self.abandons, self.checks = [], []
+        self.changes = {}  # id -> Change
         self.complaints = []
         self.calm = None  # event
         self.torn = []  # events
@@ -301,6 +307,15 @@ class History:
 
     def _on_healed(self, event):
         self._faults[event["id"]].end = event["t"]
+
+    def _on_reserve(self, event):
+        self.changes[event["id"]] = Change(event)
+
+    _on_unreserve = _on_reserve
+
+    def _on_decided(self, event):
+        change = self.changes[event["id"]]
+        change.answer, change.answered, change.is_confirmed = event, event["t"], event["confirmed"]
 
     def _on_lead(self, event):
         self.leads.append(event)

@@ -14,7 +14,7 @@ over, or refused while there was room), B, late, fresh (a grant that is told is 
 a cluster can do it does not unlearn), in time, connections, leaders, progress, key progress (a grant that nobody received
 does not block its key), disk progress (slow disks pause grants only for some syncs). For claims: superseded, silent, kept
 position. For watches: observed leader, first event, revisions, equal revisions, grant order, convergence. For pools and
-token checks: slots (one holder each, and one pool), other pool, checks (they are linearizable).
+token checks: slots (one holder each, and pools that agree), other pool, reservations, checks (they are linearizable).
 """
 
 import argparse

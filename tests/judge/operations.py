@@ -70,8 +70,16 @@ class Acquire:
 
     @property
     def slot(self):
-        """Of its grant, or None."""
+        """The lowest of its grant, or None."""
         return self.answer and self.answer.get("slot")
+
+    @property
+    def slots(self):
+        return [] if self.slot is None else self.answer.get("slots", [self.slot])
+
+    @property
+    def count(self):
+        return self.event.get("count", 1)
 
     @property
     def successors(self):
@@ -95,6 +103,15 @@ class Check:
         self.event, self.conn, self.answer = event, conn, None
         self.key, self.owner, self.token = event["key"], event["owner"], event["token"]
         self.sent, self.answered, self.outcome = event["t"], None, None
+
+
+class Change:
+    """An operator's request to reserve or unreserve. `is_confirmed` is False if it had no effect, and None if that is unknown."""
+
+    def __init__(self, event):
+        self.event, self.answer = event, None
+        self.key, self.item, self.is_lift = event["key"], event.get("item"), event["e"] == "unreserve"
+        self.sent, self.answered, self.is_confirmed = event["t"], None, None
 
 
 class Claim:

@@ -2,9 +2,19 @@
 
 import lqwire
 from claim_workloads import Fickle
+from history import NEEDS_LIST
 from workloads import Client
 
 SIZES = {"pool-of-1": 1, "pool-of-3": 3}
+LISTS, SIZES_ONLY = "gpus", "ids"  # the keys of the growers
+ITEMS = ["gpu%d" % n for n in range(6)]
+
+
+def pool_terms(pool):
+    """The fields in a history for a list or a size."""
+    if isinstance(pool, int):
+        return {"limit": pool, "pool": lqwire.pool_digest(pool)}
+    return {"limit": len(pool), "pool": lqwire.pool_digest(len(pool), [item.encode() for item in pool]), "items": pool}
 
 
 class Pooler(Fickle):
@@ -21,6 +31,30 @@ class Pooler(Fickle):
     def granted(self, key, token):
         self.driver.tokens_to_check.append((key, token))
         super().granted(key, token)
+
+
+class Grower(Pooler):
+    """Takes up to three slots of pools that grow, shrink and sometimes differ. Some of its calls are those of release 0.4.0."""
+
+    def key(self):
+        return self.driver.prefix + self.random.choice((LISTS, LISTS, SIZES_ONLY))
+
+    def terms(self, key):
+        size = self.random.randint(2, len(ITEMS))  # The fenced store would take a limit of 1 for an exclusive lock.
+        if self.wire.level < 4 or self.random.random() < 0.03:
+            return {"limit": self.random.choice((1, size))}
+        usual, other = (ITEMS[:size], size) if key.endswith(LISTS) else (size, ITEMS[:size])
+        terms = pool_terms(self.random.choices((usual, ITEMS[:size][::-1], other), weights=(90, 8, 2))[0])
+        if self.wire.level >= 5 and self.random.random() < 0.85:
+            terms["count"] = min(size, self.random.choice((1, 1, 2, 3)))
+        return terms
+
+    def _attempt_answered(self, answer):
+        if answer.code == NEEDS_LIST:
+            self.call.terms["with_list"] = True
+            self.send_attempt()
+        else:
+            super()._attempt_answered(answer)
 
 
 class Resource(Client):

@@ -9,6 +9,7 @@ from case import settling
 from history import SILENT, SUPERSEDED
 from rules_holds import first_turn
 from rules_queue import least_wait, silent_from, waits_until
+from slot_room import may_pass
 
 STOPPING = 5  # reason of F
 
@@ -23,7 +24,8 @@ def check_claims(case, positions):
                 _check_silent(case, acquire)
                 if (queued := _kept_position(case, key, acquire, positions)) is not None:
                     later = (newcomers[at] for at in range(bisect.bisect_right(lows, positions[acquire]), len(lows)))
-                    _check_position(case, acquire, next((hold for hold in later if hold.acquire.sent > queued), None))
+                    rivals = (hold for hold in later if hold.acquire.sent > queued and not may_pass(key, hold, acquire))
+                    _check_position(case, acquire, next(rivals, None))
 
 
 def _check_superseded(case, acquire):

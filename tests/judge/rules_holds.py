@@ -35,7 +35,7 @@ def check_linear(case):
         for hold in key.holds:
             if before is not None:
                 case.checked["one holder"] += 1
-            hold.low, in_the_way = room.take(max(hold.acquire.sent, before.low if before else 0), hold.limit)
+            hold.low, in_the_way = room.take(max(hold.acquire.sent, before.low if before else 0), hold.limit, hold.count)
             if hold.low > hold.acquire.answered:
                 _report_overlap(case, in_the_way or before, hold)
                 hold.low = hold.acquire.sent
@@ -81,7 +81,7 @@ def check_certain(case):
         room = Room()
         for begin, end, hold in intervals:
             case.checked["certain leases"] += 1
-            fits_at, last = room.take(begin, hold.limit)
+            fits_at, last = room.take(begin, hold.limit, hold.count)
             if fits_at > begin:
                 a, b = last.acquire, hold.acquire
                 text = "%s and token %d were both certain" % (SPAN % (hold.token, b.key), last.token)
@@ -268,5 +268,6 @@ def untold_grants(case, key):
 
 
 def possible_holders(case, key):
-    """[(from, to)], merged: when the key may have been held by anybody."""
-    return merged([(hold.acquire.sent, hold.latest_end) for hold in key.holds] + untold_spans(case, key))
+    """[(from, to)], merged: when the key may have been held by anybody, or had a reservation."""
+    reserved = [each.possible for each in key.reservations]
+    return merged([(hold.acquire.sent, hold.latest_end) for hold in key.holds] + untold_spans(case, key) + reserved)

@@ -38,7 +38,7 @@ class View:
         self.case, self.key = case, key
         self.lost = untold_spans(case, key)
         rest = 0 if case.limits.exact else SWEEP
-        spans = [(hold.acquire.sent, min(FOREVER, hold.latest_end + rest), hold.limit) for hold in key.holds]
+        spans = [(hold.acquire.sent, min(FOREVER, hold.latest_end + rest), hold.acquire.limit) for hold in key.holds]
         self.possible = Presence(spans + [(begin, end, 1) for begin, end in self.lost])
         self.certain = Presence(
             (hold.acquire.answered, hold.earliest_end, hold.limit) for hold in key.holds if hold.acquire.answered < hold.earliest_end)
@@ -49,6 +49,8 @@ class View:
     def wrong(self, look):
         """What can't have been so, or None."""
         told, window = look.answer, (look.sent, look.answered)
+        if told["holders"] == 1 and self.key.may_be_reserved.classes(*window):
+            return None  # It may describe a reservation.
         most, least_limit = self.possible.within(*window)
         if not self.certain.throughout(*window) <= told["holders"] <= most:
             return "%d holders" % told["holders"]
@@ -77,15 +79,19 @@ class View:
         return at > TRIES
 
 
+def _level_of(request, default):
+    return 5 if "count" in request.event else LEVELS.get(request.event["op"], default)
+
+
 def check_levels(case):
     requests = case.history.acquires + case.history.looks + case.history.abandons + case.history.checks
     known = {}  # level -> the time from which every node knows that the cluster has it
-    for level in set(LEVELS.values()):
-        served = [each.answered for each in requests if LEVELS.get(each.event["op"], 1) >= level and each.outcome in SERVED]
+    for level in {*LEVELS.values(), 5}:
+        served = [each.answered for each in requests if _level_of(each, 1) >= level and each.outcome in SERVED]
         if served:
             known[level] = case.stretch(min(served), min(served))
     for each in requests:
-        level = LEVELS.get(each.event["op"], 2)  # What every level supports is no reason for F 3 at level 2 either.
+        level = _level_of(each, 2)  # What every level supports is no reason for F 3 at level 2 either.
         if level in known:
             case.checked["levels"] += 1
             if each.answer is not None and each.answer.get("code") == LEVEL and each.sent > known[level]:

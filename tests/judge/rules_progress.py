@@ -41,9 +41,11 @@ def _outages(case):
 
 
 def _stalls(case, key, limit):
-    """[(from, to)], longer than `limit`: when neither a client that knew it nor one that may have died held the key."""
+    """[(from, to)], longer than `limit`: when neither a client that knew it nor one that may have died held the key,
+    and it had no reservation."""
     held = [(hold.acquire.answered, max(hold.acquire.answered, hold.latest_end)) for hold in key.holds]
     held += [(begin, end) for acquire, begin, end in lost_grants(case, key) if not acquire.is_persistent]
+    held += [each.possible for each in key.reservations]
     edges = merged([(case.history.begin,) * 2, *held, (case.history.end,) * 2])
     return [(before[1], after[0]) for before, after in itertools.pairwise(edges) if after[0] - before[1] > limit]
 

@@ -4,8 +4,9 @@ import bisect
 import itertools
 
 from case import FOREVER, was_ended
-from history import ANY_NODE, LEVEL, NS, OTHER_POOL, SILENT, SUPERSEDED, Acquire
+from history import ANY_NODE, LEVEL, NEEDS_LIST, NS, OTHER_POOL, SILENT, SUPERSEDED, Acquire
 from rules_holds import crossed_from, possible_holders, untold_spans
+from slot_room import may_pass
 
 SHORTEST_SILENCE = 3 * NS
 LONGEST_MARGIN = 2 * NS
@@ -67,7 +68,8 @@ def waits_until(case, acquire, came=None):
 
 
 def check_fifo(case, positions):
-    """Whoever certainly stood in the queue before another first asked is granted before it, unless its margin had begun."""
+    """Whoever certainly stood in the queue before another first asked is granted before it, unless its margin had begun, or
+    the other took nothing from it."""
     for key in case.keys.values():
         later = sorted((hold for hold in key.holds), key=lambda hold: hold.acquire.since)
         sent = [hold.acquire.since for hold in later]
@@ -81,8 +83,11 @@ def check_fifo(case, positions):
                 continue
             case.checked["fifo"] += 1
             others = [least_token[at], least_answer[at]]
+            if key.is_elastic:
+                meanwhile = later[at : bisect.bisect_right(sent, case.done_by(acquire))]
+                others = [hold for hold in meanwhile if not may_pass(key, hold, acquire)]
             if acquire.outcome == "A":
-                wrong = [hold for hold in others[:1] if hold.token < acquire.token and position < acquire.answered]
+                wrong = [hold for hold in others if hold.token < acquire.token and position < acquire.answered]
             else:
                 until = waits_until(case, acquire)
                 wrong = [hold for hold in others if hold.acquire.answered < until]
@@ -195,7 +200,7 @@ def check_busy(case):
     for acquire in case.history.acquires:
         if acquire.outcome == "B":
             case.checked["B"] += 1
-            has_own_rule = acquire.reason == LEVEL or (acquire.claim and acquire.reason in (SUPERSEDED, SILENT, OTHER_POOL))
+            has_own_rule = acquire.reason == LEVEL or (acquire.claim and acquire.reason in (SUPERSEDED, SILENT, OTHER_POOL, NEEDS_LIST))
             if not case.limits.busy and not has_own_rule and not case.in_fault(acquire.sent, acquire.answered):
                 case.report("B", "B, though no cap was near and no fault", acquire.event, acquire.answer)
 

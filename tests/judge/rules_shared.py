@@ -6,13 +6,29 @@ from history import ANY_NODE
 from room import Presence, Room
 from rules_holds import unknown_spans, untold_spans
 from rules_queue import waits_until
+from slot_room import SlotRoom
 
 
 def check_shared(case, positions):
     for key in case.keys.values():
-        if key.is_shared:
+        if key.is_elastic:
+            had_room = SlotRoom(case, key).had_room
+            _check_late_slots(case, key, positions, had_room)
+            _check_refused(case, key, positions, had_room)
+        elif key.is_shared:
             _check_late(case, key, positions)
-            _check_refused(case, key, positions)
+            _check_refused(case, key, positions, _room_test(case, key))
+
+
+def _check_late_slots(case, key, positions, had_room):
+    """Where waiters may be passed, grants have no fixed turn. One is late if there was room for it too long before."""
+    for acquire in (hold.acquire for hold in key.holds):
+        before = acquire.answered - case.late - 1
+        if positions[acquire] <= before and not case.in_fault(acquire.sent, acquire.answered):
+            case.checked["late"] += 1
+            if had_room(acquire, before, before):
+                text = "token %d of %r was told long after there was room for it" % (acquire.token, key.name)
+                case.report("late", text, acquire.event, acquire.answer)
 
 
 def _check_late(case, key, positions):
@@ -42,9 +58,7 @@ def _check_late(case, key, positions):
         room.add(hold.due_end, hold)
 
 
-def _check_refused(case, key, positions):
-    """T: there was no room, or somebody else waited; for who does not wait at some time between question and answer, for who
-    waits always."""
+def _room_test(case, key):
     spans = [(hold.acquire.sent, hold.latest_end, hold.limit) for hold in key.holds]
     spans += [(begin, end, 1) for begin, end in untold_spans(case, key)]
     holders = Presence(spans)
@@ -55,6 +69,12 @@ def _check_refused(case, key, positions):
         others = waiters.within(begin, end)[0] - (acquire.wait > 0)
         return others == 0 and (count == 0 or count + 1 <= min(least, acquire.limit))
 
+    return had_room
+
+
+def _check_refused(case, key, positions, had_room):
+    """T: there was no room, or somebody else waited; for who does not wait at some time between question and answer, for who
+    waits always."""
     for acquire in key.acquires:
         if acquire.outcome != "T":
             continue

@@ -13,6 +13,9 @@
     0.1 a  > Q k 1 9 30 1 c 2   like S, with a claim and an attempt; ... persistent=1
     0.2 a  > Z k 3 c 2      key, owner, claim, attempt     < Z k 3     < FS k 1 14: an acquire failed for that reason
     0.1 a  > Q ... pool=7   < A k 1 5 slot=0
+    0.1 a  > Q ... items=x,y count=2   a J; items=- is a pool that is a size     < A k 1 5 slots=0,1
+    0.1 -  reserve 1 k      number, key; for an item also its slot and the list: reserve 1 k 0 x,y
+    0.3 -  unreserve 2 k    number, key, and perhaps an item     - decided 1 yes: yes, no or unknown
     0.3 a  > H k 4 5        key, owner, token     < H k 4 1 9800 0: key, owner, held, left, slot     < FH k 4 6
     0.4 a  > O k 1 0        key, ID, mode     > U k 1     < FO k 1 4: key, ID, reason
     0.5 a  < O k 1 9 1 b x  key, ID, revision, holders, the holder's own name and its value (- is empty); ... instance=7
@@ -29,6 +32,7 @@ import unittest
 import judge
 from case import Limits
 from history import NS
+from pool_workloads import pool_terms
 
 LIMITS = Limits(late_ms=300, grace_ms=500, answer_s=5)
 
@@ -49,7 +53,13 @@ ANSWERS = {"A": ("key", "owner", "token"), "T": ("key", "owner"), "B": ("key", "
 def _fields(names, words):
     if words and words[-1].startswith("until="):
         return {"until": round(float(words[-1][6:]) * NS), **_fields(names, words[:-1])}
-    if words and words[-1].startswith(("instance=", "campaign=", "persistent=", "pool=", "slot=")):
+    if words and words[-1].startswith("slots="):
+        slots = [int(slot) for slot in words[-1][6:].split(",")]
+        return {**_fields(names, words[:-1]), "slot": slots[0], "slots": slots}
+    if words and words[-1].startswith("items="):
+        fields = _fields(names, words[:-1])
+        return fields | pool_terms(fields["limit"] if words[-1] == "items=-" else words[-1][6:].split(","))
+    if words and words[-1].startswith(("count=", "with_list=", "instance=", "campaign=", "persistent=", "pool=", "slot=")):
         name, _, number = words[-1].partition("=")
         return {**_fields(names, words[:-1]), name: int(number)}
     fields = {name: word if name in ("key", "name", "value", "claim") else int(word) for name, word in zip(names, words, strict=True)}
@@ -67,6 +77,13 @@ def _world_event(what, words):
         return "healed", {"id": words[0]}
     if what == "store":
         return "store", {"key": words[0], "token": int(words[1]), "ok": words[2] == "yes", "shared": words[3:] == ["shared"]}
+    if what == "reserve" and words[2:]:
+        slot, items = int(words[2]), words[3].split(",")
+        return what, {"id": words[0], "key": words[1], "slot": slot, "item": items[slot], **pool_terms(items)}
+    if what in ("reserve", "unreserve"):
+        return what, dict(zip(("id", "key", "item"), words))
+    if what == "decided":
+        return what, {"id": words[0], "confirmed": {"yes": True, "no": False, "unknown": None}[words[1]]}
     if what == "lead":
         return "lead", {"node": int(words[0]), "term": int(words[1])}
     if what == "calm":

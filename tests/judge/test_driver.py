@@ -7,15 +7,18 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 import judge
 import lqserver
 from case import Limits
-from history import load
+from history import Recorder, load
+from lqadmin import Single
 from lqproxy import Proxy
 from lqseed import SEED
 from lqwait import wait_until
+from reserver import Reserver
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SECONDS = 3
@@ -25,7 +28,7 @@ LIMITS = Limits(exact=False)  # one process: a release after the lease may get R
 class DriverTest(unittest.TestCase):
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="lqjudge-"))
-        self.server = self.enterContext(lqserver.Server())
+        self.server = self.enterContext(Single())
 
     def spawn(self, *command):
         process = subprocess.Popen(
@@ -95,12 +98,18 @@ class DriverTest(unittest.TestCase):
 
     def test_claims(self):
         """Clients give up attempts without any fault. A single grant that outlived its claim would block its key."""
-        mix = "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2,pooler=8,resource=2"
-        self.finish(self.drive(self.server.address, more=("--mix", mix)))
+        mix = "worker=4,sharedworker=4,fickle=12,hotclaimant=6,hot=4,observer=2,pooler=8,grower=8,resource=2"
+        with open(self.path("operator"), "w", encoding="ascii") as file:
+            reserver = Reserver(lambda: [self.server], Recorder(file).event, SEED)
+            driver = self.drive(self.server.address, more=("--mix", mix))
+            reserver.start()
+            time.sleep(SECONDS)
+            reserver.finish()
+        self.finish(driver)
         self.server.stop()
-        case = self.judged("driver-")
+        case = self.judged("driver-", "operator")
         self.assertEqual(case.violations, [])
-        self.assertLessEqual({"superseded", "kept position", "key progress", "slots", "checks"}, set(+case.checked))
+        self.assertLessEqual({"superseded", "kept position", "key progress", "slots", "checks", "reservations"}, set(+case.checked))
         self.assertTrue(any(each.outcome == "Z" for each in case.history.abandons))
         self.assertTrue(any(each.outcome == "A" and each.attempt > 1 for each in case.history.acquires))
 

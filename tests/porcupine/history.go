@@ -35,7 +35,9 @@ type event struct {
 	Limit    int
 	Claim    string
 	Attempt  int
+	Pool     uint64
 	Slot     *int
+	Slots    []int
 	Held     uint64
 	Campaign any // true or 1
 }
@@ -56,8 +58,9 @@ type request struct {
 	limit          int
 	claim          string
 	attempt        int
-	slot           *int // of a grant in a pool
-	isHeld         bool // the result of a check
+	hasPool        bool
+	slots          []int // of a grant in a pool
+	isHeld         bool  // the result of a check
 	isCampaign     bool
 	isCanceled     bool
 }
@@ -140,6 +143,7 @@ func (p *pairing) send(e *event, conn *connection, id match) {
 	sent := &request{
 		op: kinds[e.Op], conn: conn, sent: e.T, answered: never, limit: max(e.Limit, 1), claim: e.Claim, attempt: e.Attempt,
 		wait: duration(e.Wait, e.WaitMs), lease: duration(e.Lease, e.LeaseMs), isCampaign: e.Campaign != nil && e.Campaign != false,
+		hasPool: e.Pool != 0,
 	}
 	if e.Token != nil {
 		sent.token = *e.Token
@@ -156,7 +160,10 @@ func (p *pairing) receive(e *event, id match) error {
 	}
 	at := max(0, slices.IndexFunc(open, func(each *request) bool { return each.op == kinds[e.Failed] }))
 	open[at].answered, open[at].outcome = e.T, e.Op
-	open[at].slot, open[at].isHeld = e.Slot, e.Held != 0
+	open[at].slots, open[at].isHeld = e.Slots, e.Held != 0
+	if e.Slots == nil && e.Slot != nil {
+		open[at].slots = []int{*e.Slot}
+	}
 	if e.Token != nil {
 		open[at].token = *e.Token
 	}

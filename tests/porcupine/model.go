@@ -84,11 +84,13 @@ func (s *state) expire(at int) {
 	s.remove(at)
 }
 
-func (s *state) hasRoom(limit int) bool {
+// hasRoom counts a holder once for each of its slots.
+func (s *state) hasRoom(g *grant) bool {
+	taken, limit := max(len(g.slots), 1), g.limit
 	for _, h := range s.holders {
-		limit = min(limit, h.limit)
+		taken, limit = taken+max(len(h.slots), 1), min(limit, h.limit)
 	}
-	return len(s.holders) < limit
+	return len(s.holders) == 0 || taken <= limit
 }
 
 // end removes an attempt and the earlier ones of its claim. Their grant stays if it was renewed, or may have been.
@@ -107,7 +109,7 @@ type grant struct {
 	token   uint64
 	rank    int // among the key's grants, by token; -1 if the token was granted before
 	limit   int
-	slot    *int // nil without a pool
+	slots   []int // nil without a pool
 	lease   int64
 	attempt attempt
 	heldAt  int64 // A check shows that the grant had not ended by then.
@@ -135,7 +137,7 @@ func (g *grant) expiry(now, lease int64) int64 {
 }
 
 func (g *grant) hasSlotOf(h holder) bool {
-	return g.slot != nil && h.slot != nil && *g.slot == *h.slot
+	return slices.ContainsFunc(g.slots, func(slot int) bool { return slices.Contains(h.slots, slot) })
 }
 
 func (g *grant) apply(s *state) bool {
@@ -144,10 +146,10 @@ func (g *grant) apply(s *state) bool {
 	}
 	s.granted++
 	s.end(g.attempt)
-	if at := slices.IndexFunc(s.holders, g.hasSlotOf); at >= 0 {
-		s.expire(at)
+	for slices.ContainsFunc(s.holders, g.hasSlotOf) {
+		s.expire(slices.IndexFunc(s.holders, g.hasSlotOf))
 	}
-	for !s.hasRoom(g.limit) {
+	for !s.hasRoom(g) {
 		first := 0
 		for at, h := range s.holders {
 			if h.expires < s.holders[first].expires {
@@ -161,8 +163,8 @@ func (g *grant) apply(s *state) bool {
 }
 
 func (g *grant) String() string {
-	if g.slot != nil {
-		return fmt.Sprintf("acquire with limit %d: G, token %d, slot %d", g.limit, g.token, *g.slot)
+	if g.slots != nil {
+		return fmt.Sprintf("acquire with limit %d: G, token %d, slots %v", g.limit, g.token, g.slots)
 	}
 	return fmt.Sprintf("acquire with limit %d: A, token %d", g.limit, g.token)
 }

@@ -18,6 +18,7 @@ type translation struct {
 	ranks      map[uint64]int        // by token
 	ranked     map[uint64]bool
 	heldAt     map[uint64]int64 // by token: when the last check was sent that found it held
+	poolSize   int              // the largest
 }
 
 func operationsOf(requests []*request) []porcupine.Operation {
@@ -48,6 +49,9 @@ func index(requests []*request) *translation {
 	}
 	var tokens []uint64
 	for _, r := range requests {
+		if r.hasPool {
+			t.poolSize = max(t.poolSize, r.limit)
+		}
 		if r.claim != "" {
 			t.claims[r.claim] = append(t.claims[r.claim], r)
 		}
@@ -109,8 +113,11 @@ func (t *translation) addAcquire(r *request) {
 }
 
 func (t *translation) addGrant(r *request) {
-	g := &grant{token: r.token, rank: t.ranks[r.token], limit: r.limit, slot: r.slot, lease: r.lease, mayEndFrom: never}
+	g := &grant{token: r.token, rank: t.ranks[r.token], limit: r.limit, slots: r.slots, lease: r.lease, mayEndFrom: never}
 	g.heldAt = t.heldAt[r.token]
+	if r.hasPool { // A pool's size bounds only the slots of its own holders.
+		g.limit = t.poolSize
+	}
 	if t.ranked[r.token] {
 		g.rank = -1
 	}
