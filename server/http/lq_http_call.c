@@ -2,6 +2,7 @@
 #include "lq_http_call.h"
 
 #include "lq_check.h"
+#include "lq_heap.h"
 #include "lq_http_json.h"
 #include "lq_http_pool.h"
 #include "lq_http_target.h"

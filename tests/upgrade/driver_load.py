@@ -70,11 +70,29 @@ async def hold_throughout(client, finished):
     await client.renew(lock).gives("lost")
 
 
+def pool_for(drivers):
+    """Returns items for two grants to each driver, and one between those for test_programs.py to reserve."""
+    return [f"gpu{n}" for n in range(2 * len(drivers) + 1)]
+
+
+async def share_pool(client, items, taken, finished):
+    """Holds an item of a short list throughout. After the raise to level 5, takes one of the whole list, and meets a reservation."""
+    first = await client.acquire("gpus", items=items[: len(items) // 2], lease=HOUR).gives("ok")
+    await finished
+    second = await client.acquire("gpus", items=items, lease=HOUR).gives("ok")
+    await client.renew(first, lease=HOUR).gives("ok")
+    taken += [first.fields["item"], second.fields["item"]]
+    need(len(set(taken)) == len(taken) and items[len(items) // 2] not in taken, f"the drivers got {taken}")
+    await client.acquire("frozen").gives("held")
+    holder = await client.who("frozen").gives("ok")
+    need("no deployments" in holder.fields["name"], f"{client.program.driver.name}: {holder.fields}")
+
+
 async def record(out, seed, addresses, level, drivers):
     stdin = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(stdin), sys.stdin)
     finished = asyncio.create_task(stdin.read())
-    seeds, jobs = random.Random(seed), []
+    seeds, jobs, taken = random.Random(seed), [], []
     async with contextlib.AsyncExitStack() as stack:
         history = HistoryFile(stack.enter_context(open(out, "w", encoding="ascii")))
         for name, entry in drivers.items():
@@ -83,6 +101,8 @@ async def record(out, seed, addresses, level, drivers):
             jobs += [StrictUser(client, history, seeds.random(), level).live(way, finished.done) for way in (User.hurry, User.linger)]
             if level >= 2:
                 jobs.append(hold_throughout(client, finished))
+            if level >= 4:
+                jobs.append(share_pool(client, pool_for(drivers), taken, finished))
         await together(jobs)
 
 

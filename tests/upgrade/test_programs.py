@@ -8,6 +8,7 @@ import time
 
 from unknown_outcomes import LATE_GRANT, LOST, UNKNOWN, blamed_fault, failures
 from client_workloads import DriverLoad, ThreadLoad, drivers
+from driver_load import pool_for
 from upgradecase import LATE_MS, LONG, RELEASES, SINCE_0_2_0, TODAY, V0_1_0, V0_2_0, for_releases, verdict
 
 # A node closes its connections before it exits. All that outlasts its restart is a reconnect backoff of at most 1 s.
@@ -47,6 +48,9 @@ class Scenario:
             self.calm(load)
         self.roll(TODAY, load)
         self.raise_level()
+        items = pool_for(load.programs)  # See share_pool in driver_load.py.
+        self.assertEqual(self.nodes()[0].reserve("gpus", item=items[len(items) // 2], pool=items, reason="broken")[0], 200)
+        self.assertEqual(self.nodes()[0].reserve("frozen", reason="no deployments")[0], 200)
         self.calm(load)
         load.end()
 
