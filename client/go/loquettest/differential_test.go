@@ -196,7 +196,7 @@ func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client
 		}
 		s.pools = append(s.pools, []loquet.Option{pool}, []loquet.Option{pool, loquet.Count(size/2 + 1)})
 		if size == 3 {
-			s.pools = append(s.pools, []loquet.Option{other})
+			s.pools = append(s.pools, []loquet.Option{other}, []loquet.Option{loquet.Shared()}, []loquet.Option{loquet.Shared()})
 		}
 	}
 	s.observer = s.clients[1].Election(s.key).Observe(background)
@@ -207,7 +207,7 @@ func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client
 }
 
 func TestSameResultsAsARealServer(t *testing.T) {
-	endpoint, fake, seeds := serve(t), loquettest.NewFakeServer(t), int64(12)
+	endpoint, fake, seeds := serve(t), loquettest.NewFakeServer(t), int64(24)
 	if os.Getenv("LQ_LONG") == "1" {
 		seeds = 500
 	}

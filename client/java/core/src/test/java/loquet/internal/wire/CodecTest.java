@@ -29,8 +29,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the codec against the golden vectors, and against damaged copies of them. */
 class CodecTest {
     private static final HexFormat HEX = HexFormat.of();
-    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode kind id "
-            + "instance revision index holders limit waiters held token owner is_held left slot claim attempt "
+    private static final List<String> WIRE_ORDER = List.of(("failed reason number code level ready wait wait_ms lease lease_ms mode kind "
+            + "id instance revision index holders limit waiters held token owner is_held left slot claim attempt "
             + "pool nonce count has_list reservations").split(" "));
 
     private static JSONObject load(String name) throws IOException {
