@@ -58,8 +58,8 @@ class Completion(CliCase):
                 "loquet member add ", "loquet acquire ", "loquet release a:b ", "loquet frob ", "loquet --wait ",
             ),
             (
-                self.commands(), {"member"}, {"release", "renew", "revoke", "revocations"}, ACTIONS, {"remove", "replace"},
-                {"init", "join", "end-quarantine", "raise"},
+                self.commands(), {"member"}, {"release", "renew", "reserve", "revoke", "revocations"}, ACTIONS,
+                {"remove", "replace"}, {"init", "join", "end-quarantine", "raise"},
                 set(), set(), set(), set(), set(),
             ),
         ):  # fmt: skip

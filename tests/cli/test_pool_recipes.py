@@ -49,7 +49,7 @@ class Recipes(ScriptCase):
         self.assertEqual(self.running(3), ["a 0", "a 1", "b 0"])
         jobs += [self.shell(TWO_GPUS) for _ in range(2)]
         self.assertIn("a 2,3", self.running(4))
-        self.until(lambda: re.search(r" 2,3\n1 waits\n$", self.shell(WHO).end()[1]), "who shows the items and the waiter")
+        self.until(lambda: re.search(r" 2, 3\n1 waits\n$", self.shell(WHO).end()[1]), "who shows the items and the waiter")
         self.finish(jobs)
 
     def test_a_gpu_job_survives_eight_minutes_without_a_server(self):

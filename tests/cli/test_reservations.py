@@ -44,7 +44,7 @@ class OneServer(CliCase):
         self.output("acquire", "other")
         waiting = self.start("run", "--verbose", "--wait", 60, "k", "true")
         self.assertRegex(next(line for line in waiting.stderr if "position" in line), "for 'k', position 1; it " + BY + "fan failed\n")
-        self.assertRegex(self.output("locks", "--waiting"), r"\nk .* 1  nobody: reserved\n")
+        self.assertRegex(self.output("locks", "--waiting"), r"\nk +- +- +1  nobody: reserved\n")
         self.assertIn("nobody: reserved", self.output("top", "--interval", 0.1))
         answer = self.ask("locks", "--all", "--rows", 1)
         self.assertEqual([[row["key"] for row in answer[name]] for name in ("locks", "unheld")], [["other"], ["k"]])
@@ -87,13 +87,13 @@ class OneServer(CliCase):
         first, second = (self.output("acquire", *POOL, "--name", name, "--count", n, "gpus") for name, n in (("a", 1), ("b", 2)))
         self.start("acquire", *POOL, "--count", 3, "--wait", 60, "gpus")
         self.until(lambda: "3 of pool of 3" in self.output("show", "gpus"), "it waits")
-        self.assertRegex(self.output("who", "gpus"), r"ITEM\na .* gpu0\nb .* gpu1,gpu2\n")
+        self.assertRegex(self.output("who", "gpus"), r"ITEM\na .* gpu0\nb .* gpu1, gpu2\n")
         self.assertEqual([(one["slots"], one["items"]) for one in self.ask("who", "gpus")["held_by"]][1], ([1, 2], ["gpu1", "gpu2"]))
-        self.assertRegex(self.output("show", "gpus"), r"(?s)3 items: gpu0,gpu1,gpu2\n.*\n 1,2  gpu1,gpu2 .*slots 1,2 \(gpu1,gpu2\)")
+        self.assertRegex(self.output("show", "gpus"), r"(?s)3 items: gpu0, gpu1, gpu2\n.*\n 1,2  gpu1, gpu2 .*slots 1,2 \(gpu1, gpu2\)")
         self.assertIn("in slot 0 (gpu0) and 1 more", self.output("locks"))
         self.assertIn("still holds slot 0 (gpu0) of 'gpus'", self.output("why", "gpus", first))
         self.output("release", "--name", "b", "gpus", second)
-        self.assertIn("released slots 1,2 (gpu1,gpu2) of 'gpus'", self.output("why", "gpus", second))
+        self.assertIn("released slots 1,2 (gpu1, gpu2) of 'gpus'", self.output("why", "gpus", second))
 
     def test_the_next_holder_is_that_of_the_same_item(self):
         grants = [self.output("acquire", *POOL, "gpus") for _ in range(2)]
@@ -160,6 +160,7 @@ class Replicated(CliCase):
         leader, (entry, _) = cluster.wait_for_leader(), cluster.followers()
         self.environment.update(LOQUET_ENDPOINTS="%s:%d" % entry.client, LOQUET_ADMIN="%s:%d" % entry.admin)
         self.output("reserve", "gpus", "--item", "gpu0", *POOL, "--reason", "fan failed")
+        self.assertEqual(self.ask("snapshot", "save", self.folder + "/backup")["locks"], 0)
         leader.kill()
         cluster.wait_for_leader()
         self.assertEqual(self.ask("acquire", "--wait", 8, *POOL, "gpus")["item"], "gpu1")

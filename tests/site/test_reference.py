@@ -41,14 +41,16 @@ class CommandLine(Case):
         typed[line] += 1
         command = re.sub(r"  .*|\[[A-Z]+\.\.\.\]|\|\S*|\.\.\.|[][]", "", line)
         command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)
-        more = {"top": " --count 1", "force-release": " --yes", "watch": " | head -n 1 || [ $? = 74 ]"}
+        more = {"top": " --count 1", "force-release": " --yes", "reserve": " --pool worker",
+                "watch": " | head -n 1 || [ $? = 74 ]"}
         return self.shell.type(command + more.get(command.split()[1], ""), status)
 
     @covers(PAGE, "Command line")
     @isolated
     def test_synopsis(self):
         self.begin()
-        values = dict(TIME="10m", COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2, S=1, N=2, DIR="folder")
+        values = dict(TIME="10m", COMMAND="true", PREFIX="key", NAME="worker", SUBJECT="worker", NODE=2, S=1, N=2, DIR="folder",
+                      TEXT="why")
         for number, line in enumerate(doc_blocks.commands_under(PAGE, "Command line")):
             if line.split()[1] not in ("acquire", "run"):
                 values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key{number}"))
@@ -116,6 +118,15 @@ class CommandLine(Case):
         said = self.shell.agree(*doc_blocks.commands_under(PAGE, "Release many locks"))
         self.assertIn("released 1 grant under", self.example("$ loquet force-release --prefix", said))
 
+    @covers(PAGE, "loquet reserve")
+    @isolated
+    def test_reserve(self):
+        shell = single_server(PAGE)
+        shell.type("loquet acquire --lease 10m --pool gpu0,gpu1 --count 2 gpus")
+        reserve, run = doc_blocks.commands_under(PAGE, "loquet reserve")
+        self.assertIn("still holds", shell.type(reserve))
+        self.assertIn("item 'gpu1' is reserved by", shell.type(run, status=75))
+
     @isolated
     def test_configuration_file(self):
         Machines()
@@ -174,7 +185,7 @@ class CommandLine(Case):
 
 
 class WithoutAClient(Case):
-    @covers("docs/locks-api.md", "Locks", "Forced release")
+    @covers("docs/locks-api.md", "Locks", "Forced release", "Reservations")
     @isolated
     def test_http(self):
         shell = single_server("docs/locks-api.md")
@@ -182,6 +193,9 @@ class WithoutAClient(Case):
         shell.filled[TOKEN] = shell.type("loquet acquire --lease 10m nightly").strip()
         shell.section("Forced release")
         self.assertIn("web-3 hangs", shell.type("loquet why nightly"))
+        shell.type("loquet acquire --pool gpu0,gpu1 gpus")
+        shell.section("Reservations")
+        self.assertIn("fan failed", shell.type("loquet who gpus"))
 
     @covers("docs/protocol.md", "Frames")
     @isolated

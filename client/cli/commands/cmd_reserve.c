@@ -112,8 +112,8 @@ static enum lq_exit report_refusal(const struct job *job)
     }
     for (size_t i = 0; i < sizeof results / sizeof *results; i++) {
         if (lq_json_is_text(call->json, "error", results[i])) {
-            return lq_out_fail(job->cli, results[i], LQ_EXIT_REFUSED, "%s was not %s: %s",
-                               job->subject, job->result, lq_fetch_why(call));
+            return lq_out_fail(job->cli, results[i], LQ_EXIT_REFUSED, "%s: %s", job->subject,
+                               lq_fetch_why(call));
         }
     }
     return fail(job, "refused", LQ_EXIT_REFUSED, lq_fetch_why(call));

@@ -60,7 +60,7 @@ struct lq_format lq_format_items(const json_t *items)
 {
     char shown[2 * LQ_LIST_BYTES_MAX] = "";
     for (size_t i = 0; i < json_array_size(items); i++) {
-        lq_format_append(shown, sizeof shown, "%s%s", i == 0 ? "" : ",",
+        lq_format_append(shown, sizeof shown, "%s%s", i == 0 ? "" : ", ",
                          json_string_value(json_array_get(items, i)));
     }
     lq_text_shorten(shown, ITEMS_COLUMNS);

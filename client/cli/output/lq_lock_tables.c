@@ -66,6 +66,10 @@ void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
                        lq_text_width(keys[i]) <= KEY_COLUMNS ? keys[i] : "");
         set(rows[i].cells[1], lq_format_duration(lock->holder.held_ms));
         set(rows[i].cells[2], lq_format_left(lock->holder.left_ms));
+        if (lock->holders == 0) {
+            lq_columns_set(rows[i].cells[1], "-");
+            lq_columns_set(rows[i].cells[2], "-");
+        }
         set(rows[i].cells[3], lq_format_number(lock->waiters));
         lq_lock_tables_set_holder(rows[i].cells[4], lock);
     }
