@@ -43,7 +43,8 @@ function describe({ holder, holders, waiters }) {
   const { identity, name, heldFor, slots, items, reservation } = holder;
   if (reservation) {
     const what = items.join(', ') || slots.map((slot) => `slot ${slot}`).join(', ') || 'the key';
-    return printable(`${identity || 'an operator'}, who reserved ${what}: ${reservation}`);
+    const by = name.split(`: ${reservation}`)[1] ?? ''; // The name that the operator gave, if any, follows the reason.
+    return printable(`${identity || 'an operator'}, who reserved ${what}: ${reservation}${by}`);
   }
   let text = name ? `${name} (${identity})` : identity || 'another client';
   if (heldFor !== null) text += ` for ${duration(heldFor)}`;

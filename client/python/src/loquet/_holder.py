@@ -45,7 +45,8 @@ class Holder:
     def __str__(self) -> str:
         if self.reservation:
             what = ", ".join(self.items or [f"slot {slot}" for slot in self.slots]) or "the key"
-            return printable(f"{self.identity or 'an operator'}, who reserved {what}: {self.reservation}")
+            by = self.name.partition(f": {self.reservation}")[2]  # The name that the operator gave, if any, follows the reason.
+            return printable(f"{self.identity or 'an operator'}, who reserved {what}: {self.reservation}{by}")
         text = printable(self.name or self.identity or "another client")
         if self.held_for is not None:
             text += f" for {_format_duration(self.held_for)}"
