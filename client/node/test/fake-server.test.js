@@ -231,7 +231,8 @@ class Run {
       const pending = () => this.calls.filter((call) => call.key === key && !call.lock && !call.error).length;
       const before = pending();
       const { holder, holders, waiters } = await this.clients[0].who(key);
-      return waiters === before && before === pending() && { name: holder?.name, limit: holder?.limit, holders, waiters };
+      const { name, limit, slots, items } = holder ?? {};
+      return waiters === before && before === pending() && { name, limit, slots, items, holders, waiters };
     });
   }
 
@@ -240,7 +241,7 @@ class Run {
     const states = [await this.settled('a'), await this.settled('b'), await this.leader('a'), await this.leader('b')];
     const tokens = this.calls.map(({ lock }) => lock?.token);
     const rank = (token) => tokens.filter((other) => other < token).length;
-    const calls = this.calls.map(({ lock, error }) => (lock ? [rank(lock.token), lock.held, lock.slot] : error));
+    const calls = this.calls.map(({ lock, error }) => (lock ? [rank(lock.token), lock.held, lock.slots] : error));
     return { result, states, calls };
   }
 }
@@ -259,7 +260,8 @@ for (const seed of process.env.LQ_SEED ? [Number(process.env.LQ_SEED)] : [1, 2, 
         name: pick('acquire', 'acquire', 'acquire', 'release', 'release', 'steal', 'abort', 'renew'),
         client: pick(0, 1, 2),
         key: pick('a', 'b'),
-        size: pick(...[1, 2, 3, 65_535].map((limit) => ({ limit })), { pool: 3 }, { pool: 3 }, { pool: ['p', 'q'] }),
+        size: pick(...[1, 2, 3, 65_535].map((limit) => ({ limit })), { pool: 3 }, { pool: 3, count: 2 }, { pool: 5 },
+          { pool: ['p', 'q'] }, { pool: ['p', 'q', 'r', 's'], count: 2 }),
         value: pick('', `step\n${step}`),
         wait: pick(0, HOUR, HOUR),
         lease: pick(150_000, 250_000, 2 * HOUR),

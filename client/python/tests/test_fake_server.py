@@ -119,8 +119,8 @@ class Player:
                 "value": self.random.choice([None, "text", b"\n\xff"])}
 
     def pooled_terms(self):
-        pool = self.random.choice([None, None, 3, ["p", "q"]])
-        return {**self.terms(), **({"limit": None, "pool": pool} if pool else {})}
+        pool = self.random.choice([None, None, None, 2, 3, 5, ["p", "q"], ["p", "q", "r", "s"], ["p", "r"]])
+        return {**self.terms(), **({"limit": None, "pool": pool, "count": self.random.choice([1, 1, 2])} if pool else {})}
 
     def pick(self, items):
         return items[self.random.randrange(1000) % len(items)] if items else None
@@ -168,9 +168,9 @@ class Player:
         granted = [each.result() for each in done if not each.cancelled() and not each.exception()]
         self.waits[key] = [each for each in self.waits[key] if each not in done]
         self.locks += granted
-        order = [(index, lock.slot) for index, lock in sorted(enumerate(self.locks), key=lambda pair: pair[1].token)]
-        holder = status.holder
-        return status.holders, status.waiters, holder and (holder.name, holder.identity, holder.limit), ended, order, await self.leader(key)
+        order = [(index, lock.slots) for index, lock in sorted(enumerate(self.locks), key=lambda pair: pair[1].token)]
+        holder = (first := status.holder) and (first.name, first.identity, first.limit, first.slots, first.items)
+        return status.holders, status.waiters, holder, ended, order, await self.leader(key)
 
     async def leader(self, key):
         """Reads the state of the key, and waits until its observer agrees."""
