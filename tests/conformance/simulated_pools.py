@@ -1,4 +1,7 @@
-"""Simulated users that share a pool and check each other's tokens. See simulated_users.py."""
+"""Simulated users that share a pool, of which some know only the first items, and check each other's tokens.
+
+See simulated_users.py.
+"""
 
 import asyncio
 import collections
@@ -9,7 +12,7 @@ from simulated_elections import ElectionUser
 from simulated_users import next_number
 
 POOL = "gpus"
-ITEMS = ["gpu0", "gpü 1", "gpu2"]
+ITEMS = ["gpu0", "gpü 1", "gpu2", "gpu3"]
 
 recent_tokens = collections.deque(maxlen=2 * len(ITEMS))  # of all drivers, so that some have ended
 
@@ -26,10 +29,12 @@ class PoolUser(ElectionUser):
         self.put(call.ended, "recv", held=call["held"], left=left, slot=int(call.fields.get("slot", NO_SLOT)), **request)
 
     async def share(self):
-        lock = await self.acquire(POOL, len(ITEMS), keep=0, items=ITEMS)
+        items = ITEMS[:self.random.randint(2, len(ITEMS))]
+        lock = await self.acquire(POOL, len(items), keep=0, items=items, count=self.random.choice((1, 1, 2)))
         if lock.word == "ok":
             self.done["pooled"] += 1
-            need((lock["slot"], lock.fields.get("item")) in enumerate(ITEMS), f"{self.name} got {lock.fields}")
+            granted = zip(map(int, lock.fields["slots"].split(",")), lock.fields["items"].split("\n"), strict=True)
+            need(set(granted) <= set(enumerate(items)), f"{self.name} got {lock.fields}")
             recent_tokens.append(lock["token"])
             await self.check_token(lock["token"])
             await asyncio.sleep(self.random.random() * 0.2)
@@ -45,5 +50,5 @@ def forgeries(events, is_its):
         return [{**event, **changes} if is_its(event) and event.get("op") == op and field in event else event
                 for event in events if event.get("key", POOL) == POOL]
 
-    yield "slots", forged("A", "slot", slot=0)
+    yield "slots", forged("A", "slot", slot=0, slots=[0])
     yield "checks", forged("H", "held", held=0, left=0, slot=NO_SLOT)

@@ -59,9 +59,10 @@ class User:
 
     # Client calls
 
-    async def acquire(self, key, limit, keep, items=None):
+    async def acquire(self, key, limit, keep, items=None, count=1):
         wait = self.random.choice((0, 0.3, 3))
-        call = self.client.acquire(key, wait=wait, lease=LEASE, keep=keep, **({"items": items} if items else {"limit": limit}))
+        pool = {"items": items, "count": count} if items else {}
+        call = self.client.acquire(key, wait=wait, lease=LEASE, keep=keep, **(pool or {"limit": limit}))
         gives_up = self.client.program.can_cancel and self.random.random() < 0.1
         if gives_up:
             await asyncio.sleep(self.random.random() * 0.005)
@@ -71,11 +72,11 @@ class User:
         if not gives_up:
             self.check_patience(call)
         request = {"key": key, "owner": next_number()}
-        digest = {"pool": pool_digest(limit, map(str.encode, items))} if items else {}
+        digest = {"pool": pool_digest(limit, map(str.encode, items)), **pool} if items else {}
         self.put(call.began, "send", op="S", wait_ms=round(wait * 1000), lease_ms=LEASE * 1000, limit=limit, **digest, **request)
         if call.word == "ok":
             until = await self.client.claimed_until(call)
-            slot = {"slot": call["slot"]} if "slot" in call.fields else {}
+            slot = {"slot": call["slot"], "slots": list(map(int, call.fields["slots"].split(",")))} if pool else {}
             self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **slot, **request)
         elif call.word in ANSWERS and not gives_up:
             self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
