@@ -97,7 +97,8 @@ const RESPONSES = layoutsOf({
   F: { failed: 1, reason: 1, id: 8 },
   W: { id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, nameSize: 1 },
   Y: {
-    id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, reservations: 2, nameSize: 1, reservationSize: 1, slotsSize: 2,
+    id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, reservations: 2,
+    nameSize: 1, reservationSize: 1, slotsSize: 2,
   },
   O: { id: 8, instance: 8, revision: 8, holders: 2, nameSize: 1, valueSize: 2 },
 });

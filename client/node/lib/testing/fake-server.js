@@ -72,7 +72,8 @@ class FakeServer {
     });
     if (!grant) throw new HeldError(`cannot hold '${key}': it is already held`, { key });
     const items = slots?.items.length ? grant.slots.map((slot) => slots.items[slot]) : [];
-    return { token: grant.token, ...placeInPool({ slots: [...grant.slots], items }), release: () => this.#table.remove(grant) };
+    const release = () => this.#table.remove(grant);
+    return { token: grant.token, ...placeInPool({ slots: [...grant.slots], items }), release };
   }
 
   /** @param {string} key */

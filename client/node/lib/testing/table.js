@@ -235,7 +235,8 @@ class Table {
     const state = this.#keys.get(key) ?? { holders: /** @type {Grant[]} */ ([]), waiters: new Set() };
     /** @type {Grant} */
     const grant = {
-      key, name, limit, lease, value, claim, attempt, pool, count, slots, token: ++this.#lastToken, grantedAt: now(), endsAt: 0,
+      key, name, limit, lease, value, claim, attempt, pool, count, slots,
+      token: ++this.#lastToken, grantedAt: now(), endsAt: 0,
     };
     this.#keys.set(key, state);
     state.holders.push(grant);
