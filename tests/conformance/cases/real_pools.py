@@ -2,7 +2,7 @@
 
 import asyncio
 
-from driver_process import TIMEOUT, need
+from driver_process import need
 from lqproxy import Proxy
 from case_fixture import case
 
@@ -74,12 +74,11 @@ async def growth(s):
 async def reservation(s):
     server = await serve_with_admin(s)
     client = await s.client([server.address])
-    status, body = await asyncio.to_thread(server.ask, "POST", "/v1/lock/reserve?key=job",
-                                           {"item": "gpu1", "pool": GPUS, "reason": "broken fan"}, TIMEOUT)
+    status, body = await asyncio.to_thread(server.reserve, "job", item="gpu1", pool=GPUS, reason="broken fan", by="ann")
     need(status == 200, f"the reservation failed: {body}")
     holder = await client.who().gives("ok")
     need(described(holder) == ["1", "gpu1", "broken fan"], f"the holder is {holder.fields}")
     refused = await client.acquire(items=GPUS, count=3).gives("held")
-    need("reserved" in refused.text and refused.text.count("broken fan") == 1, f"the message is {refused.text!r}")
+    need(all(refused.text.count(word) == 1 for word in ("reserved", "broken fan", "(ann)")), f"the message is {refused.text!r}")
     lock = await client.acquire(items=GPUS, count=2).gives("ok")
     await has_slot(lock, lock["token"], 0, 2)
