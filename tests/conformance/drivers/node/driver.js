@@ -24,7 +24,7 @@ function decode(value) {
   }
 }
 
-const poolOf = ({ slots, items }) => ({ slots: slots.join(), items: items.join('\n') });
+const poolOf = ({ slots = [], items = [] }) => ({ slots: slots.join(), items: items.join('\n') });
 
 function remember(lock, { lock: name, keep, keys }) {
   if (!lock) return ['none'];
