@@ -4,8 +4,6 @@
 #include "lq_limits.h"
 #include "lq_pool_digest.h"
 
-#include <stdio.h>
-
 static bool has_valid_list(const struct lq_command *command)
 {
     return command->list_len == 0 ||
@@ -22,15 +20,12 @@ bool lq_command_is_valid_pool_acquire(const struct lq_command *command)
 /* Only the operator knows the items of a pool that is too large for a list. */
 static bool is_item_of_slot(const struct lq_command *command)
 {
-    char number[sizeof "65535"];
-    struct lq_pool_item item = {number, 0};
-    if (command->list_len > 0) {
-        item = lq_pool_list_item(command->list, command->list_len, command->index);
-    } else if (command->pool == lq_pool_size_digest(command->limit)) {
-        item.len = (size_t)snprintf(number, sizeof number, "%u", command->index);
-    } else {
-        return true;
+    struct lq_pool_item item;
+    if (command->list_len == 0) {
+        return command->pool != lq_pool_size_digest(command->limit) ||
+               lq_pool_slot_of_number(command->value, command->value_len) == command->index;
     }
+    item = lq_pool_list_item(command->list, command->list_len, command->index);
     return item.len == command->value_len && memcmp(item.text, command->value, item.len) == 0;
 }
 

@@ -3,6 +3,7 @@
 #include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_slot.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -131,6 +132,18 @@ bool lq_pool_digest(const struct lq_pool_item *items, size_t size, uint64_t *ret
 uint64_t lq_pool_size_digest(uint16_t size)
 {
     return end_digest(begin_digest(size));
+}
+
+uint16_t lq_pool_slot_of_number(const uint8_t *text, size_t len)
+{
+    uint32_t number = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] < '0' || text[i] > '9' || (i > 0 && number == 0) || number >= LQ_NO_SLOT) {
+            return LQ_NO_SLOT;
+        }
+        number = 10 * number + (uint32_t)(text[i] - '0');
+    }
+    return len > 0 && number < LQ_NO_SLOT ? (uint16_t)number : LQ_NO_SLOT;
 }
 
 struct lq_pool_item lq_pool_list_next(const uint8_t *list, size_t len, size_t *offset)

@@ -38,6 +38,10 @@ const char *lq_pool_fault_text(enum lq_pool_fault fault);
 /* Returns the digest of a pool that is only a size. */
 uint64_t lq_pool_size_digest(uint16_t size);
 
+/* Returns the slot that an item of such a pool stands for: a decimal number without leading zeros.
+ * Returns LQ_NO_SLOT for any other text. */
+uint16_t lq_pool_slot_of_number(const uint8_t *text, size_t len);
+
 /* ---- A list is a pool's items as frames and commands carry them: each is followed by an LF. */
 
 /* Returns true if untrusted bytes are a list of `size` items with this digest, which is a valid pool

@@ -91,19 +91,6 @@ bool lq_reservation_restore(struct lq_table *table, const struct lq_reservation 
 
 /* ---- Finding the slot of an item. */
 
-/* Returns the number that `text` spells without leading zeros, or LQ_NO_SLOT. */
-static uint16_t slot_of_number(const uint8_t *text, size_t len)
-{
-    uint32_t number = 0;
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] < '0' || text[i] > '9' || (i > 0 && number == 0) || number >= LQ_NO_SLOT) {
-            return LQ_NO_SLOT;
-        }
-        number = 10 * number + (uint32_t)(text[i] - '0');
-    }
-    return number < LQ_NO_SLOT ? (uint16_t)number : LQ_NO_SLOT;
-}
-
 static uint16_t slot_of_item(const struct lq_item_list *list, const uint8_t *text, size_t len)
 {
     size_t offset = 0;
@@ -123,7 +110,7 @@ static enum lq_reservation_result look_up(const struct lq_key_pool *pool,
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
     const struct lq_item_list *list = pool == NULL ? NULL : pool->list;
     if (largest != NULL && lq_pool_use_is_numbered(largest)) {
-        fields->slot = slot_of_number(fields->item, fields->item_len);
+        fields->slot = lq_pool_slot_of_number(fields->item, fields->item_len);
         list = NULL;
     } else if (list != NULL &&
                (largest == NULL || lq_item_list_has(pool, largest->size, largest->digest))) {

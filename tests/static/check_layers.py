@@ -53,6 +53,8 @@ REPLICA_SYMBOLS = re.compile(r"raft_(?!uv_)\w+|LZ4F_\w+|(__)?v?snprintf(_chk)?|q
 PURE_EXCEPTIONS = {
     "protocol/base/lq_check.c": {"stdio.h"},  # says on stderr what failed, then aborts
     "protocol/base/lq_duration.c": {"stdarg.h", "stdio.h", "strings.h"},  # snprintf alone, see the symbols
+    "consensus/table/lq_table_pools.c": {"stdio.h"},  # likewise
+    "consensus/session/lq_request_query.c": {"stdio.h"},  # likewise
 }
 
 # Libraries, and which of their objects are pure.
@@ -73,6 +75,8 @@ PURE_SYMBOLS = re.compile(
 )
 SYMBOL_EXCEPTIONS = {
     "lq_duration.c.o": {"snprintf", "__snprintf_chk", "vsnprintf", "__vsnprintf_chk", "strncasecmp"},
+    "lq_table_pools.c.o": {"snprintf", "__snprintf_chk"},
+    "lq_request_query.c.o": {"snprintf", "__snprintf_chk"},
     "lq_check.c.o": {"stderr", "fprintf", "__fprintf_chk"},
     "lq_mem.c.o": {"__tls_get_addr"},  # its counters, when it was not optimised across files
 }

@@ -11,8 +11,8 @@ void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t c
                      const char **ret_name);
 
 /* Writes the text that follows "is held by", such as "web-3/4711 deploy for 12 min, 2 others wait"
- * or "alice, who reserved gpu1: broken fan". * It uses the holder's address if the holder reported no name. Both are untrusted text, and this
- * function does not sanitize them. */
+ * or "alice, who reserved gpu1: broken fan". It uses the holder's address if the holder reported no
+ * name. Both are untrusted text, and this function does not sanitize them. */
 void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder);
 
 /* Writes "'KEY' is held by ...", sanitized for printing. */
