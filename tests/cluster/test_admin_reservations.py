@@ -11,11 +11,12 @@ class Reservations(OperatorCase):
         status, made = follower.reserve("deploy", reason="freeze")
         self.assertEqual((status, made["standalone"], [holder["token"] for holder in made["holding"]]), (200, False, [str(token)]))
         self.assertEqual(follower.reserve("gpus", reason="fan", item="b", pool=["a", "b"])[0], 200)
-        self.assertIn("gpus", follower.reserve("gpus", reason="fan", item="gpus", pool=["gpus"])[1]["message"])
+        self.assertIn("'other' in this list, but 'a'", follower.reserve("gpus", reason="fan", item="other", pool=["other"])[1]["message"])
         for node in self.cluster.running():
             node.logged("a reservation was made", key="gpus", item="b", reason="fan")
         saved = self.save(leader)
-        self.cluster.kill()
+        for node in self.cluster.running():
+            node.kill()
 
         node = self.restore(saved, 4)[0].start()
         self.wait_for_quarantine(node)

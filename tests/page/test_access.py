@@ -57,7 +57,7 @@ class Access(PageCase):
         self.click("#scopes a:nth-of-type(2)")
         self.see_all("#locks td a", ["mail/a"])
         self.see_all("#queues button", ["Force release…"])
-        self.see_all("#reservations button", ["Unreserve…"])
+        self.see_all("#reservations button", ["Unreserve key…"])
         self.find("#prefix").send_keys(Keys.BACKSPACE * 2)
         self.see("#locks", "You lack the permission to list this prefix")
         self.click("#scopes a:nth-of-type(3)")

@@ -20,7 +20,8 @@ class ReservationsApi:
             self.assertEqual([node.reserve("gpus", reason="fan", item="a")[0], node.reserve("frozen", reason="freeze")[0]], [200, 200])
             self.queue(c, b"frozen", wait=200)
             for release in SINCE_0_2_0:
-                for words in (("locks",), ("locks", "--waiting"), ("show", "gpus"), ("show", "frozen"), ("why", "gpus"), ("why", "frozen")):
+                for words in (("locks",), ("locks", "--waiting"), ("show", "gpus"), ("show", "frozen"), ("why", "gpus")):
                     done = self.command(release, *words)
                     self.assertEqual((done.returncode, done.stderr), (0, ""), (release.name, words, done.stdout))
+                self.assertIn("nobody holds 'frozen'", self.command(release, "why", "frozen").stdout)
             self.assertIn("gpus", self.command(V0_4_0, "locks").stdout)

@@ -35,7 +35,7 @@ function unreserved({ result, changed, reserved: left }) {
  * @param {object} fields further ones for the request's body
  */
 function buttonFor(verb, { key, item }, details, fields) {
-  const what = foreign(item === null ? key : `${item} of ${key}`).textContent;
+  const what = foreign(item === null ? `key ${key}` : `${item} of ${key}`).textContent;
   const action = () => ask({
     ...details,
     id: JSON.stringify([verb, key, item]), title: verb, verb, hasReason: verb === "Reserve",
@@ -44,7 +44,7 @@ function buttonFor(verb, { key, item }, details, fields) {
     nothing: "Nothing was changed",
     perhaps: "It may have taken effect, or may still do so.",
   });
-  return mayAdminister(key) && set(button(`${verb}…`, action), { "aria-label": `${verb} ${what}` });
+  return mayAdminister(key) && set(button(`${verb}${item === null ? " key" : ""}…`, action), { "aria-label": `${verb} ${what}` });
 }
 
 /**
