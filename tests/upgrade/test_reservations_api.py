@@ -23,5 +23,5 @@ class ReservationsApi:
                 for words in (("locks",), ("locks", "--waiting"), ("show", "gpus"), ("show", "frozen"), ("why", "gpus")):
                     done = self.command(release, *words)
                     self.assertEqual((done.returncode, done.stderr), (0, ""), (release.name, words, done.stdout))
-                self.assertIn("nobody holds 'frozen'", self.command(release, "why", "frozen").stdout)
+                self.assertIn("no loss is in the history", self.command(release, "why", "frozen").stdout)
             self.assertIn("gpus", self.command(V0_4_0, "locks").stdout)
