@@ -6,8 +6,8 @@
 #include "lq_admin_reload_status.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
-#include "lq_table_pools.h"
 #include "lq_sync_times.h"
+#include "lq_table_pools.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -134,10 +134,12 @@ class Reservations(PoolsCase):
 
     def test_the_pool_can_come_with_the_request(self):
         large = ["%013d" % n for n in range(60000)]
-        for key, pool, item, slot, items in (("list", GPUS, GPUS[2], 2, GPUS), ("size", 9, "8", 8, None), ("large", large, large[-1], 59999, None)):
+        for key, pool, item, slot, items in (("list", GPUS, GPUS[2], 2, GPUS), ("size", 9, "8", 8, None),
+                                             ("large", large, large[-1], 59999, None)):
             self.assertEqual(pick(self.reserve(key, item=item, pool=pool)["reservations"], "item", "slot"), [(item, slot)])
             self.assertEqual(self.server.see("lock", key=key)["pool"]["items"], items)
-            self.assertEqual(pick(self.server.see("history", key=key)["events"], "slots", "items"), [([slot], None if pool == 9 else [item])])
+            events = self.server.see("history", key=key)["events"]
+            self.assertEqual(pick(events, "slots", "items"), [([slot], None if pool == 9 else [item])])
             self.assertTrue(self.server.unreserve(key, item=item)[1]["changed"])
 
     def test_refusals(self):
