@@ -138,12 +138,10 @@ static void parse_item(struct lq_admin_query *query, const json_t *json, struct 
 /* Returns the slot of the job's item in a valid pool, or its size if it has no such item. */
 static uint16_t find_item(const json_t *pool, uint16_t size, const struct lq_admin_job *job)
 {
-    const char *item = (const char *)job->change.item;
     uint64_t slot = 0;
     if (!json_is_array(pool)) {
-        bool is_slot = lq_http_decimal(item, job->change.item_len, &slot) && slot < size &&
-                       (item[0] != '0' || job->change.item_len == 1);
-        return is_slot ? (uint16_t)slot : size;
+        return (uint16_t)lq_earlier(lq_pool_slot_of_number(job->change.item, job->change.item_len),
+                                    size);
     }
     for (; slot < size; slot++) {
         const json_t *listed = json_array_get(pool, slot);
