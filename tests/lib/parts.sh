@@ -101,7 +101,7 @@ build() {
         ;;
     fuzz) targets=(--target lq_fuzz) ;;
     planted)
-        for file in loquet_sim test_client_random loquetd lq_users lqfaults; do
+        for file in loquet_sim test_table_model test_client_random loquetd lq_users lqfaults; do
             targets+=(--target "$file")
         done
         ;;
@@ -272,9 +272,21 @@ sim_detects() {
     echo "seed $seed: $why"
 }
 
+# model_detects NUMBER: with that mutant, the lock table must differ from the reference model.
+model_detects() {
+    local found
+    found=$(env -u LQ_REPORTS LQ_PLANT="$1" "$out/planted/tests/sim/test_table_model" 2>&1) && return 1
+    grep -m 1 'assertion failed: ' <<<"$found"
+}
+
 sim_planted() {
+    local number status=0
     default_to SIM_SEEDS 5000
-    each_mutant protocol/base/lq_planted_faults.h LQ_PLANT_ sim_detects
+    each_mutant protocol/base/lq_planted_faults.h LQ_PLANT_ sim_detects || status=1
+    for number in 53 54 58 59 60 61 62; do # the mutants of pools
+        test_case "reference model ($number)" model_detects "$number" || status=1
+    done
+    return $status
 }
 
 # client_detects NUMBER: with that mutant of the client core, the randomized test must fail a check or an assertion.
