@@ -55,6 +55,14 @@ static void open_origin(struct sim_model *model, struct lq_origin_id id)
     sim_model_outcome(model, is_open ? LQ_OUTCOME_OPENED : LQ_OUTCOME_REFUSED, id, 0);
 }
 
+void sim_model_recover(struct sim_model *model)
+{
+    for (uint32_t id = 0; id < SIM_MODEL_NODES; id++) {
+        model->nodes[id].is_open = false;
+        drop_waiters(model, (struct lq_origin_id){id, model->nodes[id].incarnation});
+    }
+}
+
 static bool origin_is_open(const struct sim_model *model, struct lq_origin_id id)
 {
     const struct sim_model_node *node = &model->nodes[id.node];

@@ -181,6 +181,9 @@ struct sim_model_claim sim_model_claim_of(const struct sim_model *model,
 /* Sets the feature level to `level` (2 or more) and raises the last token to at least `token`. */
 void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);
 
+/* Closes all origins and drops their waiters, as a restore from a backup does. */
+void sim_model_recover(struct sim_model *model);
+
 /* Returns whether the lock has a waiter that could be granted now. */
 bool sim_model_admits(const struct sim_model *model, const struct sim_model_lock *lock);
 

@@ -36,11 +36,13 @@
  * - EPISODE: the interval between workload changes.
  * - RECOMPUTE: the interval between recomputations of the digest.
  * - RESTORE: the interval between restores from a snapshot.
+ * - RECOVER: the interval between disaster recoveries.
  * - CONTINUE: the interval between the records of an incremental snapshot. */
 #define HISTORY   20000
 #define EPISODE   500
 #define RECOMPUTE 64
 #define RESTORE   301
+#define RECOVER   2903
 #define CONTINUE  5
 
 /* The values of enum sim_model_limit, after SIM_LIMIT_NONE. */
@@ -455,6 +457,16 @@ static void raise(struct run *run, uint8_t level)
     }
 }
 
+/* Holders, lists and reservations survive a disaster recovery, and waiters do not. */
+static void recover(struct run *run)
+{
+    abandon_snapshot(run);
+    sim_model_recover(&run->gen.model);
+    for (int i = 0; i < 2; i++) {
+        lq_table_disaster_recovery(run->tables[i], 0, 0);
+    }
+}
+
 static void step(struct run *run, uint64_t op)
 {
     struct lq_command command;
@@ -472,7 +484,9 @@ static void step(struct run *run, uint64_t op)
     }
     check_all(run, key, op);
     count_seen(run, key);
-    if (op % RESTORE == 0) {
+    if (op % RECOVER == RECOVER - 1) {
+        recover(run);
+    } else if (op % RESTORE == 0) {
         restore(run);
     } else if (op % CONTINUE == 0) {
         continue_snapshot(run);
