@@ -389,8 +389,9 @@ struct lq_command table_gen_command(struct table_gen *gen, size_t *ret_key)
     }
     draw_origin(gen, &command);
     if (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE) {
-        command.origin.incarnation += table_gen_chance(gen, gen->is_crowded ? 5 : 50) &&
-                                      command.type == LQ_COMMAND_ORIGIN_OPEN;
+        bool is_kept = gen->is_crowded && gen->model.nodes[command.origin.node].is_open;
+        command.origin.incarnation +=
+            table_gen_chance(gen, is_kept ? 5 : 50) && command.type == LQ_COMMAND_ORIGIN_OPEN;
         command.seq = 0;
     } else if (lq_command_is_cancel(command.type)) {
         command.target = draw_target(gen, &command);
