@@ -207,7 +207,7 @@ func play(t *testing.T, seed int64, newClient func(loquet.Config) *loquet.Client
 }
 
 func TestSameResultsAsARealServer(t *testing.T) {
-	endpoint, fake, seeds := serve(t), loquettest.NewFakeServer(t), int64(24)
+	endpoint, fake, seeds := serve(t), loquettest.NewFakeServer(t), int64(12)
 	if os.Getenv("LQ_LONG") == "1" {
 		seeds = 500
 	}

@@ -35,6 +35,16 @@ func TestALostGrantDoesNotKeepItsSlots(t *testing.T) {
 	}
 }
 
+func TestALargerPoolLeavesAWaiterItsFreeSlots(t *testing.T) {
+	s := loquettest.NewFakeServer(t)
+	s.HoldSlot("k", loquet.PoolSize(2))
+	begin(background, s.Client(), "k", loquet.PoolSize(2), loquet.Count(2), loquet.Wait(timeout))
+	until(t, "the waiter", func() bool { return len(s.Waiters("k")) == 1 })
+	if slot, _ := s.HoldSlot("k", loquet.PoolSize(3)); slot != 2 {
+		t.Fatal(slot)
+	}
+}
+
 func TestAWaiterAloneFixesThePool(t *testing.T) {
 	s := loquettest.NewFakeServer(t)
 	s.Hold("k")
