@@ -95,9 +95,14 @@ async def several(s):
     calls = [client.acquire(wait=20, value=bytes([slot]), pool=2571) for slot in range(3)]
     requests = sorted([await s.next("A") for _ in calls], key=lambda request: request.value)
     for index, slot in ((2, 0x0a0a), (0, 0x000a), (1, 0x0a00)):  # These slots contain line feeds.
+        pings = []
+        s.on_ping = pings.append  # A pong must not land inside the frame.
         for byte in frames.slot_grant(requests[index], 70 + index, slot):
             requests[index].conn.send(bytes([byte]))
             await asyncio.sleep(0.002)
+        s.on_ping = s.pong
+        for ping in pings:
+            s.pong(ping)
         await has_slot(calls[index], 70 + index, slot)
 
 
