@@ -50,7 +50,7 @@ class Pools(Clients):
         self.assertEqual(self.acquire(TODAY, TWO, "--count=1")["result"], "timeout")
         self.assertEqual(self.acquire(TODAY, FOUR)["result"], "pool_mismatch")
         self.assertEqual(self.acquire(TODAY, TWO, "--count=2", key="other")["result"], "unsupported")
-        self.assertEqual(self.command(TODAY, "reserve", "gpus", "--reason=r").returncode, 78)
+        self.assertEqual(json.loads(self.command(TODAY, "reserve", "--json", "gpus", "--reason=r").stdout)["result"], "unsupported")
         self.assertEqual(json.loads(self.succeeds(TODAY, "who", "--json", "gpus"))["holders"], 2)
 
     def test_old_and_new_jobs_share_a_pool_before_and_after_the_raise(self):
