@@ -54,6 +54,7 @@ FAULTS = {
     58: ("lists of different sizes are not compared", PROCESSES),
     59: ("only the lowest slot of a grant counts as held", PROCESSES),
     60: ("a reserved item is granted", PROCESSES),
+    62: ("a request passes a waiter onto slots that it could use", PROCESSES),
 }
 
 

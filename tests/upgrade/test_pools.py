@@ -82,7 +82,7 @@ class Pools(Clients):
         self.succeeds(TODAY, "reserve", "deploy", "--reason=freeze")
         refusal = self.acquire(self.release, key="deploy")
         self.assertEqual(refusal["result"], "timeout")
-        self.assertIn("reserved the key: freeze", refusal["holder"])
+        self.assertIn("reserved the key: freeze", refusal["holder"]["name"])
         self.assertIn("reserved the key: freeze", self.succeeds(self.release, "who", "deploy"))
 
     def test_pools_under_load_across_the_raise(self):
