@@ -111,14 +111,16 @@ class Pools(HttpCase):
         self.server.reserve("k", item="gpu0", pool=GPUS, reason='the "fan" is kaputt: é', by="ann")
         item = {"slot": 0, "item": "gpu0", "by": "127.0.0.1 ann", "reason": 'the "fan" is kaputt: é'}
         refusal = {"error": "held", "holders": 0, "holder": None, "reserved": 1, "reservations": [item]}
-        self.assertEqual(self.c.acquire("k", pool=GPUS, count=3).body, {**refusal, "message": f"127.0.0.1 ann reserved gpu0: {item['reason']}"})
+        self.assertEqual(self.c.acquire("k", pool=GPUS, count=3).body,
+                         {**refusal, "message": f"127.0.0.1 ann reserved gpu0: {item['reason']}"})
         self.assertEqual(place(self.c.acquire("k", pool=GPUS)), (1, "gpu1"))
         self.assertEqual(set(watch.event()["data"]), {"key", "holders", "holder", "instance", "revision", "reset"})
         self.server.reserve("k", reason="freeze")
         self.assertEqual(self.c.acquire("k", pool=GPUS, wait_ms=10).body["message"],
                          "the key is held, and 127.0.0.1 reserved the key: freeze (the first of 2 reservations)")
         state = self.c.get("holders", "k").body
-        self.assertEqual((state["holders"], state["reserved"], state["reservations"]), (1, 2, [{"by": "127.0.0.1", "reason": "freeze"}, item]))
+        self.assertEqual((state["holders"], state["reserved"]), (1, 2))
+        self.assertEqual(state["reservations"], [{"by": "127.0.0.1", "reason": "freeze"}, item])
         self.server.reserve("ids", item="0", pool=1, reason="bad")
         body = self.c.acquire("ids", pool=1).body
         self.assertEqual((body["message"], set(body["reservations"][0])), ("127.0.0.1 reserved slot 0: bad", {"slot", "by", "reason"}))
