@@ -51,6 +51,11 @@ static uint16_t write_held_items(const struct lq_holder *holder, const struct lq
     return (uint16_t)(sizeof parts->items - writer.left);
 }
 
+static bool has_room_for_names(const struct lq_session *session)
+{
+    return session != NULL && session->out.unread + session->found_bytes < LQ_UNSENT_FOR_ITEMS_MAX;
+}
+
 static void describe_holder(const struct lq_holder *holder, uint64_t now_ms, struct lq_frame *frame)
 {
     frame->limit = holder->limit;
@@ -129,6 +134,7 @@ static void find_holder(const struct lq_request *request, const struct lq_table 
         }
     } else if (exists) {
         describe_holder(&holder, now_ms, frame);
+        pool.list_len = has_room_for_names(request->session) ? pool.list_len : 0;
         frame->items_len = write_held_items(&holder, &pool, parts);
     } else if (holder.n_holders == 0 && pool.n_reservations > 0) {
         frame->holders = 1;
@@ -185,6 +191,9 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
     frame.reason = keep(&writer, frame.reason, frame.reason_len);
     frame.items = keep(&writer, frame.items, frame.items_len);
     request->found->frame = frame;
+    if (request->session != NULL) {
+        request->session->found_bytes += frame.items_len;
+    }
 }
 
 /* ---- Responding. */
@@ -192,6 +201,7 @@ void lq_request_fill_holder(struct lq_request *request, const struct lq_table *t
 void lq_request_put_found(const struct lq_request *request)
 {
     struct lq_frame frame = request->found->frame;
+    request->session->found_bytes -= frame.items_len;
     frame.op = request->frame_op;
     frame.key = request->key;
     frame.key_len = request->key_len;

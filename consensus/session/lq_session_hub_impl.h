@@ -63,6 +63,7 @@ struct lq_session {
     struct lq_list requests;   /* pending requests, in arrival order */
     struct lq_list cancelling; /* pending requests that are being canceled or are not cancelable */
     uint64_t n_pending;        /* length of `requests` plus `cancelling`; excludes CANCEL frames */
+    uint64_t found_bytes;      /* the items in results of queries that are not in `out` yet */
     uint64_t n_changes;        /* how many of `n_pending` are releases and renewals */
     /* Upper bound on the number of pending requests that have yet to be checked against a reloaded
      * ACL, or against the client's silence. */

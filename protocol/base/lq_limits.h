@@ -116,6 +116,10 @@
 #define LQ_PENDING_LISTS_BYTES              (64 << 20)
 #define LQ_PENDING_LISTS_BYTES_PER_IDENTITY (16 << 20)
 
+/* A holder query of 6 bytes can have 16 KiB of item names in its response, and one read has over a
+ * thousand queries. So a response omits the names if its connection has this many bytes unsent. */
+#define LQ_UNSENT_FOR_ITEMS_MAX (128 << 10)
+
 /* The server stops reading from a connection when the client has this many bytes of unread
  * responses. */
 #define LQ_UNREAD_BYTES_DEFAULT (UINT64_C(64) << 20)

@@ -183,6 +183,26 @@ LQ_TEST(a_reservation_is_accepted_in_quarantine_and_outlasts_it)
 
 /* ---- Memory for lists. */
 
+LQ_TEST(unread_queries_do_not_multiply_the_names_of_items)
+{
+    size_t before;
+    lq_rig_send_text(a, "J 0 5000 64 1 a1 %s k", longest_list());
+    lq_rig_run_until_idle(rig);
+    lq_rig_set_window(b, 0);
+    for (int i = 0; i < 200; i++) {
+        lq_rig_send_text(b, "Y 0 0 k");
+    }
+    lq_rig_run_until_idle(rig);
+    lq_rig_set_window(b, UINT64_MAX);
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_eq(lq_rig_recv_count(b, LQ_OP_DETAILS), 200);
+    ck_assert_uint_lt(b->answers.len, 2 * LQ_UNSENT_FOR_ITEMS_MAX);
+    before = b->answers.len;
+    lq_rig_send_text(b, "Y 0 0 k");
+    lq_rig_run_until_idle(rig);
+    ck_assert_uint_gt(b->answers.len - before, LQ_ITEMS_BYTES_MAX);
+}
+
 #define N_LISTS (LQ_PENDING_LISTS_BYTES_PER_IDENTITY / LQ_LIST_BYTES_MAX)
 
 /* Sends one more of the longest lists than an identity may have pending. */
