@@ -68,12 +68,15 @@ static uint16_t slot_at(const struct lq_frame *grant, size_t index)
 void lq_http_pool_request_add_slots(const struct lq_http_conn *conn, const struct lq_frame *grant,
                                     struct lq_buffer *body)
 {
-    size_t count = grant->op == LQ_OP_SLOT ? 1 : grant->slots_len / 2U;
+    size_t count = grant->slots_len / 2U;
     lq_http_add(body, ",\"slot\":");
     lq_http_add_number(body, slot_at(grant, 0), 10, 1);
     if (conn->items != NULL) {
         lq_http_add(body, ",\"item\":");
         lq_http_json_dump(lq_http_pool_item(conn->items, slot_at(grant, 0)), body);
+    }
+    if (grant->op == LQ_OP_SLOT) {
+        return; /* at level 4, the grant may be posted to a node that refuses further fields */
     }
     lq_http_add(body, ",\"slots\":[");
     for (size_t i = 0; i < count; i++) {
