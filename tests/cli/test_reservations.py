@@ -71,6 +71,12 @@ class OneServer(CliCase):
         self.assertIn("\n10 reservations not shown", self.output("show", "ids"))
         self.assertEqual([one["slot"] for one in self.ask("locks")["reservations"]], list(range(260)))
 
+    def test_a_refusal_names_no_item_beyond_the_pool(self):
+        self.server.ask("POST", "/v1/lock/reserve?key=k", {"item": "c,d", "pool": ["a", "b", "c,d"], "reason": "gone"})
+        self.output("acquire", "--pool", "a,b", "k")
+        self.assertNotIn("reserved", self.loquet("acquire", "--pool", "a,b", "--count", 2, "k")[2])
+        self.assertIn("3 items: a, b, 'c,d'", self.output("show", "k"))
+
     def test_refusals(self):
         reserve = ("reserve", "gpus", "--reason", "why")
         self.assertSays(self.loquet(*reserve, "--item", "gpu1"), 78, "--pool or --pool-file")
@@ -78,8 +84,9 @@ class OneServer(CliCase):
         for options, result in ((("--item", "gpu7"), "no_item"), (("--item", "a", "--pool", "a,b"), "pool_mismatch")):
             self.assertEqual(self.ask(*reserve, *options, code=78)["result"], result)
         for words, said in ((("reserve", "gpus"), "--reason"), (("reserve", "gpus", "--reason", " "), "--reason"),
-                            ((*reserve, *POOL), "Name the item"), ((*reserve, "--item", ""), "1 to 255"),
-                            ((*reserve, "--item", "--json"), "requires a value"), (("unreserve", "gpus", "--item", ""), "1 to 255")):
+                            ((*reserve, "--item", "a", "--item", "b"), "only one item"),
+                            ((*reserve, *POOL), "Name the item"), ((*reserve, "--item", ""), "empty"),
+                            ((*reserve, "--item", "--json"), "requires a value"), (("unreserve", "gpus", "--item", ""), "empty")):
             self.assertSays(self.loquet(*words), 64, said)
         self.assertEqual(self.ask("show", "gpus")["reservations"], [])
 

@@ -6,6 +6,7 @@
 #include "lq_limits.h"
 #include "lq_locks_parser.h"
 #include "lq_number.h"
+#include "lq_pool_digest.h"
 #include "lq_pool_file.h"
 
 #include <inttypes.h>
@@ -149,6 +150,19 @@ static const char *parse_pool_file(struct lq_cli *cli, const char *value)
     return lq_pool_file_read(value, &pool);
 }
 
+static const char *parse_item(struct lq_cli *cli, const char *value)
+{
+    struct lq_pool_item item = {value, strlen(value)};
+    struct lq_pool_error error;
+    uint64_t digest;
+
+    if (cli->item != NULL) {
+        return "only one item is allowed; run the command once for each";
+    }
+    cli->item = value;
+    return lq_pool_digest(&item, 1, &digest, &error) ? NULL : lq_pool_fault_text(error.fault);
+}
+
 static const char *parse_seconds(struct lq_cli *cli, const char *value)
 {
     uint64_t time_ms;
@@ -279,7 +293,7 @@ const struct lq_cli_option lq_cli_options[] = {
      "take N items of the pool together, up to 64 (default 1); top: print N reports, then exit",
      LQ_CLI_COUNT, COUNT(count, 1, UINT32_MAX), .invalid = "expected an integer of at least 1"},
     {"item", "NAME", "select this item of the key's pool, or for a size, this slot", LQ_CLI_ITEM,
-     LINE(item, LQ_POOL_ITEM_MAX, "expected 1 to 255 bytes of UTF-8 without line feeds")},
+     OWN(parse_item)},
     {"value", "TEXT", "publish up to 1024 bytes with the lock, such as the leader's address",
      LQ_CLI_VALUE, OWN(parse_value)},
     {"also", "KEY", "hold this key too; can be repeated, for up to 64 keys in all", LQ_CLI_RUN,

@@ -142,6 +142,9 @@ static void describe_blockers(const struct lq_cli *cli, const struct lq_holder *
     }
     for (size_t i = 0; cli->pool != NULL && i < n; i++) {
         struct lq_locks_json_reservation item = lq_locks_json_reservation_at(reservations.list, i);
+        if (item.slot >= cli->pool->size) {
+            return; /* this item and all later ones are beyond the caller's pool */
+        }
         lq_format_append(ret_text, cap, "%s",
                          ret_text[0] != '\0' ? "; " : "it has too few free items: ");
         lq_reservation_format_append(ret_text, cap, NULL, &item);

@@ -60,8 +60,9 @@ struct lq_format lq_format_items(const json_t *items)
 {
     char shown[2 * LQ_LIST_BYTES_MAX] = "";
     for (size_t i = 0; i < json_array_size(items); i++) {
-        lq_format_append(shown, sizeof shown, "%s%s", i == 0 ? "" : ", ",
-                         json_string_value(json_array_get(items, i)));
+        const char *item = json_string_value(json_array_get(items, i));
+        const char *quote = strchr(item, ',') != NULL ? "'" : "";
+        lq_format_append(shown, sizeof shown, "%s%s%s%s", i == 0 ? "" : ", ", quote, item, quote);
     }
     lq_text_shorten(shown, ITEMS_COLUMNS);
     return formatf("%s", shown);

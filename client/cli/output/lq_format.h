@@ -19,7 +19,8 @@ struct lq_format lq_format_key(const char *key);
  * Elides the middle if it is wider than `width`. Returns "" if there is no value. */
 struct lq_format lq_format_value(const struct lq_locks_json_value *value, size_t width);
 
-/* Formats an array of names, which may be NULL, as "gpu0, gpu1". Elides the middle of a long list. */
+/* Formats an array of names, which may be NULL, as "gpu0, gpu1", and quotes those with a comma.
+ * Elides the middle of a long list. */
 struct lq_format lq_format_items(const json_t *items);
 
 /* Formats only the numbers of slots, "0,1", or "-" if there are none. */

@@ -11,7 +11,7 @@ import loquet.internal.wire.Text;
  * @param identity the name in the holder's certificate, or else its address, as seen by the server
  * @param remoteAddress the holder's address if {@code identity} comes from a certificate, and otherwise empty
  * @param heldFor the time since the grant, if the server knows it
- * @param remaining the time left on the holder's lease
+ * @param remaining the time left on the holder's lease. A reservation has none, and reports 49 days
  * @param holders the number of holders of the key, including this one
  * @param limit the smallest limit among those holders
  * @param waiters the number of waiters for the key
