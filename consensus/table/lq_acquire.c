@@ -106,7 +106,7 @@ static void decide(struct lq_apply *apply, struct lq_lock *lock, struct lq_origi
         }
         return;
     }
-    if (apply->command->list_len > 0) {
+    if (apply->command->pool != 0) {
         lq_item_list_learn(apply);
     }
     if (must_wait) {

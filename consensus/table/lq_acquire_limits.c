@@ -73,7 +73,8 @@ enum lq_wire_reason lq_limit_on_waiter(const struct lq_apply *apply, const struc
     }
     return has_room(apply, grantee,
                     new_lock_bytes(apply, lock) +
-                        lq_waiter_bytes_of(apply->table, apply->command->key_len, grantee->name) +
+                        lq_waiter_bytes_of(apply->table, apply->command->key_len, grantee->name,
+                                           grantee->demand.count) +
                         claim_bytes(&grantee->claim, LQ_WAITER_CLAIM_BYTES))
                ? LQ_REASON_NONE
                : LQ_REASON_MAX_STATE_BYTES;

@@ -188,7 +188,8 @@ uint64_t lq_digest_list(const struct lq_item_list *list)
     uint8_t bytes[FIELDS_MAX];
     struct lq_writer writer = begin(bytes, DOMAIN_LIST);
     lq_write_u64(&writer, lq_digest_bytes(list->owner->key, list->owner->key_len));
-    lq_write_u64(&writer, lq_digest_bytes(list->bytes, list->len));
+    lq_write_u64(&writer, list->bytes_digest);
+    lq_write_u16(&writer, list->last_size);
     return end(bytes, &writer);
 }
 

@@ -102,7 +102,7 @@ void lq_item_list_use_changed(struct lq_table *table, struct lq_item_list *list)
     }
 }
 
-static void store(struct lq_table *table, const struct lq_command *command)
+static void store(struct lq_table *table, const struct lq_command *command, uint16_t last_size)
 {
     struct lq_key_pool *pool = lq_key_pool_get(table, command->key, command->key_len);
     struct lq_item_list *list =
@@ -110,9 +110,11 @@ static void store(struct lq_table *table, const struct lq_command *command)
     list->owner = pool;
     list->size = command->limit;
     list->len = command->list_len;
+    list->last_size = last_size;
     list->bytes = memcpy(list->digests + list->size, command->list, list->len);
     pool->list = list;
     link_list(&table->lists, list);
+    list->bytes_digest = lq_digest_bytes(list->bytes, list->len);
     table->pools_digest += lq_digest_list(list);
 }
 
@@ -134,36 +136,58 @@ static bool fits(const struct lq_command *command, uint32_t n, uint64_t bytes)
                LQ_LISTS_BYTES_MAX;
 }
 
+/* Stores the command's list in place of `old`, which may be NULL. Returns false if there is no room. */
+static bool replace(struct lq_table *table, const struct lq_command *command,
+                    struct lq_item_list *old)
+{
+    struct lq_lists *lists = &table->lists;
+    bool is_old_in_use = old != NULL && old->owner->uses.root != NULL;
+    if (!fits(command, lists->n_in_use - is_old_in_use,
+              lists->bytes_in_use - (is_old_in_use ? bytes_of_list(old) : 0))) {
+        return false;
+    }
+    if (old != NULL) {
+        forget(table, old);
+    }
+    while (!fits(command, lq_tree_count(&lists->by_age), lists->bytes)) {
+        forget(table, list_of(lq_tree_first_up_to(&lists->by_age, 0)));
+        table->extra_work++;
+    }
+    store(table, command, command->limit);
+    return true;
+}
+
 void lq_item_list_learn(const struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
-    struct lq_lists *lists = &apply->table->lists;
-    const struct lq_key_pool *pool = command->list_len == 0 ? NULL : lq_apply_pool(apply);
-    struct lq_item_list *old = pool == NULL ? NULL : pool->list;
-    bool is_old_in_use = old != NULL && pool->uses.root != NULL;
-    if (command->list_len == 0 || lq_item_list_has(pool, command->limit, command->pool) ||
-        !fits(command, lists->n_in_use - is_old_in_use,
-              lists->bytes_in_use - (is_old_in_use ? bytes_of_list(old) : 0))) {
+    const struct lq_key_pool *pool;
+    struct lq_item_list *list;
+    uint16_t last_size;
+    if (command->pool == 0) {
         return;
     }
-    if (old != NULL) {
-        forget(apply->table, old);
+    pool = lq_apply_pool(apply);
+    list = pool == NULL ? NULL : pool->list;
+    last_size = lq_item_list_has(pool, command->limit, command->pool) ? command->limit : 0;
+    if (last_size == 0 && command->list_len > 0 && replace(apply->table, command, list)) {
+        return;
     }
-    while (!fits(command, lq_tree_count(&lists->by_age), lists->bytes)) {
-        forget(apply->table, list_of(lq_tree_first_up_to(&lists->by_age, 0)));
-        apply->table->extra_work++;
+    if (list != NULL && list->last_size != last_size) {
+        apply->table->pools_digest -= lq_digest_list(list);
+        list->last_size = last_size;
+        apply->table->pools_digest += lq_digest_list(list);
     }
-    store(apply->table, command);
 }
 
-bool lq_item_list_restore(struct lq_table *table, const struct lq_command *fields)
+bool lq_item_list_restore(struct lq_table *table, const struct lq_command *fields,
+                          uint16_t last_size)
 {
     const struct lq_key_pool *pool =
         lq_key_pool_find(table, fields->key, fields->key_len, lq_command_hash(table, fields));
     if (pool != NULL || !fits(fields, lq_tree_count(&table->lists.by_age), table->lists.bytes)) {
         return false;
     }
-    store(table, fields);
+    store(table, fields, last_size);
     return true;
 }
 

@@ -40,6 +40,7 @@ static void free_pool(struct lq_map_node *node, void *unused)
         lq_free(LQ_CONTAINER(root, struct lq_stored_reservation, by_slot));
     }
     lq_free(pool->list);
+    lq_free(pool->key_copy);
     lq_free(pool->held.words);
     lq_free(pool->reserved.words);
     lq_free(pool);
@@ -78,23 +79,38 @@ struct lq_key_pool *lq_key_pool_find(const struct lq_table *table, const uint8_t
     return NULL;
 }
 
+/* A new pool refers to `key`. */
+static struct lq_key_pool *find_or_add(struct lq_table *table, const uint8_t *key, uint16_t key_len,
+                                       uint64_t key_hash)
+{
+    struct lq_key_pool *pool = lq_key_pool_find(table, key, key_len, key_hash);
+    if (pool == NULL) {
+        pool = lq_malloc(sizeof *pool);
+        *pool = (struct lq_key_pool){.key = key, .key_len = key_len};
+        lq_map_insert(&table->pools, &pool->by_key, key_hash);
+    }
+    return pool;
+}
+
 struct lq_key_pool *lq_key_pool_get(struct lq_table *table, const uint8_t *key, uint16_t key_len)
 {
     uint64_t hash = lq_key_hash(table, key, key_len);
-    struct lq_key_pool *pool = lq_key_pool_find(table, key, key_len, hash);
-    struct lq_lock *lock;
-    if (pool != NULL) {
-        return pool;
+    struct lq_key_pool *pool = find_or_add(table, key, key_len, hash);
+    struct lq_lock *lock = lq_lock_find(table, key, key_len, hash);
+    if (pool->key_copy == NULL) {
+        pool->key = pool->key_copy = memcpy(lq_malloc(key_len), key, key_len);
     }
-    pool = lq_malloc(sizeof *pool + key_len);
-    *pool = (struct lq_key_pool){.key_len = key_len};
-    memcpy(pool->key, key, key_len);
-    lq_map_insert(&table->pools, &pool->by_key, hash);
-    lock = lq_lock_find(table, key, key_len, hash);
     if (lock != NULL) {
         lock->may_have_pool = true;
     }
     return pool;
+}
+
+struct lq_key_pool *lq_lock_get_pool(struct lq_table *table, struct lq_lock *lock)
+{
+    lock->may_have_pool = true;
+    return find_or_add(table, lock->key, lock->key_len,
+                       lq_key_hash(table, lock->key, lock->key_len));
 }
 
 void lq_key_pool_settle(struct lq_table *table, struct lq_key_pool *pool)

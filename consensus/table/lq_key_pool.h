@@ -49,7 +49,9 @@ struct lq_item_list {
     struct lq_tree_node by_age;
     struct lq_key_pool *owner;
     uint8_t *bytes;
+    uint64_t bytes_digest; /* their part in the table's digest */
     uint16_t size, len;
+    uint16_t last_size; /* of the pool that was last accepted, or 0 if that is not a prefix */
     uint64_t digests[]; /* of the first 1, 2, ... items; 0 until it is needed */
 };
 
@@ -63,7 +65,8 @@ struct lq_key_pool {
         n_slots; /* the holders that have slots and have not ended, and their slots */
     bool is_key_reserved;
     uint16_t key_len;
-    uint8_t key[];
+    const uint8_t *key; /* that of its lock, until it gets a list or reservation and so a copy */
+    uint8_t *key_copy;
 };
 
 /* ---- lq_key_pool.c */
@@ -94,9 +97,10 @@ static inline struct lq_key_pool *lq_lock_pool(const struct lq_table *table,
                                : NULL;
 }
 
-/* Returns the pool of a key, and creates it if necessary. The caller must then give it a use, a list
- * or a reservation. */
+/* These functions return the pool of a key, and create it if necessary. The caller must then give it a
+ * list or a reservation, and in the second case a use by a holder or waiter. */
 struct lq_key_pool *lq_key_pool_get(struct lq_table *table, const uint8_t *key, uint16_t key_len);
+struct lq_key_pool *lq_lock_get_pool(struct lq_table *table, struct lq_lock *lock);
 
 /* Frees `pool` if it has no use, list or reservation. */
 void lq_key_pool_settle(struct lq_table *table, struct lq_key_pool *pool);
@@ -124,13 +128,14 @@ bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t di
 bool lq_pool_agrees(const struct lq_table *table, const struct lq_key_pool *pool,
                     const struct lq_command *command);
 
-/* Makes the command's list that of its key, if it has one that is new and there is room. The
- * command's pool must agree. */
+/* Records that the command's pool, if it has one, was accepted. Makes its list that of its key, if it
+ * has one that is new and there is room. */
 void lq_item_list_learn(const struct lq_apply *apply);
 
 /* Adds the next list of a snapshot, from the key, limit and list of `fields`. Returns false if the
  * key has one, or if there is no room. */
-bool lq_item_list_restore(struct lq_table *table, const struct lq_command *fields);
+bool lq_item_list_restore(struct lq_table *table, const struct lq_command *fields,
+                          uint16_t last_size);
 
 /* Call this function after a key with a list has gained its first use, or lost its last. */
 void lq_item_list_use_changed(struct lq_table *table, struct lq_item_list *list);

@@ -103,31 +103,27 @@ static uint16_t slot_of_item(const struct lq_item_list *list, const uint8_t *tex
     return LQ_NO_SLOT;
 }
 
-/* Fills in the slot and the pool of an item from what the table knows about its key. */
+/* Fills in the slot and the pool of an item from what the table knows about its key. The pool is the
+ * largest in use, or else the last, so that a reservation pins no list that the jobs have left behind.
+ * Only an item beyond that pool pins the whole list. */
 static enum lq_reservation_result look_up(const struct lq_key_pool *pool,
                                           struct lq_reservation *fields)
 {
     const struct lq_pool_use *largest = lq_pool_use_largest(pool, LQ_USERS_ANY);
     const struct lq_item_list *list = pool == NULL ? NULL : pool->list;
+    fields->size = largest != NULL ? largest->size : list != NULL ? list->last_size : 0;
     if (largest != NULL && lq_pool_use_is_numbered(largest)) {
         fields->slot = lq_pool_slot_of_number(fields->item, fields->item_len);
-        list = NULL;
-    } else if (list != NULL &&
+        fields->pool = largest->digest;
+    } else if (list != NULL && fields->size > 0 &&
                (largest == NULL || lq_item_list_has(pool, largest->size, largest->digest))) {
         fields->slot = slot_of_item(list, fields->item, fields->item_len);
+        fields->size = fields->slot < fields->size ? fields->size : list->size;
+        fields->pool = lq_pool_list_digest(list->bytes, list->len, fields->size);
     } else {
         return LQ_RESERVATION_NO_LIST;
     }
-    if (largest != NULL && fields->slot < largest->size) {
-        fields->size = largest->size;
-        fields->pool = largest->digest;
-    } else if (list != NULL && fields->slot < list->size) {
-        fields->size = list->size;
-        fields->pool = lq_pool_list_digest(list->bytes, list->len, list->size);
-    } else {
-        return LQ_RESERVATION_NO_ITEM;
-    }
-    return LQ_RESERVATION_CHANGED;
+    return fields->slot < fields->size ? LQ_RESERVATION_CHANGED : LQ_RESERVATION_NO_ITEM;
 }
 
 /* Fills in the slot and the pool of the item that a RESERVE names. */
@@ -171,17 +167,38 @@ static void admit(struct lq_apply *apply)
     }
 }
 
+static void change_pool(struct lq_apply *apply, struct lq_stored_reservation *stored)
+{
+    const struct lq_command *command = apply->command;
+    struct lq_pool_use *old = stored->use;
+    lq_item_list_learn(apply);
+    stored->use = lq_pool_use_take(apply->table, old->owner, command->limit, command->pool);
+    stored->fields.size = command->limit;
+    stored->fields.pool = command->pool;
+    lq_pool_use_drop(apply->table, old);
+}
+
+/* Applies a RESERVE of what is already reserved. */
 static enum lq_reservation_result update(struct lq_apply *apply,
                                          struct lq_stored_reservation *stored)
 {
     const struct lq_command *command = apply->command;
     struct lq_reservation *fields = &stored->fields;
-    if (fields->name_len == command->name_len && fields->reason_len == command->reason_len &&
+    bool is_other_pool = command->pool != 0 && command->pool != fields->pool;
+    if (is_other_pool && (command->index != fields->slot ||
+                          !lq_pool_agrees(apply->table, stored->use->owner, command))) {
+        return LQ_RESERVATION_OTHER_POOL;
+    }
+    if (!is_other_pool && fields->name_len == command->name_len &&
+        fields->reason_len == command->reason_len &&
         (command->name_len == 0 || memcmp(fields->name, command->name, command->name_len) == 0) &&
         memcmp(fields->reason, command->reason, command->reason_len) == 0) {
         return LQ_RESERVATION_UNCHANGED;
     }
     apply->table->pools_digest -= lq_digest_reservation(fields);
+    if (is_other_pool) {
+        change_pool(apply, stored);
+    }
     fields->name = copy_text(stored->name, command->name, command->name_len);
     fields->name_len = command->name_len;
     fields->reason = copy_text(stored->reason, command->reason, command->reason_len);

@@ -49,7 +49,7 @@ void lq_slots_hold(struct lq_table *table, struct lq_sharer *sharer)
     if (!sharer->grant.has_slot) {
         return;
     }
-    pool = lq_key_pool_get(table, sharer->lock->key, sharer->lock->key_len);
+    pool = lq_lock_get_pool(table, sharer->lock);
     slots->use = lq_pool_use_take(table, pool, sharer->grant.limit, slots->pool);
     if (slots->use->n_holders++ == 0) {
         lq_tree_set_value(&pool->uses, &slots->use->by_size, LQ_USERS_HOLDERS);

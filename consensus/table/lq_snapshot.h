@@ -60,7 +60,7 @@
  * `len u16, bytes`:
  *
  *   pools        lists u16 | reservations u16
- *   list         key | size u16 | items, each followed by an LF     the first to be forgotten first
+ *   list         key | size u16 | last_size u16 | items, each with an LF    next to be forgotten first
  *   reservation  key | name | reason | item | since_ms u64 | wall_ms u64       oldest first
  *                | digest u64 | size u16 | slot u16 */
 #ifndef LQ_SNAPSHOT_H

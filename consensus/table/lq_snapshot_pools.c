@@ -160,6 +160,7 @@ void lq_snapshot_encode_pools(const struct lq_table *table, struct lq_buffer *ou
     while ((list = lq_item_list_next(table, list)) != NULL) {
         put_text(out, list->owner->key, list->owner->key_len);
         put_u16(out, list->size);
+        put_u16(out, list->last_size);
         put_text(out, list->bytes, list->len);
     }
     while ((reservation = lq_table_next_reservation(table, reservation)) != NULL) {
@@ -170,13 +171,15 @@ void lq_snapshot_encode_pools(const struct lq_table *table, struct lq_buffer *ou
 bool lq_snapshot_read_list(struct lq_table *table, struct lq_reader *reader)
 {
     struct lq_command fields = {0};
+    uint16_t last_size;
     fields.key = read_text(reader, LQ_KEY_MAX, &fields.key_len);
     fields.limit = lq_read_u16(reader);
+    last_size = lq_read_u16(reader);
     fields.list = read_text(reader, LQ_LIST_BYTES_MAX, &fields.list_len);
     return !reader->failed && lq_key_is_valid(fields.key, fields.key_len) && fields.list_len > 0 &&
            lq_pool_list_is_valid(fields.list, fields.list_len, fields.limit,
                                  lq_pool_list_digest(fields.list, fields.list_len, fields.limit)) &&
-           lq_item_list_restore(table, &fields);
+           last_size <= fields.limit && lq_item_list_restore(table, &fields, last_size);
 }
 
 static bool is_valid_item(const struct lq_reservation *fields)

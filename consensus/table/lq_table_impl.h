@@ -274,11 +274,13 @@ struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struc
 
 /* ---- lq_wait_queue.c: waiters and their queues. */
 
-/* Returns what a waiter counts toward the state's size, apart from its claim and its reference to `name`. */
+/* Returns what a waiter counts toward the state's size, apart from its claim and its reference to `name`.
+ * A handoff checks no limit, so this covers the slots of its grant. */
 static inline uint64_t lq_waiter_bytes_of(const struct lq_table *table, size_t key_len,
-                                          uint32_t name)
+                                          uint32_t name, uint8_t count)
 {
-    return lq_waiter_bytes(key_len) + lq_name_parts_of(table, name).value_len;
+    return lq_waiter_bytes(key_len) + lq_name_parts_of(table, name).value_len +
+           (uint64_t)LQ_SLOT_BYTES * (count - 1U);
 }
 
 static inline struct lq_waiter *lq_queue_first(const struct lq_queue *queue)

@@ -27,8 +27,9 @@ struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *k
     view.size = largest == NULL ? 0 : largest->size;
     view.is_numbered = largest != NULL && lq_pool_use_is_numbered(largest);
     if (pool->list != NULL &&
-        (largest == NULL || lq_item_list_has(pool, largest->size, largest->digest))) {
-        view.size = largest == NULL ? pool->list->size : largest->size;
+        (largest == NULL ? pool->list->last_size > 0
+                         : lq_item_list_has(pool, largest->size, largest->digest))) {
+        view.size = largest == NULL ? pool->list->last_size : largest->size;
         view.list = pool->list->bytes;
         view.list_len = (uint16_t)lq_pool_list_prefix(view.list, pool->list->len, view.size);
     }

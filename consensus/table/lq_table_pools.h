@@ -8,8 +8,8 @@
 
 /* The `cause` of LQ_OUTCOME_RESERVATION. The numeric values are sent between nodes. */
 enum lq_reservation_result {
-    /* It is now reserved, or lifted. RESERVE of what is reserved replaces the operator and the reason,
-     * and keeps the time. */
+    /* It is now reserved, or lifted. RESERVE of what is reserved replaces the operator, the reason
+     * and any pool that it gives, and keeps the time. */
     LQ_RESERVATION_CHANGED = 0,
     LQ_RESERVATION_UNCHANGED = 1, /* it was reserved with this operator and reason, or not at all */
     /* The remaining results refuse a RESERVE. */
@@ -37,7 +37,7 @@ struct lq_reservation {
 /* What the table knows about the pool of a key. */
 struct lq_pool_view {
     /* The size of the largest pool among the key's holders, waiters and reserved items. If there is
-     * none, the size of the list that the key last had, or 0. */
+     * none, the size of the key's last pool if its items are known, or else 0. */
     uint16_t size;
     bool is_in_use;
     bool is_numbered; /* the pool in use is only a size */

@@ -142,8 +142,7 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter, uint64_t poo
         make_queue(table, lock);
     }
     if (pool != 0) {
-        waiter->use = lq_pool_use_take(table, lq_key_pool_get(table, lock->key, lock->key_len),
-                                       waiter->limit, pool);
+        waiter->use = lq_pool_use_take(table, lq_lock_get_pool(table, lock), waiter->limit, pool);
     }
     link_waiter(table, lock->queue, waiter);
     lock->queue->count++;
@@ -152,7 +151,7 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter, uint64_t poo
     lq_list_append(&waiter->origin->waiters, &waiter->in_origin);
     waiter->origin->n_waiters++;
     lq_map_insert(&table->waiters, &waiter->by_command, hash_command(waiter->origin, waiter->seq));
-    table->state_bytes += lq_waiter_bytes_of(table, lock->key_len, waiter->name);
+    table->state_bytes += lq_waiter_bytes_of(table, lock->key_len, waiter->name, waiter->count);
     lq_name_hold(table, waiter->name);
     lq_name_count_slots(table, waiter->name, waiter->count);
     lq_digest_waiter_add(table, waiter);
@@ -228,7 +227,8 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
     lq_list_remove(&waiter->in_origin);
     waiter->origin->n_waiters--;
     lq_map_remove(&table->waiters, &waiter->by_command);
-    table->state_bytes -= lq_waiter_bytes_of(table, waiter->lock->key_len, waiter->name);
+    table->state_bytes -=
+        lq_waiter_bytes_of(table, waiter->lock->key_len, waiter->name, waiter->count);
     lq_name_uncount_slots(table, waiter->name, waiter->count);
     lq_name_drop(table, waiter->name);
     waiter->lock->queue->count--;

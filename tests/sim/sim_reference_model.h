@@ -116,6 +116,7 @@ struct sim_model_lock {
     size_t n_records;
     uint8_t *list; /* the key's list, or NULL */
     uint16_t list_len, list_size;
+    uint16_t last_size; /* of the last pool that was accepted, if it is a prefix of the list */
     struct sim_model_reservation *reservations; /* that of the whole key first, then by slot */
     size_t n_reservations;
 };

@@ -82,6 +82,11 @@ void sim_model_learn_list(struct sim_model_lock *lock, const struct lq_command *
         lock->list_len = command->list_len;
         lock->list_size = command->limit;
     }
+    if (command->pool != 0) {
+        lock->last_size = sim_model_knows(lock, (struct sim_pool){command->pool, command->limit})
+                              ? command->limit
+                              : 0;
+    }
 }
 
 /* ---- Reservations. */
@@ -124,8 +129,12 @@ static enum lq_reservation_result look_up(const struct sim_model_lock *lock,
                                           struct sim_model_reservation *reservation)
 {
     struct sim_pool largest = sim_model_largest_pool(lock), whole = largest;
+    if (largest.digest == 0 && lock->last_size > 0) {
+        largest = (struct sim_pool){
+            lq_pool_list_digest(lock->list, lock->list_len, lock->last_size), lock->last_size};
+    }
     if (!is_size(largest)) {
-        if (lock->list == NULL || (largest.digest != 0 && !sim_model_knows(lock, largest))) {
+        if (!sim_model_knows(lock, largest)) {
             return LQ_RESERVATION_NO_LIST;
         }
         whole = (struct sim_pool){lq_pool_list_digest(lock->list, lock->list_len, lock->list_size),
@@ -170,6 +179,14 @@ enum lq_reservation_result sim_model_reserve(const struct sim_model *model,
     if (found != NULL) {
         bool is_same = sim_item_equals(&found->name, command->name, command->name_len) &&
                        sim_item_equals(&found->reason, command->reason, command->reason_len);
+        if (command->pool != 0 && command->pool != found->pool.digest) {
+            if (command->index != found->slot || !sim_model_agrees(model, lock, command)) {
+                return LQ_RESERVATION_OTHER_POOL;
+            }
+            sim_model_learn_list(lock, command);
+            found->pool = (struct sim_pool){command->pool, command->limit};
+            is_same = false;
+        }
         found->name = fresh.name;
         found->reason = fresh.reason;
         return is_same ? LQ_RESERVATION_UNCHANGED : LQ_RESERVATION_CHANGED;

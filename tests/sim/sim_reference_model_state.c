@@ -107,7 +107,8 @@ uint64_t sim_model_waiter_bytes(const struct sim_model *model, const struct sim_
                                 const struct sim_model_waiter *waiter)
 {
     return lq_waiter_bytes(lock->key_len) + value_bytes(model, waiter->name) +
-           (waiter->claim.attempt != 0 ? LQ_WAITER_CLAIM_BYTES : 0);
+           (waiter->claim.attempt != 0 ? LQ_WAITER_CLAIM_BYTES : 0) +
+           (waiter->count > 1 ? (uint64_t)LQ_SLOT_BYTES * (waiter->count - 1U) : 0);
 }
 
 static bool has_identity(const struct sim_model_name *name, const uint8_t *identity, size_t len)

@@ -290,7 +290,7 @@ static void check_pool(const struct run *run, const struct lq_table *table, size
     struct lq_pool_view actual = lq_table_pool(table, run->gen.keys[key], run->gen.key_len[key]);
     struct sim_pool largest = sim_model_largest_pool(lock);
     const uint8_t *list = lock->list;
-    uint16_t len = lock->list_len;
+    uint16_t len = (uint16_t)lq_pool_list_prefix(list, lock->list_len, lock->last_size);
     size_t n_slots = 0;
     if (largest.digest != 0) {
         list = sim_pool_list(largest.digest, largest.size, &len);
@@ -300,7 +300,7 @@ static void check_pool(const struct run *run, const struct lq_table *table, size
         n_slots += lock->holders[i].slots.n;
     }
     LQ_FAST_ASSERT(actual.is_in_use == (largest.digest != 0));
-    LQ_FAST_ASSERT(actual.size == (actual.is_in_use ? largest.size : lock->list_size));
+    LQ_FAST_ASSERT(actual.size == (actual.is_in_use ? largest.size : lock->last_size));
     LQ_FAST_ASSERT(is_same(actual.list, actual.list_len, list, len));
     LQ_FAST_ASSERT(actual.n_slots_held == n_slots && actual.n_reservations == lock->n_reservations);
 }

@@ -186,6 +186,15 @@ LQ_TEST(each_slot_counts_toward_the_quota)
     ck_assert_uint_eq(lq_table_identity_locks(rig.table, (const uint8_t *)"ann", 3), 1);
 }
 
+LQ_TEST(a_handoff_adds_nothing_to_the_size_of_the_state)
+{
+    uint64_t before;
+    RUNS("A 1 0 5 7 k; J 1 a1 9 64 64 k", "1/1 granted 1; 1/2 queued");
+    before = lq_table_counts(rig.table).state_bytes;
+    lq_table_rig_do(&rig, "R 2 1 k");
+    ck_assert_uint_le(lq_table_counts(rig.table).state_bytes, before);
+}
+
 /* ---- Reservations. */
 
 LQ_LOOP_TEST(a_reserved_key_is_kept_by_its_holder_and_granted_to_nobody, 0, 2)
@@ -239,6 +248,21 @@ LQ_LOOP_TEST(an_item_is_found_in_the_pool_of_its_key, 0, 2)
     ck_assert(reservation->slot == 1 && reservation->since_ms == 1000);
     ck_assert_mem_eq(reservation->reason, "replaced", reservation->reason_len);
     ck_assert_uint_eq(lq_table_next_reservation(rig.table, reservation)->slot, 7);
+}
+
+LQ_LOOP_TEST(a_reservation_pins_no_list_that_the_jobs_have_left_behind, 0, 2)
+{
+    lq_table_rig_do(&rig, "J 1 a1 0 1 a,b,c k; R 1 1 k; J 1 b1 0 1 ?a,b k; R 1 2 k");
+    lq_table_rig_do(&rig, "J 1 a1 0 1 a,b j; R 1 3 j; J 1 b1 0 1 2 j; R 1 4 j");
+    maybe_restore(_i);
+    RUNS("V 2 a - j; V 2 a - k; J 2 c1 0 1 a,b,d k",
+         "2/1 no list; 2/2 changed; 2/3 granted 5 slot 1");
+}
+
+LQ_TEST(reserving_again_can_change_the_pinned_pool)
+{
+    RUNS("V 2 a a,b,c k; V 2 a a,b,d k; V 2 a a,b k; V 2 a a,b k; J 2 c1 0 1 a,b,d k",
+         "2/1 changed; 2/2 other pool; 2/3 changed; 2/4 unchanged; 2/5 granted 1 slot 1");
 }
 
 LQ_TEST(reservations_are_bounded)
