@@ -15,6 +15,12 @@ static struct lq_item_list *list_of(struct lq_tree_node *node)
     return node == NULL ? NULL : LQ_CONTAINER(node, struct lq_item_list, by_age);
 }
 
+struct lq_pool_item lq_item_list_item(const struct lq_item_list *list, uint16_t slot)
+{
+    size_t start = slot == 0 ? 0 : list->ends[slot - 1];
+    return (struct lq_pool_item){(const char *)list->bytes + start, list->ends[slot] - start - 1};
+}
+
 /* ---- Agreement. */
 
 bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t digest)
@@ -106,12 +112,19 @@ static void store(struct lq_table *table, const struct lq_command *command, uint
 {
     struct lq_key_pool *pool = lq_key_pool_get(table, command->key, command->key_len);
     struct lq_item_list *list =
-        lq_calloc(1, sizeof *list + command->limit * sizeof(uint64_t) + command->list_len);
+        lq_calloc(1, sizeof *list + command->limit * (sizeof *list->digests + sizeof *list->ends) +
+                         command->list_len);
+    size_t offset = 0;
     list->owner = pool;
     list->size = command->limit;
     list->len = command->list_len;
     list->last_size = last_size;
-    list->bytes = memcpy(list->digests + list->size, command->list, list->len);
+    list->ends = (uint16_t *)(list->digests + list->size);
+    list->bytes = memcpy(list->ends + list->size, command->list, list->len);
+    for (uint16_t slot = 0; slot < list->size; slot++) {
+        (void)lq_pool_list_next(list->bytes, list->len, &offset);
+        list->ends[slot] = (uint16_t)offset;
+    }
     pool->list = list;
     link_list(&table->lists, list);
     list->bytes_digest = lq_digest_bytes(list->bytes, list->len);

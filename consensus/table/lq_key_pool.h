@@ -14,6 +14,7 @@
 struct lq_slot_set {
     uint64_t *words; /* one bit per slot; slots beyond the last word are not in the set */
     uint32_t n_words;
+    uint32_t n_full; /* so many words from the first have all bits set, which a search can skip */
 };
 
 /* One pool that holders, waiters or reserved items of a key use. Holders that have ended use none.
@@ -49,6 +50,7 @@ struct lq_item_list {
     struct lq_tree_node by_age;
     struct lq_key_pool *owner;
     uint8_t *bytes;
+    uint16_t *ends;        /* for each item, the offset after its LF */
     uint64_t bytes_digest; /* their part in the table's digest */
     uint16_t size, len;
     uint16_t last_size; /* of the pool that was last accepted, or 0 if that is not a prefix */
@@ -123,6 +125,9 @@ const struct lq_pool_use *lq_pool_use_smallest(const struct lq_key_pool *pool,
 /* Returns true if the pool with this size and digest is a prefix of the key's list. `pool` may be
  * NULL. */
 bool lq_item_list_has(const struct lq_key_pool *pool, uint16_t size, uint64_t digest);
+
+/* Returns the item of a slot that is below the list's size. */
+struct lq_pool_item lq_item_list_item(const struct lq_item_list *list, uint16_t slot);
 
 /* Returns true if the pool of an ACQUIRE or RESERVE agrees with all that use its key. */
 bool lq_pool_agrees(const struct lq_table *table, const struct lq_key_pool *pool,

@@ -93,9 +93,8 @@ bool lq_reservation_restore(struct lq_table *table, const struct lq_reservation 
 
 static uint16_t slot_of_item(const struct lq_item_list *list, const uint8_t *text, size_t len)
 {
-    size_t offset = 0;
     for (uint16_t slot = 0; slot < list->size; slot++) {
-        struct lq_pool_item item = lq_pool_list_next(list->bytes, list->len, &offset);
+        struct lq_pool_item item = lq_item_list_item(list, slot);
         if (item.len == len && memcmp(item.text, text, len) == 0) {
             return slot;
         }

@@ -26,12 +26,16 @@ void lq_slot_set_add(struct lq_slot_set *set, uint16_t slot)
         set->n_words = n_words;
     }
     set->words[slot / WORD_BITS] |= bit_of(slot);
+    while (word_of(set, set->n_full) == UINT64_MAX) {
+        set->n_full++;
+    }
 }
 
 void lq_slot_set_remove(struct lq_slot_set *set, uint16_t slot)
 {
     if (lq_slot_set_has(set, slot)) {
         set->words[slot / WORD_BITS] &= ~bit_of(slot);
+        set->n_full = (uint32_t)lq_earlier(set->n_full, slot / WORD_BITS);
     }
 }
 
@@ -84,11 +88,13 @@ struct lq_pool_item lq_grant_item(const struct lq_table *table, const struct lq_
                                   size_t index)
 {
     const struct lq_slots *slots = lq_grant_slots(grant);
-    const struct lq_key_pool *pool = lq_lock_pool(table, lq_grant_lock(grant));
+    const struct lq_key_pool *pool = slots != NULL && slots->use != NULL
+                                         ? slots->use->owner
+                                         : lq_lock_pool(table, lq_grant_lock(grant));
     if (slots == NULL || !lq_item_list_has(pool, grant->limit, slots->pool)) {
         return (struct lq_pool_item){0};
     }
-    return lq_pool_list_item(pool->list->bytes, pool->list->len, slots->numbers[index]);
+    return lq_item_list_item(pool->list, slots->numbers[index]);
 }
 
 uint16_t lq_slots_smallest_limit(const struct lq_table *table, const struct lq_lock *lock)
@@ -118,6 +124,7 @@ uint32_t lq_slots_reach(const struct lq_waiter *waiter)
 static bool choose(const struct lq_key_pool *pool, uint32_t first, struct lq_demand *demand)
 {
     size_t n = 0;
+    first = (uint32_t)lq_later(first, (uint64_t)pool->held.n_full * WORD_BITS);
     for (uint32_t index = first / WORD_BITS; index * WORD_BITS < demand->limit; index++) {
         uint64_t reserved =
             LQ_PLANTED(LQ_PLANT_RESERVED_GRANTED) ? 0 : word_of(&pool->reserved, index);

@@ -31,7 +31,7 @@ struct lq_pool_view lq_table_pool(const struct lq_table *table, const uint8_t *k
                          : lq_item_list_has(pool, largest->size, largest->digest))) {
         view.size = largest == NULL ? pool->list->last_size : largest->size;
         view.list = pool->list->bytes;
-        view.list_len = (uint16_t)lq_pool_list_prefix(view.list, pool->list->len, view.size);
+        view.list_len = pool->list->ends[view.size - 1];
     }
     return view;
 }
