@@ -62,7 +62,8 @@ class Pools(Clients):
         self.check_level_4()
         c = self.http(self.nodes()[1])
         self.assertEqual(c.acquire("http", pool=["a", "b"], count=2).error, (501, "unsupported"))
-        self.assertEqual(c.acquire("http", pool=["a", "b"], count=1).body["items"], ["a"])
+        grant = c.acquire("http", pool=["a", "b"], count=1).body
+        self.assertEqual((grant["item"], "items" in grant), ("a", False))  # A node of 0.4.0 would refuse that field in a renewal.
         waiters = [self.queue_up(version, TWO) for version in (self.release, TODAY)]
 
         self.raise_level()
