@@ -20,8 +20,8 @@ static const char *const header_names[LQ_HEADERS] = {
 /* Call it once the target is complete. */
 static size_t body_max(const struct lq_http_parser *parser)
 {
-    const char *large = parser->rules->large_target;
-    return large != NULL && strncmp((const char *)parser->text.bytes, large, strlen(large)) == 0
+    const char *large = parser->rules->large_target, *target = (const char *)parser->text.bytes;
+    return large != NULL && target != NULL && strncmp(target, large, strlen(large)) == 0
                ? parser->rules->large_body_max
                : parser->rules->body_max;
 }
