@@ -105,6 +105,9 @@ export interface AcquireOptions extends AdoptOptions {
   count?: number | undefined;
 }
 
+/** Any value of type {@link AcquireOptions}, but no object literal with a pool, which a set of keys cannot have. */
+export type LockAllOptions = Omit<AcquireOptions, 'pool'> | (AcquireOptions & { pool?: undefined });
+
 /** What is known of a token that held its key at one moment during a check. */
 export interface TokenCheck {
   /** The time left on the lease when the response arrived, unless the holder releases or shortens it. */
@@ -303,7 +306,7 @@ export class Client {
    * Acquires 1 to 64 keys, in an order that cannot deadlock with other callers of this method. `wait` covers them all. On
    * failure it releases the keys that it has acquired, and the error's `key` names the one that failed.
    */
-  lockAll(keys: Iterable<string> & object, options?: AcquireOptions & { pool?: undefined }): Promise<LockSet>;
+  lockAll(keys: Iterable<string> & object, options?: LockAllOptions): Promise<LockSet>;
   /** Returns the election on `key`, without contacting a server. Throws an {@link InvalidError} for a bad argument. */
   election(key: string, options?: ElectionOptions): Election;
   /**
@@ -347,7 +350,9 @@ export class LoquetError extends Error {
 
 /** The lock was not acquired because others held the key for the whole wait. */
 export class HeldError extends LoquetError {
-  constructor(message: string, details?: { key?: string; holder?: Holder | null });
+  constructor(message: string, details?: {
+    key?: string; holder?: Holder | Omit<Holder, 'slots' | 'items' | 'reservation'> | null;
+  });
   readonly code: 'LOQUET_HELD';
   /** The current holder, or null if the server did not report it. */
   readonly holder: Holder | null;

@@ -30,10 +30,10 @@ class ClosedError extends LoquetError { code = /** @type {const} */ ('LOQUET_CLO
 class HeldError extends LoquetError {
   code = /** @type {const} */ ('LOQUET_HELD');
 
-  /** @param {string} message @param {{key?: string, holder?: api.Holder | null}} [details] */
+  /** @param {string} message @param {ConstructorParameters<typeof api.HeldError>[1]} [details] */
   constructor(message, details = {}) {
     super(message, details);
-    this.holder = details.holder ?? null;
+    this.holder = /** @type {api.Holder | null} */ (details.holder ?? null);
   }
 }
 

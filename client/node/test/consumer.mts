@@ -1,5 +1,5 @@
 // A sample application. package.test.js compiles it against the installed package, as ESM and as CommonJS.
-import { Client, HeldError, type Lock } from 'loquet';
+import { Client, HeldError, type AcquireOptions, type Lock } from 'loquet';
 import { FakeServer } from 'loquet/testing';
 
 export const fake: Client = new FakeServer().client({ logger: console, onEvent: ({ kind }) => kind.length });
@@ -22,6 +22,14 @@ export async function pools(client: Client): Promise<string | undefined> {
   // @ts-expect-error the token may not hold the key
   console.log((await client.check('k', 1n)).remaining);
   return client.using('k', { pool: gpus }, ({ item }) => item);
+}
+
+export async function reuse(client: Client, options: AcquireOptions): Promise<Error> {
+  await client.lockAll(['a'], options);
+  await client.lockAll(['a'], { ...options, wait: 1 });
+  await client.lockAll(['a'], { pool: undefined });
+  await client.election('k', options).campaign('v', options);
+  return new HeldError('held', { holder: { identity: 'web', name: '', heldFor: 1, remaining: 1, limit: 1 } });
 }
 
 export async function elect(client: Client): Promise<bigint | undefined> {
