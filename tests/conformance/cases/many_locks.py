@@ -1,6 +1,7 @@
 """The "hold many locks" rule. What 100,000 locks cost is a matter for the benchmarks."""
 
 import asyncio
+from time import monotonic as now
 
 import frames
 from driver_process import need
@@ -24,6 +25,8 @@ async def watches_are_capped(s):
     client = await s.start(**LEVEL_3)
     sets = await hold_sets(client, WATCHES_MAX // SET + 1, lease=60)
     await until("the watches", lambda: len(s.watches()) >= SET)
+    # A first watch that is merely late would look like one that took a free watch.
+    await until("the last watch", lambda: len(s.watches()) >= WATCHES_MAX or now() > s.seen("O")[-1].at + 3)
     await sleep_until(max(each.ended for each in sets) + 1.3)
     count, watched = len(s.watches()), {each.key for each in s.watches()}
     need(count <= WATCHES_MAX, f"the client watches {count} locks")
