@@ -91,14 +91,15 @@ MISTAKES = [Mistake(*row) for row in (
     ("never_abandons", "claims.no_wait,how=F14", "the request Z"),
     ("abandons_first", "claims.stays_unknown,how=F14,then=B", "does not abandon"),
     ("abandons_once", "claims_abandon.resent,how=F4", "the request Z"),
-    ("abandons_forever", "claims_abandon.gives_up", "the last abandon came"),
+    ("abandons_for_one_lease", "claims_abandon.outlasts_lease,how=crash", "the request Z"),
     ("close_drops_abandon", "claims_abandon.close_awaits", "did not await"),
     # 27. Ping while you wait
     ("slow_pings", "claims_pings.each_second", "a ping came after"),
     ("never_doubts", "claims_pings.leaves,how=frozen", "the next attempt came after"),
     ("stays_when_not_ready", "claims_pings.leaves,how=not_ready", "the request A"),
     ("leaves_for_nowhere", "claims_pings.stays,how=not_ready,other=down", "closed the connection of its wait"),
-    ("ignores_round_trip", "claims_pings.slow_link", "A was sent 2 times"),
+    ("ignores_round_trip", "claims_pings.slow_link,which=later", "A was sent 2 times"),
+    ("no_early_ping", "claims_pings.early_ping,kind=A", "the request moved after"),
     # 28. Finish a release
     ("releases_for_5_s", "releases.server_down,kind=lock", "the release after the outage"),
     ("releases_for_5_s", "releases.late_grant", "the release after the outage"),
@@ -110,8 +111,9 @@ MISTAKES = [Mistake(*row) for row in (
     ("close_drops_release", "releases.close_awaits", "the request R"),
     ("close_releases_all", "releases.close_finishes", "close released a held lock"),
     ("close_awaits_outage", "releases.close_is_bounded", "close ended after"),
+    ("closed_is_final", "releases.after_close,kind=lock", "release gave closed"),
     # 29. Hold many locks
-    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 576 locks"),
+    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 5"),
     ("watches_first_locks", "many_locks.watches_are_capped", "take the free watches"),
     ("makes_no_room", "many_locks.room_for_observers,locks=12", "observe gave busy"),
     ("one_server", "many_locks.server_ends,how=crash", "check gave lost"),

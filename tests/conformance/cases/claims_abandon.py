@@ -1,7 +1,6 @@
 """The "abandon what stays unknown" rule."""
 
 import asyncio
-from time import monotonic as now
 
 import frames
 from driver_process import need
@@ -9,6 +8,7 @@ from case_fixture import LEVEL_4, between, case, sleep_until, until
 
 from .cancelling import stop
 from .claims import SETBACKS, abandoned, next_attempt, unknown
+from .releases import OUTAGE
 
 
 async def unknown_attempt(s, servers=2, **fields):
@@ -44,28 +44,21 @@ async def ended(s, answer):
     await s.expect_silence(2)
 
 
-@case("An abandon outlasts an outage")
-async def outage(s):
-    del s.on["Z"]
-    call = (await s.start(**LEVEL_4)).acquire()
-    attempt = await s.next("A")
-    s.servers[0].crash()
-    await unknown(s, call)
-    await asyncio.sleep(2)
-    s.servers[0].is_down = False
-    s.succeed(await abandoned(s, attempt))
-
-
-@case("An abandon is resent with backoff, for one lease")
-async def gives_up(s):
-    _, attempt = await unknown_attempt(s, lease=3)
-    began = now()
+@case("An abandon is resent with backoff through an outage that is longer than the lease", how=("crash", "F4"))
+async def outlasts_lease(s, how):
+    _, attempt = await unknown_attempt(s, servers=1, lease=2)
     first = await abandoned(s, attempt)
-    s.on["Z"] = SETBACKS["F4"]
-    s.fail(first, frames.NO_LEADER)
-    await sleep_until(began + 5.5)
+    if how == "crash":
+        s.servers[0].crash()
+    else:
+        s.on["Z"] = SETBACKS["F4"]
+        s.fail(first, frames.NO_LEADER)
+    await sleep_until(attempt.at + OUTAGE)
     need(len(s.seen("Z")) + len(s.connections) < 200, "the client retried without a pause")
-    between("the last abandon came", s.seen("Z")[-1].at - attempt.at, 1, 3)
+    s.on.pop("Z", None)
+    s.servers[0].is_down = False
+    s.servers[0].announce(1)
+    s.succeed(await abandoned(s, attempt))
 
 
 @case("An abandon without a response delays no call")

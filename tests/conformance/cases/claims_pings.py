@@ -1,4 +1,4 @@
-"""The "ping while you wait" rule: a waiting claim leaves a server that is in doubt, but only for one that is ready."""
+"""The "ping while you wait" rule: a waiting claim or a release leaves a server that is in doubt, but only for one that is ready."""
 
 import asyncio
 from time import monotonic as now
@@ -11,11 +11,18 @@ from .claims import abandoned, granted, next_attempt, other_server, unknown
 from .stalls import stall
 
 PING_AFTER = DOUBT_AFTER = 1  # seconds
+EARLY_PING_AFTER, EARLY_DOUBT_AFTER = 0.25, 0.5  # seconds
 STAGGER = 0.25  # seconds; a race may begin with the doubted address
 
 
-async def held_back_ping(s, request):
-    """Returns the next ping on the connection of `request`, without responding to it."""
+def pings_after(s, request):
+    return [ping for ping in s.seen("P") if ping.conn is request.conn and ping.at >= request.at]
+
+
+async def held_back_ping(s, request, which="later"):
+    """Returns the next ping on the connection of `request`, or the next after the early one, without responding to it."""
+    if which == "later":
+        await until("the early ping", lambda: pings_after(s, request))
     pings = []
     s.on_ping = lambda ping: pings.append(ping) if ping.conn is request.conn else s.pong(ping)
     await until("a ping", lambda: pings)
@@ -37,7 +44,7 @@ async def each_second(s):
     await sleep_until(request.at + 3.5)
     times = [each.at for each in s.requests if each.conn is request.conn and each.at >= request.at] + [now()]
     between("a ping came", max(after - before for before, after in zip(times, times[1:])), 0, PING_AFTER)
-    need(len(times) < 12, f"{len(times) - 2} pings in 3.5 s")
+    need(len(times) - 2 <= 4, f"{len(times) - 2} pings in 3.5 s", Late)
     await stayed(s, call, request)
     await s.expect_silence(1.5)
 
@@ -48,6 +55,7 @@ async def leaves(s, how):
     await s.hold(client, key="other")
     call = client.acquire(wait=20)
     first = await s.next("A")
+    await until("the early ping", lambda: pings_after(s, first))
     began = now()
     if how == "frozen":
         first.conn.server.is_frozen = True
@@ -59,6 +67,28 @@ async def leaves(s, how):
     await until("the connection is closed", lambda: first.conn.closed, 1)
     between("the next attempt came", second.at - began, DOUBT_AFTER, DOUBT_AFTER + (PING_AFTER + STAGGER) * (how == "frozen"))
     await s.only(0, "Z")
+
+
+@case("A new wait or a release leaves a frozen server after an early ping", kind="AR")
+async def early_ping(s, kind):
+    call = await s.start_call(await s.start(2, **LEVEL_4), kind)
+    first = await s.next(kind)
+    first.conn.server.is_frozen = True
+    second = await s.next(kind)
+    need(second.conn.server is not first.conn.server, "the request was resent to the frozen server")
+    between("the request moved", second.at - first.at, EARLY_PING_AFTER + EARLY_DOUBT_AFTER, EARLY_PING_AFTER + EARLY_DOUBT_AFTER)
+    s.succeed(second)
+    await call.gives("ok")
+
+
+@case("A release stays on a server that commits slowly but responds to the early ping")
+async def early_ping_answered(s):
+    call = await s.start_call(await s.start(2, **LEVEL_4), "R")
+    release = await s.next("R")
+    await sleep_until(release.at + 1.1)
+    need(len(s.seen("R")) == 1, "the release was resent", Late)
+    s.succeed(release)
+    await call.gives("ok")
 
 
 @case("All waits of a dead connection move to a new connection to the same server")
@@ -120,25 +150,25 @@ async def brief_trouble(s, how):
     await stayed(s, call, request)
 
 
-@case("On a slow link, a pong may take four times the round trip of the probe")
-async def slow_link(s):
+@case("On a slow link, a pong may take four times the round trip of the probe", which=("early", "later"))
+async def slow_link(s, which):
     call = (await s.start(2, reads_after=0.7, **LEVEL_4)).acquire(wait=20)
     request = await s.next("A")
     for server in s.servers:
         server.reads_after = 0
-    ping = await held_back_ping(s, request)
+    ping = await held_back_ping(s, request, which)
     await sleep_until(ping.at + 1.8)
     s.pong(ping)
     await stayed(s, call, request)
 
 
-@case("A client that was stopped reads its socket before it doubts a server")
-async def stopped_before_the_pong(s):
+@case("A client that was stopped reads its socket before it doubts a server", which=("early", "later"))
+async def stopped_before_the_pong(s, which):
     await s.listen(2, **LEVEL_4)
     client = await s.isolated_client()
     call = client.acquire(wait=20)
     request = await s.next("A")
-    ping = await held_back_ping(s, request)
+    ping = await held_back_ping(s, request, which)
     await stall(client, 2.5, lambda: s.pong(ping))
     await asyncio.sleep(0.5)
     await stayed(s, call, request)

@@ -4,7 +4,7 @@ import asyncio
 
 import frames
 from driver_process import REQUEST_TIMEOUT, Late, need
-from case_fixture import CANCEL_MARGIN, LEVEL_4, between, case, sleep_until, took, until
+from case_fixture import CANCEL_MARGIN, LEVEL_4, Skipped, between, case, sleep_until, took, until
 
 from .leases import lost
 
@@ -16,6 +16,10 @@ HELD = {  # ways to hold something that `release` applies to
     "set": lambda client: client.acquire_all([f"job{i}" for i in range(40)], lease=60, keep=1),
     "leader": lambda client: client.campaign(lease=60),
 }
+
+
+def tokens_of(lock):
+    return set(map(int, (lock.fields.get("tokens") or lock.fields["token"]).split(",")))
 
 
 def interrupt(s, how):
@@ -54,7 +58,7 @@ async def unfinished(s, kind="lock", how="crash"):
 async def outlasts(s, kind, how):
     client, lock, call = await unfinished(s, kind, how)
     need("background" in call.text, f"the message does not say that the release continues: {call.text!r}")
-    tokens = set(map(int, (lock.fields.get("tokens") or lock.fields["token"]).split(",")))
+    tokens = tokens_of(lock)
     need(len(s.connections) < 150 and len(s.seen("R")) < 150 * len(tokens), "the client retried without a pause")
     accepted = restore(s)
     await until("the release after the outage", lambda: {each.number for each in accepted} == tokens, RESUMES)
@@ -154,3 +158,17 @@ async def close_is_bounded(s):
     accepted = restore(s)
     await asyncio.sleep(1.2)
     need(not accepted, "the closed client sent a release")
+
+
+@case("A release after closing the client frees the key, and leaves no connection", kind=("lock", "set", "leader"))
+async def after_close(s, kind):
+    if s.program.driver.entry.get("close_frees_locks"):
+        raise Skipped("closing the client frees its lock handles")
+    s.serve("AKR")
+    client = await s.start(**LEVEL_4)
+    lock = await HELD[kind](client).gives("ok")
+    await client.close().gives("ok")
+    await s.only(0, "R", 0.2)
+    await client.release(lock).gives("ok", "lost")
+    need({each.number for each in s.seen("R")} == tokens_of(lock), "the release after closing was not sent")
+    await until("all connections are closed", lambda: all(conn.closed for conn in s.connections), 3)

@@ -57,6 +57,16 @@ async def key_in_cert_file(s, first):
     need(lock.request.conn.tls.peer() == "worker", "the client presented another certificate")
 
 
+@case("PEM text in place of a path is refused without showing it, except in Node.js, which uses it", setting=("key", "cert", "ca"))
+async def pem_text(s, setting):
+    files = (await listen(s)).client()
+    key = Path(files.key).read_text()
+    text = key if setting == "key" else key + Path(getattr(files, setting)).read_text()
+    call = await s.program.call("open", client=s.program.name(), endpoints="%s:%d" % s.servers[0].address, **{**files.given(), setting: text})
+    need(key.splitlines()[1][:20] not in call.text, "the message shows the private key")
+    await call.gives("ok" if s.program.driver.name == "node" else "invalid")
+
+
 @case("TLS can be switched on without any file; the system's trust store is used unless a CA is given",
       given=("nothing", "cert", "other_CA"))
 async def system_trust_store(s, given):

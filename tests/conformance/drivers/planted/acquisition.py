@@ -142,9 +142,11 @@ class Acquisition:
             step = now() - before if self.has("stall_is_silence") else min(now() - before, 5 * TICK)
             silent = silent + step if link.unanswered_pings else 0
             not_ready = not_ready + step if link.ready == 0 and not self.has("stays_when_not_ready") else 0
-            if now() - link.sent >= (1 if has_claim and not self.has("slow_pings") else 2):
+            is_early = has_claim and link.received < self.sent and not self.has("no_early_ping")
+            interval = 0.25 if is_early and not link.unanswered_pings else 1 if has_claim and not self.has("slow_pings") else 2
+            if now() - link.sent >= interval:
                 link.ping()
-            patience = 1 if self.has("ignores_round_trip") else max(1, 4 * link.round_trip)
+            patience = max(0.5 if is_early else 1, 0 if self.has("ignores_round_trip") else 4 * link.round_trip)
             is_in_doubt = has_claim and (silent > patience and not self.has("never_doubts") or not_ready > 1)
             if silent > 5 or is_in_doubt and (self.has("leaves_for_nowhere") or self.pool.pick(True, besides=link)):
                 link.close()
@@ -183,7 +185,7 @@ class Acquisition:
             self.client.abandons.append(asyncio.create_task(self._abandon()))
 
     async def _abandon(self):
-        deadline = now() + (60 if self.has("abandons_forever") else self.lease)
+        deadline = now() + self.lease + (0 if self.has("abandons_for_one_lease") else 3600)
         while now() < deadline and (link := await self.pool.get(deadline)):
             if self._is_same_cluster(link):
                 owner = next(self.client.numbers)

@@ -21,6 +21,7 @@ class Client:
         self.has = lambda name: name == mistake
         self.pool, self.numbers = Pool(addresses, self.has), itertools.count(1)
         self.locks, self.tasks, self.abandons, self.releases = [], [], [], []
+        self.is_closed = False
         self.hints, self.hints_max = [], FOREVER if self.has("watches_every_lock") else 512  # the tasks that watch locks
 
     def start(self, coroutine):
@@ -39,6 +40,7 @@ class Client:
         for task in self.abandons + self.releases:
             task.cancel()
         self.pool.close()
+        self.is_closed = True
 
     async def warn_without_server(self, log):
         await poll(lambda: self.pool.causes, FOREVER)

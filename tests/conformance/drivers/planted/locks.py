@@ -36,9 +36,13 @@ class Lock:
 
     async def release(self):
         self._end()
+        if self.client.is_closed and self.has("closed_is_final"):
+            raise CallFailed("closed")
         task = asyncio.create_task(self.client.release(self.key, self.token, self.lease, self.instance))
         self.client.releases.append(task)
         await asyncio.wait([task], timeout=5)
+        if self.client.is_closed:
+            self.client.pool.close()
         op = task.result() if task.done() and not task.cancelled() else None
         if op != "R":
             raise CallFailed("lost") if op == "N" else CallFailed("unknown", "the release continues in the background")
