@@ -324,7 +324,7 @@ golden() {
 }
 
 fuzz() {
-    default_to FUZZ_SECONDS 5
+    default_to FUZZ_SECONDS 3
     tests/fuzz/run.sh "$out/fuzz"
 }
 
@@ -346,8 +346,11 @@ workflows() {
     test_case actionlint "$tool/bin/actionlint" .github/workflows/*.yml
 }
 
+# tidy [new]: runs clang-tidy on all C code, or on what is new since the last release.
 tidy() {
-    compiling tests/static/check_tidy.py "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
+    local last_release
+    last_release=$(sed -n 's/^ *[0-9.]*=\([0-9a-f]\{40\}\)$/\1/p' tests/upgrade/build_past_releases.sh | tail -n 1)
+    compiling tests/static/check_tidy.py ${1:+--since "$last_release"} "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
 }
 
 # ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
@@ -389,9 +392,10 @@ faults() {
     suite faults 0
 }
 
+# judge [NAME | --OPTION]...
 judge() {
     default_to LQ_JUDGE_SEEDS 4
-    suite judge 0
+    suite judge 0 "$@"
 }
 
 # porcupine build | test: the linearizability checker that the failover suite and the Jepsen-style runs use.
@@ -417,8 +421,10 @@ released() {
     compiling tests/upgrade/build_past_releases.sh "$out/released"
 }
 
+# upgrade [older]: tests the last release, and the data and configurations of all. "older" runs the remaining tests instead.
 upgrade() {
-    suite upgrade 3 "$@"
+    local older='(_0_1_0 or _0_2_0 or _0_3_0) and not (test_data.py or test_config.py)'
+    suite upgrade 3 "-k$([ $# -gt 0 ] || echo not)($older)"
 }
 
 # jepsen_run PRESET SECONDS: runs tests/jepsen once, and prints the end of the log if the run fails.

@@ -1,13 +1,15 @@
 #!/usr/bin/python3
 """clang-tidy over every C file that some build compiles; a C file that no build compiles is a fault.
 
-usage: check_tidy.py STAMP_FOLDER BUILD_FOLDER...
+usage: check_tidy.py [--since COMMIT] STAMP_FOLDER BUILD_FOLDER...
 
 The compile commands come from the build folders (presets dev, fuzz and planted). A file that was clean is not looked at again
 as long as it, the headers it includes, its command and .clang-tidy stay the same: its stamp lies in STAMP_FOLDER.
+With --since, only the files that differ from that commit are checked, and for each header that differs, a file that includes it.
 LQ_JOBS files are checked at the same time, 2 if not set.
 """
 
+import argparse
 import concurrent.futures
 import functools
 import hashlib
@@ -84,15 +86,37 @@ def check(path, known, includes, stamps):
     return [line for line in lines if " error: " in line or " warning: " in line] or lines or ["clang-tidy failed"]
 
 
+def changed_since(commit: str, paths: list[str], includes: dict[str, list[str]]) -> list[str]:
+    """Those of `paths` that show all the code that is new since the commit, and those that do not preprocess."""
+    def git(*words: str) -> set[str]:
+        return set(subprocess.run(["git", *words], cwd=tree.ROOT, check=True, capture_output=True, text=True).stdout.splitlines())
+
+    unseen = git("diff", "--name-only", commit) | git("ls-files", "--others", "--exclude-standard")
+    selected = []
+    for path in sorted(paths, key=lambda path: path not in unseen):
+        reads = {os.path.relpath(name, tree.ROOT) for name in includes.get(path, [])}
+        if not reads or reads & unseen:
+            selected.append(path)
+            unseen -= reads
+    return selected
+
+
 def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--since")
+    parser.add_argument("stamps", type=pathlib.Path)
+    parser.add_argument("builds", nargs="+")
+    options = parser.parse_args()
     tree.require_llvm_14("clang-tidy")
-    stamps = pathlib.Path(sys.argv[1])
+    stamps = options.stamps
     stamps.mkdir(parents=True, exist_ok=True)
-    known = commands(sys.argv[2:])
+    known = commands(options.builds)
     paths = [str(path) for path in tree.with_suffix(".c")]
     tally = junit.Report("tidy")
     jobs = int(os.environ.get("LQ_JOBS", "2"))
     includes = scan_includes(known, jobs)
+    if options.since:
+        paths = changed_since(options.since, paths, includes)
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         for path, faults in zip(paths, pool.map(lambda path: check(path, known, includes, stamps), paths)):
             tally.add(path, faults)
