@@ -27,6 +27,9 @@ func parseEndpoints(list string) ([]endpoint, *Error) {
 	for _, text := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 		e, err := parseEndpoint(stripURL(text))
 		if err != nil {
+			if at := strings.LastIndex(text, "@"); at >= 0 { // A URL may have a password.
+				text = "..." + text[at:]
+			}
 			return nil, fail(ErrInvalid, "invalid endpoint %s: %v", quote(text), err)
 		}
 		all = append(all, e)

@@ -42,8 +42,23 @@ func tlsSwitch() (bool, *Error) {
 	case "", "0", "false", "no", "off":
 		return false, nil
 	default:
+		if isFileContent(value) {
+			return false, fail(ErrInvalid, "LOQUET_TLS must be 1 or 0, not the content of a file")
+		}
 		return false, fail(ErrInvalid, "LOQUET_TLS must be 1 or 0, not %s", quote(value))
 	}
+}
+
+// isFileContent reports whether a setting names no file and looks like PEM text or base64. It may then be a private key,
+// which no message may show.
+func isFileContent(value string) bool {
+	const digits, lineLength = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/", 64
+	if _, err := os.Stat(value); err == nil {
+		return false
+	}
+	text := strings.TrimLeft(value, "\"' \t\r\n")
+	isBase64 := len(text) >= lineLength && text[0] != '/' && strings.Trim(text[:lineLength], digits) == ""
+	return isBase64 || strings.Contains(text, "-----BEGIN")
 }
 
 // newCredentials loads the TLS settings in config. It returns nil if the client does not use TLS.
@@ -51,6 +66,15 @@ func newCredentials(config Config) (*credentials, *Error) {
 	useTLS, err := tlsSwitch()
 	if err != nil && config.TLS == nil {
 		return nil, err
+	}
+	for _, file := range []struct{ setting, value string }{
+		{"CertFile or LOQUET_TLS_CERT", config.CertFile},
+		{"KeyFile or LOQUET_TLS_KEY", config.KeyFile},
+		{"CAFile or LOQUET_TLS_CA", config.CAFile},
+	} {
+		if isFileContent(file.value) {
+			return nil, fail(ErrInvalid, "%s must be the path of a file, not its content", file.setting)
+		}
 	}
 	c := &credentials{base: config.TLS.Clone(), cert: config.CertFile, key: config.KeyFile, ca: config.CAFile}
 	if c.key == "" {

@@ -6,10 +6,14 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
+	"errors"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -122,6 +126,28 @@ func TestInvalidTLSFiles(t *testing.T) {
 		_, err := New(config)
 		failsWith(t, err, text, ErrInvalid)
 	}
+}
+
+func TestSecretsInSettingsAreNotShown(t *testing.T) {
+	body := "MC4CAQAwBQYDK2VwBCIEI" + strings.Repeat("secret/", 6) + "+"
+	text := "-----BEGIN PRIVATE KEY-----\n" + body + "\n-----END PRIVATE KEY-----\n"
+	refuses := func(config Config, want string) {
+		t.Helper()
+		_, err := New(config)
+		if failsWith(t, err, want, ErrInvalid); strings.Contains(err.Error(), "secret") || errors.Unwrap(err) != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, value := range []string{
+		text, strconv.Quote(text), strings.ReplaceAll(text, "\n", " "), body, " '" + base64.StdEncoding.EncodeToString([]byte(text)),
+	} {
+		refuses(Config{CertFile: value}, "LOQUET_TLS_CERT must be the path of a file, not its content")
+		refuses(Config{KeyFile: value}, "LOQUET_TLS_KEY must be the path of a file, not its content")
+		refuses(Config{CAFile: value}, "LOQUET_TLS_CA must be the path of a file, not its content")
+	}
+	refuses(Config{Endpoints: "redis://me:secret@a:1"}, "'...@a:1'")
+	t.Setenv("LOQUET_TLS", text)
+	refuses(Config{}, "LOQUET_TLS must be 1 or 0")
 }
 
 func TestTLSSwitch(t *testing.T) {
