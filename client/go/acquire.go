@@ -212,7 +212,7 @@ func (a *acquisition) abandon(ctx context.Context, r *request) *Error {
 	case !r.sent:
 		why.text += ", and then " + r.err.text
 	}
-	if a.pool.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner) {
+	if a.pool.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner()) {
 		why.text += "; the client is abandoning the attempt"
 	}
 	if ctx.Err() == context.Canceled && (r.err == nil || !r.sent) {

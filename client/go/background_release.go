@@ -1,5 +1,5 @@
-// Finishes releases in the background: those whose call got no response, and those of grants that the application never
-// receives. Unless noted, all methods in this file require pool.mu to be held.
+// Finishes releases in the background: those whose call got no response, those of grants that the application never
+// receives, and abandons. Unless noted, all methods in this file require pool.mu to be held.
 
 package loquet
 
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,12 +27,27 @@ func (o origin) admits(c *conn) bool {
 
 var errOtherInstance = errors.New("another cluster instance")
 
-// A pendingRelease is a release that the client sends until a server responds.
+// A pendingRelease is a release or abandon that the client sends until a server responds.
 type pendingRelease struct {
-	key      string
-	token    uint64
+	pool     *pool
+	frame    requestFrame
+	claim    *claim // set for an abandon
+	origin   origin
 	deadline time.Time
-	isDone   bool // a server has responded, to this release or to a later call of Release
+	first    *request    // the first attempt, if it was submitted in advance
+	isDone   atomic.Bool // a server has responded, to this release or to a later call of Release
+}
+
+// newPendingRelease prepares to free a key whose lease is at most the given one.
+func (p *pool) newPendingRelease(q requestFrame, lease time.Duration, from origin) *pendingRelease {
+	return &pendingRelease{pool: p, frame: q, origin: from, deadline: time.Now().Add(lease + outageAllowance)}
+}
+
+// submit starts an attempt. The caller must not hold pool.mu.
+func (release *pendingRelease) submit(tries int) *request {
+	r := &request{requestFrame: release.frame, claim: release.claim, origin: release.origin, deadline: release.deadline, tries: tries}
+	release.pool.submit(r)
+	return r
 }
 
 // A releaseQueue holds the pending releases for one cluster instance, oldest first. Each instance has its own, so that
@@ -43,7 +59,14 @@ type releaseQueue struct {
 
 // releaseInBackground frees a key whose lease is at most the given one. p.busy must be positive.
 func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration, from origin) *pendingRelease {
-	release := &pendingRelease{key: key, token: token, deadline: time.Now().Add(lease + outageAllowance)}
+	release := p.newPendingRelease(requestFrame{op: opRelease, number: token, key: key}, lease, from)
+	p.queueRelease(release)
+	return release
+}
+
+// queueRelease has release sent as soon as a goroutine is free for it. p.busy must be positive.
+func (p *pool) queueRelease(release *pendingRelease) {
+	from := release.origin
 	q := p.releases[from]
 	if q == nil {
 		q = &releaseQueue{}
@@ -56,11 +79,10 @@ func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration
 		p.spawn(func() {
 			defer p.exit()
 			for next := p.nextRelease(from); next != nil; next = p.nextRelease(from) {
-				p.finishRelease(next, from)
+				p.finishRelease(next)
 			}
 		})
 	}
-	return release
 }
 
 // nextRelease returns the oldest release that needs sending, or nil if the calling goroutine must end. The caller must
@@ -71,7 +93,7 @@ func (p *pool) nextRelease(from origin) *pendingRelease {
 	q := p.releases[from]
 	for len(q.waiting) > 0 && p.lifetime.Err() == nil {
 		release := q.waiting[0]
-		if q.waiting[0], q.waiting = nil, q.waiting[1:]; !release.isDone {
+		if q.waiting[0], q.waiting = nil, q.waiting[1:]; !release.isDone.Load() {
 			return release
 		}
 	}
@@ -82,27 +104,30 @@ func (p *pool) nextRelease(from origin) *pendingRelease {
 }
 
 // finishRelease sends a release until it has a result or no time is left. The caller must not hold p.mu.
-func (p *pool) finishRelease(release *pendingRelease, from origin) {
-	submit := func(tries int) (*request, time.Duration) {
-		q := requestFrame{op: opRelease, number: release.token, key: release.key}
-		r := &request{requestFrame: q, origin: from, deadline: release.deadline, tries: tries}
-		return r, p.submit(r)
-	}
-	r, left := submit(0)
-	err := p.persist(r, left, submit)
+func (p *pool) finishRelease(release *pendingRelease) {
+	err := p.persist(release)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if release.isDone = release.isDone || err == nil; !release.isDone {
-		p.events.warn(context.Background(), releaseFailedMessage, slog.String("key", printable(release.key)),
+	switch {
+	case release.claim != nil:
+		p.abandons--
+	case err == nil:
+		release.isDone.Store(true)
+	case !release.isDone.Load():
+		p.events.warn(context.Background(), releaseFailedMessage, slog.String("key", printable(release.frame.key)),
 			slog.String("error", err.Error()))
 	}
 }
 
-// persist awaits r, which was submitted with the given time left, and submits further attempts with backoff while that
-// is worthwhile. It returns the error of the last one. The caller must not hold p.mu.
-func (p *pool) persist(r *request, left time.Duration, submit func(tries int) (*request, time.Duration)) *Error {
-	for pauses := (backoff{}); ; r, left = submit(r.tries + 1) {
-		if p.awaitIdempotent(p.lifetime, r, left); !p.shouldResend(r) {
+// persist submits attempts with backoff while that is worthwhile, and returns the error of the last one. The caller must
+// not hold p.mu.
+func (p *pool) persist(release *pendingRelease) *Error {
+	r := release.first
+	if r == nil {
+		r = release.submit(0)
+	}
+	for pauses := (backoff{}); ; r = release.submit(r.tries + 1) {
+		if p.awaitIdempotent(p.lifetime, r, time.Until(release.deadline)); !p.shouldResend(r) {
 			return r.err
 		}
 		if errors.Is(r.err, errOtherInstance) {

@@ -58,34 +58,23 @@ func (p *pool) recordOutcome(r *request) {
 	}
 }
 
-// abandonInBackground ends whatever the attempts of k have left on the servers, and tries for one lease. It returns
-// false if too many abandons are pending. The calling goroutine must have entered the pool.
-func (p *pool) abandonInBackground(k *claim, key string, lease time.Duration, newOwner func() uint64) bool {
-	p.mu.Lock()
-	if p.abandons == maxAbandons {
-		p.mu.Unlock()
-		return false
-	}
-	p.abandons++
-	p.busy++
-	p.mu.Unlock()
-
-	deadline := time.Now().Add(lease)
-	submit := func(tries int) (*request, time.Duration) {
-		q := requestFrame{op: opAbandon, number: newOwner(), key: key, claimID: &k.id, attempt: k.attempts}
-		r := &request{requestFrame: q, claim: k, deadline: deadline, tries: tries}
-		return r, p.submit(r)
-	}
-	// Submit before the call returns, so that the abandon is ahead of the application's next acquire.
-	r, left := submit(0)
+// abandonInBackground ends whatever the attempts of k have left on the servers, and tries for as long as a release. It
+// returns false if too many abandons are pending. The calling goroutine must have entered the pool.
+func (p *pool) abandonInBackground(k *claim, key string, lease time.Duration, owner uint64) bool {
+	q := requestFrame{op: opAbandon, number: owner, key: key, claimID: &k.id, attempt: k.attempts}
+	abandon := p.newPendingRelease(q, lease, origin{k.instance, true})
+	abandon.claim = k
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.spawn(func() {
-		p.persist(r, left, submit)
+	if p.abandons == maxAbandons {
+		return false
+	}
+	// Unless there is a backlog, submit before the call returns, to be ahead of the application's next acquire.
+	if p.abandons++; p.abandons <= maxReleases {
+		p.mu.Unlock()
+		abandon.first = abandon.submit(0)
 		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.abandons--
-		p.ended()
-	})
+	}
+	p.queueRelease(abandon)
 	return true
 }

@@ -41,7 +41,7 @@ const (
 	// An automatically renewed lock watches its key once it has been held this long (the "notice a loss early" rule).
 	watchAfter = time.Second
 	maxKeys    = 64 // keys in one call; they are acquired one at a time, and each is renewed separately
-	// Abandons that may be pending at once. Each has a goroutine, and an outage must not let them pile up.
+	// Abandons that may be pending at once. An outage must not let them pile up.
 	maxAbandons = 4096
 	maxRetryGap = 10 * time.Second // longest delay after a failed renewal
 	// Longest delay of any timer. Timers stop while the machine is suspended, so the client must reread its clock this
@@ -58,8 +58,8 @@ const (
 	// Watches for early notice. Each causes a renewal after a failover, and a lock quota may allow as few as 1,000.
 	maxHints        = 512
 	hintLimitPeriod = time.Minute // how long the client keeps fewer after a server has refused a watch
-	maxReleases     = 256         // background releases in flight; few enough to leave a returning server to the renewals
-	// Leases stand still while a cluster has no leader, so a background release is tried for this much longer than one.
+	maxReleases     = 256         // background releases and abandons in flight; few, to leave a returning server to renewals
+	// Leases stand still while a cluster has no leader, so a release or abandon is tried for this much longer than one.
 	outageAllowance = time.Hour
 	closeRetryGap   = 100 * time.Millisecond // pause between background attempts while Close waits for them
 	contactTimeout  = 4 * time.Second        // a client that has reached no server for this long logs why

@@ -43,7 +43,7 @@ type pool struct {
 	goroutines sync.WaitGroup
 
 	mu            sync.Mutex
-	busy          int // number of calls, goroutines for background releases, and abandons that Close must wait for, plus 1 until Close is called
+	busy          int // number of calls and goroutines for background releases that Close must wait for, plus 1 until Close is called
 	queues        [numKinds]requestQueue
 	conns         [numClasses][]*conn
 	servers       []*server

@@ -80,12 +80,7 @@ func (l *lockState) sendRelease(lease time.Duration) (*server, *Error) {
 }
 
 func (l *lockState) isReleaseDone() bool {
-	if l.release.op != 0 || l.release.pending == nil {
-		return l.release.op != 0
-	}
-	l.client.pool.mu.Lock()
-	defer l.client.pool.mu.Unlock()
-	return l.release.pending.isDone
+	return l.release.op != 0 || l.release.pending != nil && l.release.pending.isDone.Load()
 }
 
 // callRelease sends the release, and leaves it to the background if no server responds in time.
@@ -103,7 +98,7 @@ func (l *lockState) callRelease(lease time.Duration) outcome {
 	defer p.ended()
 	switch {
 	case got.err == nil && state.pending != nil && got.origin == l.origin:
-		state.pending.isDone = true
+		state.pending.isDone.Store(true)
 	case got.err == nil || got.err.Kind == ErrDenied || got.err.Kind == ErrInvalid || p.lifetime.Err() != nil:
 	default:
 		if state.pending == nil || time.Now().After(state.pending.deadline) {
