@@ -69,7 +69,6 @@ static void describe_reservation(const struct lq_reservation *reservation, uint6
                                  struct parts *parts, struct lq_frame *frame)
 {
     struct lq_writer writer = lq_writer_of(parts->items, sizeof parts->items);
-    bool is_named = reservation->pool != lq_pool_size_digest(reservation->size);
     frame->limit = 1;
     frame->held_ms = now_ms - reservation->since_ms;
     frame->lease_ms = UINT32_MAX;
@@ -78,9 +77,7 @@ static void describe_reservation(const struct lq_reservation *reservation, uint6
     frame->reason_len = reservation->reason_len;
     frame->reason = reservation->reason;
     if (reservation->slot != LQ_NO_SLOT) {
-        write_item(&writer, reservation->slot,
-                   (struct lq_pool_item){(const char *)reservation->item,
-                                         is_named ? reservation->item_len : 0});
+        write_item(&writer, reservation->slot, lq_reservation_item_name(reservation));
     }
     frame->items_len = (uint16_t)(sizeof parts->items - writer.left);
 }
@@ -93,9 +90,8 @@ static uint8_t name_as_holder(const struct lq_reservation *reservation, uint8_t 
     size_t known_len = lq_name_known_len(name, reservation->name_len);
     int by_len = (int)lq_name_len_without_address(name, reservation->name_len) - (int)known_len - 1;
     int item_len = (int)lq_earlier(reservation->item_len, NAMED_ITEM_MAX);
-    const char *kind = item_len == 0                                                 ? "the key"
-                       : reservation->pool == lq_pool_size_digest(reservation->size) ? "slot "
-                                                                                     : "";
+    bool is_named = lq_reservation_item_name(reservation).len > 0;
+    const char *kind = item_len == 0 ? "the key" : is_named ? "" : "slot ";
     char text[3 * LQ_NAME_MAX];
     int len = snprintf(text, sizeof text, "reserved %s%.*s%s: %.*s", kind, item_len,
                        item_len == 0 ? "" : (const char *)reservation->item,

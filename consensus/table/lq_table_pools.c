@@ -82,6 +82,13 @@ size_t lq_table_count_reservations(const struct lq_table *table)
     return table->n_reservations;
 }
 
+struct lq_pool_item lq_reservation_item_name(const struct lq_reservation *reservation)
+{
+    bool is_numbered = reservation->pool == lq_pool_size_digest(reservation->size);
+    return (struct lq_pool_item){(const char *)reservation->item,
+                                 is_numbered ? 0 : reservation->item_len};
+}
+
 /* ---- Explaining a mismatch. The text has room for three items. */
 
 /* Compares the command's list with the key's, which differ. Returns the length of the text, and the

@@ -4,6 +4,7 @@
 #define LQ_TABLE_POOLS_H
 
 #include "lq_limits.h"
+#include "lq_pool_digest.h"
 #include "lq_table.h"
 
 /* The `cause` of LQ_OUTCOME_RESERVATION. The numeric values are sent between nodes. */
@@ -33,6 +34,10 @@ struct lq_reservation {
     uint16_t key_len;
     uint8_t name_len, reason_len, item_len;
 };
+
+/* Returns the name of the reserved item. It is empty for a whole key, and in a pool that is only a
+ * size. */
+struct lq_pool_item lq_reservation_item_name(const struct lq_reservation *reservation);
 
 /* What the table knows about the pool of a key. */
 struct lq_pool_view {

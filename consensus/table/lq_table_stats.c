@@ -322,10 +322,8 @@ void lq_monitor_reservation(const struct lq_apply *apply, const struct lq_reserv
         .by = apply->command->name,
         .reason = reservation->reason};
     if (reservation->slot != LQ_NO_SLOT) {
-        bool has_name = reservation->pool != lq_pool_size_digest(reservation->size);
         lq_event_add_slot(&event, monitor->slots, reservation->slot,
-                          (struct lq_pool_item){(const char *)reservation->item,
-                                                has_name ? reservation->item_len : 0});
+                          lq_reservation_item_name(reservation));
     }
     if (is_recording(monitor)) {
         lq_history_add(monitor->history, &event, apply->key_hash);

@@ -109,8 +109,7 @@ static json_t *holding_json(const struct state *state)
 
 static bool has_item(const struct lq_reservation *reservation)
 {
-    return reservation->slot != LQ_NO_SLOT &&
-           reservation->pool != lq_pool_size_digest(reservation->size);
+    return lq_reservation_item_name(reservation).len > 0;
 }
 
 static void set_reservations(json_t *body, const struct state *state)
