@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from clicase import TERM, ScriptCase, children
+from clicase import TERM, ScriptCase, children, program
 from systemd_host import SERVICE, SystemdCase
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/jobs.md"
@@ -20,14 +20,31 @@ class Scripts(ScriptCase):
     def shell(self, text):
         return super().shell(text.replace("/srv/app", self.folder))
 
+    def cron(self, changes=None, installed_in="/usr/local/bin"):
+        """Starts the crontab's command in cron's environment, with loquet installed in one directory."""
+        *settings, line = blocks("cron")[0].splitlines()
+        environment = {"PATH": "/usr/bin:/bin", "SHELL": "/bin/sh", **dict(each.split("=", 1) for each in settings)}
+        environment["PATH"] = environment["PATH"].replace(installed_in, f"{os.path.dirname(program())}:{installed_in}")
+        environment.update((name, value) for name, value in self.environment.items() if name.startswith("LOQUET_"))
+        command = line.split(None, 5)[5].split("%")[0]
+        for old, new in {"/srv/app": self.folder, **(changes or {})}.items():
+            self.assertIn(old, command)
+            command = command.replace(old, new)
+        return self.start("-c", command, executable="/bin/sh", cwd="/", env=environment)
+
     def test_cron(self):
-        (line,) = blocks("cron")
-        command = line.split(None, 5)[5]
         self.script("nightly", "echo ran")
-        hosts = [self.shell(command) for _ in range(3)]
+        hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
         self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
         self.server.kill()
-        self.assertSays(self.shell(command.replace("5s", "0.2s")).end(), 69)
+        self.assertSays(self.cron({"5s": "0.2s"}).end(), 69)
+
+    def test_cron_reports_a_hung_job_and_runs_the_next(self):
+        self.script("nightly", "trap '' TERM; sleep 60")
+        for _ in range(2):
+            status, _, err = self.cron({"10m": "1s", "1m": "0.1s", "6h": "0.3s"}).end()
+            self.assertNotEqual(status, 0)
+            self.assertIn("sending signal TERM", err)
 
     def test_one_ci_step(self):
         self.script("deploy", "sleep 60 >/dev/null 2>&1 & echo $!")

@@ -133,15 +133,6 @@ class CommandLine(Case):
         pathlib.Path("loquet.conf").write_text(doc_blocks.block(PAGE, "endpoints =").text)
         self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf key")))
 
-    @covers(PAGE, "A cron job on several hosts")
-    @isolated
-    def test_cron(self):
-        shell = single_server(PAGE)
-        script("nightly", "echo ran")
-        shell.filled = {"0 2 * * *": "", "/usr/local/bin/": "./"}
-        (line,) = doc_blocks.commands_under(PAGE, "A cron job on several hosts")
-        self.assertEqual([shell.attempt(line), shell.attempt(line)], [(0, "ran\n"), (75, "")])
-
     @covers(PAGE, "Several keys")
     @isolated
     def test_several_keys(self):
