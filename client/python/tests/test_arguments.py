@@ -1,6 +1,8 @@
 """Tests the parsing and validation of arguments and environment variables."""
 
+import base64
 import os
+import traceback
 from datetime import timedelta
 from unittest import mock
 
@@ -24,6 +26,17 @@ class Arguments(Case):
 
     def test_port_without_host_is_rejected(self):
         self.assertRaisesRegex(loquet.Invalid, "missing host before", loquet.Client, "a 7400")
+
+    def test_errors_show_no_private_key_or_password(self):
+        body = "MC4CAQAwBQYDK2VwBCIEI" + "secret/" * 6 + "A"
+        pem = f"-----BEGIN PRIVATE KEY-----\n{body}\n-----END PRIVATE KEY-----\n"
+        encoded = base64.encodebytes(pem.encode()).decode()
+        cases = [({"key": text}, "^key must be the path") for text in (pem.replace("\n", r"\n"), f' "{pem}"', pem.encode(), body, encoded)]
+        cases += [({}, "^LOQUET_TLS_CA must be the path"), ({"tls": pem}, "^tls must"), ({"endpoints": "tcp://me:secret@a"}, "host")]
+        for settings, pattern in cases:
+            with mock.patch.dict(os.environ, LOQUET_TLS_CA=pem), self.assertRaisesRegex(loquet.Invalid, pattern) as caught:
+                loquet.Client(**settings)
+            self.assertNotIn("secret", "".join(traceback.format_exception(loquet.Invalid, caught.exception, None)))
 
     def test_environment(self):
         with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=self.endpoint + "\r\n", LOQUET_NAME="two\r\nlines", LOQUET_TLS_CA=""):

@@ -123,7 +123,7 @@ class Superseding(Claims):
                 self.cut(connection)
                 self.wait(0.01)
             self.assert_unknown(operation, why)
-            self.assertEqual((self.attempts(), self.of("A"), self.of("Z"), self.core.abandons), ([1], [], [], {}))
+            self.assertEqual((self.attempts(), self.of("A"), self.of("Z"), len(self.core.abandons)), ([1], [], [], 0))
 
     def test_a_silent_waiter_queues_again_and_can_still_time_out(self):
         self.start()
@@ -154,20 +154,20 @@ class Abandoning(Claims):
         operation = self.acquire()
         self.wait(0.01)
         self.assert_unknown(operation, "closed the connection")
-        self.assertEqual((self.attempts(), self.holders(), self.core.abandons), ([1], [], {}))
+        self.assertEqual((self.attempts(), self.holders(), len(self.core.abandons)), ([1], [], 0))
 
     def test_abandons_are_bounded_in_number_and_time(self):
-        self.enter(mock.patch("loquet._limits.ABANDONS_MAX", 3))
+        self.enter(mock.patch.multiple(limits, ABANDONS_MAX=3, RELEASES_MAX=2, RELEASE_GRACE=60))
         self.start(1)
         self.iterate(Release(self.hold()).start)
         self.wait(0.01)
         self.frozen.update(self.pool.servers.rotation)
         for key in b"abcde":
             self.acquire(bytes([key]), lease=20)
-        self.wait(24)
-        self.assertEqual([each._key for each in self.core.abandons], [b"c", b"d", b"e"])
+        self.wait(24 + limits.RELEASE_GRACE)
+        self.assertEqual((len(self.core.abandons), [each.key for each in self.pool.queue.requests]), (3, [b"c", b"d"]))
         self.wait(2)
-        self.assertEqual((self.core.abandons, self.scheduler.operations), ({}, {}))
+        self.assertEqual((len(self.core.abandons), self.scheduler.operations), (0, {}))
 
     def test_a_cancel_that_is_answered_needs_no_abandon(self):
         self.start()

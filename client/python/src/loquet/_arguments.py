@@ -111,7 +111,8 @@ _ENDPOINT_HINTS = {
 
 def _endpoint_of(given: str) -> Endpoint:
     def invalid(why: str) -> Invalid:
-        return Invalid(f"invalid endpoint {given[:80]!r}: {why}; expected HOST:PORT")
+        shown = "...@" + given.rpartition("@")[2] if "@" in given else given  # A URL may contain a password.
+        return Invalid(f"invalid endpoint {shown[:80]!r}: {why}; expected HOST:PORT")
 
     text = re.sub(r"(?i)^(http|tcp)://|/$", "", given)
     for pattern, advice in _ENDPOINT_HINTS.items():
@@ -142,8 +143,19 @@ def _variable(name: str) -> str | None:
     return os.environ.get("LOQUET_" + name, "").strip() or None
 
 
-def _path(given: File, variable: str) -> str | None:
+def _is_content(text: str) -> bool:
+    """Returns whether a setting holds PEM text or base64 instead of a path. Either may be a private key."""
+    if "-----BEGIN" in text or "-----END" in text:
+        return True
+    unwrapped = re.sub(r"""\\[rn]|[\s"']""", "", text)
+    return bool(re.fullmatch(r"(?!/)[A-Za-z0-9+/=]{64,}", unwrapped)) and not os.path.exists(text)
+
+
+def _path(given: File, option: str) -> str | None:
+    variable = "TLS_" + option.upper()
     path = _variable(variable) if given is None else given
+    if path and _is_content(os.fsdecode(path)):
+        raise Invalid(f"{'LOQUET_' + variable if given is None else option} must be the path of a file, not its content")
     # The path is made absolute because the file is read again later, possibly after a chdir.
     return os.path.abspath(os.path.expanduser(path)) if path else None
 
@@ -151,7 +163,7 @@ def _path(given: File, variable: str) -> str | None:
 def _tls_variable() -> bool:
     text = _variable("TLS") or "0"
     if text.lower() not in ("1", "true", "yes", "on", "0", "false", "no", "off"):
-        raise Invalid(f"LOQUET_TLS must be 1 or 0, not {text!r:.80}")
+        raise Invalid("LOQUET_TLS must be 1 or 0")
     return text.lower() in ("1", "true", "yes", "on")
 
 
@@ -163,10 +175,10 @@ class Settings:
         self.endpoints = endpoints_of((_variable("ENDPOINTS") or "127.0.0.1") if endpoints is None else endpoints)
         self._name = _variable("NAME") if name is None else str(name)
         if tls is not None and not isinstance(tls, bool):
-            raise Invalid(f"tls must be True, False or None, not {tls!r:.80}")
+            raise Invalid(f"tls must be True, False or None, not {type(tls).__name__}")
         if tls is False and any(files):
             raise Invalid("tls is False, but cert, key or ca is set")
-        self._files = [None if tls is False else _path(*each) for each in zip(files, ("TLS_CERT", "TLS_KEY", "TLS_CA"))]
+        self._files = [None if tls is False else _path(*each) for each in zip(files, ("cert", "key", "ca"))]
         self.tls = Tls(*self._files) if (_tls_variable() if tls is None else tls) or any(self._files) else None
 
     def arguments(self) -> dict[str, object]:

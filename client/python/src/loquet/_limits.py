@@ -46,8 +46,8 @@ LONG_STALL = 1.0  # After a stall of this length, that limit does not apply.
 MANY_LEASES, BATCHES = 256, 200  # With more leases, renewals are sent in this many batches per interval, to save wakeups.
 NOTICES_MAX = 512  # watches for held locks; a server may allow an identity as few as 1,000 watches
 NOTICES_LOWERED = 60.0  # how long fewer locks are watched after a server has refused a watch
-RELEASES_MAX = 256  # background releases in flight, and thus ahead of a renewal
-RELEASE_GRACE = 3600.0  # how long a background release continues after the lease, which stands still while there is no leader
+RELEASES_MAX = 256  # background releases in flight, and as many abandons, and thus ahead of a renewal
+RELEASE_GRACE = 3600.0  # how long a release or abandon continues after the lease, which stands still while there is no leader
 FIRST_CONTACT = 3.0  # A client that has reached no ready server by then says why. It exceeds DIAL, to name a timeout.
 CLAIMS_PER_DRAW = 64  # Each draw from the system's generator costs a system call, and releases the GIL.
 

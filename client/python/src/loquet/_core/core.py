@@ -10,7 +10,6 @@ from .. import _limits as limits
 from .claim import Claim
 from .lease import Lease
 from .notices import Notices
-from .operations import BackgroundAbandon
 from .pool import Config, Pool
 from .release import BackgroundReleases
 from .renewal import Renewer
@@ -28,7 +27,7 @@ class Core:
         self.leases: dict[bytes, dict[Lease, None]] = {}  # the monitored leases, by key
         self.losses: deque[tuple[Any, Lease]] = deque()  # Output for the driver: each lease that was lost, after its `holder`.
         self.watches: dict[Operation, None] = {}  # the operations that may run for ever without a caller
-        self.abandons: dict[Operation, None] = {}  # the pending abandons, oldest first
+        self.abandons = BackgroundReleases(self)
         self.notice_after = limits.NOTICE_AFTER  # A driver that must not read between renewals sets infinity.
         self.closed = False
         self.nobody = Operation()  # stands in for the operation of a request that nobody waits for any longer
@@ -38,7 +37,10 @@ class Core:
         return [lease for leases in list(self.leases.values()) for lease in list(leases)]
 
     def abandon_in_background(self, key: bytes, claim: Claim, lease_ms: int) -> None:
-        BackgroundAbandon(self, key, claim, lease_ms).start()
+        """Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule)."""
+        if len(self.abandons) >= limits.ABANDONS_MAX:
+            self.abandons.drop_oldest()
+        self.abandons.add(key, next(self.owners), lease_ms, None, claim)
 
     def recover(self) -> None:
         """Repairs the state after an exception, such as KeyboardInterrupt, ended an iteration at an arbitrary point.
@@ -49,7 +51,7 @@ class Core:
         self.pool.recover()
         for operation in list(self.scheduler.operations):
             operation.recover()
-        self.abandons = {each: None for each in self.abandons if not each.done}
+        self.abandons.recover()
         self.renewer.recover()
         self.notices.recover()
         self.releases.recover()

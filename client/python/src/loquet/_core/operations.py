@@ -9,36 +9,12 @@ from .. import _limits as limits
 from .._errors import Closed, LoquetError
 from .._holder import ElectionState, Status, TokenCheck, parse_state, parse_status
 from .._wire import NO_SLOT
-from .claim import Claim
 from .idempotent import IdempotentRequest
 from .renewal import Renewal
 from .scheduler import Operation, Steps
 
 if TYPE_CHECKING:
     from .core import Core
-
-
-class BackgroundAbandon(Operation):
-    """Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule)."""
-
-    restarts = True
-
-    def __init__(self, core: Core, key: bytes, claim: Claim, lease_ms: int) -> None:
-        self.scheduler, self._core, self._key, self._claim = core.scheduler, core, key, claim
-        self._deadline = self.scheduler.now + lease_ms / 1000  # By then, an unseen grant has expired.
-
-    def steps(self) -> Steps:
-        core = self._core
-        core.abandons[self] = None
-        if len(core.abandons) > limits.ABANDONS_MAX:
-            next(iter(core.abandons)).stop(Closed())
-        call = IdempotentRequest(core.pool, "Z", next(core.owners), self._key)
-        call.claim, call.deadline = self._claim, self._deadline
-        yield from call.run(self, self._deadline - self.scheduler.now)
-
-    def finish(self, error: LoquetError | None) -> None:
-        super().finish(error)
-        self._core.abandons.pop(self, None)
 
 
 class Adopt(Renewal):
@@ -118,8 +94,9 @@ class Drain(Operation):
         self.scheduler, self._core = core.scheduler, core
 
     def steps(self) -> Steps:
-        deadline = self.scheduler.now + limits.CLOSE
-        while self.scheduler.now < deadline and (self._core.releases or any(each.delays_close for each in self.scheduler.operations)):
+        core, deadline = self._core, self.scheduler.now + limits.CLOSE
+        while self.scheduler.now < deadline and (core.releases or core.abandons
+                                                 or any(each.delays_close for each in self.scheduler.operations)):
             yield self.scheduler.now + limits.RECHECK
 
 
@@ -149,6 +126,6 @@ class CloseDropped(Close):
     """Closes a client that the application has dropped. Nobody waits for that, so its background releases get their time."""
 
     def steps(self) -> Steps:
-        while self._core.releases:
+        while self._core.releases or self._core.abandons:
             yield self.scheduler.now + limits.HEARTBEAT
         yield from super().steps()

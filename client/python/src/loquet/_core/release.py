@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from .. import _limits as limits
 from .._errors import Closed, LoquetError, TlsError, Unavailable, Unknown
 from .._event import NOT_RELEASED, Event
+from .claim import Claim
 from .connection import Connection
 from .idempotent import IdempotentRequest
 from .lease import HELD_TOO_LONG, NOT_HELD, Lease
@@ -24,7 +25,7 @@ from .scheduler import Alarm, Operation, Steps
 if TYPE_CHECKING:
     from .core import Core
 
-Grant = tuple[bytes, int]  # a key and a token
+Grant = tuple[bytes, int]  # a key, and a token or the owner ID of an abandon
 
 
 class Release(Operation):
@@ -81,10 +82,14 @@ class Release(Operation):
 class _Terms(NamedTuple):
     deadline: float
     granted_by: Connection | None
+    claim: Claim | None
 
 
 class BackgroundReleases:
-    """The releases that nobody waits for. Each stands for a grant, so their number cannot grow during an outage."""
+    """The releases that nobody waits for. Each stands for a grant, so their number cannot grow during an outage.
+
+    A second instance holds the abandons, which release a grant by its claim instead of its token.
+    """
 
     def __init__(self, core: Core) -> None:
         self._core = core
@@ -92,13 +97,19 @@ class BackgroundReleases:
         self._running: dict[Grant, _BackgroundRelease] = {}
         self._filler = Alarm(self._fill)
 
-    def __bool__(self) -> bool:
-        return bool(self._waiting or self._running)
+    def __len__(self) -> int:
+        return len(self._waiting) + len(self._running)
 
-    def add(self, key: bytes, token: int, lease_ms: int, granted_by: Connection | None) -> None:
-        if (key, token) not in self._running:
-            self._waiting[key, token] = _Terms(self._core.scheduler.now + lease_ms / 1000 + limits.RELEASE_GRACE, granted_by)
+    def add(self, key: bytes, number: int, lease_ms: int, granted_by: Connection | None, claim: Claim | None = None) -> None:
+        if (key, number) not in self._running:
+            self._waiting[key, number] = _Terms(self._core.scheduler.now + lease_ms / 1000 + limits.RELEASE_GRACE, granted_by, claim)
             self._fill()
+
+    def drop_oldest(self) -> None:
+        if self._running:
+            next(iter(self._running.values())).stop(Closed())
+        else:
+            self._waiting.popitem(last=False)
 
     def end(self, grant: Grant) -> None:
         self._running.pop(grant, None)
@@ -108,7 +119,7 @@ class BackgroundReleases:
     def _fill(self) -> None:
         while self._waiting and len(self._running) < limits.RELEASES_MAX:
             grant, terms = next(iter(self._waiting.items()))
-            self._running.setdefault(grant, _BackgroundRelease(self._core, grant, terms)).start()
+            self._running.setdefault(grant, _BackgroundRelease(self._core, self, grant, terms)).start()
             self._waiting.pop(grant, None)
 
     def recover(self) -> None:
@@ -119,17 +130,17 @@ class BackgroundReleases:
 class _BackgroundRelease(Operation):
     restarts = True
 
-    def __init__(self, core: Core, grant: Grant, terms: _Terms) -> None:
-        self.scheduler, self._core, self._grant, self._terms = core.scheduler, core, grant, terms
+    def __init__(self, core: Core, backlog: BackgroundReleases, grant: Grant, terms: _Terms) -> None:
+        self.scheduler, self._core, self._backlog, self._grant, self._terms = core.scheduler, core, backlog, grant, terms
 
     def steps(self) -> Steps:
-        key, token = self._grant
-        call = IdempotentRequest(self._core.pool, "R", token, key)
-        call.policy, (call.deadline, call.granted_by) = RetryPolicy.ENDLESS, self._terms
+        key, number = self._grant
+        call = IdempotentRequest(self._core.pool, "Z" if self._terms.claim else "R", number, key)
+        call.policy, (call.deadline, call.granted_by, call.claim) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
 
     def finish(self, error: LoquetError | None) -> None:
-        if error and not self.done and not isinstance(error, Closed):
+        if error and not self.done and not isinstance(error, Closed) and not self._terms.claim:
             self._core.pool.events.append(Event(NOT_RELEASED, self._grant[0].decode(), error=error))
         super().finish(error)
-        self._core.releases.end(self._grant)
+        self._backlog.end(self._grant)
