@@ -147,6 +147,40 @@ class Superseding(Claims):
         self.assertIn(len(self.attempts()), range(5, 16))
 
 
+@mock.patch.multiple(limits, HEARTBEAT=3600, WAIT_PING=3600, PING_AFTER=7200, SWEEP=3600, PROBE_AFTER=inf)
+class Continuing(Claims):
+    def campaign(self):
+        self.start(1)
+        rival, campaign = self.rival(), Campaign(Lease(self.core, b"k", 30_000, True), b"")
+        self.iterate(campaign.start)
+        self.wait(0.01)
+        return rival, campaign
+
+    def test_a_candidate_keeps_its_position_for_days(self):
+        _, campaign = self.campaign()
+        self.state.table.acquire(b"k", Acquisition("later", 1, inf, bool), True, 0)
+        self.wait(3 * limits.DAY)
+        self.assertEqual((self.waiters(), self.attempts(), self.of("C")), (["test", "later"], list(range(1, 8)), []))
+        self.assertEqual({numbers[0] for _, numbers, _ in self.of("Q")[1:]}, {86_400_000})
+        self.assertEqual(([len(each._sent) for each in self.sessions], list(self.pool.events)), ([1], []))
+
+    def test_a_crossing_grant_is_replaced_or_abandoned(self):
+        for cancels in (False, True):
+            rival, campaign = self.campaign()
+            self.run_until(limits.DAY / 2 - 0.001)
+            self.frozen.update(self.pool.servers.rotation)
+            self.state.table.remove(b"k", [rival], 0)
+            self.wait(0.01)
+            self.iterate(campaign.cancel if cancels else bool)
+            self.frozen.clear()
+            self.wait(0.01)
+            if cancels:
+                self.assertEqual((type(campaign.error), self.holders(), len(self.of("Z"))), (loquet.Canceled, [], 1))
+            else:
+                self.assert_granted(campaign)
+                self.assertEqual((self.attempts(), self.of("R"), self.of("Z")), ([1, 2], [], []))
+
+
 class Abandoning(Claims):
     def test_a_single_attempt_is_abandoned_and_not_repeated(self):
         self.start()

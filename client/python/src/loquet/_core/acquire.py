@@ -34,6 +34,7 @@ class Acquire(Operation):
     aborts_on_close = True
     value = b""
     names_holder = True  # Whether to query the holder for the Held error.
+    is_endless = False  # Whether each attempt is followed by the next before its wait ends.
     _cancelled = False
     _sends_list = False
     _requeued_at = -inf  # when a working connection last ended an attempt
@@ -50,7 +51,7 @@ class Acquire(Operation):
         self._request: Request | None = None
 
     def steps(self) -> Steps:
-        lease, scheduler, deadline, core = self.lease, self.scheduler, self._deadline, self.lease.core
+        lease, scheduler, core = self.lease, self.scheduler, self.lease.core
         lease_ms, waits = lease.lease_ms, self._wait_ms > 0
         op = "A" if self._limit == 1 and self._wait_ms <= limits.BASIC_MAX_MS and fits_basic_frame(lease_ms) else "S"
         if self.value:
@@ -62,15 +63,18 @@ class Acquire(Operation):
         while True:
             if core.closed:
                 raise Closed()
-            request = Request(self, op, next(core.owners), lease.key, deadline)
+            request = Request(self, op, next(core.owners), lease.key, self._deadline)
             request.lease_ms, request.limit, request.waits, request.value = lease_ms, self._limit, waits, self.value
             request.policy, request.claim = _UNLESS_DENIED if waits else _ONE_ROUND, claim
             if lease.slots:
                 request.slots, request.sends_list = lease.slots, self._sends_list
             self._request = request
             core.pool.submit(request)
-            while request.is_open and scheduler.now < deadline:
-                yield deadline
+            if self.is_endless and (yield from self._give_up_halfway(request)):
+                claim, self._deadline = request.claim, scheduler.now + self._wait_ms / 1000
+                continue
+            while request.is_open and scheduler.now < self._deadline:
+                yield self._deadline
             if request.is_open:
                 yield from self._handle_deadline(request)
             if request.response:
@@ -87,7 +91,7 @@ class Acquire(Operation):
         if wanted_ms > lease_ms or scheduler.now - request.sent_at > lease_ms / 2000:
             yield from self._confirm(wanted_ms)
         # Do not return a grant that came after the deadline or has already expired (the "release a late grant" rule).
-        if scheduler.now >= deadline or lease.why_not_held(scheduler.now):
+        if scheduler.now >= self._deadline or lease.why_not_held(scheduler.now):
             raise Unknown(f"{quoted(lease.key)} was granted too late and is being released")
         lease.monitor()
 
@@ -99,6 +103,21 @@ class Acquire(Operation):
         call = IdempotentRequest(self.lease.core.pool, "L", 0, self.lease.key, self.lease.lease_ms)
         call.policy, call.deadline = _UNLESS_DENIED if self._wait_ms else _ONE_ROUND, self._deadline
         yield from call.run(self, self._deadline - self.scheduler.now)
+
+    def _give_up_halfway(self, request: Request) -> Generator[float, None, bool]:
+        """Returns whether the attempt was given up after half of the wait (the "campaign until canceled" rule).
+
+        The next attempt takes over its position, or replaces a grant that is on its way.
+        """
+        pool, halfway = self.lease.core.pool, self._deadline - self._wait_ms / 2000
+        while request.is_open and self.scheduler.now < halfway:
+            yield halfway
+        if not request.is_open or not (request.op in ATTEMPTS or (not request.connection and pool.level >= 4)):
+            return False
+        if request.claim and request.connection:
+            request.claim.unknown = request.connection.describe("may have granted an earlier attempt")
+        pool.withdraw(request)
+        return True
 
     def _handle_deadline(self, request: Request) -> Steps:
         """Handles an acquire that is still pending at its deadline (the "cancel at the deadline" rule)."""

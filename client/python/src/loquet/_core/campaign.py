@@ -10,12 +10,12 @@ from .acquire import Acquire
 from .lease import Lease
 from .scheduler import Backoff, Steps
 
-_LONGEST_MS = limits.DAY * 1000  # A timeout costs the position in the queue, so wait as long as possible.
+_LONGEST_MS = limits.DAY * 1000  # Below level 4, a timeout costs the position in the queue, so wait as long as possible.
 
 
 class Campaign(Acquire):
     names_holder = False
-    restarts = True
+    restarts = is_endless = True
 
     def __init__(self, lease: Lease, value: bytes) -> None:
         super().__init__(lease, _LONGEST_MS, 1, 0)
