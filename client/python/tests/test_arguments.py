@@ -32,7 +32,7 @@ class Arguments(Case):
         pem = f"-----BEGIN PRIVATE KEY-----\n{body}\n-----END PRIVATE KEY-----\n"
         encoded = base64.encodebytes(pem.encode()).decode()
         cases = [({"key": text}, "^key must be the path") for text in (pem.replace("\n", r"\n"), f' "{pem}"', pem.encode(), body, encoded)]
-        cases += [({}, "^LOQUET_TLS_CA must be the path"), ({"tls": pem}, "^tls must"), ({"endpoints": "tcp://me:secret@a"}, "host")]
+        cases += [({}, "^LOQUET_TLS_CA must be the path"), ({"tls": pem}, "^tls must"), ({"endpoints": "tcp://me:secret@a"}, "@a")]
         for settings, pattern in cases:
             with mock.patch.dict(os.environ, LOQUET_TLS_CA=pem), self.assertRaisesRegex(loquet.Invalid, pattern) as caught:
                 loquet.Client(**settings)
