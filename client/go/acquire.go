@@ -120,6 +120,8 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 		return a.accept(ctx, r)
 	case a.claim.unknown != nil:
 		return nil, withContextErr(ctx, a.abandon(ctx, r))
+	case a.claim.isContinued:
+		a.pool.abandonInBackground(&a.claim, a.key, r.lease, a.newOwner())
 	}
 	return nil, withContextErr(ctx, a.explain(ctx, r))
 }
@@ -162,7 +164,7 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 func (a *acquisition) send(ctx context.Context, tries int) *request {
 	p := a.pool
 	r := &request{requestFrame: a.acquireFrame(a.newOwner()), claim: &a.claim, deadline: a.deadline, once: a.wait == 0, tries: tries}
-	if r.await(p.submit(r), ctx.Done(), p.closing) {
+	if p.submit(r); a.await(ctx, r) {
 		return r
 	}
 	p.cancel(r)
@@ -181,6 +183,17 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 	return r
 }
 
+// await waits until r is done or the call is over, and reports whether r is done. If the call may outlast the wait of r,
+// it ends r early to make way for the next attempt.
+func (a *acquisition) await(ctx context.Context, r *request) bool {
+	for pause := a.wait / 2; a.endless && time.Until(a.deadline) > pause+a.wait/2; pause = a.pool.continueIfDue(r) {
+		if r.await(pause, ctx.Done(), a.pool.closing) || a.isOver(ctx) {
+			break
+		}
+	}
+	return r.await(time.Until(a.deadline), ctx.Done(), a.pool.closing)
+}
+
 // shouldRetry reports whether to send another acquire now that request r has completed. It follows the "never resend an
 // acquire", "prefer a ready server" and "supersede an unknown attempt" rules of docs/protocol.md. With [WaitForever] it
 // also retries after a timeout, because the server supports only waits of limited length.
@@ -189,7 +202,7 @@ func (a *acquisition) shouldRetry(r *request) bool {
 	case a.claim.attempts == math.MaxUint32:
 		return false
 	case r.err == nil:
-		return a.endless && !a.isCampaign && r.response.op == opTimeout
+		return r.isContinued || a.endless && !a.isCampaign && r.response.op == opTimeout
 	case r.response.asksForList():
 		a.sendsList = true
 		return true

@@ -4,6 +4,9 @@
 // Each call has one claim. An acquire becomes an attempt of that claim when it is written to a server at feature
 // level 4. If the attempt gets no response, a waiting call sends the next one, which takes over its grant or its position
 // in the queue. A call that ends without a grant after that abandons its attempts in the background.
+//
+// A wait without an end is continued in the same way, each time that half of an attempt's wait has passed (the "campaign
+// until canceled" rule). That attempt is abandoned like an unknown one, but does not make the call's outcome unknown.
 
 package loquet
 
@@ -17,8 +20,13 @@ type claim struct {
 	id       [16]byte // a secret, like a token
 	attempts uint32   // the number of the last attempt that may have been sent
 	unknown  *Error   // why the outcome of an attempt is unknown; nil if all outcomes are known
-	instance uint64   // the cluster instance that received that attempt
+	instance uint64   // the cluster instance that received that attempt, or the one that was continued
+
+	isContinued bool // an attempt was given up in favor of the next; see continueIfDue
 }
+
+// isUnsettled reports whether an attempt that was given up may still hold the key or wait for it.
+func (k *claim) isUnsettled() bool { return k.unknown != nil || k.isContinued }
 
 func (k *claim) draw() *Error {
 	if _, err := rand.Read(k.id[:]); err != nil {
@@ -36,10 +44,10 @@ func (k *claim) nextAttempt(q *requestFrame, level byte) {
 	}
 }
 
-// checkServer returns an error if an attempt is unknown and the server of c cannot end it.
+// checkServer returns an error if an attempt is unsettled and the server of c cannot end it.
 func (k *claim) checkServer(c *conn) *Error {
 	switch {
-	case k.unknown == nil:
+	case !k.isUnsettled():
 		return nil
 	case c.instance != k.instance:
 		return c.otherInstanceError()
@@ -56,6 +64,25 @@ func (p *pool) recordOutcome(r *request) {
 		defer p.mu.Unlock()
 		r.claim.unknown, r.claim.instance = r.err, r.conn.instance
 	}
+}
+
+// continueIfDue gives up r if it is an attempt that has used half of its wait. The server is not told, because the next
+// attempt takes over its position or its grant. Otherwise continueIfDue returns the delay until it must be called again.
+func (p *pool) continueIfDue(r *request) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r.isDone() || !r.sent || !r.isAttempt() {
+		return r.wait / 2
+	}
+	if left := r.sentAt + r.wait/2 - p.leaseClock(); left > 0 {
+		return left
+	}
+	r.claim.isContinued, r.claim.instance = true, r.conn.instance
+	r.isContinued, r.givenUp = true, true
+	r.conn.callers--
+	r.response.op = opTimeout // If the call ends before the next attempt, it has waited in vain.
+	r.finish(nil)
+	return 0
 }
 
 // abandonInBackground ends whatever the attempts of k have left on the servers, and tries for as long as a release. It

@@ -189,6 +189,18 @@ func TestCloseFinishesAnAbandon(t *testing.T) {
 	acquire(t, direct, "k")
 }
 
+func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
+	p := newPool([]endpoint{{defaultHost, defaultPort}}, "", nil, nil)
+	q := requestFrame{op: opClaim, number: 1, key: "k", wait: maxTime}
+	r := &request{requestFrame: q, claim: &claim{}, done: make(chan struct{}), sent: true, sentAt: p.leaseClock() - maxTime/2}
+	r.conn = &conn{pool: p, callers: 1, open: map[tag][]*request{{1, "k"}: {r}}}
+	p.continueIfDue(r)
+	r.conn.handleResponse(&response{op: opAcquire, number: 1, key: "k", token: 7})
+	if r.response.isGrant() || len(p.releases) > 0 || p.busy != 1 || r.conn.callers != 0 || len(r.conn.open) > 0 {
+		t.Fatal("the grant was used or released, or the attempt is still registered")
+	}
+}
+
 func TestAnUnknownAttemptGoesOnlyToItsOwnInstance(t *testing.T) {
 	k := claim{unknown: closedError(), instance: 7}
 	for c, text := range map[*conn]string{{instance: 8, level: 4}: "another cluster instance", {instance: 7, level: 3}: "below feature level 4"} {

@@ -92,6 +92,7 @@ type Client struct {
 	locks     heldLocks
 	scheduler scheduler
 	renewals  renewalQueue
+	late      lateReleases
 	isClosing atomic.Bool
 	closed    chan struct{}
 }
@@ -127,8 +128,8 @@ func (c *Client) newOwner() uint64 { return c.owner.Add(1) }
 // also finishes the releases that were already requested, and abandons attempts whose outcome is unknown. It always
 // returns nil.
 //
-// Release locks before calling Close. Locks that are still held are reported as lost. Close does not release them,
-// because the work that they protect may need time to stop. They are freed when their leases expire.
+// Locks that are still held are reported as lost. Close does not release them, because the work that they protect may
+// need time to stop. [Lock.Release] still frees such a lock, during and after Close. All other calls fail with [ErrClosed].
 func (c *Client) Close() error {
 	if !c.isClosing.CompareAndSwap(false, true) {
 		<-c.closed

@@ -231,7 +231,7 @@ func (c *conn) prepare(r *request) *Error {
 func (c *conn) giveUp(r *request) {
 	r.givenUp = true
 	c.callers--
-	if r.acquires() {
+	if r.mayLeaveGrant() {
 		c.pool.busy++ // Make Client.Close wait for the response, because a late grant would have to be released.
 	}
 	r.finish(c.timeoutError())
@@ -315,7 +315,7 @@ func (c *conn) close(why *Error) {
 			if !r.givenUp {
 				r.retry = why.Kind == ErrUnavailable
 				r.finish(why)
-			} else if r.acquires() {
+			} else if r.mayLeaveGrant() {
 				c.pool.ended()
 			}
 		}

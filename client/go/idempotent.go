@@ -22,6 +22,11 @@ type outcome struct {
 
 func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
 
+// isTransient reports whether the request has failed, but may succeed later.
+func (o *outcome) isTransient() bool {
+	return o.err != nil && o.err.Kind != ErrDenied && o.err.Kind != ErrInvalid
+}
+
 // call sends an idempotent request for an API call, with the default timeout.
 func (p *pool) call(ctx context.Context, q requestFrame) outcome {
 	return p.callWithin(ctx, &request{requestFrame: q}, century)

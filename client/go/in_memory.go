@@ -19,6 +19,7 @@ func init() {
 			}
 		}
 	}
+	inmemory.StopReleases = func(client any) { client.(*Client).late.stop() }
 	inmemory.ReadPool = func(option any) (size int, digest uint64, list string, err error) {
 		var o acquireParams
 		if apply := option.(Option); apply != nil {
@@ -31,6 +32,9 @@ func init() {
 			return 0, 0, "", o.slots.invalid
 		}
 		return o.slots.size, o.slots.digest, o.slots.list, nil
+	}
+	inmemory.WaitForever = func(wait time.Duration) any {
+		return Option(func(o *acquireParams) { o.wait, o.endless = wait, true })
 	}
 	inmemory.PoolDigest = poolDigest
 }

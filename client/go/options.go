@@ -15,7 +15,8 @@ type Option func(*acquireParams)
 // context is done. The default is 0, which makes a single attempt.
 func Wait(d time.Duration) Option { return func(o *acquireParams) { o.wait, o.endless = d, false } }
 
-// WaitForever waits for the lock until the context is done.
+// WaitForever waits for the lock until the context is done. From feature level 4, it keeps its position in the queue
+// however long that takes.
 func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = maxTime, true } }
 
 // Lease sets how long the lock stays held if its holder dies. It ranges from one second to the servers' max_lease,

@@ -172,8 +172,7 @@ func (p *pool) pause(ctx context.Context, d time.Duration) {
 
 func closedError() *Error { return fail(ErrClosed, "the client is closed") }
 
-// close waits briefly for pending calls, background releases and abandons, then closes all connections and waits for
-// all goroutines.
+// close waits briefly for pending calls, background releases and abandons, and then shuts the pool down.
 func (p *pool) close() {
 	close(p.closing)
 	p.mu.Lock()
@@ -190,6 +189,11 @@ func (p *pool) close() {
 	case <-p.drained:
 	case <-timer.C:
 	}
+	p.shutDown()
+}
+
+// shutDown fails all requests, closes all connections and waits for all goroutines.
+func (p *pool) shutDown() {
 	p.mu.Lock()
 	p.end()
 	p.closeContact()

@@ -107,7 +107,7 @@ func (c *conn) handleResponse(a *response) {
 	switch r := c.match(a); {
 	case r == nil:
 		c.closeFailed(c.mismatchError())
-	case r.givenUp && r.acquires():
+	case r.givenUp && r.mayLeaveGrant():
 		if a.isGrant() {
 			c.pool.releaseInBackground(r.key, a.token, r.lease, c.origin())
 		}

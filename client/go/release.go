@@ -28,8 +28,8 @@ var errInBackground = errors.New("continues in the background")
 // even after the caller's context is done. Calling it again resends the release only if no server has responded yet.
 //
 // If no server responds in that time, Release returns an error and the client keeps trying in the background, for the
-// lease plus an hour or until [Client.Close] returns. Release returns [ErrLost] if the lock was already lost, but
-// still frees the key.
+// lease plus an hour or until a later [Client.Close] returns. Release returns [ErrLost] if the lock was already lost,
+// which includes closing its client, but still frees the key.
 func (l *Lock) Release() error {
 	l.mu.Lock()
 	for l.release.isBusy {
@@ -85,13 +85,18 @@ func (l *lockState) isReleaseDone() bool {
 
 // callRelease sends the release, and leaves it to the background if no server responds in time.
 func (l *lockState) callRelease(lease time.Duration) outcome {
-	p, state := l.client.pool, &l.release
-	if !p.enter() {
-		return outcome{err: closedError()}
+	p, state, began := l.client.enterForRelease(), &l.release, time.Now()
+	got := l.releaseThrough(p, callTimeout)
+	if got.isTransient() && p != nil && p.isClosing() { // Close is ending that pool, so continue in another.
+		p.exit()
+		p = l.client.enterLatePool()
+		if left := callTimeout - time.Since(began); left > 0 {
+			got = l.releaseThrough(p, left)
+		}
 	}
-	r := request{requestFrame: requestFrame{op: opRelease, number: l.token, key: l.key}, deadline: time.Now().Add(century), timeout: callTimeout}
-	got := p.retryIdempotent(context.Background(), &r)
-	state.op, state.unanswered = got.op, state.unanswered || got.unanswered
+	if p == nil {
+		return got
+	}
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,13 +104,23 @@ func (l *lockState) callRelease(lease time.Duration) outcome {
 	switch {
 	case got.err == nil && state.pending != nil && got.origin == l.origin:
 		state.pending.isDone.Store(true)
-	case got.err == nil || got.err.Kind == ErrDenied || got.err.Kind == ErrInvalid || p.lifetime.Err() != nil:
-	default:
-		if state.pending == nil || time.Now().After(state.pending.deadline) {
+	case got.isTransient() && p.lifetime.Err() == nil:
+		if state.pending == nil || state.pending.pool != p || time.Now().After(state.pending.deadline) {
 			state.pending, state.unanswered = p.releaseInBackground(l.key, l.token, lease, l.origin), true
 		}
 		got.err = got.err.because(errInBackground)
 		got.err.text += "; the release continues in the background"
 	}
+	return got
+}
+
+// releaseThrough sends the release through p, which may be nil, and records the outcome.
+func (l *lockState) releaseThrough(p *pool, timeout time.Duration) outcome {
+	if p == nil {
+		return outcome{err: closedError()}
+	}
+	r := request{requestFrame: requestFrame{op: opRelease, number: l.token, key: l.key}, deadline: time.Now().Add(century), timeout: timeout}
+	got := p.retryIdempotent(context.Background(), &r)
+	l.release.op, l.release.unanswered = got.op, l.release.unanswered || got.unanswered
 	return got
 }

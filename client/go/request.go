@@ -50,6 +50,8 @@ type request struct {
 	heapIndex      int           // position in the heap of that requestQueue
 	previous, next *request      // neighbors in a sendQueue
 
+	isContinued bool // it was given up in favor of the next attempt of its claim
+
 	response response
 	err      *Error // set if there was no response, or the response was FAILED
 	retry    bool   // a retry, on another server or later, may succeed
@@ -66,6 +68,9 @@ func (r *request) kind() requestKind {
 	}
 	return idempotentKind
 }
+
+// mayLeaveGrant reports whether the client must release a grant that arrives for r after it was given up.
+func (r *request) mayLeaveGrant() bool { return r.acquires() && !r.isContinued }
 
 // server returns the server to which the completed request was assigned, or nil.
 func (r *request) server() *server {

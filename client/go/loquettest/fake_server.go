@@ -99,6 +99,7 @@ func (s *FakeServer) Close() {
 	s.mu.Unlock()
 	for _, client := range clients {
 		client.Close()
+		inmemory.StopReleases(client)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -32,6 +32,30 @@ func TestCloseFinishesOnlyRequestedReleases(t *testing.T) {
 	})
 }
 
+func TestAReleaseOutlastsClose(t *testing.T) {
+	// The call may begin before or after Close. Without an end to the outage, the release must end with the test.
+	for _, releaseAt := range []time.Duration{0, 3 * time.Second, 9 * time.Second} {
+		for _, recovers := range []bool{true, false} {
+			inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+				c := s.Client()
+				set, err := c.LockAll(background, []string{"a", "b"}, loquet.Lease(time.Hour))
+				is(t, err, nil)
+				s.SetAvailable(false)
+				time.AfterFunc(4*time.Second, func() { c.Close() })
+				time.Sleep(releaseAt)
+				_ = set.Release()
+				after(releaseAt + 5*time.Second)
+				time.Sleep(time.Minute)
+				s.SetAvailable(recovers)
+				time.Sleep(time.Second)
+				if keys := s.Keys(); len(keys) == 0 != recovers {
+					t.Fatal(releaseAt, keys)
+				}
+			})
+		}
+	}
+}
+
 func TestABackgroundReleaseGivesUp(t *testing.T) {
 	for outage, closing := range map[time.Duration]time.Duration{60 * time.Minute: 2 * time.Second, 61 * time.Minute: 0} {
 		inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {

@@ -10,6 +10,7 @@ package loquettest_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"loquet"
+	"loquet/internal/inmemory"
 	"loquet/loquettest"
 )
 
@@ -121,4 +123,37 @@ func TestAWaitNeverTimesOutAfterAnUnknownAttempt(t *testing.T) {
 		is(t, (<-begin(background, c, "k", loquet.Wait(time.Minute))).err, loquet.ErrUnknown)
 		after(time.Minute)
 	})
+}
+
+func TestAnEndlessWaitKeepsItsPosition(t *testing.T) {
+	const day = 20 * time.Second
+	for _, want := range []error{nil, context.Canceled, loquet.ErrHeld, loquet.ErrClosed, loquet.ErrBusy} {
+		inBubble(t, func(t *testing.T, s *loquettest.FakeServer, after func(time.Duration)) {
+			release, c := s.Hold("k"), s.Client()
+			ctx, cancel := context.WithTimeout(background, 5*day)
+			defer cancel()
+			waits := begin(ctx, c, "k", inmemory.WaitForever(day).(loquet.Option))
+			synctest.Wait()
+			begin(background, s.Client(), "k", loquet.WaitForever())
+			time.Sleep(3*day + time.Second)
+			if waiters := s.Waiters("k"); !slices.Equal(waiters, []string{"client-1", "client-2"}) {
+				t.Fatal(waiters)
+			}
+			switch want {
+			case nil:
+				release()
+			case context.Canceled:
+				cancel()
+			case loquet.ErrClosed:
+				c.Close()
+			case loquet.ErrBusy: // The earlier attempt stays in the queue until it is abandoned.
+				s.FailNextAcquire(loquet.ErrBusy)
+			}
+			err := (<-waits).err
+			synctest.Wait()
+			if is(t, err, want); errors.Is(err, loquet.ErrUnknown) || len(s.Waiters("k")) != 1 {
+				t.Fatal(err, s.Waiters("k"))
+			}
+		})
+	}
 }

@@ -1,7 +1,10 @@
 // Package inmemory connects package loquet to package loquettest, without adding to the public API of either.
 package inmemory
 
-import "net"
+import (
+	"net"
+	"time"
+)
 
 // A Server stands in for the network and the servers behind it.
 type Server interface {
@@ -20,8 +23,13 @@ var (
 	NewClient func(config any, server Server) any
 	// Revoke makes a *loquet.Client lose its lock with the given key and token, if it has one.
 	Revoke func(client any, key string, token uint64)
+	// StopReleases ends the releases of a closed *loquet.Client, and makes later ones fail.
+	StopReleases func(client any)
 	// ReadPool takes a loquet.Option and returns its pool as a server learns it, or an error if it sets no valid pool.
 	ReadPool func(option any) (size int, digest uint64, list string, err error)
+	// WaitForever returns a loquet.Option like loquet.WaitForever, whose attempts have the given wait instead of a day.
+	// Days of pings take too long even on a fake clock.
+	WaitForever func(wait time.Duration) any
 	// PoolDigest returns the digest of a pool. list is empty for a size.
 	PoolDigest func(size int, list string) uint64
 )
