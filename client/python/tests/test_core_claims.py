@@ -231,10 +231,10 @@ class Doubting(Claims):
         self.queue_up()
         self.frames.clear()
         self.wait(10)
-        self.assertEqual([round(time, 1) for _, _, time in self.of("P")], list(range(1, 11)))
+        self.assertEqual([round(time - limits.EARLY_PING, 1) for _, _, time in self.of("P")], list(range(10)))
         self.assertEqual(len(self.sessions), 1)
 
-    def test_a_frozen_server_is_left_after_two_seconds_with_all_its_connections(self):
+    def test_a_frozen_server_is_left_after_the_early_ping_with_all_its_connections(self):
         self.start()
         self.iterate(Release(self.hold()).start)
         self.wait(0.01)
@@ -242,7 +242,7 @@ class Doubting(Claims):
         self.frozen.add(connection.server)
         self.state.table.remove(b"k", [rival], 0)
         self.frames.clear()
-        self.wait(1.95)
+        self.wait(0.7)
         self.assertFalse(operation.done)
         self.wait(0.1)
         self.assert_granted(operation)
@@ -281,7 +281,7 @@ class Doubting(Claims):
         self.frozen.clear()
         self.wait(0.01)
         self.frozen.update(self.pool.servers.rotation)
-        self.wait(2.9)
+        self.wait(2.15)
         self.assertEqual(len(self.sessions), 1)
         self.wait(0.2)
         self.assertEqual(len(self.sessions), 2)

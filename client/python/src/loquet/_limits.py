@@ -22,6 +22,8 @@ PING_AFTER, PING_TIMEOUT = 2.0, 5.0
 # A connection with a waiting claim is pinged after WAIT_PING without output. It is in doubt after DOUBT without a pong, or
 # DOUBT_TRIPS round trips if that is longer, and once its server has not been ready for DOUBT.
 WAIT_PING, DOUBT, DOUBT_TRIPS = 1.0, 1.0, 4
+# The first ping after a waiting claim or a release follows EARLY_PING without input, and gets EARLY_DOUBT instead of DOUBT.
+EARLY_PING, EARLY_DOUBT = 0.25, 0.5
 WAIT_CHECK_MIN = 0.05  # the shortest interval between those checks, so that many connections share one
 INSTANCE_CHECK = 2.0  # If servers report different cluster instance IDs, each has this long to answer a ping.
 INSTANCE_RECHECK = 0.5  # how often an observer repeats that check while it withholds an event

@@ -56,8 +56,9 @@ class Connection:
         self.received_at: float = -inf
         self.written_at: float = -inf
         self.round_trip = 0.0  # the duration of the last ping or probe
-        self._pong_timeout = limits.DOUBT  # how long a ping may be unanswered before a waiting claim is in doubt
-        # The next four times are by the running clock.
+        self._slow_pong = 0.0  # how long a pong may take on this link, however short the timeouts are
+        # The next five times are by the running clock.
+        self.early_ping_at = inf  # when the early ping is or was due; any input resets it
         self._not_ready_since = inf  # since when the server has reported `ready` 0
         self.pinged_at = inf  # when the unanswered ping was sent
         self.silent_since = self._scheduler.running  # when data last arrived, or when the connection last went from idle to busy
@@ -118,7 +119,7 @@ class Connection:
     def receive(self) -> None:
         """Handles the complete frames in `input`."""
         running = self.silent_since = self._scheduler.running
-        self.received_at = self._scheduler.now
+        self.received_at, self.early_ping_at = self._scheduler.now, inf
         if self.pinged_at != inf:
             self.round_trip, self.pinged_at = running - self.pinged_at, inf
             if self.suspect:
@@ -210,7 +211,19 @@ class Connection:
 
     def doubtful_at(self) -> float:
         """Returns when a waiting claim should look for another connection, by the running clock."""
-        return min(self.pinged_at + self._pong_timeout, self._not_ready_since + limits.DOUBT)
+        return min(self.pinged_at + max(limits.DOUBT, self._slow_pong), self._not_ready_since + limits.DOUBT, self.unresponsive_at())
+
+    def unresponsive_at(self) -> float:
+        """Returns when the early ping is overdue, by the running clock."""
+        return max(self.early_ping_at, self.pinged_at + max(limits.EARLY_DOUBT, self._slow_pong))
+
+    def pending_releases(self) -> list[Request]:
+        return [each for requests in self._sent.values() for each in requests if each.op == "R" and not each.abandoned]
+
+    def _expect_input(self) -> None:
+        if self.early_ping_at == inf:
+            self.early_ping_at = self._scheduler.running + limits.EARLY_PING
+        self._pool.monitor.check_in(limits.EARLY_PING)
 
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
@@ -249,6 +262,8 @@ class Connection:
                 self._make_attempt(request)
             elif self.level >= 5 and request.op == "W":
                 request.op = "Y"
+            elif request.op == "R" and len(pool.servers.rotation) > 1:
+                self._expect_input()
             if not self.load:
                 self.silent_since = scheduler.running
                 pool.sweep_soon()
@@ -270,8 +285,8 @@ class Connection:
             claim = request.claim = Claim(self._random.pop(), self)
         claim.attempt += 1
         claim.connection, request.op = self, "J" if request.slots and self.level >= 5 else "Q"
-        if request.waits and self._pool.monitor.when == inf:
-            self._pool.monitor.check_in(limits.WAIT_PING)
+        if request.waits:
+            self._expect_input()
 
     def _refuse_as_too_old(self, request: Request) -> None:
         if request.slots and request.slots.wanted > 1:
@@ -358,7 +373,7 @@ class Connection:
         if self.has_info and self._pool.config.name:
             self.write(wire.encode("I", self._pool.config.name))
         self.established, self._querying_reason = True, False
-        self._pong_timeout = max(limits.DOUBT, limits.DOUBT_TRIPS * self.round_trip)
+        self._slow_pong = limits.DOUBT_TRIPS * self.round_trip
         self.server.dials -= 1
 
     def _report_state(self, why_not_ready: str = NOT_READY) -> None:

@@ -1,10 +1,11 @@
-"""Moves waiting claims away from a server that is frozen or cut off (the "ping while you wait" rule).
+"""Moves waiting claims and releases away from a server that is frozen or cut off (the "ping while you wait" rule).
 
     pinged each second --no pong, or not ready--> in doubt --another connection is ready--> closed
              ^                                       |
              +---------------recovers----------------+
 
 The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede them.
+A new claim or a release also causes one early ping, with a shorter timeout, unless some input arrives first.
 One timer serves all connections, so that a short wait costs no timer.
 """
 
@@ -44,7 +45,8 @@ class WaitMonitor(Timer):
 
     def fire(self) -> None:
         now, running = self._scheduler.now, self._scheduler.running
-        before, self.doubted, soonest = self.doubted, {}, inf
+        before, self.doubted = self.doubted, {}
+        soonest = min(map(self._check_early, self._pool.connections), default=inf)
         for connection in [each for each in self._pool.connections if each.has_waiting_claim()]:
             # The server counts a client's silence in real time, but only running time counts against the server.
             if now >= connection.written_at + limits.WAIT_PING - limits.EPSILON:
@@ -60,6 +62,17 @@ class WaitMonitor(Timer):
         if before or self.doubted:
             self._replace_doubted()
             self._pool.dispatch()
+
+    def _check_early(self, connection: Connection) -> float:
+        """Sends the early ping when it is due, and resumes the releases when it is overdue. Returns the time until the next step."""
+        running = self._scheduler.running
+        if (left := connection.early_ping_at - running) > limits.EPSILON:
+            return left
+        connection.ping()
+        if (left := connection.unresponsive_at() - running) > limits.EPSILON:
+            return left
+        self._scheduler.ready.extend(request.operation for request in connection.pending_releases())
+        return inf
 
     def _start_race(self, doubted: Connection) -> None:
         self.suspect(doubted.server)
