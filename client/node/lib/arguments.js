@@ -42,14 +42,19 @@ function checked(key, check) {
 }
 
 /**
+ * Excludes objects such as a URL or an AbortSignal, which have no enumerable keys to check.
+ * @param {unknown} value
+ * @returns {value is object}
+ */
+const isPlain = (value) => Object.prototype.toString.call(value) === '[object Object]';
+
+/**
  * Rejects unknown options, so that a misspelled option does not silently get its default.
  * @param {unknown} options
  * @param {string[]} known
  */
 function checkOptions(options, known) {
-  // Rejects objects such as a URL or an AbortSignal, which have no enumerable keys to check.
-  const isPlain = Object.prototype.toString.call(options) === '[object Object]';
-  if (!options || !isPlain) throw invalid('options', `an object with ${known.join(', ')}`, options);
+  if (!isPlain(options)) throw invalid('options', `an object with ${known.join(', ')}`, options);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidError(`unknown option '${unknown}'; expected ${known.join(', ')}`);
 }
@@ -225,8 +230,9 @@ function checkName(name) {
 
 /** @param {string} given @returns {Endpoint} */
 function parseEndpoint(given) {
+  const shown = given.replace(/^.*@/, '...@').slice(0, 80); // A URL may include a password.
   /** @param {string} advice */
-  const refusal = (advice) => new InvalidError(`invalid endpoint '${given.slice(0, 80)}': ${advice}`);
+  const refusal = (advice) => new InvalidError(`invalid endpoint '${shown}': ${advice}`);
   const text = given.replace(/^(http|tcp):\/\//i, '').replace(/\/$/, '');
   if (/["']/.test(text)) throw refusal('remove the quotes; expected HOST:PORT');
   if (/^\d+$/.test(text)) throw refusal('missing host before the port; expected HOST:PORT');
@@ -253,5 +259,5 @@ function parseEndpoints(given) {
 
 module.exports = {
   invalid, checked, checkOptions, checkKey, checkKeys, checkValue, checkSignal, checkToken, checkCount, checkLease,
-  checkParams, checkWork, checkName, parseEndpoints,
+  checkParams, checkWork, checkName, isPlain, parseEndpoints,
 };

@@ -4,7 +4,7 @@
 const {
   buffer: { Buffer }, crypto: { X509Certificate, createPrivateKey }, fs, net, path: { resolve }, tls, url, util,
 } = require('./builtins').builtins();
-const { checkOptions, invalid } = require('./arguments');
+const { checkOptions, invalid, isPlain } = require('./arguments');
 const { InvalidError } = require('./errors');
 const { createContext } = require('./trust');
 
@@ -22,11 +22,14 @@ function pathOf(source) {
   return util.types.isUint8Array(source) || !source.href?.startsWith('file:') ? undefined : url.fileURLToPath(source.href);
 }
 
+/** @param {string} text Returns whether a setting may be a private key in some encoding, which no message may show. */
+const mayBeKey = (text) => text.length >= 150 || /PRIVATE.KEY|[A-Z\d+/]{60}/i.test(text);
+
 /** @param {string | undefined} value Returns whether the value of LOQUET_TLS switches TLS on. */
 function isSwitchedOn(value = '') {
   if (/^\s*(1|true|yes|on)\s*$/i.test(value)) return true;
   if (/^\s*(0|false|no|off|)\s*$/i.test(value)) return false;
-  throw invalid('LOQUET_TLS', '1 or 0', value);
+  throw mayBeKey(value) ? new InvalidError('LOQUET_TLS must be 1 or 0') : invalid('LOQUET_TLS', '1 or 0', value);
 }
 
 /**
@@ -42,13 +45,11 @@ function withSource(sources, name, use) {
   try {
     return use(source);
   } catch (error) {
-    // Omit an overlong path from the message. It may really be a private key in the wrong format, which must not be
-    // logged.
     const path = pathOf(source) ?? '';
     const { syscall, code } = /** @type {NodeJS.ErrnoException} */ (error);
     const wanted = name === 'key' ? 'private key without a passphrase' : 'certificate';
     const why = syscall ? `cannot be read (${code})` : `contains no ${wanted} in PEM format`;
-    throw new InvalidError(`the TLS ${name}${path && path.length < 150 ? ` '${path}'` : ''} ${why}`);
+    throw new InvalidError(`the TLS ${name}${path && !mayBeKey(path) ? ` '${path}'` : ''} ${why}`);
   }
 }
 
@@ -77,6 +78,8 @@ class Credentials {
   static from(option, env) {
     if (option === false) return undefined;
     const given = option === true || option === undefined ? {} : option;
+    // The value is not shown, because it may be the content of a file.
+    if (!isPlain(given)) throw new InvalidError('tls must be true, false or an object with cert, key, ca');
     checkOptions(given, ['cert', 'key', 'ca']);
     const {
       cert = env.LOQUET_TLS_CERT?.trim(), key = env.LOQUET_TLS_KEY?.trim(), ca = env.LOQUET_TLS_CA?.trim(),

@@ -2,11 +2,14 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const { generateKeyPairSync } = require('node:crypto');
 const dns = require('node:dns');
 const fs = require('node:fs');
 const net = require('node:net');
 const test = require('node:test');
+const { inspect } = require('node:util');
 const { Client } = require('..');
+const { Credentials } = require('../lib/credentials');
 const { certify, folder, open, serve, serveTls, start } = require('./helpers');
 
 const dir = certify(folder(), '--client', 'web=jobs/*', '--client', 'batch', '--client', 'gone');
@@ -26,9 +29,23 @@ test('unusable files are reported immediately', () => {
     [{ ca: web.key }, /contains no certificate/],
     [{ ...web, key: web.cert }, /contains no private key/],
     [{ ...web, key: `${dir}/batch/key.pem` }, /does not match/],
-    [{ ...web, key: fs.readFileSync(web.key, 'base64') }, /^the TLS key cannot be read \(\w+\)$/],
     [{ rejectUnauthorized: false }, /unknown option/],
   ]) assert.throws(() => new Client({ tls }), { code: 'LOQUET_INVALID', message });
+});
+
+test('no error shows a private key or a password', () => {
+  const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }); // the shortest kind
+  const body = pem.split('\n')[1];
+  const encoded = Buffer.from(pem).toString('base64');
+  const hides = (error) => error.code === 'LOQUET_INVALID'
+    && ![body, encoded].some((secret) => inspect(error).includes(secret.slice(0, 24)));
+  for (const text of [body, encoded, JSON.stringify(pem), pem.replaceAll('\n', ' '), pem.slice(1)]) {
+    for (const tls of [text, [text], { ...web, key: text }, { cert: text }, { ca: text }]) {
+      assert.throws(() => new Client({ tls }), hides);
+    }
+    assert.throws(() => Credentials.from(undefined, { LOQUET_TLS: text }), hides);
+  }
+  assert.throws(() => new Client(`https://web:${body}@locks`), hides);
 });
 
 test('permissions, with PEM from memory and files from the environment', async (t) => {
