@@ -54,7 +54,8 @@ export type EventKind =
 
 /**
  * Each acquired or adopted lock ends with one `released` or `lost` event, unless it is detached. `acquired`,
- * `acquire_failed` and `released` are emitted in the asynchronous context of the call.
+ * `acquire_failed` and `released` are emitted in the asynchronous context of the call, and `lost` in that of the call
+ * that acquired the lock, unless its release finds the loss. Background events have no context.
  */
 export interface ClientEvent {
   readonly kind: EventKind;

@@ -16,6 +16,7 @@
 
 const { buffer: { Buffer }, net } = require('./builtins').builtins();
 const { Claim, ClaimSource } = require('./claim');
+const { withoutContext } = require('./context');
 const failures = require('./failures');
 const limits = require('./limits');
 const { PendingRequests } = require('./pending-requests');
@@ -95,7 +96,7 @@ class Connection {
     this.generation = servers.generation;
 
     this.attemptStart = this.#quietSince = runningTime();
-    this.#socket = withRealTicks(() => this.#connect());
+    this.#socket = withoutContext(() => withRealTicks(() => this.#connect()));
     this.#identity = credentials?.identity ?? 'this client';
     this.#alarm.set(now() + limits.DIAL_MS);
   }

@@ -5,6 +5,7 @@
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
+const { currentContext } = require('./context');
 const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent');
 const { LostError } = require('./errors');
 const { Entry } = require('./heap');
@@ -37,6 +38,8 @@ class Lease {
   #pool;
   #validity;
   #renews;
+  /** @type {ReturnType<typeof currentContext> | undefined} that of the acquiring call, until the lease ends */
+  #context = currentContext();
   #grantedAt = now();
   #watchAt = this.#grantedAt + WATCH_AFTER_MS;
   #holdUntil = Infinity;
@@ -178,7 +181,8 @@ class Lease {
    */
   attend(signal) {
     if (!this.#ended) this.#pool.locks.attend(this);
-    return signal && onAbort(signal, () => (this.#work ??= new AbortController()).abort(signal.reason));
+    const forward = () => (this.#work ??= new AbortController()).abort(signal?.reason);
+    return signal && onAbort(signal, () => this.#inContext(forward));
   }
 
   /** @param {number} ms the maximum hold time, counted from now */
@@ -251,6 +255,7 @@ class Lease {
 
   #end() {
     this.#ended = true;
+    this.#context = undefined;
     this.#cancelFakeHold?.();
     this.#continueRenewal()?.stop.abort();
     this.#pool.notices.delete(this);
@@ -260,10 +265,18 @@ class Lease {
 
   /** @param {string} why @param {{certain: boolean}} details */
   #lose(why, { certain }) {
-    this.#end();
-    this.#loss = lossError(this.key, why, certain);
-    this.#work?.abort(this.#loss);
-    this.#reportEnd('lost', undefined, this.#loss);
+    this.#inContext(() => {
+      this.#end();
+      this.#loss = lossError(this.key, why, certain);
+      this.#work?.abort(this.#loss);
+      this.#reportEnd('lost', undefined, this.#loss);
+    });
+  }
+
+  /** @param {() => void} action */
+  #inContext(action) {
+    if (this.#context) this.#context.runInAsyncScope(action);
+    else action();
   }
 
   get #heldUntil() {

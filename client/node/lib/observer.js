@@ -2,6 +2,7 @@
 // backward, and keeps only the latest state for a slow application (the "resume watches" rule in docs/protocol.md).
 'use strict';
 
+const { withoutContext } = require('./context');
 const { CLOSED } = require('./failures');
 const { errorOf } = require('./idempotent');
 const { checkInstances } = require('./instance-conflict');
@@ -51,7 +52,7 @@ class Observer {
   next() {
     return new Promise((resolve, reject) => {
       this.#readers.push({ resolve, reject });
-      if (!this.#started) this.#run();
+      if (!this.#started) withoutContext(() => this.#run());
       this.#serve();
     });
   }

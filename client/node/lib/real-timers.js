@@ -1,8 +1,9 @@
 // Timers that keep working when a test framework fakes those of the application. A real server's leases run in real
-// time, so the client's timers must too.
+// time, so the client's timers must too. Their callbacks run in no asynchronous context.
 'use strict';
 
 const { net, timers, util, workerThreads } = require('./builtins').builtins();
+const { withoutContext } = require('./context');
 
 /**
  * @typedef {object} Timers
@@ -52,13 +53,19 @@ const fallback = {
 /** @param {Function} timer The fakes of sinon and vitest have a `clock`; other fakes cannot be promisified. */
 const isReal = (timer) => util.promisify.custom in timer && !('clock' in timer);
 
-const { after, immediately } = isReal(setTimeout) && isReal(setImmediate) ? captured : fallback;
+const real = isReal(setTimeout) && isReal(setImmediate) ? captured : fallback;
 
-const resolved = (async () => {})();
+/** @type {Timers['after']} */
+const after = (callback, ms, keepsProcess) => withoutContext(() => real.after(callback, ms, keepsProcess));
+
+/** @type {Timers['immediately']} */
+const immediately = (callback) => withoutContext(() => real.immediately(callback));
+
+const resolved = withoutContext(async () => {});
 
 /** @param {() => void} callback Like queueMicrotask, which may be faked. */
 function soon(callback) {
-  resolved.then(callback);
+  withoutContext(() => resolved.then(callback));
 }
 
 /**

@@ -5,6 +5,7 @@
 // Each stands for a grant, so their number cannot grow during an outage.
 'use strict';
 
+const { withoutContext } = require('./context');
 const { ClosedError, TlsError, UnavailableError } = require('./errors');
 const { errorOf, sendIdempotent } = require('./idempotent');
 const { BACKOFF_MIN_MS, RELEASES_MAX, RELEASE_GRACE_MS } = require('./limits');
@@ -48,7 +49,7 @@ class Releases {
       if (!result.failure || !isUnanswered(result) || pool.closing.aborted) return result;
       const id = `${grant.token} ${grant.key}`;
       if (!this.#running.has(id)) this.#waiting.set(id, { ...grant, deadline: now() + grant.lease + RELEASE_GRACE_MS });
-      if (this.#running.size < RELEASES_MAX) pool.track(this.#work());
+      if (this.#running.size < RELEASES_MAX) withoutContext(() => pool.track(this.#work()));
       const text = `${result.failure.text}; the release continues in the background`;
       return { ...result, failure: { ...result.failure, text } };
     }));

@@ -4,6 +4,7 @@
 'use strict';
 
 const { dns, net } = require('./builtins').builtins();
+const { withoutContext } = require('./context');
 const { TlsError } = require('./errors');
 const failures = require('./failures');
 const { BACKOFF_MIN_MS, ENDPOINTS_MAX, LOOKUP_MS, REFUSED_MS } = require('./limits');
@@ -155,7 +156,7 @@ class Servers {
   lookUp(endpoint) {
     if (net.isIP(endpoint.host) || this.#lookingUp.has(endpoint)) return;
     this.#lookingUp.set(endpoint, runningTime());
-    dns.lookup(endpoint.host, { all: true }, (error, found) => {
+    withoutContext(() => dns.lookup(endpoint.host, { all: true }, (error, found) => {
       this.#lookingUp.delete(endpoint);
       const old = this.#all.filter((server) => server.endpoint === endpoint);
       if (!error && found.length > 0) {
@@ -164,7 +165,7 @@ class Servers {
         this.recordFailure(old[0], failures.unreachable(`cannot resolve host '${endpoint.host}' (${error?.code})`, error));
       }
       this.#onChange();
-    });
+    }));
   }
 
   /** @param {Server[]} old the current servers of one endpoint @param {string[]} addresses */

@@ -60,6 +60,32 @@ test('acquire and release events run in the context of the call', async (t) => {
     ['acquired a a', 'acquired b b', 'released a a', 'released b b']);
 });
 
+test('a loss is reported in the context of its acquire, and no other context is used or kept', async (t) => {
+  const { endpoints } = await serve(t);
+  const child = start(t, process.execPath, ['--expose-gc', '-e', `(async () => {
+    const storage = new async_hooks.AsyncLocalStorage();
+    const seen = new Set();
+    const note = (what) => seen.add(what + ':' + storage.getStore()?.name);
+    globalThis.registry = new FinalizationRegistry(() => seen.add('collected'));
+    let client;
+    await new Promise((resolve) => storage.run({ name: 'first' }, () => {
+      registry.register(storage.getStore());
+      client = new (require('..').Client)({ endpoints: '${endpoints}', onEvent: ({ kind }) => note(kind) });
+      client.using('a', { wait: 60_000 }, () => {}).then(resolve);
+    }));
+    await storage.run({ name: 'second' }, () => client.using('b', { lease: 3000 }, async ({ token, signal }) => {
+      signal.addEventListener('abort', () => note('abort'));
+      await Promise.all([events.once(signal, 'abort'), client.release('b', token)]);
+    })).catch(() => {});
+    await storage.run({ name: 'third' }, () => client.acquire('c'));
+    for (let i = 0; i < 200 && !seen.has('collected'); i++) await new Promise((resolve) => setTimeout(resolve, 5, gc()));
+    await storage.run({ name: 'closer' }, () => client.close());
+    console.log([...seen].filter((text) => !/^(acquired|released|renewed)/.test(text)).sort().join(' '));
+  })()`], { cwd: __dirname });
+  assert.equal(await child.succeeds(),
+    'abort:second collected connected:undefined disconnected:undefined lost:second lost:third\n');
+});
+
 test('a hook or logger that throws, rejects or calls the client harms nothing', async (t) => {
   const server = fake(t);
   const logger = { info: assert.fail, warn: assert.fail, error: assert.fail };
