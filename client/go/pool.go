@@ -27,9 +27,10 @@ const (
 // One mutex guards the pool, its servers, its connections and their requests. Nothing blocks while the mutex is held.
 // After changing any state, release the mutex by calling p.unlock, which also dispatches the queued requests.
 type pool struct {
-	name   string
-	tls    *credentials // nil for plain TCP
-	events *reporter    // nil if there is no hook or logger
+	endpoints []endpoint
+	name      string
+	tls       *credentials // nil for plain TCP
+	events    *reporter    // nil if there is no hook or logger
 
 	// Tests and package loquettest replace these functions.
 	resolve    func(ctx context.Context, host string) ([]string, error)
@@ -69,7 +70,7 @@ type pool struct {
 
 func newPool(endpoints []endpoint, name string, tls *credentials, events *reporter) *pool {
 	p := &pool{
-		name: name, tls: tls, events: events,
+		endpoints: endpoints, name: name, tls: tls, events: events,
 		resolve: net.DefaultResolver.LookupHost, dialSocket: dialTCP, leaseClock: leaseClock,
 		closing: make(chan struct{}), drained: make(chan struct{}),
 		busy: 1, at: rand.Intn(len(endpoints)), lookups: map[endpoint]*lookup{},
