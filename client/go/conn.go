@@ -39,6 +39,8 @@ type conn struct {
 	suspected    bool                // an acquire could not wait any longer for the pong; see routing.go
 	barred       bool                // suspected, and not even used as a last resort, because its server is in doubt
 	inDoubt      bool                // the connection is in pool.inDoubt
+	inEarlyCheck bool                // nothing has arrived since a waiting claim or a release was sent; see doubt.go
+	earlyRun     time.Duration       // when the first of them was sent, in running time
 	announced    bool                // EventConnected was reported, and EventDisconnected was not
 	writing      bool                // a goroutine is in flush
 	batch        []byte              // write buffer, owned by the goroutine in flush
@@ -183,6 +185,7 @@ func (c *conn) render(batch []byte) []byte {
 		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt, r.sentRun = true, sentAt, sentRun
+		c.beginEarlyCheck(r)
 		if r.watch != nil {
 			c.callers--
 			c.watches[r.number] = r

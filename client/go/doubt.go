@@ -4,8 +4,11 @@
 //	trusted --(no pong, or not ready, for a second)--> in doubt --(another connection is ready)--> closed
 //	   ^-------------------(it recovers first)------------'
 //
-// Closing the connection makes its attempts unknown, so their calls supersede them. All methods in this file require
-// pool.mu to be held.
+// Closing the connection makes its attempts unknown, so their calls supersede them.
+//
+// A new waiting claim or release also starts an early check, which any frame ends. It has one ping, sooner and with less
+// patience than the others. A release that fails it is resent by checkProgress. All methods in this file require pool.mu
+// to be held.
 
 package loquet
 
@@ -26,11 +29,44 @@ func (c *conn) hasWaitingClaim() bool {
 	return false
 }
 
+// beginEarlyCheck is called when r is sent. It needs no timer, because the watchdog runs within earlyPingAfter. With only
+// one address there is no check, because it could only make requests fail sooner.
+func (c *conn) beginEarlyCheck(r *request) {
+	if !c.inEarlyCheck && (r.op == opRelease || r.isAttempt() && r.wait > 0) && len(c.pool.servers) > 1 {
+		c.inEarlyCheck, c.earlyRun = true, r.sentRun
+	}
+}
+
+// pingEarly sends the ping of the early check once it is due. It returns the delay until it must run again.
+func (c *conn) pingEarly(now time.Time) time.Duration {
+	if !c.inEarlyCheck || !c.pinged.IsZero() {
+		return watchEvery
+	}
+	if left := c.pool.running.left(now, c.earlyRun, earlyPingAfter); left > 0 {
+		return left
+	}
+	c.sendPing(now)
+	return watchEvery
+}
+
+// timeUntilEarlyDoubt returns how much longer the early check may last.
+func (c *conn) timeUntilEarlyDoubt(now time.Time) time.Duration {
+	if !c.inEarlyCheck || c.pinged.IsZero() {
+		return century
+	}
+	return max(c.pool.running.left(now, c.earlyRun, earlyPingAfter), c.timeForPong(now, earlyDoubtAfter))
+}
+
+// timeForPong returns what is left of the given patience with the unanswered ping. A slow link gets more.
+func (c *conn) timeForPong(now time.Time, patience time.Duration) time.Duration {
+	return c.pool.running.left(now, c.pingedRun, max(patience, doubtRoundTrips*c.probeTrip))
+}
+
 // timeUntilDoubt returns how much longer the connection is trusted if nothing arrives on it.
 func (c *conn) timeUntilDoubt(now time.Time) time.Duration {
-	left := century
+	left := c.timeUntilEarlyDoubt(now)
 	if !c.pinged.IsZero() {
-		left = c.pool.running.left(now, c.pingedRun, max(doubtAfter, doubtRoundTrips*c.probeTrip))
+		left = min(left, c.timeForPong(now, doubtAfter))
 	}
 	if !c.ready {
 		left = min(left, c.pool.running.left(now, c.suspendedRun, doubtAfter))

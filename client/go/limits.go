@@ -90,6 +90,9 @@ const (
 	// The claim moves to another server once its own has sent no pong, or has not been ready, for this long.
 	doubtAfter      = time.Second
 	doubtRoundTrips = 4 // on a slow link, the pong may instead take this many round trips
+	// A new wait or release that hears nothing for this long causes one ping. It must not be less than watchEvery.
+	earlyPingAfter  = 250 * time.Millisecond
+	earlyDoubtAfter = 500 * time.Millisecond // replaces doubtAfter for that ping
 	// If servers report different cluster instance IDs, the client pings them all. This is the timeout of that ping.
 	instanceCheck   = 2 * time.Second
 	instancePoll    = 5 * time.Millisecond   // how often to check for ping responses during instanceCheck

@@ -56,6 +56,7 @@ func (c *conn) handle(a *response) {
 		c.pool.reached(c.server)
 	}
 	c.silentSince, c.received, c.pinged, c.suspected, c.barred = now, now, time.Time{}, false, false
+	c.inEarlyCheck = false
 	if a.op == opInfo {
 		c.level = a.level
 	}
