@@ -8,6 +8,7 @@ from loquet import _limits as limits
 from loquet import _wire as wire
 from loquet._core.acquire import Acquire
 from loquet._core.lease import HELD_TOO_LONG, NOT_HELD, Lease
+from loquet._core.lease_set import AcquireAll, LeaseSet
 from loquet._core.operations import Close, CloseDropped
 from loquet._core.release import Release
 from loquet._core.watch import Observation
@@ -107,6 +108,24 @@ class BackgroundReleases(Outages):
             self.is_down = False
             self.wait(2.1)
             self.assertEqual((close.done, self.holders(released.key), len(self.holders(held.key))), (True, [], 1))
+
+    def test_releases_during_and_after_a_close_outlast_an_outage(self):
+        self.start()
+        leases = self.hold_many(3)
+        self.rival(b"b")
+        self.iterate(AcquireAll(LeaseSet(Lease(self.core, b"a", 30_000, True), [b"a", b"b"]), 60_000, 1, self.now, b"").start)
+        self.wait(0.01)
+        self.cut()
+        releases, close = [Release(each) for each in leases], Close(self.core)
+        self.iterate(releases[0].start, close.start, releases[1].start)
+        self.wait(limits.CLOSE + 0.01)
+        self.assertTrue(close.done)
+        self.iterate(releases[2].start)
+        self.wait(5.001)
+        self.assertEqual([type(each.error) for each in releases], [loquet.Unavailable, loquet.Lost, loquet.Lost])
+        self.is_down = False
+        self.wait(1.1)
+        self.assertEqual((self.count("R"), self.sessions, self.scheduler.due, self.core.is_finished()), (4, {}, inf, True))
 
 
 @mock.patch.multiple(limits, RENEWALS_MAX=20, NOTICES_MAX=8)

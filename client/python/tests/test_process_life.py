@@ -4,6 +4,7 @@ import copy
 import gc
 import os
 import pickle
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
@@ -20,6 +21,7 @@ class Exit(Case):
             "finalizer": JOB % "self.lock.release()" + "job.lock = client.lock(key, lease=200)",
             "first use in a finalizer": JOB % "self.client.lock(self.key).release()" + "job.key = key",
             "close in a finalizer": JOB % "self.client.close()" + "client.who(key)",
+            "release after close": JOB % "self.lock.__exit__(None, SystemExit(), None)" + "job.lock = client.lock(key)\nclient.close()",
             "first use at exit": "atexit.register(lambda: client.lock(key).release())",
             "busy daemon threads": ROWS + "half_read = rows(key)\nnext(half_read)\n" + (
                 "for _ in range(3):\n"  # The threads run no function of this module, which would keep the generator alive.
@@ -62,6 +64,9 @@ class Garbage(Case):
         for _ in range(3):
             with loquet.Client(self.endpoint) as client:
                 client.lock("k", wait=30).release()
+                locks = [client.lock(key, lease=200) for key in "abcdefgh"]
+            with ThreadPoolExecutor(4) as pool:
+                list(pool.map(lambda lock: self.assertRaisesRegex(loquet.Lost, "closed", lock.release), locks))
             loquet.Client(self.endpoint).lock("k", wait=30).release()
         until(lambda: all(now <= then for now, then in zip(resources(), before)))
 

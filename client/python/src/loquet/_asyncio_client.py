@@ -165,7 +165,7 @@ class AsyncClient(BaseClient):
     async def aclose(self) -> None:
         """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.
 
-        Locks that were not released are reported as lost. The servers free them when their leases expire.
+        Locks that were not released are reported as lost. They stay held until they are released, or their leases expire.
         """
         driver = self._running() if self._driver and not self._closed else None
         self._closed = True

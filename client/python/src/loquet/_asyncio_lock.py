@@ -102,7 +102,7 @@ class AsyncLock(BaseLock):
         if self._lease.settled:
             return
         self._leave_block()
-        is_closed = self._driver.is_disowned() or self._driver.core.closed
+        is_closed = self._driver.is_disowned() or (self._driver.core.closed and not self._driver.is_current())
         if not is_closed:
             check_loop(self._driver)
         try:
@@ -126,6 +126,8 @@ class AsyncLock(BaseLock):
         raise AlreadyAcquired()
 
     async def __aenter__(self: L) -> L:
+        if self._driver.core.closed and not self._body and self._is_lost():
+            await self.release()  # The client was closed right after the grant, and Python will not call __aexit__.
         self.check()
         check_loop(self._driver)
         if self._body:

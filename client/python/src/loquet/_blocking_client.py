@@ -193,7 +193,7 @@ class Client(BaseClient):
     def close(self) -> None:
         """Aborts pending calls, finishes pending releases and closes all connections, within about 2 s.
 
-        Locks that were not released are reported as lost. The servers free them when their leases expire.
+        Locks that were not released are reported as lost. They stay held until they are released, or their leases expire.
         """
         self._closed = True
         for driver in list(self._drivers.values()):

@@ -149,6 +149,8 @@ class Lock(BaseLock):
             self._enter_block(threading.get_ident())
             return self
         except LoquetError:
+            if self._driver.core.closed and self._is_lost():
+                self.release()  # The client was closed right after the grant.
             raise
         except BaseException:  # Python will not call __exit__.
             self._leave_block()

@@ -13,14 +13,14 @@ from .notices import Notices
 from .pool import Config, Pool
 from .release import BackgroundReleases
 from .renewal import Renewer
-from .scheduler import Operation, Scheduler
+from .scheduler import Alarm, Operation, Scheduler
 
 
 class Core:
     def __init__(self, config: Config, now: float, trusted_fraction: float) -> None:
         """`trusted_fraction` is the part of a lease that can be relied on, given the error of the driver's clock."""
         self.trusted_fraction = trusted_fraction
-        self.scheduler = Scheduler(now)
+        self.scheduler = Scheduler(now, Alarm(self._disconnect))
         self.renewer, self.notices, self.releases = Renewer(self), Notices(self), BackgroundReleases(self)
         self.pool = Pool(config, self.scheduler, self.releases.add)
         self.owners = itertools.count(config.rng.getrandbits(62))
@@ -35,6 +35,14 @@ class Core:
 
     def all_leases(self) -> list[Lease]:
         return [lease for leases in list(self.leases.values()) for lease in list(leases)]
+
+    def is_finished(self) -> bool:
+        """Returns whether the client is closed and has nothing left to do. A later release changes that."""
+        return self.scheduler.stopped and not self.releases and not any(each.outlasts_close for each in self.scheduler.operations)
+
+    def _disconnect(self) -> None:
+        if self.is_finished():
+            self.pool.close()
 
     def abandon_in_background(self, key: bytes, claim: Claim, lease_ms: int) -> None:
         """Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule)."""

@@ -89,6 +89,7 @@ class Drain(Operation):
     """Waits briefly for pending cancellations, releases and abandons. Does not wait for acquires that still have a caller."""
 
     delays_close = False
+    outlasts_close = True
 
     def __init__(self, core: Core) -> None:
         self.scheduler, self._core = core.scheduler, core

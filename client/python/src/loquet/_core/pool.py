@@ -73,12 +73,15 @@ class Pool:
         self._was_disconnected = self._closed = False
 
     def close(self) -> None:
+        """Closes all connections. From now on, only operations that outlast the close get new ones."""
         self._closed = True
         self._first_contact.cancel()
-        self._fail_queued(_CLOSED, lambda request: True)
+        self._fail_queued(_CLOSED, lambda request: not request.operation.outlasts_close)
         for connection in list(self.connections):
             connection.close()
+        self.monitor.doubted.clear()
         self._redial.when = self._sweeper.when = self.monitor.when = inf
+        self.dispatch()
 
     def recover(self) -> None:
         self.queue.recover()
@@ -96,7 +99,7 @@ class Pool:
 
     def submit(self, request: Request) -> None:
         queue = self.queue
-        if self._closed:
+        if self._closed and not request.operation.outlasts_close:
             request.fail(_CLOSED)
         elif not (queue.requests and queue.lane(request)) and (connection := self._find(request)):
             connection.send(request)
@@ -172,7 +175,7 @@ class Pool:
         """Sends queued requests on the available connections, and dials new connections for any that are left."""
         self._send_queued()
         self._standby = self._standby and bool(self.renewing) and not self._choose_shared()
-        if self._closed or not (self.queue.requests or self._standby or self.monitor.doubted):
+        if not (self.queue.requests or self._standby or self.monitor.doubted):
             self._probes.clear()
             self._probing_since = self._redial.when = inf
         elif (when := self._dial_next()) != self._redial.when:
@@ -362,7 +365,7 @@ class Pool:
     # Periodic checks for unresponsive and spare connections. An idle client runs no timer.
 
     def sweep_soon(self) -> None:
-        if self._sweeper.when == inf and not self._closed:
+        if self._sweeper.when == inf:
             self.scheduler.set(self._sweeper, self.scheduler.now + limits.SWEEP)
 
     def _sweep(self) -> None:

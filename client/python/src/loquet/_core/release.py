@@ -5,6 +5,8 @@
 
 Only a few background releases are in flight, so that a server that returns is not flooded and renewals are not delayed.
 The pool paces their attempts with the backoff of each server.
+
+Closing the client ends the releases that were in the background before. All others continue, and later ones connect again.
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ Grant = tuple[bytes, int]  # a key, and a token or the owner ID of an abandon
 
 
 class Release(Operation):
+    outlasts_close = True
     _was_held = False
 
     def __init__(self, lease: Lease) -> None:
@@ -40,12 +43,12 @@ class Release(Operation):
         again = lease.released
         if not again and (why := lease.why_not_held(self.scheduler.now)):
             lease.lose(why)
-            if why == HELD_TOO_LONG and not lease.core.closed:
+            if why == HELD_TOO_LONG or (lease.core.closed and why != NOT_HELD):
                 try:
                     yield from self._send()  # The server still holds the lock, so the caller expects a free key.
                 except LoquetError:
                     pass
-            elif why != NOT_HELD and not lease.core.closed:
+            elif why != NOT_HELD:
                 lease.release_in_background()  # Release anyway, because the server may still consider the lock held.
         if lease.loss:
             raise lease.error(lease.loss)
@@ -61,12 +64,13 @@ class Release(Operation):
         lease.released = True
         lease.stop()
         call = IdempotentRequest(lease.core.pool, "R", lease.token, lease.key)
+        if lease.loss and lease.confirmed_by:  # The lease may have ended long ago, and another instance may reuse its token.
+            call.granted_by = lease.confirmed_by.connection
         try:
             response = yield from call.run(self, limits.REQUEST_TIMEOUT)
         except (Unavailable, Unknown, TlsError) as error:
-            if not lease.core.closed:
-                lease.release_in_background()
-                error.args = (f"{error}; the release continues in the background",)
+            lease.release_in_background()
+            error.args = (f"{error}; the release continues in the background",)
             raise
         # NOT_HELD (N) normally means that the lock was lost. After a retry, it may only mean that an earlier attempt to
         # release the lock succeeded.
@@ -83,6 +87,7 @@ class _Terms(NamedTuple):
     deadline: float
     granted_by: Connection | None
     claim: Claim | None
+    outlasts_close: bool
 
 
 class BackgroundReleases:
@@ -102,7 +107,8 @@ class BackgroundReleases:
 
     def add(self, key: bytes, number: int, lease_ms: int, granted_by: Connection | None, claim: Claim | None = None) -> None:
         if (key, number) not in self._running:
-            self._waiting[key, number] = _Terms(self._core.scheduler.now + lease_ms / 1000 + limits.RELEASE_GRACE, granted_by, claim)
+            deadline = self._core.scheduler.now + lease_ms / 1000 + limits.RELEASE_GRACE
+            self._waiting[key, number] = _Terms(deadline, granted_by, claim, self._core.closed and not claim)
             self._fill()
 
     def drop_oldest(self) -> None:
@@ -132,11 +138,12 @@ class _BackgroundRelease(Operation):
 
     def __init__(self, core: Core, backlog: BackgroundReleases, grant: Grant, terms: _Terms) -> None:
         self.scheduler, self._core, self._backlog, self._grant, self._terms = core.scheduler, core, backlog, grant, terms
+        self.outlasts_close = terms.outlasts_close
 
     def steps(self) -> Steps:
         key, number = self._grant
         call = IdempotentRequest(self._core.pool, "Z" if self._terms.claim else "R", number, key)
-        call.policy, (call.deadline, call.granted_by, call.claim) = RetryPolicy.ENDLESS, self._terms
+        call.policy, (call.deadline, call.granted_by, call.claim, _) = RetryPolicy.ENDLESS, self._terms
         yield from call.run(self, call.deadline - self.scheduler.now)
 
     def finish(self, error: LoquetError | None) -> None:

@@ -24,6 +24,7 @@ Steps = Generator[float, None, None]
 class Timer:
     when = inf  # Assigning infinity cancels the timer.
     scheduler: Scheduler  # set if a request may resume this timer
+    outlasts_close = False  # Whether it may start and send requests after the client is closed.
 
     def fire(self) -> None:
         raise NotImplementedError
@@ -56,7 +57,7 @@ class Operation(Timer):
 
     def start(self) -> None:
         if self._steps is None and not self.done:
-            if self.scheduler.stopped:
+            if self.scheduler.stopped and not self.outlasts_close:
                 self.finish(Closed())
             else:
                 self.scheduler.operations[self] = None
@@ -84,6 +85,8 @@ class Operation(Timer):
             elif self.parent:
                 self.scheduler.ready.append(self.parent)
         self.scheduler.operations.pop(self, None)
+        if self.scheduler.stopped:
+            self.scheduler.ready.append(self.scheduler.cleanup)
 
     def stop(self, error: LoquetError) -> None:
         """Ends the operation early. Does nothing if the operation itself is the caller."""
@@ -132,7 +135,8 @@ class Backoff:
 
 
 class Scheduler:
-    def __init__(self, now: float) -> None:
+    def __init__(self, now: float, cleanup: Timer) -> None:
+        self.cleanup = cleanup  # fired whenever an operation ends while the scheduler is stopped
         self.now = self.running = now
         self.stalled = 0.0  # the total time for which this process is known to have been stalled
         self.last_stall = 0.0  # the length of the stall that preceded this iteration

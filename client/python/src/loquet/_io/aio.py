@@ -127,8 +127,9 @@ class AsyncDriver(Driver):
         # An overdue timer may have been lost to KeyboardInterrupt.
         if due < self._timer_due or (self._timer_due < scheduler.now - limits.STALL and due != inf):
             self._set_timer(due)
-        elif scheduler.stopped and self._timer:
+        elif self._timer and self.core.is_finished():
             self._timer.cancel()
+            self._timer_due = inf
 
     def _deliver(self) -> None:
         finished, losses = self.core.scheduler.finished, self.core.losses

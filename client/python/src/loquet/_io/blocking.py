@@ -11,6 +11,9 @@ with `dict.setdefault`, which records its owner in the same atomic step, so an e
 
 The background thread fires timers, and polls whenever no caller has done so recently. It also does all the work for
 greenlets, and for the main thread if a slow signal handler there could hold up other threads or other locks.
+
+Once the client is closed and has nothing left to do, the driver *shuts down*: its thread ends and its descriptors are
+closed. A later release starts it again. Both happen within an iteration, so they never overlap.
 """
 
 from __future__ import annotations
@@ -35,7 +38,7 @@ from .._reporter import Reporter
 from . import green, native
 from .driver import Driver, NetworkFactory, drivers
 from .native import Gate, closed_gate, open_gate, thread_id
-from .network import start_thread
+from .network import Wakeup, start_thread
 
 Caller = tuple[int, Gate]  # a thread's ID, and the gate of one call
 Ready = Sequence[tuple[int, int]]
@@ -68,14 +71,25 @@ class BlockingDriver(Driver):
         self._main_thread = threading.main_thread().ident
         self._thread: int | None = None  # the ID of the background thread; 0 until it runs, None if there is none
         self._ended = closed_gate()
-        self._wakeups = []
+        self._is_shut_down = False
+        self._open_wakeups()
+
+    def _open_wakeups(self) -> None:
+        wakeups: list[Wakeup] = []
         try:
             for _ in range(2):
-                self._wakeups.append(self.network.new_wakeup())
+                wakeups.append(self.network.new_wakeup())
         except OSError as error:
-            self._close_wakeups()
+            for wakeup in wakeups:
+                wakeup.close()
             raise Unavailable(f"cannot start the client: {error}") from error
-        self._wake_poller, self._wake_thread = (each.wake for each in self._wakeups)
+        self._wakeups = wakeups
+
+    def _wake_poller(self) -> None:
+        self._wakeups[0].wake()
+
+    def _wake_thread(self) -> None:
+        self._wakeups[1].wake()
 
     def start(self) -> None:
         """Starts the background thread. While the interpreter exits, the driver works without it."""
@@ -130,7 +144,7 @@ class BlockingDriver(Driver):
                 self._other_thread_at = self.core.scheduler.now
             elif len(self.core.pool.renewing) > own_leases or self._active or now() < self._other_thread_at + _RECHECK:
                 gate = me[1]
-            if gate and self._has_thread(thread):
+            if gate and (self._has_thread(thread) or self._is_shut_down):
                 self._passive[me] = None
                 self.post(operation.start)
             else:
@@ -213,7 +227,7 @@ class BlockingDriver(Driver):
 
     def _rest(self, me: Caller, operation: Operation) -> None:
         while not operation.done:
-            me[1].acquire(True, _RECHECK)
+            me[1].acquire(True, _RECHECK if self._has_thread(me[0]) else _RETRY)
             if not operation.done:
                 if self.is_disowned():
                     raise Closed(f"the call was interrupted: {self.disowned}")
@@ -319,6 +333,8 @@ class BlockingDriver(Driver):
             if me[0] != self._thread:
                 self._sleeps_until = -inf
                 self._wake_thread()
+        if scheduler.stopped:
+            self._shut_down_or_restart(me)
 
     def _recover(self) -> None:
         super()._recover()
@@ -398,6 +414,8 @@ class BlockingDriver(Driver):
         return relay
 
     def _green_gate(self, thread: int) -> Gate:
+        if self.core.closed and not sys.is_finalizing():  # A relay ends with the background thread, which may be at any moment.
+            return green.polling_gate() or closed_gate()
         relay = self.relay()
         return (relay and relay.new_gate()) or closed_gate()
 
@@ -408,7 +426,7 @@ class BlockingDriver(Driver):
         me, scheduler = (self._thread, closed_gate()), self.core.scheduler
         ready: Ready = ()
         try:
-            while not scheduler.stopped and not self.disowned:
+            while not self.disowned:
                 self._wake_leaving()  # A caller that is slow to leave must not hold up the others.
                 self._sleeps_until, self._is_watching = inf, True  # From here on, other threads report every change.
                 if not self._iterate_in_background(me, ready):
@@ -417,20 +435,17 @@ class BlockingDriver(Driver):
                     continue
                 if self._active and not self._leaving:
                     self._hand_over(me)
+                if self._thread != me[0]:
+                    break
                 time, due = now(), scheduler.due
                 self._is_watching = bool(self._passive) or time > self._polled_at + _LINGER
                 due = due if self._is_watching else min(due, time + _LINGER)
                 self._sleeps_until = min(self._sleeps_until, due)
-                if not scheduler.stopped:
-                    seconds = _LINGER if self._leaving else 3600 if due == inf else timer_delay(due - time)
-                    ready = self.network.wait(self._wakeups[1], min(seconds, max(due - time, 0.001)), self._is_watching)
+                seconds = _LINGER if self._leaving else 3600 if due == inf else timer_delay(due - time)
+                ready = self.network.wait(self._wakeups[1], min(seconds, max(due - time, 0.001)), self._is_watching)
         finally:
-            self._thread = None
-            for caller in [*self._active, *self._passive]:
-                open_gate(caller[1])
-            for relay in list(self._relays.values()):
-                relay.stop()
-            self._close_wakeups()
+            if self._thread == me[0]:
+                self._shut_down()
             open_gate(self._ended)
 
     def _iterate_in_background(self, me: Caller, ready: Ready | None) -> bool:
@@ -456,11 +471,9 @@ class BlockingDriver(Driver):
             return
         with contextlib.suppress(Closed):
             self.call(Close(self.core))
-        if self._has_thread(thread_id()):
+        if self._has_thread(thread_id()) and not self.core.scheduler.operations:
             self._ended.acquire(True, _RECHECK)
             open_gate(self._ended)
-        else:
-            self._close_wakeups()
         self.deliver_events()
 
     def stop(self, close: type[Close] = Close) -> None:
@@ -469,6 +482,23 @@ class BlockingDriver(Driver):
             self._spare.stop(close)
         if not self.core.scheduler.stopped:
             self.post(close(self.core).start)
+
+    def _shut_down_or_restart(self, me: Caller) -> None:
+        if not self.core.is_finished():
+            if self._is_shut_down:
+                self._open_wakeups()
+                self._is_shut_down = False
+                self.start()
+        elif self._thread in (None, me[0]):  # The thread may be waiting for its wakeup.
+            self._shut_down()
+
+    def _shut_down(self) -> None:
+        self._is_shut_down, self._thread = True, None
+        for caller in [*self._active, *self._passive]:
+            open_gate(caller[1])
+        while self._relays:
+            self._relays.popitem()[1].stop()
+        self._close_wakeups()
 
     def disown(self, why: str) -> None:
         if not self.disowned:
@@ -499,6 +529,6 @@ def _wake_first(callers: dict[Caller, None]) -> bool:
 def _drain() -> None:
     """Finishes pending releases at exit. Otherwise a lock that was granted just as Ctrl-C arrived would stay held."""
     for driver in drivers.members():
-        if isinstance(driver, BlockingDriver) and not driver.core.scheduler.stopped:
+        if isinstance(driver, BlockingDriver):
             with contextlib.suppress(Closed):
                 driver.drain()

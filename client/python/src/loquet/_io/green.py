@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
+from .. import _limits as limits
 from . import native
 
 
@@ -123,6 +124,26 @@ class Relay:
         finally:
             self._running = False
             self._wakeup.close()
+
+
+def polling_gate() -> native.Gate | None:
+    """Returns a gate that needs no relay, or None unless the caller is a greenlet that may yield."""
+    kind = library()
+    if not kind or not kind.has_hub():
+        return None
+    active = kind()
+    return None if active.current() is active.hub() else _PollingGate(active.semaphore(0))
+
+
+class _PollingGate:
+    def __init__(self, semaphore: Any) -> None:
+        self._semaphore = semaphore
+
+    def acquire(self, blocking: bool, timeout: float, /) -> bool:
+        return bool(self._semaphore.acquire(blocking, min(timeout, limits.RECHECK)))
+
+    def release(self) -> None:
+        pass
 
 
 class _Gate:

@@ -16,11 +16,14 @@ from collections.abc import Callable
 from math import inf
 
 from .. import _limits as limits
+from .._arguments import Settings
 from .._clock import now, timer_delay
 from .._core.operations import Close
 from .._core.scheduler import Operation
+from .._reporter import Reporter
 from . import native
 from .blocking import _LINGER, _RETRY, BlockingDriver
+from .driver import NetworkFactory
 from .network import start_thread
 
 _OPTION = "py-call-uwsgi-fork-hooks"
@@ -66,12 +69,18 @@ class _Thread:
 class MasterDriver(BlockingDriver):
     _has_warned = False
 
-    def start(self) -> None:
+    def __init__(self, settings: Settings, reporter: Reporter, network: NetworkFactory) -> None:
+        super().__init__(settings, reporter, network)
         self._threads: dict[_Thread, None] = {}
         self._renewer: dict[int, _Thread] = {}  # at most one entry, under the key 0
-        self._wake_thread = self._resume
         self.core.notice_after = inf
         self.network.start_thread = lambda function: self._start(_Thread(), function)
+
+    def start(self) -> None:
+        """The renewer starts when there is work."""
+
+    def _wake_thread(self) -> None:
+        self._resume()
 
     def call(self, operation: Operation, own_leases: int = 0) -> None:
         if not is_master():
@@ -137,7 +146,7 @@ class MasterDriver(BlockingDriver):
     def _next_work(self) -> float:
         """Returns when the renewer is needed next, or infinity."""
         scheduler = self.core.scheduler
-        if self.disowned or scheduler.stopped:
+        if self.disowned or self._is_shut_down:
             return inf
         has_operations = len(scheduler.operations) > len(self.core.watches)
         if self._inbox or self._damaged or (has_operations and not self._active) or not is_master():
@@ -160,7 +169,7 @@ class MasterDriver(BlockingDriver):
             if not is_master():
                 self.core.notice_after = limits.NOTICE_AFTER
                 self._serve()
-                return
+                break
             if when > now():
                 self._warn_once()
                 scheduler.due = max(scheduler.due, when)  # A planned sleep is not a stall.
@@ -172,8 +181,6 @@ class MasterDriver(BlockingDriver):
             elif self._next_work() <= now():
                 self.network.wait(self._wakeups[1], min(timer_delay(scheduler.due - now()), _LINGER), True)
                 self._iterate_in_background(me, None)
-        if scheduler.stopped:
-            self._close_wakeups()
         self._renewer.clear()
         self._resume()  # Another thread may have added work since the last check.
 
