@@ -1,6 +1,7 @@
 """Tests loquet.testing, and compares it with a real server."""
 
 import asyncio
+import contextvars
 import os
 import pickle
 import random
@@ -49,6 +50,17 @@ class Controls(unittest.TestCase):
                 self.assertEqual(take("k"), 1)
                 seen = lost.is_set(), lock.held
             self.assertEqual((seen, caught.exception.certain, take("k")), ((True, False), True, 0))
+
+    def test_a_loss_is_not_reported_in_the_context_of_another_request(self):
+        async def main():
+            client = self.server.async_client(on_event=lambda event: seen.update({event.kind: request.get(None)}))
+            lock = await client.lock("k")
+            request.set("unrelated")
+            self.server.expire(lock.key)
+
+        request, seen = contextvars.ContextVar("request"), {}
+        asyncio.run(main())
+        self.assertIsNone(seen["lost"])
 
     def test_loss_cancels_an_async_block_at_its_next_await(self):
         async def main():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextvars
 import os
 import random
 from collections.abc import Callable
@@ -85,7 +86,7 @@ class Driver:
                 event = events.popleft()
             except IndexError:  # Another thread was faster.
                 return
-            self.reporter.report(event)
+            contextvars.Context().run(self.reporter.report, event)  # The caller may be serving an unrelated request.
 
 
 def _after_fork() -> None:
