@@ -63,6 +63,7 @@ test('acquire and release events run in the context of the call', async (t) => {
 test('a loss is reported in the context of its acquire, and no other context is used or kept', async (t) => {
   const { endpoints } = await serve(t);
   const child = start(t, process.execPath, ['--expose-gc', '-e', `(async () => {
+    require('node:dns'); // Node.js itself keeps the context that loads this module.
     const storage = new async_hooks.AsyncLocalStorage();
     const seen = new Set();
     const note = (what) => seen.add(what + ':' + storage.getStore()?.name);
