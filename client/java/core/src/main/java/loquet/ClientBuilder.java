@@ -3,6 +3,7 @@ package loquet;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
+import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -14,6 +15,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import loquet.internal.core.Endpoint;
 import loquet.internal.io.Credentials;
@@ -23,6 +25,10 @@ import loquet.internal.wire.Text;
 
 /** Configures a {@link LoquetClient}. A setting that is not given comes from its environment variable, if that is set. */
 public final class ClientBuilder {
+    /** A line break, a PEM header, that header in base64 at each of its three alignments, or the first line of a PEM body. */
+    private static final Pattern PEM_TEXT =
+            Pattern.compile("\\n|-----BEGIN|LS0tLS1CRUdJT|0tLS0tQkVHSU|tLS0tLUJFR0lO|^[\\s'\"]*M[A-Za-z0-9+/]{55}");
+
     private final Map<String, String> environment;
     private List<Endpoint> endpoints;
     private String name;
@@ -113,8 +119,21 @@ public final class ClientBuilder {
         return Optional.ofNullable(environment.get(variableName)).map(String::strip).filter(value -> !value.isEmpty());
     }
 
-    private Path file(Path given, String variableName) {
-        return given != null ? given : variable(variableName).map(Path::of).orElse(null);
+    private Path file(Path given, String setting, String variableName) {
+        if (given != null) {
+            refuseContent(setting, given.toString());
+            return given;
+        }
+        Optional<String> value = variable(variableName);
+        value.ifPresent(text -> refuseContent(variableName, text));
+        return value.map(Path::of).orElse(null);
+    }
+
+    /** Errors show the path of a file, so they must never get a private key in its place. */
+    private static void refuseContent(String setting, String path) {
+        if (PEM_TEXT.matcher(path).find() && !new File(path).exists()) {
+            throw Arguments.invalid(setting + " must be the path of a file, not its content");
+        }
     }
 
     /** Returns null without TLS. */
@@ -132,9 +151,9 @@ public final class ClientBuilder {
             }
             return Credentials.of(sslContext);
         }
-        Path cert = file(certFile, "LOQUET_TLS_CERT");
-        Path key = file(keyFile, "LOQUET_TLS_KEY");
-        Path ca = file(caFile, "LOQUET_TLS_CA");
+        Path cert = file(certFile, "certFile", "LOQUET_TLS_CERT");
+        Path key = file(keyFile, "keyFile", "LOQUET_TLS_KEY");
+        Path ca = file(caFile, "caFile", "LOQUET_TLS_CA");
         if (tls == null && !tlsVariable() && cert == null && key == null && ca == null) {
             return null;
         }

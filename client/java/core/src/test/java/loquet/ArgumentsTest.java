@@ -1,5 +1,6 @@
 package loquet;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static loquet.Support.assertContains;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -9,9 +10,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import loquet.testing.FakeServer;
 import org.junit.jupiter.api.Test;
@@ -73,6 +76,20 @@ class ArgumentsTest {
         assertInvalid("without its certificate", () -> Support.builder().keyFile(Path.of("key.pem")).build());
         assertInvalid("switched off", () -> Support.builder().tls(false).caFile(Path.of("ca.pem")).build());
         assertInvalid("not both", () -> Support.builder().sslContext(context).caFile(Path.of("ca.pem")).build());
+    }
+
+    @Test
+    void pemTextInPlaceOfAPathIsRefusedWithoutShowingIt() {
+        String body = "MC4CAQAwBQYDK2VwBCIEI" + "A/b+".repeat(11);
+        String pem = "-----BEGIN PRIVATE KEY-----\n" + body + "\n-----END PRIVATE KEY-----\n";
+        Stream<String> encoded = Stream.of(pem, " " + pem, "\r\n" + pem)
+                .map(each -> Base64.getEncoder().encodeToString(each.getBytes(UTF_8)));
+        Stream.concat(Stream.of(pem, pem.replace("\n", "\\n"), " '" + pem.replace('\n', ' '), body), encoded).forEach(text -> {
+            Exception error = assertThrows(InvalidRequestException.class, new ClientBuilder(Map.of("LOQUET_TLS_KEY", text))::build);
+            assertEquals("LOQUET_TLS_KEY must be the path of a file, not its content", error.getMessage());
+            assertNull(error.getCause());
+            assertInvalid("certFile must be the path", () -> Support.builder().certFile(Path.of(text)).build());
+        });
     }
 
     @Test

@@ -2,6 +2,9 @@ package loquet.spring.boot;
 
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLContextSpi;
@@ -22,6 +25,9 @@ import org.springframework.core.NestedExceptionUtils;
 final class BundleContext extends SSLContextSpi {
     private static final Log LOG = LogFactory.getLog(BundleContext.class);
     private static final String PROPERTY = "loquet.ssl.bundle";
+    /** A PEM header, that header in base64 at each of its three alignments, or the first line of a PEM body. */
+    private static final Pattern PEM_TEXT =
+            Pattern.compile("-----BEGIN|LS0tLS1CRUdJT|0tLS0tQkVHSU|tLS0tLUJFR0lO|(^|[\\s'\"])M[A-Za-z0-9+/]{55}");
 
     private record Version(SSLContext context, SslOptions options) {
         /** Bundles read their files lazily, and only an engine checks their options, so this provokes both kinds of errors. */
@@ -62,6 +68,9 @@ final class BundleContext extends SSLContextSpi {
         if (bundles == null) {
             throw new InvalidSettingException(PROPERTY, "the application has no SslBundles bean; do not exclude SslAutoConfiguration");
         }
+        if (PEM_TEXT.matcher(name).find()) {
+            throw new InvalidSettingException(PROPERTY, "it must be the name of a bundle, not the content of a file");
+        }
         try {
             return Version.load(bundles.getBundle(name));
         } catch (NoSuchSslBundleException e) {
@@ -69,7 +78,7 @@ final class BundleContext extends SSLContextSpi {
             throw new InvalidSettingException(PROPERTY, "there is no bundle '" + name + "' under spring.ssl.bundle"
                     + (names.isEmpty() ? "" : "; the bundles are " + String.join(", ", names)), e);
         } catch (RuntimeException e) {
-            throw new InvalidSettingException(PROPERTY, describe(name, e), e);
+            throw new InvalidSettingException(PROPERTY, describe(name, e), showsPemText(e) ? null : e);
         }
     }
 
@@ -83,8 +92,16 @@ final class BundleContext extends SSLContextSpi {
     }
 
     private static String describe(String name, RuntimeException error) {
+        if (showsPemText(error)) {
+            return "cannot use the SSL bundle '" + name + "': one of its settings is neither the path of a file nor valid PEM text";
+        }
         Throwable cause = NestedExceptionUtils.getMostSpecificCause(error);
         return "cannot use the SSL bundle '" + name + "': " + error.getMessage() + (cause == error ? "" : " (" + cause + ")");
+    }
+
+    /** Spring Boot takes what it does not recognize as PEM text for a path, and quotes that in its errors. */
+    private static boolean showsPemText(Throwable error) {
+        return Stream.iterate(error, Objects::nonNull, Throwable::getCause).anyMatch(each -> PEM_TEXT.matcher(each.toString()).find());
     }
 
     @Override

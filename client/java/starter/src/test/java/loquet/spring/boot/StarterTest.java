@@ -93,6 +93,17 @@ class StarterTest {
         });
     }
 
+    @ParameterizedTest
+    @CsvSource({"loquet.ssl.bundle,-----BEGIN PRIVATE KEY----- secret",
+        "spring.ssl.bundle.pem.locks.keystore.certificate,LS0tLS1CRUdJTisecret"})
+    void aMisplacedKeyIsNotShown(String property, String value) {
+        runner.withPropertyValues("loquet.ssl.bundle=locks", property + "=" + value).run(context -> {
+            for (Throwable error = context.getStartupFailure(); error != null; error = error.getCause()) {
+                assertFalse(error.toString().contains("secret"), error.toString());
+            }
+        });
+    }
+
     @Test
     void anUnknownSettingStopsTheStart() {
         runner.withPropertyValues("loquet.endpoint=localhost").run(context -> assertNotNull(context.getStartupFailure()));
