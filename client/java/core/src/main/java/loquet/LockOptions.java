@@ -48,6 +48,14 @@ public final class LockOptions {
         return new LockOptions(new Terms(Arguments.waitMs(wait), leaseMs, limit, autoRenew, value, false, maxHoldMs, slots));
     }
 
+    /**
+     * Waits until the key is granted or the call is canceled, and keeps the position in the queue. Below feature level 4, the wait ends
+     * after a day.
+     */
+    public LockOptions withUnlimitedWait() {
+        return new LockOptions(new Terms(Terms.UNLIMITED, leaseMs, limit, autoRenew, value, false, maxHoldMs, slots));
+    }
+
     /** Sets the lease (TTL), from 1 s to the servers' {@code max_lease}. A longer lease is refused, never shortened. */
     public LockOptions withLease(Duration lease) {
         return new LockOptions(new Terms(waitMs, Arguments.leaseMs(lease), limit, autoRenew, value, false, maxHoldMs, slots));
@@ -107,7 +115,8 @@ public final class LockOptions {
 
     @Override
     public String toString() {
-        return "LockOptions[wait=" + Duration.ofMillis(waitMs) + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + holders()
+        return "LockOptions[wait=" + (waitMs == Terms.UNLIMITED ? "unlimited" : Duration.ofMillis(waitMs))
+                + ", lease=" + Duration.ofMillis(leaseMs) + ", limit=" + holders()
                 + (slots.isPool() ? ", pool=" + slots.size() + (slots.items().isEmpty() ? " slots" : " items") : "")
                 + (slots.count() == UNSET ? "" : ", count=" + slots.count())
                 + ", autoRenew=" + autoRenew + ", value=" + value.length + " bytes"

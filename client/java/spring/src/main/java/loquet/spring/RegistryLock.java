@@ -20,8 +20,6 @@ import org.springframework.dao.CannotAcquireLockException;
  * make the key look held to the others.
  */
 class RegistryLock implements Lock {
-    private static final long FOREVER = Long.MAX_VALUE;
-
     private final AbstractLoquetLockRegistry registry;
     private final String key;
 
@@ -32,16 +30,16 @@ class RegistryLock implements Lock {
 
     @Override
     public void lock() {
-        acquireUninterruptibly(FOREVER, null);
+        acquireUninterruptibly(Request.FOREVER, null);
     }
 
     public void lock(Duration ttl) {
-        acquireUninterruptibly(FOREVER, requireNonNull(ttl, "ttl"));
+        acquireUninterruptibly(Request.FOREVER, requireNonNull(ttl, "ttl"));
     }
 
     @Override
     public void lockInterruptibly() throws InterruptedException {
-        acquire(FOREVER, null);
+        acquire(Request.FOREVER, null);
     }
 
     @Override

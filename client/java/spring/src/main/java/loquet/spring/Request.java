@@ -23,6 +23,7 @@ import loquet.UnknownOutcomeException;
 final class Request {
     /** The timeout of {@code tryLock()}, which waits only for a server. */
     static final long UNTIMED = -1;
+    static final long FOREVER = Long.MAX_VALUE;
 
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     /** A shorter wait could end before a healthy server has granted a free key, so an attempt without a wait precedes it. */
@@ -39,7 +40,7 @@ final class Request {
     private final Duration ttl;
     private final long startNanos = System.nanoTime();
     private final long timeoutNanos;
-    private long waitMaxNanos = TimeUnit.DAYS.toNanos(1);
+    private long waitMaxNanos = FOREVER;
 
     /** A null {@code ttl} selects the lease of the registry. */
     Request(AbstractLoquetLockRegistry registry, String key, long timeoutNanos, Duration ttl) {
@@ -94,9 +95,7 @@ final class Request {
             boolean waits = left > 0 && !isFirst;
             isFirst = false;
             try {
-                Optional<LoquetLock> grant = waits
-                        ? registry.client.tryLock(key, options.withWait(Duration.ofNanos(Math.min(left, waitMaxNanos))))
-                        : ask(options, left + OVERRUN_NANOS);
+                Optional<LoquetLock> grant = waits ? await(options, Math.min(left, waitMaxNanos)) : ask(options, left + OVERRUN_NANOS);
                 if (grant.isPresent() || nanosLeft() <= 0) {
                     return grant;
                 }
@@ -108,6 +107,15 @@ final class Request {
                 TimeUnit.NANOSECONDS.sleep(Math.min(nanosLeft(), RETRY_NANOS));
             }
         }
+    }
+
+    /** A timeout of more than a day cancels an unlimited wait, since a series of shorter waits would lose its position in the queue. */
+    private Optional<LoquetLock> await(LockOptions options, long nanos) throws InterruptedException {
+        if (nanos <= TimeUnit.DAYS.toNanos(1)) {
+            return registry.client.tryLock(key, options.withWait(Duration.ofNanos(nanos)));
+        }
+        LockOptions unlimited = options.withUnlimitedWait();
+        return timeoutNanos == FOREVER ? registry.client.tryLock(key, unlimited) : ask(unlimited, nanos);
     }
 
     private Optional<LoquetLock> askUntilAnswered(LockOptions options) throws InterruptedException {
@@ -123,7 +131,7 @@ final class Request {
         }
     }
 
-    /** Makes an attempt without a wait. The blocking form could take 5 s. */
+    /** Acquires, but cancels after {@code nanos}. Even without a wait, the blocking form could take 5 s. */
     private Optional<LoquetLock> ask(LockOptions options, long nanos) throws InterruptedException {
         CompletableFuture<Optional<LoquetLock>> attempt = registry.client.tryLockAsync(key, options);
         try {

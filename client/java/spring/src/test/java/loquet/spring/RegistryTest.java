@@ -1,5 +1,6 @@
 package loquet.spring;
 
+import static java.util.concurrent.TimeUnit.DAYS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
@@ -213,6 +214,14 @@ class RegistryTest {
         assertTrue(isLocked());
         lock.unlock();
         assertTrue(loquet.awaitIdle(Duration.ZERO));
+    }
+
+    @Test
+    void anUnlockAfterTheClientWasClosedFreesTheKey() throws Exception {
+        assertTrue(lock.tryLock(2, DAYS));
+        client.close();
+        lock.unlock();
+        assertFalse(isLocked());
     }
 
     @Test

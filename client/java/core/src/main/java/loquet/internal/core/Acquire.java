@@ -16,9 +16,14 @@ import loquet.internal.wire.Text;
  *                             +-----------------+ no effect, or an unknown attempt that the next one can supersede
  * </pre>
  *
+ * <p>An unlimited wait supersedes each attempt halfway through its wait, and so keeps its position (the "campaign until canceled" rule).
+ *
  * <p>Every failure withdraws the request, releases the lock if it was granted, or abandons the claim if it may have been.
  */
 public final class Acquire extends Operation<Lease> {
+    /** The longest wait of one request, in seconds. */
+    private static final double DAY = Protocol.DAY_MS / 1000.0;
+
     /** Whether the wait may end early on servers that know only the A frame. The creator may set it before the start. */
     boolean mayShortenWait;
 
@@ -99,10 +104,15 @@ public final class Acquire extends Operation<Lease> {
     }
 
     private void awaitResponse() {
+        double ends = Math.min(deadline, request.sentAt + DAY); // Below level 4, an unlimited wait ends with its request.
         if (!request.isOpen()) {
             conclude();
-        } else if (scheduler.now < deadline) {
-            await(deadline, this::awaitResponse);
+        } else if (scheduler.now >= continuesAt()) {
+            claim.giveUp(request, Failure.of(Kind.UNKNOWN, "an attempt was superseded to continue the wait"));
+            request.connection.abandon(request); // A grant for it is ignored, because the next attempt replaces that grant.
+            attempt();
+        } else if (scheduler.now < ends) {
+            await(Math.min(ends, continuesAt()), this::awaitResponse);
         } else if (request.connection == null) {
             core.pool.withdraw(request);
             conclude();
@@ -112,6 +122,12 @@ public final class Acquire extends Operation<Lease> {
         } else { // A stall may have used up the deadline. The server still gets its time, so that it is not blamed.
             awaitLateResponse(request.sentRunning + Limits.RESPONSE_MIN);
         }
+    }
+
+    /** Returns when an unlimited wait needs its next attempt. While the request is queued, that is the earliest possible time. */
+    private double continuesAt() {
+        boolean continues = terms.waitMs() > Protocol.DAY_MS && (request.connection == null || request.isAttempt());
+        return continues ? Math.min(request.sentAt, scheduler.now) + DAY / 2 : Limits.NEVER;
     }
 
     /** {@code ends} is by the running clock. */
@@ -273,7 +289,7 @@ public final class Acquire extends Operation<Lease> {
             new Withdrawal(core, request).detach();
         } else {
             core.pool.withdraw(request);
-            Abandon.ifUnknown(core, request);
+            core.releases.abandonIfUnknown(request);
         }
     }
 }

@@ -1,7 +1,6 @@
 package loquet.internal.core;
 
 import java.util.function.Consumer;
-import loquet.internal.wire.Protocol;
 
 /** Acquires a key with a value, however long that takes (the "campaign until canceled" rule). */
 public final class Campaign extends Operation<Lease> {
@@ -16,9 +15,9 @@ public final class Campaign extends Operation<Lease> {
         this.onLoss = onLoss;
     }
 
-    /** Returns the terms of a campaign. Its wait is the longest possible, because a new acquire joins the end of the queue. */
+    /** Returns the terms of a campaign. Its wait is unlimited, because a new acquire joins the end of the queue. */
     public static Terms terms(long leaseMs, long maxHoldMs, byte[] value) {
-        return new Terms(Protocol.DAY_MS, leaseMs, 1, true, value, false, maxHoldMs, Slots.NONE);
+        return new Terms(Terms.UNLIMITED, leaseMs, 1, true, value, false, maxHoldMs, Slots.NONE);
     }
 
     @Override

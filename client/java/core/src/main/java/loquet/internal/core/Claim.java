@@ -8,7 +8,7 @@ import loquet.internal.wire.Text;
  * The attempts of one acquisition of one key (the "claim each acquisition" rule). Its bits are a secret, so it has no text form.
  *
  * <p>An attempt is unknown if it was given up without a definite response. It may then hold the key, until a later attempt supersedes it or
- * an {@link Abandon} ends it.
+ * an abandon ends it.
  */
 final class Claim {
     /** The failure of a request that was not sent because its server cannot end the unknown attempt. */
@@ -18,10 +18,11 @@ final class Claim {
     long low;
     /** The number of the last attempt that may have been sent. Backoff keeps it far below 2^32 in the longest wait. */
     long attempt;
+    /** The cluster instance that received the latest unknown attempt. */
+    long instance;
 
     /** Why the latest unknown attempt was given up, or null if there was none. */
     private Failure unknown;
-    private long instance;
 
     /** Numbers an attempt that is about to be sent. */
     void advance(Secrets secrets) {

@@ -257,6 +257,9 @@ public final class Connection {
             liveness.silentSince = scheduler.running;
             pool.sweepSoon();
         }
+        if (request.op == 'R' || request.isAttempt() && request.waits) {
+            liveness.planEarlyPing();
+        }
         count(request, 1);
         request.sentAt = scheduler.now;
         request.sentRunning = scheduler.running;
@@ -285,6 +288,11 @@ public final class Connection {
         if (retired) {
             retire();
         }
+    }
+
+    /** Lets the pending releases notice that the server is in doubt. */
+    void wakeReleases() {
+        pending.snapshot().stream().filter(request -> request.op == 'R').forEach(request -> request.operation.wake());
     }
 
     private void forget(Request request) {

@@ -42,8 +42,6 @@ public final class Core {
     final Set<Operation<?>> operations = new LinkedHashSet<>();
     /** The monitored leases, by key. */
     final Map<String, Set<Lease>> leases = new HashMap<>();
-    /** The pending abandons, oldest first. */
-    final Set<Abandon> abandons = new LinkedHashSet<>();
     final Set<Connection> changed = new LinkedHashSet<>();
     final ArrayDeque<Endpoint> lookups = new ArrayDeque<>();
     /** Whether the client accepts no more calls. The pending releases continue until the pool is closed too. */
@@ -137,7 +135,7 @@ public final class Core {
     void abort(String why) {
         beginClosing(why);
         pool.close();
-        List.copyOf(abandons).forEach(Abandon::abandon);
+        releases.dropAbandons();
         operations.stream().filter(Close.class::isInstance).toList().forEach(close -> close.succeed(null));
     }
 

@@ -5,7 +5,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Moves waiting claims away from a server that is frozen or has no leader (the "ping while you wait" rule).
+ * Moves waiting claims away from a server that is frozen or has no leader (the "ping while you wait" rule). A release moves by itself
+ * when the early ping is overdue.
  *
  * <pre>
  * waiting --late pong, or not ready--&gt; in doubt --another connection is ready--&gt; closed, and its acquires make their next attempts
@@ -33,9 +34,23 @@ final class Doubts {
         return !doubted.isEmpty() && alternatives().isEmpty();
     }
 
-    /** Pings a connection with waiting claims, or starts to doubt it. Returns the longest time until the next call. */
+    /** Pings a connection with waiting claims or releases, or starts to doubt it. Returns the longest time until the next call. */
     double check(Connection connection) {
-        if (connection.waitingClaims == 0 || connection.isClosed()) {
+        return connection.isClosed() ? Limits.NEVER : Math.min(checkEarly(connection), checkClaims(connection));
+    }
+
+    private double checkEarly(Connection connection) {
+        double untilPing = connection.liveness.pingEarly();
+        double untilDoubt = connection.liveness.untilEarlyDoubt();
+        if (untilDoubt > Limits.EPSILON) {
+            return Math.min(untilPing, untilDoubt);
+        }
+        connection.wakeReleases();
+        return Limits.NEVER;
+    }
+
+    private double checkClaims(Connection connection) {
+        if (connection.waitingClaims == 0) {
             return Limits.NEVER;
         }
         double untilPing = connection.liveness.keepAlive();

@@ -24,9 +24,9 @@ public final class Limits {
     static final double AFTERMATH = 0.25;
     /** How long closing the client waits for pending releases, cancels and abandons. */
     public static final double CLOSE = 2;
-    /** How long a release is repeated beyond its lease, which does not run while a cluster has no leader. */
+    /** How long a release or abandon is repeated beyond its lease, which does not run while a cluster has no leader. */
     static final double OUTAGE = 3600;
-    /** The most background releases in flight to one cluster instance. */
+    /** The most background releases in flight to one cluster instance, and likewise the most abandons. */
     static final int RELEASES = 128;
     /** The interval at which the core for releases after closing checks whether it is still needed. */
     static final double LINGER = 1;
@@ -60,6 +60,10 @@ public final class Limits {
     /** Such a connection is in doubt if a pong is this late, or the server is not ready for this long. Slow links get more time. */
     static final double DOUBT_AFTER = 1;
     static final int DOUBT_ROUND_TRIPS = 4;
+    /** A server is pinged if it stays silent for this long after a waiting claim or a release. It is at least SWEEP, to need no timer. */
+    static final double EARLY_PING = 0.25;
+    /** Replaces DOUBT_AFTER for that ping, because a busy key pauses until the request has moved. */
+    static final double EARLY_DOUBT = 0.5;
     /** The most pending abandons, which pile up in an outage. Beyond it, the oldest is dropped, and its grant ends with its lease. */
     static final int ABANDONS = 4096;
     /** If servers report different cluster instances, each has this long to respond to a ping. */

@@ -4,6 +4,8 @@ import loquet.internal.wire.Frame;
 
 /** Pings the server of one connection, and tracks how long it has been silent. Times are by the running clock unless noted. */
 final class Liveness {
+    private static final Frame PING = Frame.of('P', "", 1);
+
     /** In real time. */
     double receivedAt = Limits.LONG_AGO;
     /** In real time, because the server counts a stall of this process as silence. */
@@ -21,6 +23,9 @@ final class Liveness {
     /** When the oldest unanswered ping was sent. */
     private double pingedAt = Limits.NEVER;
     private double probeRoundTrip;
+    /** When the early ping is due, unless data arrives first, and whether that time has been handled. */
+    private double earlyPingAt = Limits.NEVER;
+    private boolean pingedEarly;
 
     Liveness(Core core, Connection connection) {
         this.connection = connection;
@@ -45,6 +50,31 @@ final class Liveness {
         }
         silentSince = scheduler.running;
         receivedAt = scheduler.now;
+        earlyPingAt = Limits.NEVER;
+        pingedEarly = false;
+    }
+
+    /** Records that a waiting claim or a release was written. Further ones do not postpone the early ping. */
+    void planEarlyPing() {
+        earlyPingAt = Math.min(earlyPingAt, scheduler.running + Limits.EARLY_PING);
+    }
+
+    /** Sends the early ping if it is due. Returns the time until then, or infinity. */
+    double pingEarly() {
+        if (!pingedEarly && earlyPingAt - scheduler.running <= Limits.EPSILON) {
+            pingedEarly = true;
+            if (pool.servers.hasSeveral()) {
+                ping();
+            } else if (!isPinging()) {
+                connection.write(PING); // With nowhere else to go, this ping starts no timeout.
+            }
+        }
+        return pingedEarly ? Limits.NEVER : earlyPingAt - scheduler.running;
+    }
+
+    /** Returns the time until the early ping is overdue. It is negative from then on, and infinite if there is no other server. */
+    double untilEarlyDoubt() {
+        return pingedEarly && pool.servers.hasSeveral() ? pongDueAt(Limits.EARLY_DOUBT) - scheduler.running : Limits.NEVER;
     }
 
     boolean isPinging() {
@@ -76,8 +106,11 @@ final class Liveness {
 
     /** Returns the time until the connection is in doubt, unless the server recovers. It is negative from then on. */
     double untilDoubt() {
-        double patience = Math.max(Limits.DOUBT_AFTER, Limits.DOUBT_ROUND_TRIPS * probeRoundTrip);
-        return Math.min(pingedAt + patience, unreadySince + Limits.DOUBT_AFTER) - scheduler.running;
+        return Math.min(untilEarlyDoubt(), Math.min(pongDueAt(Limits.DOUBT_AFTER), unreadySince + Limits.DOUBT_AFTER) - scheduler.running);
+    }
+
+    private double pongDueAt(double patience) {
+        return pingedAt + Math.max(patience, Limits.DOUBT_ROUND_TRIPS * probeRoundTrip);
     }
 
     private double untilKeepAlive() {
@@ -88,7 +121,7 @@ final class Liveness {
 
     private void writePing() {
         pingedAt = Math.min(pingedAt, scheduler.running);
-        connection.write(Frame.of('P', "", 1));
+        connection.write(PING);
         pool.sweepSoon();
     }
 }

@@ -4,35 +4,74 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
 
 /**
- * The releases that no caller waits for (the "release in the background" rule).
+ * The releases that no caller waits for, and the abandons (the "finish a release" and "abandon what stays unknown" rules).
  *
  * <p>Each is repeated until a server of its cluster instance responds, or until it is too old to matter. Only a few are in flight, so a
  * backlog neither floods a returning server nor delays renewals. Each instance has its own lane, so that the releases for an instance that
- * is gone do not hold up the others.
+ * is gone do not hold up the others. Its abandons have a second lane, because they also need a server that supports claims.
  */
 final class Releases {
+    private record Route(long instance, boolean isAbandon) {
+        static Route of(Grant grant) {
+            return new Route(grant.instance(), grant.claim() != null);
+        }
+    }
+
+    /** The pending abandons, oldest first. */
+    final Set<Grant> abandons = new LinkedHashSet<>();
+
     private final Core core;
-    private final Map<Long, Lane> lanes = new HashMap<>();
+    private final Map<Route, Lane> lanes = new HashMap<>();
 
     Releases(Core core) {
         this.core = core;
     }
 
     void add(Grant grant) {
-        Lane lane = lanes.get(grant.instance());
+        Route route = Route.of(grant);
+        Lane lane = lanes.get(route);
         if (lane == null) {
-            lane = new Lane(grant.instance());
-            lanes.put(grant.instance(), lane);
+            lane = new Lane(route);
+            lanes.put(route, lane);
             lane.detach();
         }
         lane.waiting.add(grant);
         lane.wake();
+    }
+
+    /** Starts an abandon if the claim of this acquire has an unknown attempt. Nobody may be waiting for the acquire's response. */
+    void abandonIfUnknown(Request last) {
+        if (last.failure != null) {
+            last.claim.giveUp(last, last.failure);
+        }
+        if (!last.claim.isUnknown() || core.pool.isClosed()) {
+            return;
+        }
+        if (abandons.size() >= Limits.ABANDONS) {
+            Grant oldest = abandons.iterator().next();
+            abandons.remove(oldest);
+            lanes.get(Route.of(oldest)).waiting.remove(oldest);
+        }
+        Grant grant = Grant.unseen(last, core.scheduler.now);
+        abandons.add(grant);
+        add(grant);
+    }
+
+    /** Ends the abandons of a closed core. Unlike its releases, they are neither reported nor passed on. */
+    void dropAbandons() {
+        abandons.clear();
+        for (Route route : List.copyOf(lanes.keySet())) {
+            if (route.isAbandon()) {
+                lanes.remove(route).abandon();
+            }
+        }
     }
 
     boolean isEmpty() {
@@ -41,7 +80,7 @@ final class Releases {
 
     /** Returns whether a release has yet to end. One that has to queue counts as ended, since it is not worth waiting for. */
     boolean isSending(Grant grant) {
-        Lane lane = lanes.get(grant.instance());
+        Lane lane = lanes.get(Route.of(grant));
         return lane != null && (lane.sending.contains(grant) || lane.waiting.size() <= Limits.RELEASES && lane.waiting.contains(grant));
     }
 
@@ -60,21 +99,22 @@ final class Releases {
             grants.addAll(lane.sending);
             grants.addAll(lane.waiting);
         }
+        grants.removeIf(grant -> grant.claim() != null);
         return grants;
     }
 
     private final class Lane extends Operation<Void> {
-        private final long instance;
+        private final Route route;
         private final PriorityQueue<Grant> waiting = new PriorityQueue<>(Comparator.comparingDouble(Grant::goneAt));
         private final Set<Grant> sending = new HashSet<>();
         private final Backoff backoff = new Backoff();
         private double pausedUntil = Limits.LONG_AGO;
-        /** Whether the last attempt found only servers of another instance. */
+        /** Whether the last attempt found only servers of another instance, or of too low a level for an abandon. */
         private boolean outOfReach;
 
-        Lane(long instance) {
+        Lane(Route route) {
             super(Releases.this.core, null);
-            this.instance = instance;
+            this.route = route;
         }
 
         @Override
@@ -93,15 +133,19 @@ final class Releases {
             }
             while (scheduler.now >= pausedUntil && sending.size() < Limits.RELEASES && !waiting.isEmpty()) {
                 Grant grant = waiting.poll();
-                if (scheduler.now < grant.goneAt() && sending.add(grant)) {
-                    IdempotentCall call = new IdempotentCall(core, 'R', grant.token(), grant.key(), Limits.REQUEST_TIMEOUT);
+                if (scheduler.now >= grant.goneAt()) {
+                    abandons.remove(grant);
+                } else if (sending.add(grant)) {
+                    char op = route.isAbandon() ? 'Z' : 'R';
+                    IdempotentCall call = new IdempotentCall(core, op, grant.token(), grant.key(), Limits.REQUEST_TIMEOUT);
                     call.retry = Request.Retry.ENDLESS;
-                    call.instance = instance;
+                    call.instance = route.instance();
+                    call.claim = grant.claim();
                     call.start(() -> conclude(grant, call));
                 }
             }
             if (waiting.isEmpty() && sending.isEmpty()) {
-                lanes.remove(instance);
+                lanes.remove(route);
                 succeed(null);
             } else {
                 await(scheduler.now < pausedUntil ? pausedUntil : Limits.NEVER, this::send);
@@ -110,10 +154,11 @@ final class Releases {
 
         private void conclude(Grant grant, IdempotentCall call) {
             sending.remove(grant);
-            outOfReach = call.request.failure == Failure.OTHER_INSTANCE;
+            outOfReach = call.request.failure == Failure.OTHER_INSTANCE || call.request.failure == Claim.OUT_OF_REACH;
             if (call.isSettled()) {
+                abandons.remove(grant);
                 backoff.reset();
-            } else {
+            } else if (!route.isAbandon() || abandons.contains(grant)) {
                 waiting.add(grant);
                 if (scheduler.now >= pausedUntil) { // Attempts that fail together increase the backoff only once.
                     pausedUntil = scheduler.now + backoff.next(core.random);

@@ -166,7 +166,8 @@ final class Request {
 
     Frame frame() {
         // Send only the part of the wait that is left (the "recompute the wait" rule).
-        long waitMs = waits ? Math.max(1, (long) Math.ceil((deadline - sentAt) * 1000 - 0.001)) : 0;
+        long leftMs = (long) Math.ceil((deadline - sentAt) * 1000 - 0.001);
+        long waitMs = waits ? Math.max(1, Math.min(leftMs, Protocol.DAY_MS)) : 0;
         return switch (op) {
             case 'A' -> Frame.of(op, key, (Math.min(waitMs, Protocol.BASIC_MAX_MS) + 999) / 1000, leaseMs / 1000, number);
             case 'S', 'V' -> Frame.of(op, key, waitMs, leaseMs, limit, number).with("", value);

@@ -36,6 +36,10 @@ final class Servers {
         return rotation.get(0);
     }
 
+    boolean hasSeveral() {
+        return rotation.size() > 1;
+    }
+
     void prefer(Server server) {
         Collections.rotate(rotation, -Math.max(rotation.indexOf(server), 0));
     }

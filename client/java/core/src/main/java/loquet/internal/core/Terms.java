@@ -3,6 +3,7 @@ package loquet.internal.core;
 /**
  * The validated options of an acquire. Nobody may change {@code value}.
  *
+ * @param waitMs at most a day, or {@link #UNLIMITED}
  * @param renews whether the lock is renewed automatically
  * @param namesHolder whether to query the holder for the message if the key is held
  * @param maxHoldMs the maximum hold time, or 0 for none
@@ -10,6 +11,9 @@ package loquet.internal.core;
  */
 public record Terms(long waitMs, long leaseMs, int limit, boolean renews, byte[] value, boolean namesHolder, long maxHoldMs,
         Slots slots) {
+    /** A wait that ends only below feature level 4, after the longest wait of one request. */
+    public static final long UNLIMITED = Long.MAX_VALUE;
+
     /** Returns the terms for one key of a set, which must stay held while the others are acquired. */
     Terms forMember(long leftMs) {
         return new Terms(leftMs, leaseMs, limit, true, value, namesHolder, 0, slots);

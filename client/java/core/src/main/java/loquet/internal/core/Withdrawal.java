@@ -40,7 +40,7 @@ final class Withdrawal extends Operation<Void> {
             stopWaiting();
         }
         if (!request.isGranted()) {
-            Abandon.ifUnknown(core, request);
+            core.releases.abandonIfUnknown(request);
         }
         succeed(null);
     }

@@ -20,6 +20,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the timing and the bounds of claims with a fake clock. */
 class ClaimTest {
+    private static final double HALF_DAY = 43_200;
+
     private final Scene scene = new Scene(2);
     private final Core core = scene.core;
 
@@ -98,14 +100,16 @@ class ClaimTest {
         takeSuccessor(second);
     }
 
-    @Test
-    void aWaitLeavesAFrozenServerAfterExactlyTwoSeconds() {
+    @ParameterizedTest
+    @CsvSource({"0, 0.75", "0.25, 2"})
+    void aWaitLeavesAFrozenServerSoonerUntilItsFirstPingIsAnswered(double healthy, double seconds) {
         scene.hold(30_000, false);
         scene.pass(0.1);
         acquire(60_000);
         Sent first = scene.take('Q');
+        scene.pass(healthy);
         scene.frozen.add(first.connection().endpoint());
-        scene.pass(1.99);
+        scene.pass(seconds - 0.01);
         assertEquals("", scene.ops());
         scene.pass(0.02);
         assertNotEquals(first.connection().endpoint(), takeSuccessor(first).connection().endpoint());
@@ -116,11 +120,21 @@ class ClaimTest {
     void newWaitsDoNotHideAFrozenServer() {
         acquire(60_000);
         scene.frozen.add(scene.take('Q').connection().endpoint());
-        scene.pass(0.9);
+        scene.pass(0.2);
         acquire(60_000);
         scene.take('Q');
-        scene.pass(1.11);
+        scene.pass(0.56);
         assertEquals("QQ", scene.ops());
+    }
+
+    @Test
+    void anUnansweredEarlyPingFailsNothingOnTheOnlyServer() {
+        Scene alone = new Scene();
+        alone.start(alone.hold(30_000, false).release());
+        Sent release = alone.take('R');
+        alone.frozen.add(release.connection().endpoint());
+        alone.pass(2.5);
+        assertFalse(release.connection().isClosed());
     }
 
     @Test
@@ -129,7 +143,7 @@ class ClaimTest {
         Sent first = scene.take('Q');
         scene.frozen.addAll(core.config.endpoints());
         scene.pass(4.5);
-        assertEquals(List.of(101L, 102L, 103L, 104L), scene.pings.stream().map(Math::round).toList());
+        assertEquals(List.of(100.25, 101.25, 102.25, 103.25, 104.25), scene.pings);
         scene.grant(first);
         assertNull(acquire.failure());
         scene.pass(30);
@@ -147,7 +161,9 @@ class ClaimTest {
         cut(first);
         assertEquals(Kind.UNKNOWN, acquire.failure().kind());
         assertFalse(acquire.failure().text().contains("abandoning"));
-        scene.pass(31.1);
+        scene.pass(30 + Limits.OUTAGE);
+        assertEquals(1, core.releases.abandons.size());
+        scene.pass(5);
         assertEquals("", scene.ops());
         assertTrue(core.operations.isEmpty());
     }
@@ -171,7 +187,8 @@ class ClaimTest {
         }
         scene.frozen.addAll(core.config.endpoints());
         cut(scene.take('Q'));
-        assertEquals(Limits.ABANDONS, core.abandons.size());
+        assertEquals(Limits.ABANDONS, core.releases.abandons.size());
+        assertEquals(Limits.RELEASES, core.pool.queue.snapshot().size());
         Close close = scene.start(new Close(core));
         scene.pass(Limits.CLOSE + 0.01);
         assertTrue(close.isDone() && core.operations.isEmpty());
@@ -192,6 +209,44 @@ class ClaimTest {
         scene.respond(abandon, 'Z');
         scene.pass(0.01);
         assertTrue(close.isDone());
+    }
+
+    /** Lets half a day pass, and returns the attempt that then continues the wait. */
+    private Sent takeContinuation(Sent earlier) {
+        scene.pass(HALF_DAY - 1);
+        assertEquals("", scene.ops());
+        scene.pass(1);
+        Sent next = takeSuccessor(earlier);
+        assertEquals(Protocol.DAY_MS, next.frame().field(0));
+        assertFalse(earlier.connection().isClosed());
+        return next;
+    }
+
+    @Test
+    void anUnlimitedWaitKeepsItsClaimAndIgnoresAGrantThatCrossesTheNextAttempt() {
+        Acquire acquire = acquire(Terms.UNLIMITED);
+        Sent attempt = scene.take('Q');
+        for (int i = 0; i < 5; i++) {
+            Sent next = takeContinuation(attempt);
+            scene.refuse(attempt, Protocol.F_SUPERSEDED);
+            attempt = next;
+        }
+        Sent last = takeContinuation(attempt);
+        scene.grant(attempt);
+        assertFalse(acquire.isDone());
+        scene.grant(last);
+        assertEquals(2, acquire.result().token());
+        assertEquals("", scene.ops());
+        assertEquals(List.of(), scene.warnings);
+    }
+
+    @Test
+    void aCampaignThatIsCanceledAfterAContinuationIsAbandoned() {
+        Campaign campaign = scene.start(new Campaign(core, "job", Campaign.terms(30_000, 0, new byte[0]), scene.losses::add));
+        Sent second = takeContinuation(scene.take('Q'));
+        scene.run(campaign::abandon);
+        scene.respond(scene.take('C'), 'T');
+        assertEquals(attemptOf(second), attemptOf(scene.take('Z')));
     }
 
     @ParameterizedTest

@@ -1,7 +1,9 @@
 package loquet.internal.io;
 
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Phaser;
 import org.junit.jupiter.api.Test;
 
@@ -15,6 +17,18 @@ class WorkersTest {
         }
         assertTrue(workers.startQueued());
         all.awaitAdvanceInterruptibly(0);
+        workers.close();
+    }
+
+    @Test
+    void aWorkerDoesNotInheritTheContextOfTheCallThatStartsIt() throws Exception {
+        InheritableThreadLocal<String> trace = new InheritableThreadLocal<>();
+        trace.set("request");
+        Workers workers = new Workers(getClass().getClassLoader());
+        FutureTask<String> inherited = new FutureTask<>(trace::get);
+        workers.add(inherited);
+        workers.startQueued();
+        assertNull(inherited.get());
         workers.close();
     }
 }
