@@ -3,6 +3,7 @@ package loquet.shedlock;
 import static java.util.Objects.requireNonNull;
 
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +16,7 @@ import loquet.LockOptions;
 import loquet.LoquetClient;
 import loquet.LoquetException;
 import loquet.LoquetLock;
+import loquet.UnavailableException;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -34,6 +36,8 @@ public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable
     private static final Duration RETRY = Duration.ofMillis(250);
     /** Instances that wait for the same run reach a returning server within this time, so lockAtLeastFor must cover it. */
     private static final Duration RECONNECT_SPREAD = Duration.ofSeconds(2);
+    /** A grant within this time is never too late, or a job with a very short lockAtLeastFor could not run on healthy servers. */
+    private static final Duration PROMPT = Duration.ofSeconds(1);
     private static final Duration CLOSE = Duration.ofSeconds(2);
 
     private final LoquetClient client;
@@ -52,7 +56,7 @@ public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable
         this(client, prefix, DEFAULT_OUTAGE_WAIT);
     }
 
-    /** Also sets how long a job that falls due in an outage waits for a server. Zero makes one attempt. */
+    /** Also sets how long a job that falls due in an outage waits for a server, within its lockAtLeastFor. Zero makes one attempt. */
     public LoquetLockProvider(LoquetClient client, String prefix, Duration outageWait) {
         if (outageWait.isNegative()) {
             throw new IllegalArgumentException("the outage wait must not be negative, but is " + outageWait);
@@ -86,7 +90,8 @@ public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable
     }
 
     /**
-     * Returns nothing only if the key is held, and never waits for its holder. In an outage, it waits for a server.
+     * Returns nothing only if the key is held, and never waits for its holder. In an outage, it waits for a server, but not beyond
+     * {@code lockAtLeastFor}: by then another instance may have run the job and freed the key.
      *
      * @throws LockException after any other failure, such as an outage that outlasts the wait. Its cause is a {@link LoquetException}, or
      *     an {@link InterruptedException}, in which case the thread stays interrupted
@@ -94,12 +99,13 @@ public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
         Deadline due = Deadline.after(Duration.ZERO);
+        Deadline waitEnds = due.plus(Deadline.shorter(outageWait, safeDelay(configuration)));
         try {
             while (true) {
                 try {
                     return attempt(configuration, due);
                 } catch (LoquetException e) {
-                    Duration left = due.plus(outageWait).left();
+                    Duration left = waitEnds.left();
                     if (!Keeper.isOutage(e) || left.isZero()) {
                         throw JobLock.failure("acquire", configuration, e);
                     }
@@ -136,6 +142,12 @@ public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable
         }
     }
 
+    /** Returns how late a job may start without repeating the run of another instance, which may have begun a little earlier. */
+    private static Duration safeDelay(LockConfiguration configuration) {
+        Duration least = configuration.getLockAtLeastFor();
+        return least.isZero() ? ChronoUnit.FOREVER.getDuration() : least.minus(least.dividedBy(10));
+    }
+
     private Optional<SimpleLock> attempt(LockConfiguration configuration, Deadline due) throws InterruptedException {
         String key = prefix + configuration.getName();
         Duration wanted = Deadline.longer(configuration.getLockAtMostFor(), Leases.SHORTEST);
@@ -163,6 +175,11 @@ public class LoquetLockProvider implements ExtensibleLockProvider, AutoCloseable
     }
 
     private SimpleLock startJob(LoquetLock lock, Duration lease, LockConfiguration configuration, Deadline due) {
+        if (due.plus(Deadline.longer(safeDelay(configuration), PROMPT)).hasPassed()) {
+            lock.releaseAsync();
+            throw new UnavailableException("no server granted it in time for its lockAtLeastFor, so another instance may have run the job",
+                    lock.key());
+        }
         limit.warnOnceIfExceededBy(configuration);
         Duration least = configuration.getLockAtLeastFor();
         Deadline atLeast = due.plus(least).orLater(Deadline.after(Deadline.shorter(least, RECONNECT_SPREAD)));

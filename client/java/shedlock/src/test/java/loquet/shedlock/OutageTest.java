@@ -8,6 +8,7 @@ import static loquet.Support.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -17,9 +18,11 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import loquet.Event;
+import loquet.LoquetClient;
 import loquet.testing.FakeServer;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
+import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -40,6 +43,25 @@ class OutageTest {
         test.server.setAvailable(true);
         lock.get().unlock();
         test.assertLease(ofSeconds(30), ofSeconds(59));
+    }
+
+    @Test
+    void aJobWaitsNoLongerThanItsLockAtLeastFor() {
+        test.server.setAvailable(false);
+        assertTimeout(ofSeconds(10), () -> assertThrows(LockException.class, () -> test.lock(ofMinutes(5), Duration.ofMillis(300))));
+    }
+
+    @Test
+    void aGrantAfterLockAtLeastForIsReleasedAndTheRunIsSkipped() throws Exception {
+        // The hook runs before the provider gets the grant.
+        try (LoquetClient slow = test.server.builder().onEvent(event -> {
+            if (event.kind() == Event.Kind.ACQUIRED) {
+                Deadline.after(ofSeconds(1)).await(new CompletableFuture<>());
+            }
+        }).build()) {
+            assertThrows(LockException.class, () -> new LoquetLockProvider(slow).lock(Fixture.job(ofMinutes(5), ofSeconds(1))));
+            eventually("the release", () -> !test.isLocked());
+        }
     }
 
     @Test

@@ -135,7 +135,8 @@ class ProviderTest {
         SimpleLock extended = lock.extend(ofMinutes(10), ZERO).orElseThrow();
         assertLease(ofMinutes(9), ofMinutes(10));
         client.close();
-        extended.unlock(); // An unlock that fails does not throw.
+        extended.unlock();
+        assertFalse(isLocked());
     }
 
     @Test

@@ -48,7 +48,7 @@ public record LoquetProperties(
      *
      * @param enabled Whether to configure a LockProvider if ShedLock is present.
      * @param prefix Text that precedes a lock's name in its key.
-     * @param outageWait How long a job that is due waits for a server. Zero makes one attempt.
+     * @param outageWait How long a job that is due waits for a server, within its lockAtLeastFor. Zero makes one attempt.
      */
     public record Shedlock(
             @DefaultValue("true") boolean enabled,
