@@ -327,8 +327,8 @@ export class Client {
   /** Resolves when a ready server has responded. */
   ping(): Promise<void>;
   /**
-   * Aborts pending acquires and observers, and waits up to 2 s for pending releases. Release locks first: those still
-   * held are reported as lost, and the servers keep them until their leases expire.
+   * Aborts pending acquires and observers, and waits up to 2 s for pending releases. Locks that are still held are
+   * reported as lost, but not released. Their own release still works, and frees the key.
    */
   close(): Promise<void>;
   /** Returns the configuration, without credentials. */

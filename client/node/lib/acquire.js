@@ -3,10 +3,11 @@
 //
 // A call makes one attempt at a time. At feature level 4 its attempts share a claim, so a waiting call can supersede one
 // whose outcome is unknown. From then on the call ends granted or unknown, and in the second case abandons the claim.
+// A campaign also supersedes an attempt that has used half of its wait, and so never leaves the queue.
 'use strict';
 
 const { randomBytes } = require('./builtins').builtins().crypto;
-const { abandon, anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent');
+const { anyAborted, sendIdempotent, errorOf, renew, retryPolicy } = require('./idempotent');
 const { BusyError, UnknownError } = require('./errors');
 const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
@@ -24,6 +25,8 @@ const newOwner = () => ++lastOwner;
 
 class Acquisition {
   /** @type {Connection | undefined} the connection used by the last attempt */ connection;
+  /** Whether the call outlasts its wait, as long as it has a claim. Each attempt then gets the full wait. */
+  isEndless = false;
   /** @type {Request | undefined} the last attempt */ #request;
   #stalledBefore = stalledTime();
   #startedAt = now();
@@ -55,7 +58,7 @@ class Acquisition {
   run() {
     const { wait } = this.#params;
     const { simulation } = this.#pool;
-    if (!simulation || wait === 0) return this.#acquire();
+    if (!simulation || wait === 0 || this.isEndless) return this.#acquire();
     const cancel = simulation.afterFakeTime(() => this.expire(), wait);
     return this.#acquire().finally(cancel);
   }
@@ -144,7 +147,8 @@ class Acquisition {
 
   /** @param {import('./claim').Claim} claim */
   #abandonInBackground(claim) {
-    this.#pool.track(abandon(this.#pool, claim, { key: this.#params.key, lease: this.#firstLease, newOwner }));
+    const pool = this.#pool;
+    pool.track(pool.releases.abandon(claim, { key: this.#params.key, lease: this.#firstLease, owner: newOwner() }));
   }
 
   /** @param {bigint} token */
@@ -172,6 +176,7 @@ class Acquisition {
       for (;;) {
         const owner = newOwner();
         const request = this.#submit(owner);
+        if (this.isEndless && await this.#giveUpHalfway(request)) continue;
         await request.until(this.#deadline, this.#signals);
         this.connection = request.connection;
         const outcome = request.outcome ?? await this.#cancel(request, owner);
@@ -205,6 +210,7 @@ class Acquisition {
     const { key, wait, limit, value, slots, count } = this.#params;
     const lease = this.#firstLease;
     const sendsList = this.#sendsList;
+    if (this.isEndless) this.#deadline = now() + wait;
     const request = new Request(
       // Send only the part of the wait that is left at send time (the "recompute the wait" rule).
       (time, level) => acquireFrame(key, owner,
@@ -214,6 +220,25 @@ class Acquisition {
     this.#request = request;
     this.#pool.submit(request);
     return request;
+  }
+
+  /**
+   * Gives up an attempt that has no outcome after half of its wait, and returns whether it did. The next attempt takes
+   * over its position, or replaces its grant (the "campaign until canceled" rule).
+   * @param {Request} request
+   */
+  async #giveUpHalfway(request) {
+    await request.until(this.#deadline - this.#params.wait / 2, this.#signals);
+    const { outcome, connection, claim } = request;
+    if (outcome || anyAborted(this.#signals)) return false;
+    if (!connection) {
+      this.#pool.withdraw(request);
+      return true;
+    }
+    if (!claim || !request.isAttempt) return false;
+    claim.unknown = failures.timedOut(connection.label);
+    connection.abandon(request);
+    return true;
   }
 
   /**

@@ -82,7 +82,8 @@ class Client {
     checked(key, () => args.checkOptions(options, ['lease', 'maxHold']));
     const { lease } = checked(key, () => args.checkParams(key, options));
     const { maxHold } = options;
-    return new Election(this.#pool, key, (campaign) => this.#acquire(key, { ...campaign, lease, maxHold }, false));
+    return new Election(this.#pool, key, (campaign) => (
+      this.#acquire(key, { ...campaign, lease, maxHold }, false, (acquisition) => (acquisition.isEndless = true))));
   }
 
   /**
@@ -175,6 +176,7 @@ class Client {
   async release(key, given) {
     checked(key, () => args.checkKey(key));
     const token = checked(key, () => args.checkToken(given));
+    if (this.#pool.isClosed) throw errorOf(key, 'released', { failure: CLOSED });
     // The grant is unknown, so assume that it came from the cluster instance that this client has seen last.
     const result = await this.#pool.releases.release({ key, token, lease: 0, grantedBy: this.#pool.lastReady });
     if (result.failure) throw errorOf(key, 'released', result);

@@ -63,6 +63,8 @@ class Connection {
   receivedAt = 0;
   writtenAt = 0;
   level = 0;
+  /** The running time at which the early ping is due. Any input makes it Infinity. */
+  earlyPingAt = Infinity;
 
   #pending = new PendingRequests();
   /** @type {Map<bigint | undefined, Request>} the live watches, by ID */ #watches = new Map();
@@ -70,8 +72,8 @@ class Connection {
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#watchOpening()));
   #claims = new ClaimSource();
-  /** How long a ping may be unanswered before a waiting claim is in doubt. */
-  #pongTimeout = limits.DOUBT_MS;
+  /** On a slow link, a ping may be unanswered for this long before the server is in doubt. */
+  #pongAllowance = 0;
   /** The running time since which the server has reported that it is not ready. */
   #notReadySince = Infinity;
   /** @type {wire.Frame | undefined} the unanswered request that asks why the server is not ready */ #reasonQuery;
@@ -146,7 +148,17 @@ class Connection {
 
   /** The running time at which a waiting claim should look for another connection. */
   get doubtfulAt() {
-    return Math.min((this.#pingedAt ?? Infinity) + this.#pongTimeout, this.#notReadySince + limits.DOUBT_MS);
+    return Math.min(this.earlyDoubtAt, this.#pongDueAt(limits.DOUBT_MS), this.#notReadySince + limits.DOUBT_MS);
+  }
+
+  /** The running time at which the early ping, or an earlier one that is unanswered, puts the server in doubt. */
+  get earlyDoubtAt() {
+    return Math.max(this.earlyPingAt, this.#pongDueAt(limits.EARLY_DOUBT_MS));
+  }
+
+  /** @param {number} timeout */
+  #pongDueAt(timeout) {
+    return (this.#pingedAt ?? Infinity) + Math.max(timeout, this.#pongAllowance);
   }
 
   get isVerifying() {
@@ -197,6 +209,7 @@ class Connection {
     }
     if (request.isAttempt) this.#startAttempt(request, time);
     if (request.isAttempt || frame.op === 'Z') request.claim?.fillIn(frame);
+    if (frame.op === 'R' || (request.isAttempt && request.kind === 'wait')) this.#startEarlyCheck(request);
     this.writtenAt = time;
     if (!this.#isBusy) this.#quietSince = request.sentAtRunning;
     if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
@@ -227,7 +240,14 @@ class Connection {
     request.claim ??= new Claim(this.#claims.draw(), this);
     request.claim.attempt++;
     request.claim.connection = this;
-    if (request.kind === 'wait') this.#pool.monitor.onWait(time);
+    if (request.kind === 'wait') this.#pool.monitor.checkBy(time + limits.WAIT_PING_MS);
+  }
+
+  /** @param {Request} request With only one server, an early doubt could only do harm. */
+  #startEarlyCheck({ sentAt, sentAtRunning }) {
+    if (this.#pool.servers.count === 1) return;
+    this.earlyPingAt = Math.min(this.earlyPingAt, sentAtRunning + limits.EARLY_PING_MS);
+    this.#pool.monitor.checkBy(sentAt + limits.EARLY_PING_MS);
   }
 
   flush() {
@@ -346,6 +366,7 @@ class Connection {
     this.#quietSince = runningTime(this.receivedAt);
     if (this.#pingedAt !== undefined) this.roundTrip = Math.min(this.roundTrip, this.#quietSince - this.#pingedAt);
     this.#pingedAt = undefined;
+    this.earlyPingAt = Infinity;
     let at = 0;
     while (this.state !== 'closed') {
       const next = wire.decode(bytes, at);
@@ -429,7 +450,7 @@ class Connection {
     this.#endAttempt();
     this.state = 'open';
     this.established = true;
-    this.#pongTimeout = Math.max(limits.DOUBT_MS, limits.DOUBT_TRIPS * this.roundTrip);
+    this.#pongAllowance = limits.DOUBT_TRIPS * this.roundTrip;
     this.#alarm.set(now() + limits.PING_AFTER_MS);
     if (this.hasInfo && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
   }

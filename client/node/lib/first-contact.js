@@ -24,6 +24,7 @@ class FirstContact {
   }
 
   cancel() {
+    this.#isSettled = true;
     this.#alarm.clear();
   }
 

@@ -1,10 +1,10 @@
 // Idempotent requests, which are safe to resend: releases, renewals, abandons, queries and checks.
 'use strict';
 
-const { UnavailableError, UnknownError } = require('./errors');
+const { UnknownError } = require('./errors');
 const failures = require('./failures');
 const { checkInstances } = require('./instance-conflict');
-const { ABANDONS_MAX, CLOSE_MS, RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
+const { RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
 const { Request } = require('./request');
 const { now, runningTime } = require('./time');
 const { renewFrame } = require('./wire');
@@ -213,28 +213,4 @@ function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain })
   return new Type(`'${key}' was not ${done}: ${text}`, { key, cause });
 }
 
-/**
- * Ends whatever the unknown attempts of a claim have obtained (the "abandon what stays unknown" rule). This keeps the
- * process alive only for as long as close() would wait. Never rejects.
- * @param {Pool} pool
- * @param {Claim} claim
- * @param {{key: string, lease: number, newOwner: () => bigint}} attempt After `lease`, an unseen grant has expired.
- */
-async function abandon(pool, claim, { key, lease, newOwner }) {
-  const controller = new AbortController();
-  const startedAt = now();
-  const send = (/** @type {number} */ ms, /** @type {'hint' | undefined} */ purpose) => sendIdempotent(pool,
-    { op: 'Z', text: key, id: newOwner() }, { deadline: startedAt + ms, signals: [controller.signal], purpose, claim });
-  if (pool.abandons.add(controller).size > ABANDONS_MAX) {
-    const [oldest] = pool.abandons;
-    pool.abandons.delete(oldest);
-    oldest.abort();
-  }
-  const { failure } = await send(Math.min(lease, CLOSE_MS), undefined);
-  if (failure?.type === UnavailableError && lease > CLOSE_MS && !controller.signal.aborted) await send(lease, 'hint');
-  pool.abandons.delete(controller);
-}
-
-module.exports = {
-  FirstAttempt, abandon, anyAborted, sendIdempotent, errorOf, renew, retryPolicy, unansweredRenewalError,
-};
+module.exports = { FirstAttempt, anyAborted, sendIdempotent, errorOf, renew, retryPolicy, unansweredRenewalError };

@@ -8,6 +8,7 @@ const { checkLease, checkOptions } = require('./arguments');
 const { currentContext } = require('./context');
 const { FirstAttempt, errorOf, renew, unansweredRenewalError } = require('./idempotent');
 const { LostError } = require('./errors');
+const { CLOSED } = require('./failures');
 const { Entry } = require('./heap');
 const { REQUEST_MS, RESPONSE_MIN_MS, WATCH_AFTER_MS } = require('./limits');
 const { HELD_TOO_LONG, NOT_HELD, endOfLease, lossError } = require('./loss');
@@ -169,7 +170,8 @@ class Lease {
       if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });
     } else if (this.#loss?.certain === false) {
       const released = this.#releaseOnce();
-      if (this.#loss.message.endsWith(HELD_TOO_LONG)) await released; // Otherwise the servers are probably unreachable.
+      // After any other loss, the servers are probably unreachable.
+      if ([HELD_TOO_LONG, CLOSED.text].some((why) => this.#loss?.message.endsWith(why))) await released;
     }
     if (this.#loss) throw this.#loss;
   }
@@ -214,7 +216,7 @@ class Lease {
   }
 
   onClose() {
-    if (!this.#ended) this.#lose('the client was closed', { certain: false });
+    if (!this.#ended) this.#lose(CLOSED.text, { certain: false });
   }
 
   /** @param {{certain: boolean}} details Reports a loss before the next renewal. Only a FakeServer can do that. */

@@ -61,6 +61,12 @@ module.exports = {
   WAIT_PING_MS: 1000,
   DOUBT_MS: 1000,
   DOUBT_TRIPS: 4,
+  /**
+   * A connection that has received nothing for EARLY_PING_MS since a waiting claim or a release was written is pinged at
+   * once, and EARLY_DOUBT_MS then takes the place of DOUBT_MS.
+   */
+  EARLY_PING_MS: 250,
+  EARLY_DOUBT_MS: 500,
   /** The shortest interval between those checks, so that many connections share one. */
   WAIT_CHECK_MIN_MS: 50,
   /** If servers report different cluster instance IDs, each server has this long to respond to a ping. */
@@ -132,9 +138,9 @@ module.exports = {
   /** With more than MANY_LOCKS locks, renewals are sent in RENEW_BATCHES batches per interval, to save wakeups. */
   MANY_LOCKS: 256,
   RENEW_BATCHES: 200,
-  /** Maximum background releases in flight, and thus ahead of a renewal. */
+  /** Maximum background releases and abandons in flight, and thus ahead of a renewal. */
   RELEASES_MAX: 256,
-  /** How long a background release continues after the lease, which stands still while the cluster has no leader. */
+  /** How long a release or abandon continues after the lease, which stands still while the cluster has no leader. */
   RELEASE_GRACE_MS: 3_600_000,
   /** A client that has reached no ready server by then says why. It exceeds DIAL_MS, to name a timeout. */
   FIRST_CONTACT_MS: 3000,

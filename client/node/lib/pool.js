@@ -46,10 +46,11 @@ class Pool {
   receivedAt = -Infinity;
   /** The feature level that a ready server reported last. */
   level = 0;
+  /** Whether close() has ended. */
+  isClosed = false;
   /** @type {Set<() => void>} called when a server at feature level 3 becomes ready, or a ready one reaches that level */
   readyListeners = new Set();
   monitor = new WaitMonitor(this);
-  /** @type {Set<AbortController>} one for each pending abandon, oldest first */ abandons = new Set();
   /** @type {Connection | undefined} the connection that became ready last */ lastReady;
   renewals = new RenewalWindow();
   notices = new Notices(this);
@@ -63,7 +64,8 @@ class Pool {
   #alarm = new Alarm(() => this.#dispatch());
   #scheduled = false;
   #closer = new AbortController();
-  #closed = false;
+  #endpoints;
+  /** @type {Pool | undefined} */ #successor;
   #mayConflict = false;
   /** The number of unsettled promises that close() waits for. */
   #inFlight = 0;
@@ -78,6 +80,7 @@ class Pool {
   constructor(endpoints, { name, events, credentials, simulation }) {
     const maxBackoff = simulation ? limits.BACKOFF_MIN_MS : limits.BACKOFF_MAX_MS;
     this.servers = new Servers(endpoints, maxBackoff, () => this.dispatchSoon());
+    this.#endpoints = endpoints;
     this.name = name;
     this.events = events;
     this.credentials = credentials;
@@ -112,7 +115,7 @@ class Pool {
 
   /** @param {Request} request */
   #enqueue(request) {
-    if (this.#closed) {
+    if (this.isClosed) {
       request.settle({ failure: failures.CLOSED });
       return;
     }
@@ -175,21 +178,32 @@ class Pool {
   }
 
   async close() {
-    const end = () => {
-      this.#closed = true;
-      this.#alarm.clear();
-      this.monitor.stop();
-      this.#firstContact.cancel();
-      for (const group of this.#groups) group.refuse(failures.CLOSED);
-      for (const connection of this.connections()) connection.close(failures.CLOSED);
-    };
-    const cancelTimeout = after(end, limits.CLOSE_MS, true);
+    const cancelTimeout = after(() => this.#end(), limits.CLOSE_MS, true);
     this.#closer.abort();
     this.servers.pausedUntil = 0; // Pending releases have little time left.
     this.dispatchSoon();
     while (this.#inFlight > 0) await new Promise((resolve) => (this.#onDrained = resolve));
     cancelTimeout();
-    end();
+    this.#end();
+  }
+
+  /** Returns the pool for the releases that outlast close(). It closes itself once it has nothing left to do. */
+  successor() {
+    if (this.#successor?.isClosed === false) return this.#successor;
+    const pool = this.#successor = new Pool(this.#endpoints, this);
+    pool.#firstContact.cancel();
+    // Releases that follow each other without a pause share a connection.
+    pool.#onDrained = () => immediately(() => pool.#inFlight === 0 && pool.#end());
+    return pool;
+  }
+
+  #end() {
+    this.isClosed = true;
+    this.#alarm.clear();
+    this.monitor.stop();
+    this.#firstContact.cancel();
+    for (const group of this.#groups) group.refuse(failures.CLOSED);
+    for (const connection of this.connections()) connection.close(failures.CLOSED);
   }
 
   connections() {

@@ -1,17 +1,20 @@
-// Releases locks. A release that gets no answer in time continues in the background (the "finish a release" rule in
-// docs/protocol.md), where it does not keep the process alive.
+// Releases locks and abandons claims. Those that get no answer in time continue in the background (the "finish a release"
+// and "abandon what stays unknown" rules in docs/protocol.md), where they do not keep the process alive.
 //
-// Only a few background releases are in flight, so that a server that returns is not flooded and renewals are not delayed.
-// Each stands for a grant, so their number cannot grow during an outage.
+// Only a few of them are in flight, so that a server that returns is not flooded and renewals are not delayed. Each release
+// stands for a grant, so their number cannot grow during an outage. That of abandons is limited.
+//
+// A release that closing interrupts, or that follows it, moves to the pool's successor.
 'use strict';
 
 const { withoutContext } = require('./context');
 const { ClosedError, TlsError, UnavailableError } = require('./errors');
-const { errorOf, sendIdempotent } = require('./idempotent');
-const { BACKOFF_MIN_MS, RELEASES_MAX, RELEASE_GRACE_MS } = require('./limits');
+const { anyAborted, errorOf, sendIdempotent } = require('./idempotent');
+const { ABANDONS_MAX, BACKOFF_MIN_MS, CLOSE_MS, RELEASES_MAX, RELEASE_GRACE_MS, REQUEST_MS } = require('./limits');
 const { Backoff, now, pause, sleep } = require('./time');
 
 /**
+ * @import {Claim} from './claim'
  * @import {Connection} from './connection'
  * @import {Result} from './idempotent'
  */
@@ -25,13 +28,26 @@ const { Backoff, now, pause, sleep } = require('./time');
  * @property {() => void} [onReleased] called if the background release has freed the key
  */
 
+/**
+ * A release or abandon in the background.
+ * @typedef {object} Task
+ * @property {import('./wire').Frame} frame
+ * @property {number} deadline
+ * @property {{grantedBy?: Connection, claim?: Claim, signals?: AbortSignal[]}} options
+ * @property {(result: Result) => void} onEnd
+ */
+
+/** @param {number} lease */
+const deadlineFor = (lease) => now() + lease + RELEASE_GRACE_MS;
+
 /** @param {Result} result */
 const isUnanswered = ({ failure }) => failure?.type === UnavailableError || failure?.type === TlsError;
 
 class Releases {
   #pool;
-  /** @type {Map<string, Grant & {deadline: number}>} those that wait for their turn, oldest first */ #waiting = new Map();
+  /** @type {Map<string, Task>} those that wait for their turn, oldest first */ #waiting = new Map();
   /** @type {Set<string>} */ #running = new Set();
+  /** @type {Map<string, AbortController>} the pending abandons, oldest first */ #abandons = new Map();
 
   /** @param {import('./pool').Pool} pool */
   constructor(pool) {
@@ -43,40 +59,82 @@ class Releases {
    * @param {Grant} grant
    * @returns {Promise<Result>}
    */
-  release(grant) {
+  async release(grant, deadline = now() + REQUEST_MS) {
     const pool = this.#pool;
-    return pool.track(sendIdempotent(pool, { op: 'R', text: grant.key, id: grant.token }).then((result) => {
-      if (!result.failure || !isUnanswered(result) || pool.closing.aborted) return result;
-      const id = `${grant.token} ${grant.key}`;
-      if (!this.#running.has(id)) this.#waiting.set(id, { ...grant, deadline: now() + grant.lease + RELEASE_GRACE_MS });
-      if (this.#running.size < RELEASES_MAX) withoutContext(() => pool.track(this.#work()));
-      const text = `${result.failure.text}; the release continues in the background`;
-      return { ...result, failure: { ...result.failure, text } };
-    }));
+    const frame = { op: 'R', text: grant.key, id: grant.token };
+    const result = await pool.track(sendIdempotent(pool, frame, { deadline }));
+    if (result.failure?.type === ClosedError) {
+      const next = await pool.successor().releases.release(grant, deadline);
+      return { ...next, uncertain: result.uncertain || next.uncertain };
+    }
+    if (!result.failure || !isUnanswered(result)) return result;
+    (pool.closing.aborted ? pool.successor().releases : this).#continue(`${grant.token} ${grant.key}`, {
+      frame,
+      deadline: deadlineFor(grant.lease),
+      options: { grantedBy: grant.grantedBy },
+      onEnd: (last) => this.#reportRelease(grant, last),
+    });
+    const text = `${result.failure.text}; the release continues in the background`;
+    return { ...result, failure: { ...result.failure, text } };
   }
 
-  /** Takes one release after the other, until none is waiting. */
+  /**
+   * Ends whatever the unknown attempts of a claim have obtained. This keeps the process alive only for as long as close()
+   * would wait. Never rejects.
+   * @param {Claim} claim
+   * @param {{key: string, lease: number, owner: bigint}} attempt
+   */
+  async abandon(claim, { key, lease, owner }) {
+    const id = String(owner);
+    const stop = new AbortController();
+    const frame = { op: 'Z', text: key, id: owner };
+    const options = { claim, signals: [stop.signal] };
+    const onEnd = () => this.#abandons.delete(id);
+    if (this.#abandons.set(id, stop).size > ABANDONS_MAX) this.#dropOldestAbandon();
+    const result = await sendIdempotent(this.#pool, frame, { ...options, deadline: now() + CLOSE_MS });
+    if (!isUnanswered(result) || stop.signal.aborted) onEnd();
+    else this.#continue(id, { frame, deadline: deadlineFor(lease), options, onEnd });
+  }
+
+  #dropOldestAbandon() {
+    const [[id, stop]] = this.#abandons;
+    this.#abandons.delete(id);
+    this.#waiting.delete(id);
+    stop.abort();
+  }
+
+  /** @param {Grant} grant @param {Result} result that of its release in the background */
+  #reportRelease(grant, result) {
+    if (result.response?.op === 'R') grant.onReleased?.();
+    if (!result.failure || result.failure.type === ClosedError) return;
+    this.#pool.events.log('warn', errorOf(grant.key, 'released', result).message, 'release');
+  }
+
+  /** @param {string} id @param {Task} task */
+  #continue(id, task) {
+    if (!this.#running.has(id)) this.#waiting.set(id, task);
+    if (this.#running.size < RELEASES_MAX) withoutContext(() => this.#pool.track(this.#work()));
+  }
+
+  /** Takes one task after the other, until none is waiting. */
   async #work() {
-    for (const [id, grant] of this.#waiting) {
+    for (const [id, task] of this.#waiting) {
       this.#waiting.delete(id);
       this.#running.add(id);
-      const result = await this.#retry(grant);
+      const result = await this.#retry(task);
       this.#running.delete(id);
-      if (result.response?.op === 'R') grant.onReleased?.();
-      if (!result.failure || result.failure.type === ClosedError) continue;
-      this.#pool.events.log('warn', errorOf(grant.key, 'released', result).message, 'release');
+      task.onEnd(result);
     }
   }
 
-  /** @param {Grant & {deadline: number}} grant */
-  async #retry({ key, token, grantedBy, deadline }) {
+  /** @param {Task} task */
+  async #retry({ frame, deadline, options }) {
     const pool = this.#pool;
-    const frame = { op: 'R', text: key, id: token };
     for (const backoff = new Backoff(); ;) {
       // A test should not have to sit out the time that close() allows while its FakeServer is unavailable.
       const isLast = pool.closing.aborted && pool.simulation;
-      const result = await sendIdempotent(pool, frame, { deadline, purpose: 'hint', grantedBy });
-      if (!isUnanswered(result) || isLast || now() >= deadline) return result;
+      const result = await sendIdempotent(pool, frame, { ...options, deadline, purpose: 'hint' });
+      if (!isUnanswered(result) || isLast || now() >= deadline || anyAborted(options.signals ?? [])) return result;
       if (pool.closing.aborted) await sleep(BACKOFF_MIN_MS);
       else await pause(backoff.next(), [pool.closing], { wakers: pool.simulation && pool.readyListeners });
     }

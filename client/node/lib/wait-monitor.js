@@ -1,4 +1,5 @@
-// Moves waiting claims away from a server that is frozen or cut off (the "ping while you wait" rule in docs/protocol.md).
+// Moves waiting claims and releases away from a server that is frozen or cut off (the "ping while you wait" rule in
+// docs/protocol.md).
 //
 //   pinged each second --no pong, or not ready--> in doubt --another connection is ready--> closed
 //            ^                                       |
@@ -6,6 +7,9 @@
 //
 // The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede
 // them. One alarm serves all connections, so that a short wait costs no timer.
+//
+// Silence after a new wait or a release causes one early ping, with a shorter timeout. If that passes, the release is
+// resent at once.
 'use strict';
 
 const failures = require('./failures');
@@ -31,14 +35,9 @@ class WaitMonitor {
     return [...this.#doubted].some(([{ state }, since]) => state !== 'closed' && !this.#hasWinner(since));
   }
 
-  /** @param {number} time when a waiting claim was sent */
-  onWait(time) {
-    this.#checkBy(time + WAIT_PING_MS);
-  }
-
   /** @param {number} time when a connection received input, which may end a doubt in either way */
   onInput(time) {
-    if (this.#doubted.size > 0) this.#checkBy(time);
+    if (this.#doubted.size > 0) this.checkBy(time);
   }
 
   stop() {
@@ -46,7 +45,7 @@ class WaitMonitor {
   }
 
   /** @param {number} time */
-  #checkBy(time) {
+  checkBy(time) {
     if (time >= this.#checkAt) return;
     this.#checkAt = time;
     this.#alarm.set(time);
@@ -63,7 +62,9 @@ class WaitMonitor {
     let soonest = Infinity;
     this.#doubted = new Map();
     this.#checkAt = Infinity;
-    for (const connection of this.#pool.connections().filter(({ hasWaitingClaim }) => hasWaitingClaim)) {
+    for (const connection of this.#pool.connections()) {
+      soonest = Math.min(soonest, this.#checkEarly(connection, runningTime(time)));
+      if (!connection.hasWaitingClaim) continue;
       // The server counts a client's silence in real time, but only running time counts against the server.
       if (time >= connection.writtenAt + WAIT_PING_MS) connection.ping({ again: true });
       soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_MS - time);
@@ -71,7 +72,27 @@ class WaitMonitor {
       if (left > 0) soonest = Math.min(soonest, left);
       else this.#doubt(connection, before.get(connection), time);
     }
-    this.#checkBy(time + Math.max(soonest, WAIT_CHECK_MIN_MS));
+    this.checkBy(time + Math.max(soonest, WAIT_CHECK_MIN_MS));
+  }
+
+  /**
+   * Sends the early ping when it is due, and fails the pending releases if it goes unanswered. Returns the time until the
+   * next step.
+   * @param {Connection} connection
+   * @param {number} running the running time
+   */
+  #checkEarly(connection, running) {
+    if (connection.awaited.size === 0) return Infinity;
+    if (running < connection.earlyPingAt) return connection.earlyPingAt - running;
+    connection.ping();
+    if (running < connection.earlyDoubtAt) return connection.earlyDoubtAt - running;
+    const releases = [...connection.awaited].filter(({ frame }) => frame?.op === 'R');
+    if (releases.length > 0) this.#pool.failOver(connection);
+    for (const request of releases) {
+      connection.abandon(request);
+      request.settle({ failure: failures.timedOut(connection.label), uncertain: true });
+    }
+    return Infinity;
   }
 
   /** @param {Connection} connection @param {number | undefined} since unset for a new doubt @param {number} time */

@@ -9,8 +9,8 @@ const test = require('node:test');
 const { setImmediate: turn } = require('node:timers/promises');
 const { inspect } = require('node:util');
 const { Claim } = require('../lib/claim');
-const { abandon } = require('../lib/idempotent');
-const { ABANDONS_MAX } = require('../lib/limits');
+const { noLeader } = require('../lib/failures');
+const { ABANDONS_MAX, RELEASES_MAX } = require('../lib/limits');
 const { Pool } = require('../lib/pool');
 const { Table } = require('../lib/testing/table');
 const { FakeServer } = require('../testing');
@@ -108,16 +108,26 @@ for (const isReachable of [true, false]) {
   });
 }
 
-test('pending abandons are bounded, and a claim cannot be inspected', async () => {
+test('abandons take turns in an outage, the oldest are dropped, and a claim cannot be inspected', async () => {
   const pool = new Pool([{ host: '127.0.0.1', port: 1, label: 'unused' }], { name: '', events: {} });
   const claim = new Claim(Buffer.alloc(16, 0xab), {});
-  pool.submit = () => {};
-  const pending = Array.from({ length: ABANDONS_MAX + 1 },
-    () => abandon(pool, claim, { key: 'k', lease: HOUR, newOwner: () => 1n }));
-  await pending[0];
-  assert.equal(pool.abandons.size, ABANDONS_MAX);
-  for (const controller of pool.abandons) controller.abort();
-  await Promise.all(pending);
+  const inBackground = [];
+  pool.submit = (request) => (request.purpose === 'hint' ? inBackground.push(request)
+    : request.settle({ failure: noLeader('unused') }));
+  for (let owner = 0n; owner < ABANDONS_MAX + 1000; owner++) {
+    await pool.releases.abandon(claim, { key: 'k', lease: HOUR, owner });
+  }
+  await turn();
+  inBackground.splice(0, inBackground.length - RELEASES_MAX); // These were dropped while they had their turn.
+  const owners = [];
+  for (; inBackground.length > 0; await turn()) {
+    assert.ok(inBackground.length <= RELEASES_MAX);
+    for (const request of inBackground.splice(0)) {
+      owners.push(Number(request.render().id));
+      request.settle({ response: { op: 'Z' } });
+    }
+  }
+  assert.deepEqual([owners.length, Math.min(...owners)], [ABANDONS_MAX, 1000]);
   assert.doesNotMatch(inspect(claim, { showHidden: true }), /ab ab/);
 });
 

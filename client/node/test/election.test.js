@@ -120,6 +120,7 @@ test('an aborted run resigns after its callback has settled', async (t) => {
     assert.deepEqual(server.holders(), []);
   }
   await assert.rejects(election.run('me', () => client.close()), { code: 'LOQUET_CLOSED' });
+  assert.deepEqual(server.holders(), []);
 });
 
 test('a slow observer gets the latest state, and an outage repeats none', async (t) => {

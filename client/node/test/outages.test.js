@@ -31,6 +31,18 @@ test('more releases than may be in flight outlast an outage, and can be repeated
   assert.equal(await locks[0].release(), true);
 });
 
+test('releases during and after close outlast an outage, but that of a bare token fails', async (t) => {
+  const server = fake(t);
+  const client = server.client();
+  const [during, after] = await Promise.all(['a', 'b'].map((key) => client.acquire(key, { lease: 200_000 })));
+  server.setAvailable(false);
+  await Promise.all([assert.rejects(during.release(), /continues in the background/), client.close()]);
+  assert.equal(await after.release(), false);
+  await assert.rejects(client.release('b', after.token), { code: 'LOQUET_CLOSED' });
+  server.setAvailable(true);
+  await until(() => server.holders().length === 0);
+});
+
 test('a background release does not keep the process alive', async (t) => {
   const { endpoints, server } = await serve(t);
   const child = start(t, process.execPath, ['-e', `const client = new (require('..').Client)('${endpoints}');

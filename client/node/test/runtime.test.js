@@ -7,6 +7,9 @@ const net = require('node:net');
 const os = require('node:os');
 const test = require('node:test');
 const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
+const { Connection } = require('../lib/connection');
+const { Session } = require('../lib/testing/session');
+const { Alarm } = require('../lib/time');
 const { FakeServer } = require('../testing');
 const { block, open, serve, start, until } = require('./helpers');
 
@@ -146,6 +149,46 @@ test('renewals that follow each other without a pause do not starve detach', asy
   assert.equal(await until(() => detached), lock.token);
   assert.equal(renewals, 2);
 });
+
+/** Returns a function that lets half a day pass, and resolves once the alarms that were due have fired. */
+function halfDays(t, stall) {
+  const { mock } = t.mock.method(Alarm.prototype, 'set');
+  return async () => {
+    stall(43_201_000);
+    const alarms = [...new Map(mock.calls.map((call) => [call.this, call.arguments[0]]))].filter(([{ isSet }]) => isSet);
+    for (const [alarm, at] of alarms) alarm.set(at);
+    await new Promise((resolve) => Object.assign(new Alarm(resolve), { keepsProcess: true }).set(0));
+  };
+}
+
+for (const [crosses, cancels] of [[false, false], [true, false], [false, true], [true, true]]) {
+  test(`a campaign keeps its position for days (crossing grant: ${crosses}, cancel: ${cancels})`, async (t) => {
+    const { server, stall } = withStalls(t);
+    const passHalfDay = halfDays(t, stall);
+    const hold = server.hold('k');
+    const stop = new AbortController();
+    const kinds = new Set();
+    const election = server.client({ onEvent: ({ kind }) => kinds.add(kind) }).election('k');
+    const campaign = election.campaign('', { signal: stop.signal }).catch((error) => error);
+    await turn();
+    const writes = t.mock.method(Session.prototype, 'write').mock;
+    for (let i = 0; i < 6; i++) await passHalfDay();
+    const ops = writes.calls.map((call) => String.fromCharCode(call.arguments[0][0])).filter((op) => op !== 'P');
+    assert.deepEqual([ops.join(''), server.waiters('k'), [...kinds]], ['QQQQQQ', 1, ['connected']]);
+    const finish = () => {
+      if (crosses || !cancels) hold.release();
+      if (cancels) stop.abort('enough');
+    };
+    // Finish just after the client has given up an attempt.
+    if (crosses) t.mock.method(Connection.prototype, 'abandon', finish, { times: 1 });
+    await passHalfDay();
+    if (!crosses) finish();
+    if (cancels) assert.equal(await campaign, 'enough');
+    else assert.equal((await campaign).token, hold.token + (crosses ? 2n : 1n));
+    await turn();
+    assert.deepEqual([server.holders('k').length, server.waiters('k')], [crosses && cancels ? 0 : 1, 0]);
+  });
+}
 
 test('close aborts waits, reports held locks as lost, and finishes releases', async (t) => {
   const { client, endpoints } = await serve(t);

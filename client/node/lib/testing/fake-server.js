@@ -127,6 +127,7 @@ class FakeServer {
 
   async close() {
     await Promise.all(this.#clients.splice(0).map((client) => client.close()));
+    await Promise.all([...this.#pools].map((pool) => pool.close())); // Ends the releases that have outlasted their clients.
     this.#pools.clear();
     for (const grant of this.#table.allHolders()) this.#table.remove(grant);
   }
