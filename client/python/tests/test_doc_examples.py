@@ -35,11 +35,16 @@ class Page(Case):
         self.assertTrue((self.folder / "to/loquet/py.typed").exists(), done.stderr)
 
     def test_short_examples(self):
-        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "leader_election", "observe_the_leader"})
+        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "leader_election", "observe_the_leader", "test_a_module_level_client"})
         self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["quick_start"]})
         for title, output in OUTPUTS.items():
             with self.subTest(title):
                 self.assertRegex(self.finish(self.start(EXAMPLES[title])), f"^{output}$")
+
+    def test_a_decorated_function_runs_on_each_tests_fake_server(self):
+        (self.folder / "exports.py").write_text(EXAMPLES["api"])
+        program = self.start(EXAMPLES["test_a_module_level_client"] + "test_export_waits_for_its_table()\n" * 2)
+        self.assertEqual(self.finish(program), "exporting orders with token 3\n" * 2)
 
     def test_workers_do_each_job_once(self):
         (self.folder / "jobs").mkdir()

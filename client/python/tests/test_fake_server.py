@@ -102,6 +102,32 @@ class Controls(unittest.TestCase):
         self.assertEqual((self.server.holders("k"), self.server.hold("k").token), ([], 4))
 
 
+class Attaching(Case):
+    def test_a_client_in_use_returns_to_its_own_server(self):
+        with self.other.lock("k") as lock:
+            with FakeServer() as server:
+                server.attach(self.other)
+                self.other.lock("k")
+                self.assertEqual(server.holders("k"), [FakeHolder("other", 1, 1)])
+            self.assertTrue(self.other.check("k", lock.token))
+
+    def test_an_async_client_that_each_test_closes(self):
+        client = loquet.AsyncClient(self.endpoint, name="app")
+
+        @client.locked("k")
+        async def job():
+            return server.holders("k")
+
+        async def main():
+            async with client:
+                return await job()
+
+        for _ in range(2):
+            with FakeServer() as server:
+                server.attach(client)
+                self.assertEqual(asyncio.run(main()), [FakeHolder("app", 1, 1)])
+
+
 class Player:
     """Plays a seeded sequence of operations, and records everything that an application could observe."""
 

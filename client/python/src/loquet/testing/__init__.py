@@ -8,18 +8,21 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from dataclasses import dataclass
 from math import inf
 from typing import TypeVar
+from unittest import mock
 
 from .. import _wire as wire
-from .._arguments import Seconds, Value, key_of, milliseconds, value_of
+from .._arguments import Seconds, Settings, Value, key_of, milliseconds, value_of
 from .._asyncio_client import AsyncClient
 from .._blocking_client import Client
 from .._blocking_lock import LossListener
 from .._client import BaseClient
 from .._clock import now
 from .._core.lease import NOT_HELD, Lease
+from .._core.operations import Close
 from .._core.slots import Slots
 from .._errors import Busy, Held, Invalid, LoquetError, PoolMismatch, Unknown
 from .._holder import quoted
@@ -75,16 +78,27 @@ class FakeServer:
 
     def __init__(self, *, max_lease: Seconds = 3600) -> None:
         self._state = State(milliseconds("max_lease", max_lease, 1) / 1000)
-        self._clients: list[Client] = []
+        self._cleanup = ExitStack()
 
     def client(self, *, name: str | None = None, on_event: OnEvent = None) -> Client:
         """Returns a new client of this server, which `close` closes."""
         client = self._connect(Client("fake", name=name, tls=False, on_event=on_event))
-        self._clients.append(client)
+        self._cleanup.callback(client.close)
         return client
 
     def async_client(self, *, name: str | None = None, on_event: OnEvent = None) -> AsyncClient:
         return self._connect(AsyncClient("fake", name=name, tls=False, on_event=on_event))
+
+    def attach(self, client: Client | AsyncClient) -> None:
+        """Makes an existing client, and the functions that it has decorated, use this server until `close`.
+
+        The client keeps its name and its hook. It starts open and without locks, and gets its earlier state back afterward.
+        """
+        settings = Settings("fake", client._settings._name, False, (None, None, None))
+        state = {"_settings": settings, "_network": MemoryNetworkFactory(self._state), "_drivers": {}, "_driver": None, "_closed": False}
+        for name, value in state.items():
+            self._cleanup.enter_context(mock.patch.object(client, name, value, create=True))
+        self._cleanup.callback(_close_attached, client)
 
     def hold(self, key: str, *, name: str = "other", limit: int | None = None, pool: Items = None, count: int | None = None,
              lease: Seconds | None = None, value: Value | None = None) -> Hold:
@@ -164,9 +178,8 @@ class FakeServer:
             return sum(len(session.watches.get(key_of(key), ())) for session in self._state.sessions)
 
     def close(self) -> None:
-        """Closes the blocking clients, which ends their threads. An AsyncClient has none."""
-        while self._clients:
-            self._clients.pop().close()
+        """Closes the blocking clients, which ends their threads, and detaches the attached ones. An AsyncClient has no thread."""
+        self._cleanup.close()
 
     def __enter__(self) -> FakeServer:
         return self
@@ -180,6 +193,13 @@ class FakeServer:
 
     def _drivers(self) -> list[Driver]:
         return [each for each in drivers.members() if isinstance(each.network, MemoryNetwork) and each.network.state is self._state]
+
+
+def _close_attached(client: Client | AsyncClient) -> None:
+    if isinstance(client, Client):
+        client.close()
+    elif driver := client._driver:
+        driver.run(Close(driver.core).start)
 
 
 def _announce_loss(driver: Driver, lease: Lease) -> None:
