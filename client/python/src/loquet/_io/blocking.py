@@ -329,7 +329,7 @@ class BlockingDriver(Driver):
             self._wake_callers(me)
         if network.watched is not watched and self._poller:
             self._wake_poller()
-        if scheduler.due < self._sleeps_until or scheduler.stopped or (network.watched is not watched and self._is_watching):
+        if scheduler.due < self._sleeps_until or core.is_finished() or (network.watched is not watched and self._is_watching):
             if me[0] != self._thread:
                 self._sleeps_until = -inf
                 self._wake_thread()

@@ -102,6 +102,11 @@ class MasterDriver(BlockingDriver):
         super().stop(close)
         self._settle()
 
+    def _shut_down(self) -> None:
+        renewer = self._renewer.get(0)
+        if not renewer or renewer.native_id == threading.get_native_id():  # The renewer may be waiting for its wakeup.
+            super()._shut_down()
+
     def _settle(self) -> None:
         """Leaves the remaining work to the renewer, and waits until no thread of this driver needs the GIL."""
         if self._thread is not None or self.is_disowned() or sys.is_finalizing():
@@ -149,7 +154,7 @@ class MasterDriver(BlockingDriver):
         if self.disowned or self._is_shut_down:
             return inf
         has_operations = len(scheduler.operations) > len(self.core.watches)
-        if self._inbox or self._damaged or (has_operations and not self._active) or not is_master():
+        if self._inbox or self._damaged or scheduler.stopped or (has_operations and not self._active) or not is_master():
             return -inf
         return min((-inf if lease.renewal or lease.attempt else lease.when for lease in self.core.all_leases()), default=inf)
 
