@@ -3,6 +3,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+
+#define PEM_LINE_LEN 64
+#define PASTED_CHARS " \t\r\n\\\"'" /* what copying and quoting add to a text */
 #include <unictype.h>
 #include <unistr.h>
 
@@ -41,4 +44,16 @@ void lq_printable_key(char ret_text[LQ_KEY_QUOTED_MAX], const void *key, size_t 
     lq_printable_copy(shown, sizeof shown, key, key_len);
     (void)snprintf(ret_text, LQ_KEY_QUOTED_MAX, "'%s%s'", shown,
                    key_len > LQ_KEY_SHOWN_MAX ? "..." : "");
+}
+
+bool lq_printable_looks_like_pem(const char *text)
+{
+    static const char body_chars[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=" PASTED_CHARS;
+    const char *body = text + strspn(text, PASTED_CHARS);
+    size_t len = strlen(body);
+
+    /* In base64, three dashes are "LS0t", and a DER key starts with "M". */
+    return strstr(text, "-----") != NULL || strstr(text, "LS0t") != NULL ||
+           (body[0] == 'M' && len >= PEM_LINE_LEN && strspn(body, body_chars) == len);
 }

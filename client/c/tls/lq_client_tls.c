@@ -8,6 +8,7 @@
 #include "lq_client_tls_impl.h"
 #include "lq_list.h"
 #include "lq_mem.h"
+#include "lq_printable.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -115,12 +116,26 @@ static char *absolute_path(const char *path)
     return copy;
 }
 
+static bool is_content(const char *path)
+{
+    return path != NULL && lq_printable_looks_like_pem(path) && access(path, F_OK) != 0;
+}
+
 static const char *validate_options(const struct loquet_options *options)
 {
     static const char host_chars[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:";
     const char *name = options->server_name;
 
+    if (is_content(options->cert)) {
+        return "the certificate must be the path of a file, not its content";
+    }
+    if (is_content(options->key)) {
+        return "the key must be the path of a file, not its content";
+    }
+    if (is_content(options->ca)) {
+        return "the CA must be the path of a file, not its content";
+    }
     if (lq_client_tls_is_given(options->key) && !lq_client_tls_is_given(options->cert)) {
         return "a key was given without its certificate (cert)";
     }

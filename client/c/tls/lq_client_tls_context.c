@@ -132,11 +132,6 @@ static void set_problem(struct lq_client_tls_client *client, enum lq_client_tls_
     size_t len = strlen(path), cut = len > PATH_SHOWN_MAX ? len - PATH_SHOWN_MAX : 0;
     char shown[PATH_SHOWN_MAX + 1];
 
-    if (strstr(path, "-----BEGIN") != NULL) { /* do not echo what may be a private key */
-        (void)snprintf(client->problem, sizeof client->problem,
-                       "the %s must be the path of a file, not its content", roles[file]);
-        return;
-    }
     lq_printable_copy(shown, sizeof shown, path + cut, len - cut);
     (void)snprintf(client->problem, sizeof client->problem, "cannot load the %s '%s%s': %.80s",
                    roles[file], cut > 0 ? "..." : "", shown, problem);

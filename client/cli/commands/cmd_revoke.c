@@ -2,6 +2,7 @@
 #include "lq_change_failure.h"
 #include "lq_check.h"
 #include "lq_output.h"
+#include "lq_printable.h"
 #include "lq_revocation.h"
 #include "lq_server_addresses.h"
 
@@ -145,6 +146,10 @@ static enum lq_exit run(const struct lq_cli *cli, const struct action *action)
     }
     if (cli->certificate != NULL) {
         why = read_subject(cli->certificate, key);
+        if (why != NULL && lq_printable_looks_like_pem(cli->certificate)) {
+            return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                               "--certificate must be the path of a file, not its content");
+        }
         return why == NULL ? send_change(cli, action, key)
                            : lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--certificate %.300s: %s",
                                          cli->certificate, why);
