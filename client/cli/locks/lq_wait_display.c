@@ -132,8 +132,11 @@ static void query(struct lq_wait_display *display)
     if (lq_time_now_ms() >= display->query_ms && !display->cannot_query) {
         start_query(display, lq_time_now_ms());
     }
-    while (display->sent_ms != LQ_NEVER &&
-           (lq_driver_step(&display->querier), lq_driver_take(&display->querier, &outcome))) {
+    while (display->sent_ms != LQ_NEVER) {
+        lq_driver_step(&display->querier);
+        if (!lq_driver_take(&display->querier, &outcome)) {
+            return;
+        }
         if (outcome.result == LOQUET_ALIVE && display->response.reservations > 0 &&
             !display->is_querying_reservation) {
             display->is_querying_reservation = true;
