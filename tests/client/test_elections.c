@@ -23,7 +23,8 @@ static struct loquet_why why;
 static struct loquet_state state;
 static struct loquet_election election;
 static atomic_int n_terms, n_losses;
-static int stopping_ms; /* how long the callback takes to stop */
+static int stopping_ms;                /* how long the callback takes to stop */
+static struct loquet_ticket *job_lock; /* the callback releases it, unless it is NULL */
 
 static void setup(void)
 {
@@ -37,6 +38,7 @@ static void setup(void)
                                         .lease_ms = LEASE_MS,
                                         .cancel = loquet_cancel_new(client)};
     n_terms = n_losses = stopping_ms = 0;
+    job_lock = NULL;
 }
 
 static void teardown(void)
@@ -232,6 +234,9 @@ static void serve(struct loquet_ticket *term, struct loquet_cancel *stop, void *
         ck_assert(loquet_cancel_wait(stop, LOQUET_FOREVER));
         (void)poll(NULL, 0, stopping_ms);
     }
+    if (job_lock != NULL) {
+        ck_assert_int_eq(loquet_release(job_lock, NULL), LOQUET_RELEASED);
+    }
 }
 
 static void *lead(void *ret_result)
@@ -263,6 +268,9 @@ LQ_LOOP_TEST(lead_resigns_when_it_is_ended, 0, 2)
     pthread_t thread;
 
     stopping_ms = _i == 0 ? 0 : 2100; /* longer than closing usually may take */
+    ck_assert_int_eq(loquet_acquire(client, &(struct loquet_request){.key = "a", .lease_s = 30},
+                                    &job_lock, NULL),
+                     LOQUET_ACQUIRED);
     ck_assert_int_eq(pthread_create(&thread, NULL, lead, &result), 0);
     await_count(&n_terms, 1);
     if (_i == 0) {
@@ -272,6 +280,7 @@ LQ_LOOP_TEST(lead_resigns_when_it_is_ended, 0, 2)
     }
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     client = _i == 0 ? client : NULL;
+    loquet_ticket_free(job_lock);
     expect_error(result, _i == 0 ? LOQUET_TIMEOUT : LOQUET_CLOSED,
                  _i == 0 ? LOQUET_ERROR_CANCELED : LOQUET_ERROR_CLOSED);
     ck_assert(n_terms == 1 && loquet_fake_holders(fake, "job", NULL, 0) == 0);

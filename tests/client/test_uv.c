@@ -298,6 +298,18 @@ static void end_releaser(void *context)
     note_closed(context);
 }
 
+LQ_TEST(release_while_closing_frees_the_key)
+{
+    struct loquet_uv_ticket *ticket = take("k", 30);
+
+    loquet_uv_close(client, NULL, NULL);
+    loquet_uv_release(ticket, on_done, NULL);
+    ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    ck_assert_int_eq(seen.result, LOQUET_RELEASED);
+    loquet_uv_ticket_free(ticket);
+    client = NULL;
+}
+
 /* Any callback on the loop may submit requests until the close has completed. */
 LQ_TEST(requests_may_be_submitted_while_closing)
 {

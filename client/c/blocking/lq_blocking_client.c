@@ -136,6 +136,7 @@ static void begin_lock_update(struct loquet_client *client, const struct lq_call
     struct lq_core *core = lq_client_base_core(&client->base);
 
     if (caller->goal == LQ_GOAL_RELEASE) {
+        lq_client_base_allow_release(&client->base);
         lq_lock_state_begin_release(caller->lock_state, core);
     } else {
         lq_lock_state_begin_renewal(caller->lock_state, core, caller->lease_ms, caller->began_ms);

@@ -1,24 +1,22 @@
 #include "lq_abandon.h"
 
+#include "lq_background_release.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 
 static void begin(struct lq_core *core, const struct lq_operation *acquire, uint64_t now_ms)
 {
-    uint64_t until_ms = now_ms + lq_earlier(acquire->requested_ms,
-                                            core->is_shut ? LQ_CLEANUP_RELEASE_MS : LQ_NEVER);
-    const struct lq_request_params params = {.goal = LQ_GOAL_RELEASE,
-                                             .key = acquire->key,
-                                             .key_len = acquire->key_len,
-                                             .deadline_ms = until_ms,
-                                             .redial_until_ms = until_ms};
-    struct lq_operation *abandon = lq_operation_new(core, &params, LQ_OPERATION_CLEANUP, now_ms);
+    const struct lq_request_params lock = {.key = acquire->key,
+                                           .key_len = acquire->key_len,
+                                           .instance = acquire->attempts.instance,
+                                           .lease_ms = acquire->requested_ms};
+    struct lq_operation *abandon = lq_background_release_defer(core, &lock, LQ_OP_ABANDON, now_ms);
 
     abandon->attempts = acquire->attempts;
     abandon->outcome.owner = ++core->owner;
     core->n_abandons++;
     core->linger_ms = lq_later(core->linger_ms, now_ms + LQ_CLEANUP_RELEASE_MS);
-    lq_operation_start(core, abandon, LQ_OP_ABANDON, until_ms);
+    lq_background_release_tick(core);
 }
 
 void lq_abandon_unknown(struct lq_core *core, struct lq_operation *acquire, uint64_t now_ms)

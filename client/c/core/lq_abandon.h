@@ -1,9 +1,9 @@
 /* Ends an acquire whose attempts stay unknown (the "abandon what stays unknown" rule of
  * docs/protocol.md). It does no I/O.
  *
- * An abandon is a cleanup release that names a claim instead of a token: its only step is ABANDON. It
- * is retried like a release for one lease, after which an unseen grant has expired anyway. It stays
- * queued while the server in use belongs to another instance. */
+ * An abandon is a background release (lq_background_release.h) that names a claim instead of a token:
+ * its only step is ABANDON. It has the same deadline and backoff, and counts toward the same limit on
+ * requests in flight. */
 #ifndef LQ_ABANDON_H
 #define LQ_ABANDON_H
 

@@ -22,13 +22,13 @@ void lq_background_release_tick(struct lq_core *core)
         lq_list_remove(&release->link);
         release->is_started_release = true;
         core->n_started_releases++;
-        lq_operation_start(core, release, LQ_OP_RELEASE, release->step_by_ms);
+        lq_operation_start(core, release, release->step, release->step_by_ms);
     }
 }
 
-/* Returns the release, or NULL if too many are pending. */
-static struct lq_operation *begin(struct lq_core *core, const struct lq_request_params *lock,
-                                  uint64_t now_ms)
+struct lq_operation *lq_background_release_defer(struct lq_core *core,
+                                                 const struct lq_request_params *lock,
+                                                 enum lq_op step, uint64_t now_ms)
 {
     uint64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : LQ_LEASE_MAX_MS;
     uint64_t until_ms =
@@ -40,16 +40,25 @@ static struct lq_operation *begin(struct lq_core *core, const struct lq_request_
                                              .instance = lock->instance,
                                              .deadline_ms = until_ms,
                                              .redial_until_ms = until_ms};
+    struct lq_operation *release = lq_operation_new(core, &params, LQ_OPERATION_CLEANUP, now_ms);
+
+    release->step = step;
+    release->step_by_ms = until_ms;
+    lq_operation_set_timer(core, release);
+    lq_list_append(&core->deferred_releases, &release->link);
+    return release;
+}
+
+/* Returns the release, or NULL if too many are pending. */
+static struct lq_operation *begin(struct lq_core *core, const struct lq_request_params *lock,
+                                  uint64_t now_ms)
+{
     struct lq_operation *release;
 
     if (core->n_cleanups - core->n_abandons >= LQ_RELEASES_PENDING_MAX) {
         return NULL;
     }
-    release = lq_operation_new(core, &params, LQ_OPERATION_CLEANUP, now_ms);
-    release->step = LQ_OP_RELEASE;
-    release->step_by_ms = until_ms;
-    lq_operation_set_timer(core, release);
-    lq_list_append(&core->deferred_releases, &release->link);
+    release = lq_background_release_defer(core, lock, LQ_OP_RELEASE, now_ms);
     lq_background_release_tick(core);
     return release;
 }

@@ -4,9 +4,9 @@
 
 void lq_campaign_prepare(struct lq_request_params *acquire, uint64_t now_ms)
 {
-    acquire->wait_ms = LQ_WAIT_MAX_MS; /* a long wait keeps the candidate's place in the queue */
+    acquire->wait_ms = LQ_WAIT_MAX_MS;
     acquire->redial_until_ms = now_ms + acquire->wait_ms;
-    acquire->is_campaign = true;
+    acquire->is_campaign = acquire->is_unlimited = true;
 }
 
 bool lq_campaign_is_final(const struct lq_operation_outcome *outcome)

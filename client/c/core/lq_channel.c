@@ -20,7 +20,7 @@ struct lq_channel *lq_channel_new(size_t address)
     channel->in = lq_malloc(channel->in_cap);
     channel->out = lq_malloc(channel->out_cap);
     channel->address = address;
-    channel->stagger_ms = channel->unready_ms = LQ_NEVER;
+    channel->stagger_ms = channel->unready_ms = channel->asked_ms = LQ_NEVER;
     channel->timer.place = LQ_HEAP_OUT;
     lq_list_init(&channel->link);
     lq_list_init(&channel->ready);
@@ -111,6 +111,12 @@ static bool is_sent(const struct lq_operation *request)
     return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELING;
 }
 
+static bool is_waiting_claim(const struct lq_operation *request)
+{
+    return lq_operation_is_attempt(request) && request->wait_ms > 0 &&
+           request->role != LQ_OPERATION_PLACEHOLDER;
+}
+
 /* Updates the channel's counters of sent requests. `change` is +1 when `request` is added, and -1
  * when it is removed. */
 static void count(struct lq_channel *channel, const struct lq_operation *request, int change)
@@ -121,8 +127,7 @@ static void count(struct lq_channel *channel, const struct lq_operation *request
     if (request->step == LQ_OP_ACQUIRE) {
         channel->n_sent_acquires += (size_t)change;
     }
-    if (lq_operation_is_attempt(request) && request->wait_ms > 0 &&
-        request->role != LQ_OPERATION_PLACEHOLDER) {
+    if (is_waiting_claim(request)) {
         channel->n_waiting_claims += (size_t)change;
     }
 }
@@ -155,7 +160,7 @@ void lq_channel_remove(struct lq_operation *request)
     request->channel = NULL;
 }
 
-void lq_channel_leave_placeholder(struct lq_operation *request)
+struct lq_operation *lq_channel_leave_placeholder(struct lq_operation *request)
 {
     size_t size = sizeof *request + request->key_len;
     struct lq_operation *placeholder = lq_malloc(size);
@@ -168,6 +173,7 @@ void lq_channel_leave_placeholder(struct lq_operation *request)
     lq_list_append(&request->link, &placeholder->link); /* insert just before the request */
     count(request->channel, placeholder, 1);
     lq_channel_remove(request);
+    return placeholder;
 }
 
 void lq_channel_make_placeholder(struct lq_operation *request)
@@ -463,6 +469,9 @@ static void sent_first(struct lq_core *core, struct lq_channel *channel)
     if (channel->n_sent + channel->n_watches == 0) {
         channel->received_ms = request->encoded_ms; /* start measuring the server's silence now */
     }
+    if (core->dial.n > 1 && (is_waiting_claim(request) || request->step == LQ_OP_RELEASE)) {
+        channel->asked_ms = lq_earlier(channel->asked_ms, request->encoded_ms);
+    }
     lq_list_append(bucket(channel, lq_operation_match_id(request)), &request->link);
     count(channel, request, 1);
 }
@@ -505,6 +514,8 @@ void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms
     channel->in_len += len;
     channel->received_ms = channel->heard_ms = now_ms;
     channel->check_by_ms = channel->excused_until_ms = 0;
+    channel->asked_ms = LQ_NEVER;
+    channel->has_failed_early_check = false;
 }
 
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame)

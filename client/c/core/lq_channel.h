@@ -124,7 +124,8 @@ struct lq_channel {
     bool is_parked;
     /* Its waiting claims move as soon as another connection is ready (lq_channel_doubt_ms). */
     bool is_doubted;
-    bool owes_cancels; /* a CANCEL did not fit in the output buffer */
+    bool has_failed_early_check; /* and nothing has arrived since */
+    bool owes_cancels;           /* a CANCEL did not fit in the output buffer */
     bool is_idle; /* the connection has no requests but is kept open (lq_channel_pool_set_idle) */
     void *io;     /* opaque pointer for use by the I/O layer */
 
@@ -137,6 +138,7 @@ struct lq_channel {
     uint64_t encoded_ms;  /* when the output was last encoded */
     uint64_t spoke_ms;    /* when a byte was last written, or a PING queued */
     uint64_t unready_ms;  /* since when INFO frames have reported "not ready", or LQ_NEVER */
+    uint64_t asked_ms;    /* when the early check began, or LQ_NEVER if none is in progress */
     uint64_t ping_nonce;
     size_t n_extra_pings; /* unanswered PINGs that followed a pending one */
     uint64_t instance;    /* the server's cluster instance ID; 0 if none or unknown */
@@ -205,8 +207,8 @@ void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
 void lq_channel_remove(struct lq_operation *request);
 
 /* Removes a sent request from its channel. A placeholder takes the request's place, so that a
- * response that arrives later is still recognized. */
-void lq_channel_leave_placeholder(struct lq_operation *request);
+ * response that arrives later is still recognized. Returns the placeholder, which the channel owns. */
+struct lq_operation *lq_channel_leave_placeholder(struct lq_operation *request);
 
 /* Turns a sent request into a placeholder, which only absorbs the request's late response. */
 void lq_channel_make_placeholder(struct lq_operation *request);
@@ -282,8 +284,13 @@ bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce);
  * Returns LQ_NEVER if no response or event is expected. */
 uint64_t lq_channel_silence_ms(const struct lq_channel *channel);
 
-/* The next three implement the "ping while you wait" rule of docs/protocol.md. The times are LQ_NEVER
- * unless a CLAIM waits on the channel. */
+/* The rest implements the "ping while you wait" rule of docs/protocol.md.
+ *
+ * If the client has another address, writing a waiting CLAIM or a release begins an early check, which
+ * any received byte ends. Returns when that check sends its PING or, if one is pending, fails. */
+uint64_t lq_channel_early_check_ms(const struct lq_channel *channel);
+
+/* The following times are LQ_NEVER unless a CLAIM waits on the channel. */
 
 /* Returns when the channel must next call lq_channel_keep_alive. */
 uint64_t lq_channel_keep_alive_ms(const struct lq_channel *channel);

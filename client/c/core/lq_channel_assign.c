@@ -42,8 +42,8 @@ static bool is_barred(struct lq_core *core, const struct lq_channel *channel,
     if (core->has_conflict && lq_operation_needs_one_instance(request)) {
         return true;
     }
-    if (request->step == LQ_OP_ABANDON) {
-        return !lq_attempts_fit(&request->attempts, channel); /* its instance may return */
+    if (request->step == LQ_OP_ABANDON && !lq_operation_is_foreign(request, channel)) {
+        return !lq_attempts_fit(&request->attempts, channel); /* another server may fit */
     }
     if (lq_operation_is_foreign(request, channel) && channel->instance == 0) {
         return true; /* a node may learn its instance ID after the handshake */

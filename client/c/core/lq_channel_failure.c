@@ -288,6 +288,33 @@ static void doubt(struct lq_core *core, struct lq_channel *channel, uint64_t now
     }
 }
 
+/* Makes the channel's releases fail over now, as they would after a third of their timeout. */
+static void hasten_releases(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
+        struct lq_list *sent = &channel->sent[i];
+        for (struct lq_list *at = sent->next; at != sent; at = at->next) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->step == LQ_OP_RELEASE && request->role != LQ_OPERATION_PLACEHOLDER) {
+                request->failover_ms = now_ms;
+                lq_operation_set_timer(core, request);
+            }
+        }
+    }
+}
+
+static void tick_early_check(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->liveness == LQ_LIVENESS_LIVE) {
+        lq_channel_ping(core, channel, now_ms);
+    } else {
+        channel->asked_ms = LQ_NEVER;
+        channel->has_failed_early_check = true;
+        hasten_releases(core, channel, now_ms);
+    }
+    lq_channel_pool_refresh(core, channel);
+}
+
 static void close_with(struct lq_core *core, struct lq_channel *channel,
                        const struct lq_fault *fault, uint64_t now_ms)
 {
@@ -366,6 +393,8 @@ void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint
     } else if (channel->is_idle) {
         lq_channel_pool_drop(core, channel, now_ms);
         lq_channel_pool_assign(core);
+    } else if (now_ms >= lq_channel_early_check_ms(channel)) {
+        tick_early_check(core, channel, now_ms);
     } else if (!channel->is_doubted && now_ms >= lq_channel_doubt_ms(channel)) {
         doubt(core, channel, now_ms);
     } else {

@@ -90,7 +90,29 @@ uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
     return channel->received_ms + LQ_PING_AFTER_MS;
 }
 
-/* ---- Waiting claims. */
+/* ---- Waiting claims and releases. */
+
+/* Returns when the pending PING is overdue. A server that still sends other frames is not frozen. */
+static uint64_t overdue_ms(const struct lq_channel *channel, uint64_t patience_ms)
+{
+    return lq_later(channel->pinged_ms, channel->heard_ms) +
+           lq_later(patience_ms, LQ_DOUBT_RTTS * channel->probe_ms);
+}
+
+uint64_t lq_channel_early_check_ms(const struct lq_channel *channel)
+{
+    uint64_t ping_ms;
+
+    if (channel->asked_ms == LQ_NEVER || channel->n_sent == 0) {
+        return LQ_NEVER;
+    }
+    ping_ms = channel->asked_ms + LQ_EARLY_PING_MS;
+    if (channel->liveness == LQ_LIVENESS_LIVE) {
+        return ping_ms;
+    }
+    return lq_later(lq_later(ping_ms, overdue_ms(channel, LQ_EARLY_DOUBT_MS)),
+                    channel->excused_until_ms);
+}
 
 uint64_t lq_channel_keep_alive_ms(const struct lq_channel *channel)
 {
@@ -121,9 +143,7 @@ uint64_t lq_channel_doubt_ms(const struct lq_channel *channel)
         return LQ_NEVER;
     }
     if (channel->liveness != LQ_LIVENESS_LIVE) {
-        /* A server that still sends other frames is not frozen. */
-        at_ms = lq_later(channel->pinged_ms, channel->heard_ms) +
-                lq_later(LQ_DOUBT_MS, LQ_DOUBT_RTTS * channel->probe_ms);
+        at_ms = channel->has_failed_early_check ? 0 : overdue_ms(channel, LQ_DOUBT_MS);
     }
     if (channel->unready_ms != LQ_NEVER) {
         at_ms = lq_earlier(at_ms, channel->unready_ms + LQ_DOUBT_MS);

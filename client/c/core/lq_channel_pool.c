@@ -15,6 +15,7 @@ static uint64_t open_due_ms(const struct lq_channel *channel)
 
     at_ms = lq_earlier(at_ms, channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms);
     at_ms = lq_earlier(at_ms, channel->is_doubted ? LQ_NEVER : lq_channel_doubt_ms(channel));
+    at_ms = lq_earlier(at_ms, lq_channel_early_check_ms(channel));
     return lq_earlier(at_ms, lq_earlier(channel->stagger_ms, lq_channel_keep_alive_ms(channel)));
 }
 

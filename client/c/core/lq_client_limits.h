@@ -21,7 +21,7 @@
  * in progress have their own, shorter timeouts. */
 #define LQ_CLOSE_MS 2000
 
-/* Timeout for releasing an unwanted grant, or abandoning an attempt, while the client is closing. It is short because the
+/* Timeout for a release or an abandon while the client is closing. It is short because the
  * application is waiting for the close to finish. */
 #define LQ_CLEANUP_RELEASE_MS 1250
 
@@ -41,17 +41,23 @@
 #define LQ_DOUBT_MS   1000
 #define LQ_DOUBT_RTTS 4
 
+/* If nothing arrives for LQ_EARLY_PING_MS after a waiting CLAIM or a release, its channel sends a PING,
+ * and is in doubt after LQ_EARLY_DOUBT_MS instead of LQ_DOUBT_MS. That allows for one lost packet, and
+ * keeps a frozen server from pausing a busy key for a whole second. */
+#define LQ_EARLY_PING_MS  250
+#define LQ_EARLY_DOUBT_MS 500
+
 /* The maximum number of pending abandons, which is how many records a server keeps per identity.
  * Beyond it, an unseen grant blocks its key until its lease ends. */
 #define LQ_ABANDONS_MAX 16384
 
-/* A background release is retried for one lease plus this time, because a lease does not run out
+/* A background release or an abandon is retried for one lease plus this time, because a lease does not run out
  * while the cluster has no leader. After a longer outage, a lock that stays behind blocks its key for
  * less time than the outage did. */
 #define LQ_RELEASE_GRACE_MS 3600000
 
-/* How many background releases may be queued or in flight, so that a renewal waits behind few, and
- * how many may be pending in all. The latter take about 150 MB. */
+/* How many background releases and abandons may be queued or in flight, so that a renewal waits behind
+ * few, and how many releases may be pending in all. The latter take about 150 MB. */
 #define LQ_RELEASES_STARTED_MAX 256
 #define LQ_RELEASES_PENDING_MAX 262144
 

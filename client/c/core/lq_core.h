@@ -187,6 +187,7 @@ struct lq_request_params {
     /* RELEASE: without a definite response, continue in the background. `lease_ms` is then the longest
      * lease that the lock may have, or 0 if that is unknown. */
     bool is_persistent;
+    bool is_allowed_while_closing; /* RELEASE: it is sent even after lq_core_shutdown */
     uint64_t max_hold_ms; /* ACQUIRE: determines the outcome's `hold_until_ms`; 0 for no limit */
     /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS. RENEW also accepts 0, which keeps the lease's
      * current length and leaves its expiry unknown to the client. */
@@ -202,6 +203,9 @@ struct lq_request_params {
     bool is_reservation;
     const void *value; /* ACQUIRE: up to LOQUET_VALUE_MAX bytes that watches report */
     size_t value_len;
+    /* ACQUIRE: at feature level 4, each attempt has all of `wait_ms`, and the next one follows after
+     * half of it, so that the wait never ends and keeps its position in the queue. */
+    bool is_unlimited;
     bool is_campaign;           /* ACQUIRE: set by lq_campaign_prepare */
     struct lq_key_set *key_set; /* ACQUIRE: set by lq_key_set_prepare */
     struct lq_key_state
@@ -376,7 +380,7 @@ struct lq_operation *lq_core_release_grant(struct lq_core *core,
 /* Starts shutting down the core. This function is idempotent.
  * - Acquires in progress are canceled.
  * - Other requests in progress get LQ_CANCEL_MARGIN_MS to finish.
- * - New requests fail with CLOSED.
+ * - New requests fail with CLOSED. Those with `is_allowed_while_closing` get LQ_CLEANUP_RELEASE_MS.
  * - Automatic renewal stops, and watches end.
  * - Abandons and background releases get LQ_CLEANUP_RELEASE_MS. */
 void lq_core_shutdown(struct lq_core *core, uint64_t now_ms);

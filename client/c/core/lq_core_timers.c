@@ -4,18 +4,24 @@
 #include "lq_core_impl.h"
 #include "lq_lease.h"
 
-void lq_core_tick(struct lq_core *core, uint64_t now_ms)
+static void tick_requests(struct lq_core *core, uint64_t now_ms)
 {
-    core->now_ms = now_ms;
     while (lq_heap_first_ms(&core->operations) <= now_ms) {
         lq_operation_tick(
             core, LQ_CONTAINER(lq_heap_first(&core->operations), struct lq_operation, timer),
             now_ms);
     }
+}
+
+void lq_core_tick(struct lq_core *core, uint64_t now_ms)
+{
+    core->now_ms = now_ms;
+    tick_requests(core, now_ms);
     while (lq_heap_first_ms(&core->channels) <= now_ms) {
         lq_channel_pool_tick(
             core, LQ_CONTAINER(lq_heap_first(&core->channels), struct lq_channel, timer), now_ms);
     }
+    tick_requests(core, now_ms); /* a failed early check makes releases due */
     lq_lease_tick(core, now_ms);
     lq_background_release_tick(core);
     lq_first_contact_tick(core, now_ms);

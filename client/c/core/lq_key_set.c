@@ -192,7 +192,9 @@ bool lq_key_set_continues(struct lq_core *core, struct lq_operation *request, ui
     if (is_granted && set->n_held < set->n_members) {
         const struct lq_key_set_member *next = &set->members[set->n_held];
         uint64_t left_ms = set->deadline_ms > now_ms ? set->deadline_ms - now_ms : 0;
-        lq_operation_restart(core, request, next->key, next->key_len, (uint32_t)left_ms);
+        bool is_unlimited = request->is_unlimited && request->attempts.is_drawn;
+        lq_operation_restart(core, request, next->key, next->key_len,
+                             is_unlimited ? request->wait_ms : (uint32_t)left_ms);
         return true;
     }
     stop_renewing(core, request, now_ms);

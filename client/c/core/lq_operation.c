@@ -21,9 +21,7 @@ static uint64_t due_ms(const struct lq_operation *request)
     case LQ_PHASE_PAUSED:
         return request->step_by_ms;
     case LQ_PHASE_SENT:
-        return request->step == LQ_OP_ACQUIRE
-                   ? request->step_by_ms
-                   : lq_earlier(request->step_by_ms, request->failover_ms);
+        return lq_earlier(request->step_by_ms, request->failover_ms);
     case LQ_PHASE_GRANTED:
     case LQ_PHASE_DONE:
         return LQ_NEVER;
@@ -167,8 +165,15 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
     outcome->n_stray += lq_operation_can_shorten(request);
     outcome->address = request->channel->address;
     request->phase = LQ_PHASE_SENT;
-    request->failover_ms = request->is_shortening || request->role == LQ_OPERATION_WATCH
-                               ? LQ_NEVER
-                               : lq_operation_failover_ms(request, request->encoded_ms);
+    if (lq_operation_is_unlimited_attempt(request)) {
+        request->deadline_ms = outcome->deadline_ms = request->encoded_ms + request->wait_ms;
+        request->step_by_ms = request->redial_until_ms = request->deadline_ms;
+        request->failover_ms = request->encoded_ms + request->wait_ms / 2;
+    } else if (request->step == LQ_OP_ACQUIRE || request->is_shortening ||
+               request->role == LQ_OPERATION_WATCH) {
+        request->failover_ms = LQ_NEVER;
+    } else {
+        request->failover_ms = lq_operation_failover_ms(request, request->encoded_ms);
+    }
     lq_operation_set_timer(core, request);
 }

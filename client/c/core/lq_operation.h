@@ -73,6 +73,8 @@ struct lq_operation {
     enum lq_phase phase;
     bool is_given_up;
     bool is_campaign;
+    bool is_unlimited;
+    bool is_replaced; /* a placeholder whose grant is not released: the next attempt replaces it */
     bool is_persistent;
     bool is_started_release; /* the request counts toward LQ_RELEASES_STARTED_MAX */
     bool is_unsupported;     /* the server that would get the queued request cannot execute it */
@@ -99,10 +101,12 @@ struct lq_operation {
     uint64_t retry_backoff_ms;
     struct lq_attempts attempts; /* of an acquire, or those that an abandon ends */
     uint64_t redial_until_ms;
-    uint64_t step_by_ms;  /* deadline for the response to the current frame, or to CANCEL */
-    uint64_t failover_ms; /* when to resend an unanswered idempotent frame on another channel */
-    uint64_t encoded_ms;  /* when the current frame was last encoded */
-    uint64_t nonce;       /* a ping's nonce, or a watch's ID */
+    uint64_t step_by_ms; /* deadline for the response to the current frame, or to CANCEL */
+    /* When to resend an unanswered idempotent frame on another channel, or to continue an unlimited
+     * wait with its next attempt. */
+    uint64_t failover_ms;
+    uint64_t encoded_ms; /* when the current frame was last encoded */
+    uint64_t nonce;      /* a ping's nonce, or a watch's ID */
     /* The value of `core->dial.failures`, the count of failed dials, when the request started to
      * wait for a connection. Used to tell whether every address has failed since then. */
     uint64_t failures_seen;
@@ -208,6 +212,12 @@ bool lq_operation_is_claimed(const struct lq_operation *request);
 static inline bool lq_operation_is_attempt(const struct lq_operation *request)
 {
     return request->op == LQ_OP_CLAIM || request->op == LQ_OP_POOL;
+}
+
+/* Returns whether that frame is an attempt of a wait that never ends. */
+static inline bool lq_operation_is_unlimited_attempt(const struct lq_operation *request)
+{
+    return request->is_unlimited && lq_operation_is_attempt(request);
 }
 
 /* Returns whether the request's most recently encoded frame could shorten a lease when executed. */

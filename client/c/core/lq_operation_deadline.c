@@ -13,7 +13,7 @@ static void detach(struct lq_core *core, struct lq_operation *request, uint64_t 
 {
     struct lq_channel *channel = request->channel;
 
-    lq_channel_leave_placeholder(request);
+    (void)lq_channel_leave_placeholder(request);
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
@@ -117,7 +117,7 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     bool shared = channel->n_sent + channel->n_queued > 1;
 
     if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE) || (request->is_given_up && shared)) {
-        lq_channel_leave_placeholder(request);
+        (void)lq_channel_leave_placeholder(request);
         if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE)) {
             lq_channel_pool_drain(core, channel, now_ms);
         }
@@ -137,7 +137,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     struct lq_channel *channel = request->channel;
 
     if (core->dial.n > 1 || (channel->kind == LQ_CHANNEL_WAITING && channel->n_sent_acquires > 0)) {
-        lq_channel_leave_placeholder(request);
+        (void)lq_channel_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         request->failures_seen = core->dial.failures;
@@ -158,6 +158,25 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     lq_channel_ping(core, channel, now_ms);
     request->failover_ms = lq_operation_failover_ms(request, now_ms);
     lq_operation_set_timer(core, request);
+    lq_channel_pool_settle(core, channel, now_ms);
+}
+
+/* Queues the next attempt of an unlimited wait. It stays on its channel if that may carry it, because
+ * the earlier attempt holds the position in the queue only while its connection is open. */
+static void continue_wait(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_channel *channel = request->channel;
+
+    lq_channel_leave_placeholder(request)->is_replaced = true;
+    request->phase = LQ_PHASE_QUEUED;
+    request->failures_seen = core->dial.failures;
+    lq_operation_renumber(core, request);
+    lq_operation_set_timer(core, request);
+    if (lq_channel_is_suspended(channel) || channel->is_expired || core->has_conflict) {
+        lq_channel_pool_enqueue(core, request);
+    } else {
+        lq_channel_queue(channel, request);
+    }
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
@@ -210,7 +229,9 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
     case LQ_PHASE_SENT:
         if (over) {
             end_sent(core, request, now_ms);
-        } else if (request->step != LQ_OP_ACQUIRE && now_ms >= request->failover_ms) {
+        } else if (now_ms >= request->failover_ms && request->step == LQ_OP_ACQUIRE) {
+            continue_wait(core, request, now_ms);
+        } else if (now_ms >= request->failover_ms) {
             fail_over(core, request, now_ms);
         }
         break;

@@ -91,7 +91,7 @@ static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
     if (request->wait_ms == 0) {
         return LQ_PLANTED(LQ_PLANT_CLIENT_WAIT_ONE) ? 1 : 0;
     }
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_WAIT)) {
+    if (lq_operation_is_unlimited_attempt(request) || LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_WAIT)) {
         left_ms = request->wait_ms;
     }
     if (LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE) && now_ms >= request->deadline_ms) {

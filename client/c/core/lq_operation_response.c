@@ -296,7 +296,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
                                   const struct lq_frame *frame, uint64_t now_ms)
 {
     if (request->role == LQ_OPERATION_PLACEHOLDER) {
-        if (lq_op_is_grant(frame->op)) {
+        if (lq_op_is_grant(frame->op) && !request->is_replaced) {
             release_grant(core, request, frame->token, now_ms);
         }
         lq_operation_free(core, request);

@@ -89,6 +89,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .is_reservation = params->is_reservation,
         .is_plain = is_plain(params),
         .is_campaign = params->is_campaign,
+        .is_unlimited = params->is_unlimited,
         .is_persistent = params->is_persistent,
         .max_hold_ms = params->max_hold_ms,
         .must_shorten =
@@ -153,7 +154,9 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
 {
     struct lq_operation *request = lq_operation_new(core, params, role, now_ms);
 
-    if (core->is_shut && role == LQ_OPERATION_CALLER) {
+    if (core->is_shut && params->is_allowed_while_closing) {
+        lq_operation_start(core, request, first_step(params), now_ms + LQ_CLEANUP_RELEASE_MS);
+    } else if (core->is_shut && role == LQ_OPERATION_CALLER) {
         request->outcome.why = LQ_WHY_CLIENT_CLOSING;
         lq_operation_deliver(core, request, LOQUET_CLOSED);
     } else {
@@ -178,6 +181,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
                                              .max_hold_ms = request->max_hold_ms,
                                              .value_len = request->value_len,
                                              .is_campaign = request->is_campaign,
+                                             .is_unlimited = request->is_unlimited,
                                              .key_set = request->key_set,
                                              .holder = request->holder,
                                              .items = request->items,

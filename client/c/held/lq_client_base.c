@@ -76,5 +76,7 @@ void lq_client_base_shut(struct lq_client_base *base)
 
 void lq_client_base_allow_release(struct lq_client_base *base)
 {
-    base->close_by_ms = lq_later(base->close_by_ms, lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS);
+    if (base->closing) {
+        base->close_by_ms = lq_later(base->close_by_ms, lq_time_now_ms() + LQ_CLEANUP_RELEASE_MS);
+    }
 }

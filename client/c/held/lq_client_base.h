@@ -56,7 +56,7 @@ void lq_client_base_revoke(struct lq_client_base *base, uint64_t token);
 /* Starts closing: stops all renewals, rejects new requests and cancels those in progress. */
 void lq_client_base_shut(struct lq_client_base *base);
 
-/* Postpones the deadline for closing so that a leader whose term has just ended can resign. */
+/* Postpones the deadline for closing, if there is one, so that a release that starts now can finish. */
 void lq_client_base_allow_release(struct lq_client_base *base);
 
 #endif

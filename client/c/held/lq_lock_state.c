@@ -47,6 +47,8 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
                                               uint64_t deadline_ms)
 {
     bool is_release = goal == LQ_GOAL_RELEASE;
+    /* Repeated releases could keep a client from closing. */
+    bool is_first_release = is_release && state->n_releasing == 0 && !state->released;
 
     return (struct lq_request_params){.goal = goal,
                                       .key = state->key,
@@ -54,6 +56,7 @@ struct lq_request_params lq_lock_state_params(const struct lq_lock_state *state,
                                       .token = state->token,
                                       .instance = state->instance,
                                       .is_persistent = is_release && !state->is_release_continued,
+                                      .is_allowed_while_closing = is_first_release,
                                       .lease_ms = is_release ? state->longest_ms : state->lease_ms,
                                       .deadline_ms = deadline_ms,
                                       .redial_until_ms = deadline_ms};

@@ -159,8 +159,8 @@ struct loquet_client *loquet_open(const char *endpoints, struct loquet_why *ret_
  * calls return LOQUET_CLOSED or LOQUET_INDETERMINATE, unless their response arrives in time. This
  * function returns once those calls and any running callback have finished, and no callback runs
  * afterwards. No new call may start in the meantime, not even loquet_cancel_fire, except on an
- * observer or from the callback of loquet_lead. Afterwards, the only valid operation on the
- * client's tickets is to free them.
+ * observer or from the callback of loquet_lead. That callback can still release locks, with a timeout
+ * of 1.25 s. Afterwards, the only valid operation on the client's tickets is to free them.
  *
  * `client` may be NULL. Must not be called from a callback. */
 void loquet_close(struct loquet_client *client);

@@ -68,7 +68,11 @@ typedef void loquet_uv_closed_fn(void *context);
  * operation on the client's tickets is to free them. Call this function only once.
  *
  * Requests submitted while the client is closing complete with LOQUET_CLOSED, and the close waits
- * for them too. A callback that always retries therefore prevents the client from closing. */
+ * for them too. A callback that always retries therefore prevents the client from closing.
+ *
+ * The exception is the first release of a ticket or set, which is sent and has 1.25 s. Submit it before
+ * you return to the loop, from the callback of a request, or during a term of loquet_uv_lead. At any
+ * other time, the client may already have closed its connections. */
 void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, void *context);
 
 /* The callback of an acquire. If `result` is ACQUIRED, the callback owns `ticket` and must

@@ -161,6 +161,8 @@ void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_do
 
     wait->on_done = on_done;
     wait->is_legacy = true;
+    params.is_allowed_while_closing &= !ticket->client->handles_closing; /* no I/O follows that */
+    lq_client_base_allow_release(&ticket->client->base);
     lq_lock_state_begin_release(&ticket->lock_state, lq_client_base_core(&ticket->client->base));
     submit_for_ticket(ticket, wait, &params, NULL);
 }

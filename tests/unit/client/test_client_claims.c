@@ -256,8 +256,13 @@ LQ_LOOP_TEST(another_instance_or_level_gets_nothing, 0, 2)
     expect_silence(channel, 1100);
     channel = connect_at_level(_i == 0 ? 4 : 3, _i == 0 ? INSTANCE + 1 : INSTANCE, true, 1100);
     expect_silence(channel, 1100);
-    lq_core_drop_all(core, 1200); /* the first instance returns */
-    expect_abandon(frame, 1200);
+    expect_no_dial(1100);
+    if (_i == 0) {
+        ck_assert(lq_core_is_idle(core)); /* like a background release, the abandon is dropped */
+    } else {
+        lq_core_drop_all(core, 1200);
+        expect_abandon(frame, 1200);
+    }
 }
 
 LQ_TEST(an_acquire_without_a_claim_is_not_superseded)
@@ -321,13 +326,14 @@ LQ_LOOP_TEST(a_permanent_refusal_ends_an_abandon, LQ_REASON_NO_RIGHT, LQ_REASON_
     ck_assert(lq_core_is_idle(core));
 }
 
-LQ_TEST(an_abandon_lasts_one_lease_but_does_not_keep_the_process)
+LQ_TEST(an_abandon_lasts_like_a_release_but_does_not_keep_the_process)
 {
     (void)unknown_attempt();
+    ck_assert_uint_eq(core->n_started_releases, 1);
     ck_assert_uint_eq(lq_core_linger_ms(core), 1100 + LQ_CLEANUP_RELEASE_MS);
-    lq_core_tick(core, 31099);
+    lq_core_tick(core, 31099 + LQ_RELEASE_GRACE_MS);
     ck_assert(lq_core_has_cleanup(core));
-    lq_core_tick(core, 31100);
+    lq_core_tick(core, 31100 + LQ_RELEASE_GRACE_MS);
     ck_assert(lq_core_is_idle(core));
 }
 

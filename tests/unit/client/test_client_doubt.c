@@ -20,12 +20,11 @@ static void announce(struct lq_channel *channel, bool ready, uint64_t now_ms)
     answer_frame(channel, &info, now_ms);
 }
 
-/* Sends a waiting claim at time 1000. */
-static void start_waiting(void)
+static void send_claim(uint64_t now_ms)
 {
-    (void)acquire(60000, 30, 1000);
-    waiting = connect_4(1000);
-    attempt = written(waiting, 1000);
+    (void)acquire(60000, 30, now_ms);
+    waiting = connect_4(now_ms);
+    attempt = written(waiting, now_ms);
 }
 
 static struct lq_frame ping_at(uint64_t now_ms)
@@ -36,6 +35,17 @@ static struct lq_frame ping_at(uint64_t now_ms)
     ping = written(waiting, now_ms);
     ck_assert_int_eq(ping.op, 'P');
     return ping;
+}
+
+/* Sends a waiting claim, and ends its early check. The last frame is written at time 1000. */
+static void start_waiting(void)
+{
+    if (core->dial.n == 1) {
+        send_claim(1000);
+    } else {
+        send_claim(1000 - LQ_EARLY_PING_MS);
+        answer(waiting, ping_at(1000), 'P', 1000);
+    }
 }
 
 /* Checks that `winner` has replaced the first channel. */
@@ -83,6 +93,26 @@ LQ_LOOP_TEST(a_silent_server_loses_the_race, 1, 3)
     winner = connect_4(3000);
     ck_assert((winner->address == waiting->address) == (_i == 1));
     expect_moved(winner, 3000);
+}
+
+LQ_TEST(only_releases_leave_after_the_early_ping)
+{
+    struct lq_channel *other;
+
+    use_addresses(2);
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    waiting = connect_4(1000);
+    (void)written(waiting, 1000);
+    (void)acquire(0, 30, 1100);
+    attempt = written(waiting, 1100);
+    (void)submit(LQ_GOAL_RELEASE, 1200); /* this does not postpone the ping */
+    (void)written(waiting, 1200);
+    (void)ping_at(1250);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1750);
+    run_at(1750);
+    other = connect_4(1750);
+    ck_assert(other->address != waiting->address && other->n_queued == 2);
+    expect_stayed(1750);
 }
 
 LQ_TEST(a_server_that_recovers_first_keeps_the_wait)

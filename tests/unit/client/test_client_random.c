@@ -16,7 +16,8 @@
  * - An acquire is retried only if it was definitely not executed or has a claim, and then with a new owner.
  * - At level 4, each acquire has its own claim, and an unknown attempt is superseded or abandoned. It
  *   is never reported as definite. Neither happens after a grant, and wait 0 has one attempt.
- * - A waiting claim pings each second, and leaves a server that is not ready for one that is.
+ * - A waiting claim pings each second, and leaves a server that is not ready for one that is. It doubts
+ *   a server that ignores the early ping. An unlimited wait sends its next attempt after half the wait.
  * - An auto-renewed lease is reported as lost before it expires.
  * - A renewal for less time shortens the lease. A delayed copy does not shorten a later lease
  *   unless the caller was warned, and at level 3 a successful renewal leaves no such copy.
@@ -122,6 +123,7 @@ static void turn(void)
     /* like a real driver, tick only when a timer is due */
     if (due_ms > 0 && due_ms <= model.now_ms) {
         lq_core_tick(core, model.now_ms);
+        note_continued_waits();
     }
     waste_time();
     do {
@@ -193,6 +195,7 @@ static void begin_acquire(void)
             (uint32_t[]){1000, 1500, 2999, 300000, MODEL_LEASE_MAX + 1}[below(5)];
         call->params.wait_ms = chance(10) ? 300000 : call->params.wait_ms;
     }
+    call->params.is_unlimited = model.level >= 4 && call->params.wait_ms > 2 * LATE_MS && chance(8);
     if (chance(model.level < 4 ? 30 : 3)) {
         add_pool(call);
     }
@@ -403,5 +406,6 @@ LQ_TEST(rounds)
     MUST(model.n_counts > 0 && model.n_lists > 0, "no lock had several slots, or sent its list");
     MUST(model.n_checks[0] > 0 && model.n_checks[1] > 0, "all checks had the same result");
     MUST(model.n_states > 0, "no observer reported a state");
+    MUST(model.n_continued > 0, "no unlimited wait was continued");
     MUST(model.n_superseded > 0 && model.n_abandoned > 0, "no attempt was superseded or abandoned");
 }

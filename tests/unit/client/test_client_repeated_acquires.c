@@ -30,6 +30,14 @@ static struct lq_operation *campaign(void)
     return request;
 }
 
+static void inform_level_4(uint64_t now_ms)
+{
+    const struct lq_frame info = {
+        .op = LQ_OP_INFO, .level = 4, .ready = 1, .key = (const uint8_t *)""};
+
+    answer_frame(live, &info, now_ms);
+}
+
 LQ_TEST(campaign_backs_off_and_keeps_its_value)
 {
     uint64_t now_ms = 0, owner = 0;
@@ -51,6 +59,47 @@ LQ_TEST(campaign_backs_off_and_keeps_its_value)
     }
     answer(live, written(live, now_ms), 'A', now_ms);
     expect(LOQUET_ACQUIRED, now_ms);
+}
+
+/* Lets half of the attempt's wait pass, and returns the next attempt. */
+static struct lq_frame continued(struct lq_frame earlier, uint64_t *now_ms)
+{
+    struct lq_frame next;
+
+    *now_ms += LQ_WAIT_MAX_MS / 2;
+    ck_assert_uint_eq(lq_heap_first_ms(&core->operations), *now_ms);
+    lq_core_tick(core, *now_ms);
+    next = written(live, *now_ms);
+    ck_assert(lq_claim_matches(&next.claim, &earlier.claim) && next.wait_ms == LQ_WAIT_MAX_MS);
+    ck_assert(next.claim.attempt == earlier.claim.attempt + 1 && next.owner != earlier.owner);
+    return next;
+}
+
+LQ_TEST(campaign_keeps_its_claim_for_days_and_abandons_it_when_canceled)
+{
+    struct lq_operation *request = campaign();
+    struct lq_frame frame, abandon;
+    uint64_t now_ms = 0;
+
+    inform_level_4(0);
+    frame = written(live, 0);
+    for (int i = 0; i < 6; i++) {
+        struct lq_frame earlier = frame;
+        frame = continued(earlier, &now_ms);
+        if (i % 2 == 0) {
+            refuse(live, earlier, LQ_REASON_SUPERSEDED, now_ms);
+        } else {
+            answer(live, earlier, 'A', now_ms); /* the grant crosses the next attempt */
+        }
+        expect_nothing(now_ms);
+        ck_assert(!lq_core_has_cleanup(core) && live->n_sent_acquires == 1);
+    }
+    lq_core_cancel(core, request, now_ms);
+    answer(live, frame, 'T', now_ms);
+    expect(LOQUET_TIMEOUT, now_ms);
+    ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
+    abandon = written(connect_at_level(4, 7, true, now_ms), now_ms);
+    ck_assert(abandon.op == 'Z' && abandon.claim.attempt == frame.claim.attempt);
 }
 
 LQ_TEST(late_grant_is_no_win)

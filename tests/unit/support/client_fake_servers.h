@@ -187,6 +187,7 @@ struct model {
     uint64_t tokens, revision;
     uint64_t n_states;                  /* reported by observers */
     uint64_t n_superseded, n_abandoned; /* calls with an unknown attempt, by how they ended */
+    uint64_t n_continued;               /* attempts that an unlimited wait gave up */
     uint64_t n_counts, n_lists;         /* locks with several slots, and those that sent a list */
     uint64_t n_slots, n_mismatches, n_checks[2]; /* outcomes; checks by whether the token held */
     struct observed observed[MODEL_KEYS];
@@ -289,6 +290,9 @@ void check_claim_outcome(struct call *call, const struct lq_operation_outcome *o
 
 /* Checks that waiting claims ping, and leave a server that is not ready. */
 void check_waiting_claims(void);
+
+/* Call it after a tick. Records and checks which unlimited waits have given up their attempts. */
+void note_continued_waits(void);
 
 /* Checks at the end of a round that the promised abandons have arrived. */
 void check_abandoned(void);

@@ -71,7 +71,8 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     call->wire_conn = index;
     call->wire_number = conn->number;
     if (call->params.wait_ms > 0) {
-        MUST(++conn->open_waits <= LQ_CHANNEL_WAITS,
+        MUST(++conn->open_waits <= LQ_CHANNEL_WAITS ||
+                 (call->params.is_unlimited && call->was_unknown),
              "too many waiting acquires share a connection");
     }
 }
@@ -106,6 +107,7 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
 
     MUST(call->begun || call->was_unknown, "nothing was sent, so it is not indeterminate");
     MUST(late || had_fault(call) || call->was_copied ||
+             (call->params.is_unlimited && call->was_unknown) ||
              ((call->is_checked || is_unknown(call)) && had_outage(call)),
          "indeterminate without a fault");
     /* If the response timed out, the client must have closed the connection (the "cancel at the
@@ -158,8 +160,10 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
 {
     /* After a timeout, the client may ask who holds the key, which delays the outcome. */
     uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
+    uint64_t from_ms =
+        lq_later(call->submitted_ms, call->params.is_unlimited ? call->attempted_ms : 0);
 
-    MUST(outcome->deadline_ms - call->submitted_ms ==
+    MUST(outcome->deadline_ms - from_ms ==
              (call->params.wait_ms == 0 ? LQ_REQUEST_TIMEOUT_MS : call->params.wait_ms),
          "a wrong deadline");
     check_claim_outcome(call, outcome);

@@ -124,6 +124,31 @@ void check_attempt(struct call *call, const struct lq_frame *frame)
     call->claim = frame->claim;
     call->attempted_ms = model.now_ms;
     call->begun = false;
+    if (call->params.is_unlimited) {
+        MUST(model.now_ms < call->deadline_ms, "an attempt was sent after its deadline");
+        call->by_ms += model.now_ms + call->params.wait_ms - call->deadline_ms;
+        call->deadline_ms = model.now_ms + call->params.wait_ms;
+    }
+}
+
+void note_continued_waits(void)
+{
+    for (size_t i = 0; i < model.n_calls; i++) {
+        struct call *call = &model.calls[i];
+        if (!call->params.is_unlimited || call->done || awaited_on(call) == NULL) {
+            continue;
+        }
+        MUST((call->request->outcome.owner != call->owner) ==
+                     (model.now_ms >= call->attempted_ms + call->params.wait_ms / 2) ||
+                 call->given_up || shut,
+             "an unlimited wait must continue after half of its attempt");
+        if (call->request->outcome.owner != call->owner) {
+            call->owner = call->request->outcome.owner;
+            call->was_unknown = true;
+            call->begun = false;
+            model.n_continued++;
+        }
+    }
 }
 
 void check_abandon(const struct lq_frame *frame)
@@ -134,8 +159,6 @@ void check_abandon(const struct lq_frame *frame)
          "the claim of a live call or lock was abandoned");
     MUST(is_unknown(call) || call->owes_abandon, "a definite outcome was abandoned");
     MUST(frame->claim.attempt == call->claim.attempt, "an abandon must name the last attempt");
-    MUST(model.now_ms < call->done_ms + lq_earlier(call->params.lease_ms, LQ_LEASE_FIRST_MS),
-         "an abandon was resent for longer than a lease");
 }
 
 void check_claim_outcome(struct call *call, const struct lq_operation_outcome *outcome)
@@ -172,6 +195,16 @@ static void check_moved(const struct call *call, const struct conn *conn)
     }
 }
 
+/* Checks a channel on which nothing has arrived since the call's attempt was written. */
+static void check_early_doubt(const struct call *call, const struct lq_channel *channel)
+{
+    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * channel->probe_ms);
+
+    MUST(channel->is_doubted ||
+             model.now_ms < call->attempted_ms + LQ_EARLY_PING_MS + patience_ms + 2 * LATE_MS,
+         "a server that ignores the early ping is not in doubt");
+}
+
 void check_waiting_claims(void)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -184,6 +217,9 @@ void check_waiting_claims(void)
         MUST(model.now_ms <=
                  lq_later(conn->wrote_ms + LQ_CLAIM_PING_MS, conn->full_until_ms) + LATE_MS,
              "a waiting claim was silent");
+        if (model.n_addresses > 1 && conn->channel->heard_ms < call->attempted_ms) {
+            check_early_doubt(call, conn->channel);
+        }
         if (model.fault_free && conn->unready) {
             check_moved(call, conn);
         }
