@@ -35,7 +35,8 @@ class Page(Case):
         self.assertTrue((self.folder / "to/loquet/py.typed").exists(), done.stderr)
 
     def test_short_examples(self):
-        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "leader_election", "observe_the_leader", "test_a_module_level_client"})
+        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "leader_election", "observe_the_leader",
+                                         "test_a_module_level_client"})
         self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["quick_start"]})
         for title, output in OUTPUTS.items():
             with self.subTest(title):

@@ -1,7 +1,6 @@
 """The conformance driver of loquet.AsyncClient."""
 
 import asyncio
-import contextlib
 import functools
 import os
 import sys
@@ -11,15 +10,19 @@ import line_protocol
 import loquet
 
 clients, locks, calls, bodies = {}, {}, {}, {}
+closed = set()
 
 
-async def work(name, lock, done, has_max_hold):
+async def work(name, client, lock, done, has_max_hold):
     """Holds the lock in an `async with` block, so that a loss is detected as in an application: by cancellation."""
     try:
         async with lock:
-            if has_max_hold or isinstance(lock, loquet.AsyncLockSet):
+            try:
+                await done.wait()
+            except asyncio.CancelledError:
+                if not (has_max_hold or isinstance(lock, loquet.AsyncLockSet) or client in closed):
+                    raise
                 await outlast_loss(name, lock, done)
-            await done.wait()
     except loquet.Lost as error:
         if not done.is_set():
             line_protocol.write("*", "lost", lock=name, text=error)
@@ -27,13 +30,11 @@ async def work(name, lock, done, has_max_hold):
 
 async def outlast_loss(name, locks, done):
     """Stays in the block after a loss, because leaving it would release keys that are still held before the suite asks for that."""
-    with contextlib.suppress(asyncio.CancelledError):
-        await done.wait()
-        return
     try:
         locks.check()
     except loquet.Lost as error:
         line_protocol.write("*", "lost", lock=name, text=error)
+    await done.wait()
 
 
 async def take(client, word, fields):
@@ -46,7 +47,7 @@ async def take(client, word, fields):
         return "none", {"text": "None"}
     if arguments.get("renew", True):
         done = asyncio.Event()
-        bodies[lock] = done, asyncio.create_task(work(fields["lock"], lock, done, line_protocol.max_hold(fields)))
+        bodies[lock] = done, asyncio.create_task(work(fields["lock"], client, lock, done, line_protocol.max_hold(fields)))
     return "ok", line_protocol.lock_fields(lock, fields)
 
 
@@ -107,6 +108,7 @@ async def do(number, word, fields):
     if word == "open":
         clients[fields["client"]] = line_protocol.open_client(loquet.AsyncClient, fields)
     elif word == "close":
+        closed.add(client)
         await client.aclose()
     elif word == "hold":
         await hold(client, fields)
