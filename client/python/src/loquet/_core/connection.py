@@ -58,7 +58,7 @@ class Connection:
         self.round_trip = 0.0  # the duration of the last ping or probe
         self._slow_pong = 0.0  # how long a pong may take on this link, however short the timeouts are
         # The next five times are by the running clock.
-        self.early_ping_at = inf  # when the early ping is or was due; any input resets it
+        self.early_ping_at: float = inf  # when the early ping is or was due; any input resets it
         self._not_ready_since = inf  # since when the server has reported `ready` 0
         self.pinged_at = inf  # when the unanswered ping was sent
         self.silent_since = self._scheduler.running  # when data last arrived, or when the connection last went from idle to busy
