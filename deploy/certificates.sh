@@ -125,6 +125,8 @@ seconds_of() {
 
 ca_lifetime_s=$((3650 * 86400))
 dir=certificates signer='' lifetime=365d renews='' only_checks='' ca_step='' kinds=() names=() details=() revokes=()
+# Messages quote the arguments. The second pattern is PEM text in base64.
+[[ ! $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]] || die 64 "an argument contains a private key or a bearer token: see --help"
 while [ $# -gt 0 ]; do
     case $1 in
     --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;

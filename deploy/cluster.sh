@@ -323,6 +323,8 @@ show_logs() {
 
 # ---- Argument parsing.
 
+# Messages quote the arguments. The second pattern is PEM text in base64.
+[[ ! $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]] || die "an argument contains a private key or a bearer token: see --help"
 args=()
 while [ $# -gt 0 ]; do
     case $1 in

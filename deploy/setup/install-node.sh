@@ -266,6 +266,8 @@ print_next_step() {
 # ---- Main.
 
 bundle='' listen='' prefix=''
+# Messages quote the arguments. The second pattern is PEM text in base64.
+[[ ! $* =~ PRIVATE\ KEY-----|LS0tLS1CRUdJTi|lqt_[0-9a-f]{12} ]] || die 64 "an argument contains a private key or a bearer token: see --help"
 while [ $# -gt 0 ]; do
     case $1 in
     -h | --help) usage && exit 0 ;;

@@ -3,10 +3,13 @@
 #include "lq_check.h"
 #include "lq_holder_name.h"
 #include "lq_key.h"
+#include "lq_mem.h"
+#include "lq_secret.h"
 
 #include <inttypes.h>
 #include <sodium/utils.h>
 #include <stdarg.h>
+#include <string.h>
 
 void lq_admin_set_u64_string(json_t *object, const char *name, uint64_t number)
 {
@@ -89,6 +92,14 @@ struct lq_admin_response lq_admin_success(unsigned status, const char *word)
     return response;
 }
 
+static void redact(json_t *string)
+{
+    size_t len = json_string_length(string);
+    char *text = memcpy(lq_malloc(len + 1), json_string_value(string), len + 1);
+    (void)json_string_setn(string, text, lq_secret_redact(text, len));
+    lq_free(text);
+}
+
 struct lq_admin_response lq_admin_error(unsigned status, const char *error, const char *format, ...)
 {
     struct lq_admin_response response = {.status = status, .json = json_object()};
@@ -97,7 +108,9 @@ struct lq_admin_response lq_admin_error(unsigned status, const char *error, cons
     va_start(arguments, format);
     message = json_vsprintf(format, arguments);
     va_end(arguments);
+    message = message == NULL ? json_string("(not UTF-8)") : message;
+    redact(message);
     lq_json_set_text(response.json, "error", error);
-    lq_json_set(response.json, "message", message == NULL ? json_string("(not UTF-8)") : message);
+    lq_json_set(response.json, "message", message);
     return response;
 }

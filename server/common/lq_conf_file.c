@@ -1,6 +1,7 @@
 #include "lq_conf_file.h"
 
 #include "lq_mem.h"
+#include "lq_secret.h"
 
 #include <errno.h>
 #include <libconfig.h>
@@ -85,6 +86,11 @@ static bool preprocess(struct file *file)
         if (!read_included(file, conf.path)) {
             return false;
         }
+    }
+    if (found != LQ_CONF_END && lq_secret_is_in(file->text)) { /* conf.name may be a part of it */
+        return fail(file, (struct lq_conf_error){
+                              LQ_CONF_SYNTAX, .line = conf.line,
+                              .detail = "syntax error in a file with a private key or a token"});
     }
     return found == LQ_CONF_END ||
            fail(file, (struct lq_conf_error){LQ_CONF_FAULT, .fault = found, .line = conf.line,

@@ -3,6 +3,7 @@
 #include "lq_address.h"
 #include "lq_duration.h"
 #include "lq_log.h"
+#include "lq_secret.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -18,6 +19,7 @@ bool lq_config_fail(struct lq_config_error *ret_error, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(ret_error->text, sizeof ret_error->text, format, arguments);
     va_end(arguments);
+    ret_error->text[lq_secret_redact(ret_error->text, strlen(ret_error->text))] = '\0';
     return false;
 }
 
@@ -203,6 +205,12 @@ bool lq_option_is_given(const struct lq_config *config, const struct lq_option *
 bool lq_option_set(struct lq_config *config, const struct lq_option *option, const char *value,
                    const char *where, struct lq_config_error *ret_error)
 {
+    if (lq_secret_is_in(value)) {
+        return lq_config_fail(ret_error,
+                              "%s: the value contains a private key or a bearer token; options "
+                              "take the path of a file, not its content",
+                              where);
+    }
     config->given[row_of(option)] = true;
     return set_value((char *)config + option->offset, option, value, where, ret_error);
 }

@@ -1,9 +1,12 @@
 #include "lq_http_error.h"
 
+#include "lq_secret.h"
+
 #include "lq_http_json.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 static const struct lq_http_status statuses[] = {
     [LQ_HTTP_OK] = {LQ_STATUS_OK, "ok"},
@@ -35,8 +38,10 @@ const struct lq_http_status *lq_http_status_of(enum lq_http_code code)
     return &statuses[code];
 }
 
-static void make_printable(char *text)
+/* Redacts secrets, and replaces bytes that are not printable ASCII. */
+static void sanitize(char *text)
 {
+    text[lq_secret_redact(text, strlen(text))] = '\0';
     for (; *text != '\0'; text++) {
         if (*text < ' ' || *text > '~') {
             *text = '?';
@@ -54,8 +59,8 @@ bool lq_http_fail(struct lq_http_error *ret_error, enum lq_http_code code, const
     va_start(arguments, format);
     (void)vsnprintf(ret_error->message, sizeof ret_error->message, format, arguments);
     va_end(arguments);
-    make_printable(ret_error->field);
-    make_printable(ret_error->message);
+    sanitize(ret_error->field);
+    sanitize(ret_error->message);
     return false;
 }
 

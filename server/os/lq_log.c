@@ -3,6 +3,7 @@
 
 #include "lq_check.h"
 #include "lq_clock.h"
+#include "lq_secret.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -71,11 +72,11 @@ static bool needs_quotes(const char *text, size_t len)
     return len == 0 || i < len;
 }
 
-/* Appends a value, quoted and escaped as needed. If `len` is 0, `text` is NUL-terminated. */
+/* Appends a value, quoted, escaped and redacted. If `len` is 0, `text` is NUL-terminated. */
 static void put_value(struct line *line, const char *text, size_t len)
 {
     const char *end = text + (len == 0 ? strlen(text) : len);
-    size_t full = line->len + VALUE_MAX_BYTES;
+    size_t start = line->len, full = start + VALUE_MAX_BYTES;
     const char *quote = needs_quotes(text, (size_t)(end - text)) ? "\"" : "";
     char escaped[8];
     put(line, quote);
@@ -90,6 +91,7 @@ static void put_value(struct line *line, const char *text, size_t len)
             put(line, escaped);
         }
     }
+    line->len = start + lq_secret_redact(line->bytes + start, line->len - start);
     put(line, text < end ? "..." : "");
     put(line, quote);
 }

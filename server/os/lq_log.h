@@ -43,7 +43,7 @@ static inline struct lq_log_field lq_log_bytes(const char *name, const uint8_t *
 /* Logs `msg` with at least one field, for example lq_log(LQ_LOG_INFO, "listening",
  * LQ_TEXT("address", a)). Values that contain spaces, quotes or bytes outside printable ASCII are
  * quoted and escaped. An overlong value is truncated with "...", and a line is truncated at 4 KiB.
- */
+ * Secrets are redacted (lq_secret.h). */
 #define lq_log(level, msg, ...)                                                                    \
     lq_log_write(level, msg, (const struct lq_log_field[]){__VA_ARGS__, {.key = NULL}})
 

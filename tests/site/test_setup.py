@@ -188,6 +188,16 @@ class Input(SetupCase):
         self.assertEqual(sorted(os.listdir()), ["bin", "deploy"])
 
     @isolated
+    def test_secrets_are_not_repeated(self):
+        self.prepare()
+        key = "$(openssl genpkey -algorithm ed25519%s)"
+        for command, status in (("loquet-setup --revoke-token", 64), ("deploy/certificates.sh --revoke", 64),
+                                ("loquet-install-node", 64), ("deploy/cluster.sh", 1)):
+            for secret in (key % "", key % " | base64", "lqt_" + "5e" * 32):
+                said = self.shell.type(f'{command} "{secret}"', status)
+                self.assertRegex(said, r"^[a-z-]+: an argument contains a private key or a bearer token: [a-z -]+$")
+
+    @isolated
     def test_later_runs(self):
         self.prepare()
         self.shell.type("mkdir -p .config/loquet && echo 'lease = 60;' >.config/loquet/loquet.conf && " + SETUP + " --client worker")

@@ -13,3 +13,14 @@
 {{- if and .Values.http.tokens (not .Values.http.enabled) }}
 {{- fail "http.tokens needs http.enabled=true" }}
 {{- end }}
+{{- /* The schema does not check these, because its errors would quote a secret that was given by mistake. */}}
+{{- range $index, $line := .Values.http.tokens }}
+{{- if not (regexMatch `^[^\s#]+ sha256:[0-9a-f]{64}$` $line) }}
+{{- fail (printf "http.tokens[%d] must be the line NAME sha256:HEX from `loquet token`, not the token" $index) }}
+{{- end }}
+{{- end }}
+{{- with .Values.tls.revoked }}
+{{- if or (contains "PRIVATE KEY-----" .) (not (regexMatch "-----BEGIN (CERTIFICATE|X509 CRL)-----" .)) }}
+{{- fail "tls.revoked must have certificates or CRLs in PEM format, and no private key" }}
+{{- end }}
+{{- end }}
