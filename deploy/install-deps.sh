@@ -5,6 +5,7 @@
 # usage: deploy/install-deps.sh [GROUP]...
 #   build test bench admin clients apps packages site roots tarball smoke past   default: all of these
 #   arm64                                                                        for cross-compiling; adds the architecture to dpkg
+#   api                                                                          for tests/upgrade/api/check.sh
 #   zookeeper                                                                    for tests/bench/measure.sh, which compares with it
 #
 # Packages come from the system's configured apt sources. Debian 12 needs backports for libraft and Go; if backports are
@@ -49,6 +50,7 @@ tarball=(patchelf)
 smoke=(python3-cryptography strace "${pytest[@]}")
 # For building releases 0.1.0 to 0.3.0, which the upgrade tests, package tests and benchmarks run.
 past=(libmicrohttpd-dev)
+api=(abigail-tools)
 arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)
 for package in "${build[@]}"; do
     [[ $package != lib* || $package == libllhttp-dev ]] || arm64+=("${package/-dev/-dev:arm64}")
@@ -253,6 +255,7 @@ for group in "${groups[@]}"; do
     apps) wanted+=("${apps[@]}") ;;
     packages) wanted+=("${packages[@]}") ;;
     past) wanted+=("${past[@]}") ;;
+    api) wanted+=("${api[@]}") ;;
     site) wanted+=("${site[@]}") ;;
     roots) wanted+=("${roots[@]}") ;;
     tarball) wanted+=("${tarball[@]}") ;;
