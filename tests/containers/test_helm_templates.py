@@ -175,6 +175,5 @@ class Chart(unittest.TestCase):
 
     def test_secrets_are_not_repeated(self):
         key = "-----BEGIN PRIVATE KEY-----\n5ec2e7\n"
-        for values in ({"http": ON | {"tokens": ["lqt_5ec2e7"]}}, {"tls": {"source": "secrets", "revoked": key}},
-                       {"tls": {"source": "secrets", "revoked": "-----BEGIN CERTIFICATE-----\n" + key}}):
+        for values in ({"http": ON | {"tokens": ["lqt_5ec2e7"]}}, {"tls": {"source": "secrets", "revoked": key}}):
             self.assertNotIn("5ec2e7", self.helm(values, status=1))

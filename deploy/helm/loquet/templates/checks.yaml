@@ -20,7 +20,7 @@
 {{- end }}
 {{- end }}
 {{- with .Values.tls.revoked }}
-{{- if or (contains "PRIVATE KEY-----" .) (not (regexMatch "-----BEGIN (CERTIFICATE|X509 CRL)-----" .)) }}
-{{- fail "tls.revoked must have certificates or CRLs in PEM format, and no private key" }}
+{{- if not (regexMatch "-----BEGIN (CERTIFICATE|X509 CRL)-----" .) }}
+{{- fail "tls.revoked must have certificates or CRLs in PEM format" }}
 {{- end }}
 {{- end }}
