@@ -1,8 +1,7 @@
 #include "lq_http_error.h"
 
-#include "lq_secret.h"
-
 #include "lq_http_json.h"
+#include "lq_secret.h"
 
 #include <stdarg.h>
 #include <stdio.h>

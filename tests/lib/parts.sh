@@ -427,6 +427,11 @@ upgrade() {
     suite upgrade 3 "-k$([ $# -gt 0 ] || echo not)($older)"
 }
 
+# Compares the public API of each library with every earlier release.
+api() {
+    LQ_BUILD=$out tests/upgrade/api/check.sh
+}
+
 # jepsen_run PRESET SECONDS: runs tests/jepsen once, and prints the end of the log if the run fails.
 jepsen_run() {
     local log=$out/jepsen-$1.log kind why
