@@ -20,7 +20,7 @@ LEASE_S = 30
 HOLD_S = 0.001
 KILLS = 50
 ETCD_KILLS = 26  # each takes several seconds
-KILLS_PER_FREEZE = 12
+KILLS_PER_FREEZE = 3
 SIGNALS = {"kill": signal.SIGKILL, "freeze": signal.SIGSTOP}
 
 # Before and after a fault, every worker completes this many turns. The second turn after the fault was started after it, so no
@@ -31,6 +31,7 @@ PATIENCE_S = WAIT_S + 10
 
 GOAL_MEDIAN_MS = 100
 GOAL_KILL_MS = 1000
+GOAL_FREEZE_MEDIAN_MS = 1000
 GOAL_FREEZE_MS = 3000
 
 NAMES = {**libraries.NAMES, "etcd": "etcd's mutex, Go"}
@@ -185,5 +186,6 @@ def judge(data: dict, goals: Goals) -> None:
         if name != "etcd" and kills:
             goals.at_most("%s: median pause after a kill, ms" % name, statistics.median(kills), GOAL_MEDIAN_MS, "%.0f")
             goals.below("%s: longest pause after a kill, ms" % name, max(kills), GOAL_KILL_MS, "%.0f")
+            goals.below("%s: median pause with a frozen node, ms" % name, statistics.median(freezes), GOAL_FREEZE_MEDIAN_MS, "%.0f")
             goals.below("%s: longest pause with a frozen node, ms" % name, max(freezes), GOAL_FREEZE_MS, "%.0f")
             goals.at_most("%s: calls that were unknown or failed" % name, len(failed_calls(data, name)), 0, "%d")

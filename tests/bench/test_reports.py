@@ -70,12 +70,13 @@ class Verdicts(unittest.TestCase):
             self.assertEqual(len(missed("release", data)), count)
 
     def test_progress(self):
-        def data(name="go", kills=(1, 100, 999), freeze=2999, failed=()):
+        def data(name="go", kills=(1, 100, 999), freezes=(1, 999, 2999), failed=()):
             return {name + "/kill": series(*({"ms": ms, "failed": []} for ms in kills)),
-                    name + "/freeze": series({"ms": freeze, "failed": failed})}  # fmt: skip
+                    name + "/freeze": series(*({"ms": ms, "failed": failed} for ms in freezes))}  # fmt: skip
 
         self.assertFalse(missed("progress", data()))
-        for change in ({"kills": (1, 101, 999)}, {"kills": (1, 100, 1000)}, {"freeze": 3000}, {"failed": ["release gave unknown"]}):
+        for change in ({"kills": (1, 101, 999)}, {"kills": (1, 100, 1000)}, {"freezes": (1, 1000, 2999)}, {"freezes": (1, 999, 3000)},
+                       {"failed": ["release gave unknown"]}):
             self.assertEqual(len(missed("progress", data(**change))), 1)
             self.assertFalse(missed("progress", data("etcd", **change)))
 
