@@ -1,5 +1,6 @@
 """The TLS defaults that all clients share."""
 
+import base64
 import ssl
 from pathlib import Path
 
@@ -12,6 +13,12 @@ from .tls import denied, listen, serving
 # These clients keep accepting what their release 0.2.0 accepted.
 KEEP_RUNTIME_CIPHERS = ("node", "python", "python-asyncio")
 KEEP_COMMON_NAME = ("node",)
+PASTED = {  # the forms in which people put a PEM file into a variable
+    "PEM": lambda text: text,
+    "escaped": lambda text: text.replace("\n", "\\n"),
+    "body": lambda text: "".join(text.split("-----")[2].split()),
+    "base64": lambda text: base64.b64encode(text.encode()).decode(),
+}
 
 
 @case("TLS 1.3 is preferred")
@@ -57,14 +64,15 @@ async def key_in_cert_file(s, first):
     need(lock.request.conn.tls.peer() == "worker", "the client presented another certificate")
 
 
-@case("PEM text in place of a path is refused without showing it, except in Node.js, which uses it", setting=("key", "cert", "ca"))
-async def pem_text(s, setting):
+@case("A key in place of a path is refused without showing it; only Node.js uses PEM text", setting=("key", "cert", "ca"), form=PASTED)
+async def pem_text(s, setting, form):
     files = (await listen(s)).client()
     key = Path(files.key).read_text()
-    text = key if setting == "key" else key + Path(getattr(files, setting)).read_text()
-    call = await s.program.call("open", client=s.program.name(), endpoints="%s:%d" % s.servers[0].address, **{**files.given(), setting: text})
-    need(key.splitlines()[1][:20] not in call.text, "the message shows the private key")
-    await call.gives("ok" if s.program.driver.name == "node" else "invalid")
+    text = PASTED[form](key if setting == "key" else key + Path(getattr(files, setting)).read_text())
+    options = {**files.given(), setting: text}
+    call = await s.program.call("open", client=s.program.name(), endpoints="%s:%d" % s.servers[0].address, **options)
+    need(key.splitlines()[1][:20] not in call.text and text[40:60] not in call.text, "the message shows the private key")
+    await call.gives("ok" if s.program.driver.name == "node" and form == "PEM" else "invalid")
 
 
 @case("TLS can be switched on without any file; the system's trust store is used unless a CA is given",
