@@ -143,7 +143,8 @@ uint64_t lq_channel_doubt_ms(const struct lq_channel *channel)
         return LQ_NEVER;
     }
     if (channel->liveness != LQ_LIVENESS_LIVE) {
-        at_ms = channel->has_failed_early_check ? 0 : overdue_ms(channel, LQ_DOUBT_MS);
+        at_ms =
+            channel->has_failed_early_check ? channel->pinged_ms : overdue_ms(channel, LQ_DOUBT_MS);
     }
     if (channel->unready_ms != LQ_NEVER) {
         at_ms = lq_earlier(at_ms, channel->unready_ms + LQ_DOUBT_MS);

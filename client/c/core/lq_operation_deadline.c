@@ -161,18 +161,24 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Queues the next attempt of an unlimited wait. It stays on its channel if that may carry it, because
- * the earlier attempt holds the position in the queue only while its connection is open. */
+/* Queues the next attempt of an unlimited wait. It stays on its channel, because the earlier attempt holds
+ * the position in the queue only while its connection is open. If no acquire may be sent there for now,
+ * the earlier attempt keeps waiting. */
 static void continue_wait(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
 
+    if (lq_channel_is_suspended(channel) || core->has_conflict) {
+        request->failover_ms = now_ms + LQ_BACKOFF_MAX_MS;
+        lq_operation_set_timer(core, request);
+        return;
+    }
     lq_channel_leave_placeholder(request)->is_replaced = true;
     request->phase = LQ_PHASE_QUEUED;
     request->failures_seen = core->dial.failures;
     lq_operation_renumber(core, request);
     lq_operation_set_timer(core, request);
-    if (lq_channel_is_suspended(channel) || channel->is_expired || core->has_conflict) {
+    if (channel->is_expired) {
         lq_channel_pool_enqueue(core, request);
     } else {
         lq_channel_queue(channel, request);

@@ -64,7 +64,8 @@ struct call {
     struct lq_claim claim; /* of the last attempt that the client began to write */
     bool was_unknown;      /* an earlier attempt is unknown, or one was answered as superseded */
     bool was_copied;       /* the network duplicated an attempt */
-    bool owes_abandon;     /* the outcome promised an abandon */
+    bool is_postponed; /* the next attempt of an unlimited wait was due while none could be sent */
+    bool owes_abandon; /* the outcome promised an abandon */
     bool was_asked, has_sent_list; /* the client received F 17, and began to write its list */
     uint64_t attempted_ms, done_ms;
 

@@ -135,19 +135,22 @@ void note_continued_waits(void)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
-        if (!call->params.is_unlimited || call->done || awaited_on(call) == NULL) {
+        const struct conn *conn = awaited_on(call);
+        bool is_due = model.now_ms >= call->attempted_ms + call->params.wait_ms / 2;
+        if (!call->params.is_unlimited || call->done || conn == NULL) {
             continue;
         }
-        MUST((call->request->outcome.owner != call->owner) ==
-                     (model.now_ms >= call->attempted_ms + call->params.wait_ms / 2) ||
-                 call->given_up || shut,
-             "an unlimited wait must continue after half of its attempt");
-        if (call->request->outcome.owner != call->owner) {
-            call->owner = call->request->outcome.owner;
-            call->was_unknown = true;
-            call->begun = false;
-            model.n_continued++;
+        if (call->request->outcome.owner == call->owner) {
+            call->is_postponed |= is_due && lq_channel_is_suspended(conn->channel);
+            MUST(!is_due || call->is_postponed || call->given_up || shut,
+                 "an unlimited wait was not continued");
+            continue;
         }
+        MUST(is_due, "an unlimited wait was continued too early");
+        call->owner = call->request->outcome.owner;
+        call->was_unknown = call->answered = true; /* as after F 14 */
+        call->begun = call->is_postponed = false;
+        model.n_continued++;
     }
 }
 
