@@ -39,9 +39,10 @@ CONSTANTS = {
     "Time held before a lock is watched": "LQ_HINT_AFTER_MS NOTICE_AFTER WATCH_AFTER_MS watchAfter NOTICE_AFTER",
     "Watched locks": "LQ_HINTS_MAX NOTICES_MAX NOTICES_MAX maxHints NOTICES",
     "Time with fewer, after a refused watch": "LQ_HINTS_LOWERED_MS NOTICES_LOWERED NOTICES_LOWERED_MS hintLimitPeriod NOTICES_LOWERED",
-    "Releases in flight": "LQ_RELEASES_STARTED_MAX RELEASES_MAX RELEASES_MAX maxReleases RELEASES",
+    "Releases or abandons in flight": "LQ_RELEASES_STARTED_MAX RELEASES_MAX RELEASES_MAX maxReleases RELEASES",
     "Pending releases": "LQ_RELEASES_PENDING_MAX - - - -",
-    "Time beyond the lease that a release continues": "LQ_RELEASE_GRACE_MS RELEASE_GRACE RELEASE_GRACE_MS outageAllowance OUTAGE",
+    "Time beyond the lease that a release or abandon continues":
+        "LQ_RELEASE_GRACE_MS RELEASE_GRACE RELEASE_GRACE_MS outageAllowance OUTAGE",
     "Pending abandons": "LQ_ABANDONS_MAX ABANDONS_MAX ABANDONS_MAX maxAbandons ABANDONS",
     "Queued events": "QUEUE_MAX EVENTS_MAX - maxPendingEvents BACKLOG_MAX",
     "Delay that counts as a stall of the process": "LQ_STALL_MIN_MS STALL - minStall STALL",
@@ -69,7 +70,9 @@ CONSTANTS = {
     "Ping timeout if cluster instances differ": "LQ_INSTANCE_CHECK_MS INSTANCE_CHECK INSTANCE_CHECK_MS instanceCheck INSTANCE_CHECK",
     "Ping interval of a waiting claim": "LQ_CLAIM_PING_MS WAIT_PING WAIT_PING_MS claimPingAfter KEEP_ALIVE",
     "Wait for a pong or a leader before a claim moves": "LQ_DOUBT_MS DOUBT DOUBT_MS doubtAfter DOUBT_AFTER",
-    "The same in round trips, if that is longer": "LQ_DOUBT_RTTS DOUBT_TRIPS DOUBT_TRIPS doubtRoundTrips DOUBT_ROUND_TRIPS",
+    "Silence after a new claim or release until the early ping": "LQ_EARLY_PING_MS EARLY_PING EARLY_PING_MS earlyPingAfter EARLY_PING",
+    "Wait for its pong before they move": "LQ_EARLY_DOUBT_MS EARLY_DOUBT EARLY_DOUBT_MS earlyDoubtAfter EARLY_DOUBT",
+    "Wait for either pong in round trips, if that is longer": "LQ_DOUBT_RTTS DOUBT_TRIPS DOUBT_TRIPS doubtRoundTrips DOUBT_ROUND_TRIPS",
     "TCP timeout for unacknowledged data": "LQ_USER_TIMEOUT_MS - - - -",
 }
 

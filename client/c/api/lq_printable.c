@@ -3,11 +3,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <unictype.h>
+#include <unistr.h>
 
 #define PEM_LINE_LEN 64
 #define PASTED_CHARS " \t\r\n\\\"'" /* what copying and quoting add to a text */
-#include <unictype.h>
-#include <unistr.h>
 
 /* Returns whether a terminal would interpret the character, or it could mislead the reader. */
 static bool is_unsafe(ucs4_t character)
