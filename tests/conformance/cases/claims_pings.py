@@ -81,14 +81,29 @@ async def early_ping(s, kind):
     await call.gives("ok")
 
 
-@case("A release stays on a server that commits slowly but responds to the early ping")
-async def early_ping_answered(s):
+@case("A release stays on a server that responds to the early ping, or while no other responds sooner", slow=("commit", "network"))
+async def early_ping_stays(s, slow):
     call = await s.start_call(await s.start(2, **LEVEL_4), "R")
     release = await s.next("R")
+    for server in s.servers:
+        server.is_frozen = slow == "network"
     await sleep_until(release.at + 1.1)
-    need(len(s.seen("R")) == 1, "the release was resent", Late)
+    for server in s.servers:
+        server.is_frozen = False
     s.succeed(release)
     await call.gives("ok")
+    need(len(s.seen("R")) == 1, "the release was resent", Late)
+
+
+@case("A client with one address does not doubt its server early")
+async def early_ping_alone(s):
+    call = (await s.start(**LEVEL_4)).acquire(wait=20)
+    request = await s.next("A")
+    request.conn.is_mute = True
+    await sleep_until(request.at + 1.1)
+    request.conn.is_mute = False
+    need(not request.conn.closed, "the client closed the connection of its wait", Late)
+    await granted(s, call, request)
 
 
 @case("All waits of a dead connection move to a new connection to the same server")
