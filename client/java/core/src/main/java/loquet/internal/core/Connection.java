@@ -27,6 +27,8 @@ public final class Connection {
     int load;
     /** The part of the load that consists of waiting Q frames. */
     int waitingClaims;
+    /** The part of the load that consists of releases. */
+    int releases;
     boolean established;
     /** Whether the server responded to the probe with I, which means that it is 0.2.0 or later. */
     boolean hasInfo;
@@ -290,9 +292,16 @@ public final class Connection {
         }
     }
 
-    /** Lets the pending releases notice that the server is in doubt. */
-    void wakeReleases() {
-        pending.snapshot().stream().filter(request -> request.op == 'R').forEach(request -> request.operation.wake());
+    /** Gives up the pending releases, so that they are resent to another server. The other requests may still get their responses. */
+    void moveReleases() {
+        Failure failure = Failure.of(Kind.UNKNOWN, describe("did not respond in time"));
+        blame(failure);
+        for (Request request : pending.snapshot()) {
+            if (request.op == 'R' && !request.abandoned) {
+                abandon(request);
+                request.fail(failure);
+            }
+        }
     }
 
     private void forget(Request request) {
@@ -306,6 +315,7 @@ public final class Connection {
         load += change;
         watches += request.isWatch() ? change : 0;
         waitingClaims += request.isAttempt() && request.waits ? change : 0;
+        releases += request.op == 'R' ? change : 0;
         hints += request.isHint ? change : 0;
     }
 

@@ -5,8 +5,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Moves waiting claims away from a server that is frozen or has no leader (the "ping while you wait" rule). A release moves by itself
- * when the early ping is overdue.
+ * Moves waiting claims and releases away from a server that is frozen or has no leader (the "ping while you wait" rule).
  *
  * <pre>
  * waiting --late pong, or not ready--&gt; in doubt --another connection is ready--&gt; closed, and its acquires make their next attempts
@@ -14,7 +13,9 @@ import java.util.Set;
  *    +--------------recovers--------------+
  * </pre>
  *
- * <p>The pool dials for as long as any connection is in doubt. Without an alternative, the attempts keep waiting where they are.
+ * <p>The pool dials for as long as any connection is in doubt. Without an alternative, the requests keep waiting where they are.
+ *
+ * <p>A release causes doubt only through the early ping. It moves only to another server, and its connection is not closed for that.
  */
 final class Doubts {
     private final Scheduler scheduler;
@@ -36,25 +37,14 @@ final class Doubts {
 
     /** Pings a connection with waiting claims or releases, or starts to doubt it. Returns the longest time until the next call. */
     double check(Connection connection) {
-        return connection.isClosed() ? Limits.NEVER : Math.min(checkEarly(connection), checkClaims(connection));
-    }
-
-    private double checkEarly(Connection connection) {
-        double untilPing = connection.liveness.pingEarly();
-        double untilDoubt = connection.liveness.untilEarlyDoubt();
-        if (untilDoubt > Limits.EPSILON) {
-            return Math.min(untilPing, untilDoubt);
-        }
-        connection.wakeReleases();
-        return Limits.NEVER;
-    }
-
-    private double checkClaims(Connection connection) {
-        if (connection.waitingClaims == 0) {
+        if (connection.isClosed()) {
             return Limits.NEVER;
         }
-        double untilPing = connection.liveness.keepAlive();
-        double untilDoubt = connection.liveness.untilDoubt();
+        double untilPing = connection.liveness.pingEarly();
+        if (connection.waitingClaims > 0) {
+            untilPing = Math.min(untilPing, connection.liveness.keepAlive());
+        }
+        double untilDoubt = untilDoubt(connection);
         if (untilDoubt > Limits.EPSILON) {
             return Math.min(untilPing, untilDoubt);
         }
@@ -69,6 +59,13 @@ final class Doubts {
         if (!doubted.isEmpty()) {
             scheduler.post(this::decide);
         }
+    }
+
+    private static double untilDoubt(Connection connection) {
+        if (connection.waitingClaims > 0) {
+            return connection.liveness.untilDoubt();
+        }
+        return connection.releases > 0 ? connection.liveness.untilEarlyDoubt() : Limits.NEVER;
     }
 
     private void startRace(Connection connection) {
@@ -88,21 +85,23 @@ final class Doubts {
     }
 
     private void decide() {
-        boolean changed = doubted.removeIf(each -> each.isClosed() || each.waitingClaims == 0
-                || each.liveness.untilDoubt() > Limits.EPSILON);
+        boolean changed = doubted.removeIf(each -> each.isClosed() || untilDoubt(each) > Limits.EPSILON);
         List<Connection> winners = alternatives();
-        if (!winners.isEmpty() && !doubted.isEmpty()) {
-            List<Connection> losers = List.copyOf(doubted);
-            doubted.clear();
-            changed = true;
-            for (Connection loser : losers) {
-                if (winners.stream().anyMatch(each -> each.server == loser.server)) {
-                    loser.retire(); // Only this connection has failed, and not its server.
-                }
-                loser.fail(loser.ready ? "did not respond to a ping" : Refusals.NOT_READY);
+        List<Connection> losers = doubted.stream()
+                .filter(loser -> winners.stream().anyMatch(each -> loser.waitingClaims > 0 || each.server != loser.server))
+                .toList();
+        losers.forEach(doubted::remove);
+        for (Connection loser : losers) {
+            if (loser.waitingClaims == 0) {
+                loser.moveReleases();
+                continue;
             }
+            if (winners.stream().anyMatch(each -> each.server == loser.server)) {
+                loser.retire(); // Only this connection has failed, and not its server.
+            }
+            loser.fail(loser.ready ? "did not respond to a ping" : Refusals.NOT_READY);
         }
-        if (changed) {
+        if (changed || !losers.isEmpty()) {
             pool.dispatch();
         }
     }

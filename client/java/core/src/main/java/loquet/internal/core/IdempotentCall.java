@@ -93,7 +93,7 @@ final class IdempotentCall extends Operation<Request> {
         request.deadline = realDeadline();
         double left = Math.min(request.sentRunning - scheduler.running, 0) + patience;
         boolean isSlow = left <= Limits.EPSILON;
-        if (!request.isOpen() || scheduler.now >= request.deadline || isSlow && core.pool.servers.hasSeveral() || isInDoubt()) {
+        if (!request.isOpen() || scheduler.now >= request.deadline || isSlow && core.pool.servers.hasSeveral()) {
             conclude();
             return;
         }
@@ -102,11 +102,6 @@ final class IdempotentCall extends Operation<Request> {
             left = Math.max((request.deadline - scheduler.now) / 3, Limits.RESPONSE_MIN);
         }
         await(Math.min(scheduler.now + left, request.deadline), this::poll);
-    }
-
-    /** Returns whether this is a release whose server has not responded to the early ping (the "ping while you wait" rule). */
-    private boolean isInDoubt() {
-        return op == 'R' && request.connection != null && request.connection.liveness.untilEarlyDoubt() <= Limits.EPSILON;
     }
 
     private void conclude() {
@@ -152,7 +147,7 @@ final class IdempotentCall extends Operation<Request> {
     private Failure blameServer() {
         Connection connection = request.connection;
         Failure failure = Failure.of(Kind.UNKNOWN, connection.describe("did not respond in time"));
-        if (scheduler.running >= request.sentRunning + Limits.RESPONSE_MIN - Limits.EPSILON || isInDoubt()) {
+        if (scheduler.running >= request.sentRunning + Limits.RESPONSE_MIN - Limits.EPSILON) {
             connection.blame(failure);
         }
         return failure;

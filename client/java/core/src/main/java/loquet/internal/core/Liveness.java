@@ -4,8 +4,6 @@ import loquet.internal.wire.Frame;
 
 /** Pings the server of one connection, and tracks how long it has been silent. Times are by the running clock unless noted. */
 final class Liveness {
-    private static final Frame PING = Frame.of('P', "", 1);
-
     /** In real time. */
     double receivedAt = Limits.LONG_AGO;
     /** In real time, because the server counts a stall of this process as silence. */
@@ -54,27 +52,25 @@ final class Liveness {
         pingedEarly = false;
     }
 
-    /** Records that a waiting claim or a release was written. Further ones do not postpone the early ping. */
+    /** Records that a waiting claim or a release was written. Further ones do not postpone the early ping. One address gets none. */
     void planEarlyPing() {
-        earlyPingAt = Math.min(earlyPingAt, scheduler.running + Limits.EARLY_PING);
+        if (pool.servers.hasSeveral()) {
+            earlyPingAt = Math.min(earlyPingAt, scheduler.running + Limits.EARLY_PING);
+        }
     }
 
     /** Sends the early ping if it is due. Returns the time until then, or infinity. */
     double pingEarly() {
         if (!pingedEarly && earlyPingAt - scheduler.running <= Limits.EPSILON) {
             pingedEarly = true;
-            if (pool.servers.hasSeveral()) {
-                ping();
-            } else if (!isPinging()) {
-                connection.write(PING); // With nowhere else to go, this ping starts no timeout.
-            }
+            ping();
         }
         return pingedEarly ? Limits.NEVER : earlyPingAt - scheduler.running;
     }
 
-    /** Returns the time until the early ping is overdue. It is negative from then on, and infinite if there is no other server. */
+    /** Returns the time until the early ping is overdue. It is negative from then on, and infinite without such a ping. */
     double untilEarlyDoubt() {
-        return pingedEarly && pool.servers.hasSeveral() ? pongDueAt(Limits.EARLY_DOUBT) - scheduler.running : Limits.NEVER;
+        return pingedEarly ? pongDueAt(Limits.EARLY_DOUBT) - scheduler.running : Limits.NEVER;
     }
 
     boolean isPinging() {
@@ -121,7 +117,7 @@ final class Liveness {
 
     private void writePing() {
         pingedAt = Math.min(pingedAt, scheduler.running);
-        connection.write(PING);
+        connection.write(Frame.of('P', "", 1));
         pool.sweepSoon();
     }
 }

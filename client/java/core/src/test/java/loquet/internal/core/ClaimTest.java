@@ -128,13 +128,39 @@ class ClaimTest {
     }
 
     @Test
-    void anUnansweredEarlyPingFailsNothingOnTheOnlyServer() {
+    void theOnlyServerGetsNoEarlyPing() {
         Scene alone = new Scene();
         alone.start(alone.hold(30_000, false).release());
         Sent release = alone.take('R');
         alone.frozen.add(release.connection().endpoint());
-        alone.pass(2.5);
+        alone.pass(1.5);
+        assertEquals(List.of(), alone.pings);
+        alone.pass(1);
         assertFalse(release.connection().isClosed());
+    }
+
+    @Test
+    void aReleaseMovesOnlyOnceAnotherServerHasResponded() {
+        scene.start(scene.hold(30_000, false).release());
+        Sent first = scene.take('R');
+        scene.frozen.addAll(core.config.endpoints());
+        scene.pass(0.8);
+        assertFalse(first.connection().isClosed());
+        Connection other = core.pool.connections.get(1);
+        scene.send(other, Frame.of('I', "", 4, 1));
+        scene.send(other, Frame.of('P', "", Protocol.PROBE));
+        assertEquals(other, scene.take('R').connection());
+    }
+
+    @Test
+    void theResponseToAReleaseEndsItsRace() {
+        Operation<?> release = scene.start(scene.hold(30_000, false).release());
+        scene.frozen.addAll(core.config.endpoints());
+        scene.pass(1.5);
+        scene.respond(scene.take('R'), 'R');
+        assertTrue(release.isDone());
+        assertNull(release.failure());
+        assertFalse(core.pool.needsConnection());
     }
 
     @Test
