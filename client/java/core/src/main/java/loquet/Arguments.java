@@ -3,6 +3,7 @@ package loquet;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.regex.Pattern;
 import loquet.internal.core.Limits;
 import loquet.internal.wire.Protocol;
 import loquet.internal.wire.Text;
@@ -12,12 +13,19 @@ final class Arguments {
     private static final Duration DAY = Duration.ofMillis(Protocol.DAY_MS);
     private static final Duration CENTURY = Duration.ofDays(36_500);
     private static final Duration LEASE_MIN = Duration.ofMillis(Protocol.LEASE_MIN_MS);
+    /** A PEM header, that header in base64 at each of its three alignments, or the first line of a PEM body. */
+    private static final Pattern PEM_TEXT =
+            Pattern.compile("-----BEGIN|LS0tLS1CRUdJT|0tLS0tQkVHSU|tLS0tLUJFR0lO|^[\\s'\"]*M[A-Za-z0-9+/]{55}");
 
     private Arguments() {
     }
 
     static InvalidRequestException invalid(String message) {
         return new InvalidRequestException(message, null);
+    }
+
+    static boolean isPemText(String text) {
+        return PEM_TEXT.matcher(text).find();
     }
 
     static String key(String key) {

@@ -15,20 +15,14 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import loquet.internal.core.Endpoint;
 import loquet.internal.io.Credentials;
 import loquet.internal.io.Supervisor;
 import loquet.internal.wire.Protocol;
-import loquet.internal.wire.Text;
 
 /** Configures a {@link LoquetClient}. A setting that is not given comes from its environment variable, if that is set. */
 public final class ClientBuilder {
-    /** A line break, a PEM header, that header in base64 at each of its three alignments, or the first line of a PEM body. */
-    private static final Pattern PEM_TEXT =
-            Pattern.compile("\\n|-----BEGIN|LS0tLS1CRUdJT|0tLS0tQkVHSU|tLS0tLUJFR0lO|^[\\s'\"]*M[A-Za-z0-9+/]{55}");
-
     private final Map<String, String> environment;
     private List<Endpoint> endpoints;
     private String name;
@@ -131,7 +125,7 @@ public final class ClientBuilder {
 
     /** Errors show the path of a file, so they must never get a private key in its place. */
     private static void refuseContent(String setting, String path) {
-        if (PEM_TEXT.matcher(path).find() && !new File(path).exists()) {
+        if ((path.contains("\n") || Arguments.isPemText(path)) && !new File(path).exists()) {
             throw Arguments.invalid(setting + " must be the path of a file, not its content");
         }
     }
@@ -163,13 +157,13 @@ public final class ClientBuilder {
         return Credentials.load(cert, key, ca);
     }
 
-    /** An unrecognized value is an error, so that a typo cannot disable encryption. */
+    /** An unrecognized value is an error, so that a typo cannot disable encryption. It is not shown, since it may be a key. */
     private boolean tlsVariable() {
         String text = variable("LOQUET_TLS").orElse("0");
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "1", "true", "yes", "on" -> true;
             case "0", "false", "no", "off" -> false;
-            default -> throw Arguments.invalid("LOQUET_TLS must be 1 or 0, not " + Text.quoted(text));
+            default -> throw Arguments.invalid("LOQUET_TLS must be 1 or 0");
         };
     }
 

@@ -29,6 +29,9 @@ final class Endpoints {
     }
 
     static List<Endpoint> parse(String text) {
+        if (Arguments.isPemText(text)) { // Its lines would be quoted in errors, or looked up as host names.
+            throw Arguments.invalid("the endpoints must be HOST:PORT, not the content of a file");
+        }
         List<String> items = Arrays.stream(text.split("[,\\s]+")).filter(item -> !item.isEmpty()).toList();
         if (items.isEmpty()) {
             throw Arguments.invalid("no endpoints given; expected HOST:PORT");
@@ -65,6 +68,7 @@ final class Endpoints {
     }
 
     private static InvalidRequestException invalid(String given, String why) {
-        return Arguments.invalid("invalid endpoint " + Text.quoted(given) + ": " + why + "; expected HOST:PORT");
+        String shown = given.replaceFirst("(?s)^.*@", "...@"); // A URL may include a password.
+        return Arguments.invalid("invalid endpoint " + Text.quoted(shown) + ": " + why + "; expected HOST:PORT");
     }
 }

@@ -39,7 +39,8 @@ class ArgumentsTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', value = {",|no endpoints", "7311|missing host", "a;b|commas", "https://a|scheme", "[::1|missing ']'",
-        "::1|brackets", "a:0|port", "a:65536|port", "a:|port", "\"a\"|quotes", "u@a|invalid host", "[x:y]|IPv6"})
+        "::1|brackets", "a:0|port", "a:65536|port", "a:|port", "\"a\"|quotes", "u@a|invalid host", "[x:y]|IPv6",
+        "tcp://u:hunter2@host:1|endpoint '...@host:1':"})
     void endpointMistakes(String text, String advice) {
         assertInvalid(advice, () -> Endpoints.parse(text));
     }
@@ -79,7 +80,7 @@ class ArgumentsTest {
     }
 
     @Test
-    void pemTextInPlaceOfAPathIsRefusedWithoutShowingIt() {
+    void misplacedPemTextIsRefusedWithoutShowingIt() {
         String body = "MC4CAQAwBQYDK2VwBCIEI" + "A/b+".repeat(11);
         String pem = "-----BEGIN PRIVATE KEY-----\n" + body + "\n-----END PRIVATE KEY-----\n";
         Stream<String> encoded = Stream.of(pem, " " + pem, "\r\n" + pem)
@@ -89,6 +90,9 @@ class ArgumentsTest {
             assertEquals("LOQUET_TLS_KEY must be the path of a file, not its content", error.getMessage());
             assertNull(error.getCause());
             assertInvalid("certFile must be the path", () -> Support.builder().certFile(Path.of(text)).build());
+            assertInvalid("not the content of a file", () -> Endpoints.parse(text));
+            error = assertThrows(InvalidRequestException.class, new ClientBuilder(Map.of("LOQUET_TLS", text))::build);
+            assertEquals("LOQUET_TLS must be 1 or 0", error.getMessage());
         });
     }
 

@@ -3,7 +3,6 @@ package loquet.spring.boot;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -25,9 +24,6 @@ import org.springframework.core.NestedExceptionUtils;
 final class BundleContext extends SSLContextSpi {
     private static final Log LOG = LogFactory.getLog(BundleContext.class);
     private static final String PROPERTY = "loquet.ssl.bundle";
-    /** A PEM header, that header in base64 at each of its three alignments, or the first line of a PEM body. */
-    private static final Pattern PEM_TEXT =
-            Pattern.compile("-----BEGIN|LS0tLS1CRUdJT|0tLS0tQkVHSU|tLS0tLUJFR0lO|(^|[\\s'\"])M[A-Za-z0-9+/]{55}");
 
     private record Version(SSLContext context, SslOptions options) {
         /** Bundles read their files lazily, and only an engine checks their options, so this provokes both kinds of errors. */
@@ -68,7 +64,7 @@ final class BundleContext extends SSLContextSpi {
         if (bundles == null) {
             throw new InvalidSettingException(PROPERTY, "the application has no SslBundles bean; do not exclude SslAutoConfiguration");
         }
-        if (PEM_TEXT.matcher(name).find()) {
+        if (Settings.isPemText(name)) {
             throw new InvalidSettingException(PROPERTY, "it must be the name of a bundle, not the content of a file");
         }
         try {
@@ -101,7 +97,7 @@ final class BundleContext extends SSLContextSpi {
 
     /** Spring Boot takes what it does not recognize as PEM text for a path, and quotes that in its errors. */
     private static boolean showsPemText(Throwable error) {
-        return Stream.iterate(error, Objects::nonNull, Throwable::getCause).anyMatch(each -> PEM_TEXT.matcher(each.toString()).find());
+        return Stream.iterate(error, Objects::nonNull, Throwable::getCause).anyMatch(each -> Settings.isPemText(each.toString()));
     }
 
     @Override

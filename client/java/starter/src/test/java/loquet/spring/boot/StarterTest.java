@@ -84,7 +84,7 @@ class StarterTest {
     @ParameterizedTest
     @CsvSource({"endpoints=,no endpoints given", "endpoints=localhost:0,the port must be", "endpoints=${UNDEFINED},placeholder",
         "endpoints=https://localhost,set loquet.ssl.enabled", "ssl.bundle=x,there is no bundle 'x'", "registry.lease=30ms,from 1000ms",
-        "shutdown-timeout=-1,from 0ms", "health.key=,must not be empty"})
+        "shutdown-timeout=-1,from 0ms", "health.key=,must not be empty", "ssl.key=-----BEGIN,content of a file"})
     void aBadSettingStopsTheStart(String setting, String reason) {
         runner.withPropertyValues("loquet." + setting).run(context -> {
             String report = new InvalidSettingAnalyzer().analyze(context.getStartupFailure()).getDescription();
@@ -94,10 +94,12 @@ class StarterTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"loquet.ssl.bundle,-----BEGIN PRIVATE KEY----- secret",
+    @CsvSource({"loquet.ssl.bundle,-----BEGIN PRIVATE KEY----- secret", "loquet.endpoints,LS0tLS1CRUdJT/secret",
+        "loquet.ssl.enabled,LS0tLS1CRUdJTisecret", "loquet.endpoints,tcp://u:secret@${UNDEFINED}",
         "spring.ssl.bundle.pem.locks.keystore.certificate,LS0tLS1CRUdJTisecret"})
     void aMisplacedKeyIsNotShown(String property, String value) {
         runner.withPropertyValues("loquet.ssl.bundle=locks", property + "=" + value).run(context -> {
+            assertNotNull(context.getStartupFailure());
             for (Throwable error = context.getStartupFailure(); error != null; error = error.getCause()) {
                 assertFalse(error.toString().contains("secret"), error.toString());
             }
