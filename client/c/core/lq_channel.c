@@ -130,6 +130,9 @@ static void count(struct lq_channel *channel, const struct lq_operation *request
     if (is_waiting_claim(request)) {
         channel->n_waiting_claims += (size_t)change;
     }
+    if (request->step == LQ_OP_RELEASE && request->role != LQ_OPERATION_PLACEHOLDER) {
+        channel->n_releases += (size_t)change;
+    }
 }
 
 void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request)

@@ -122,7 +122,7 @@ struct lq_channel {
     /* The attempt to connect is slow. It continues while other addresses are
      * tried (lq_dial_race.h). */
     bool is_parked;
-    /* Its waiting claims move as soon as another connection is ready (lq_channel_doubt_ms). */
+    /* Its waiting claims and releases race against new connections (lq_channel_doubt_ms). */
     bool is_doubted;
     bool has_failed_early_check; /* and nothing has arrived since */
     bool owes_cancels;           /* a CANCEL did not fit in the output buffer */
@@ -159,6 +159,7 @@ struct lq_channel {
     size_t n_placeholders;   /* number of abandoned requests in `sent` that await a late response */
     size_t n_sent_acquires;  /* number of acquires in `sent`, including placeholders */
     size_t n_waiting_claims; /* number of waiting CLAIMs in `sent`, excluding placeholders */
+    size_t n_releases;       /* number of releases in `sent`, excluding placeholders */
     struct lq_list sent[LQ_CHANNEL_BUCKETS];
 
     struct lq_list watches[LQ_CHANNEL_BUCKETS]; /* the live watches (lq_channel_watches.h) */
@@ -290,15 +291,14 @@ uint64_t lq_channel_silence_ms(const struct lq_channel *channel);
  * any received byte ends. Returns when that check sends its PING or, if one is pending, fails. */
 uint64_t lq_channel_early_check_ms(const struct lq_channel *channel);
 
-/* The following times are LQ_NEVER unless a CLAIM waits on the channel. */
-
-/* Returns when the channel must next call lq_channel_keep_alive. */
+/* Returns when the channel must next call lq_channel_keep_alive, or LQ_NEVER if no CLAIM waits. */
 uint64_t lq_channel_keep_alive_ms(const struct lq_channel *channel);
 
 /* Queues a PING even if one is pending, so that the server does not take the client for frozen. */
 void lq_channel_keep_alive(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Returns from when the channel is in doubt, unless its server recovers. */
+/* Returns from when the channel is in doubt, unless its server recovers. That takes a waiting
+ * CLAIM, or a release and a failed early check. */
 uint64_t lq_channel_doubt_ms(const struct lq_channel *channel);
 
 #endif

@@ -276,8 +276,8 @@ static void end_stagger(struct lq_core *core, struct lq_channel *channel, uint64
     suspect(core, channel->address, lq_later(now_ms, LQ_QUIET_MS) - LQ_QUIET_MS, now_ms);
 }
 
-/* Starts a race between the channel of waiting claims and new connections. The pool dials for as long
- * as a channel is in doubt, and lq_channel_pool_refresh notices when it recovers. */
+/* Starts a race between a channel of waiting claims or releases and new connections. The pool dials
+ * for as long as a channel is in doubt, and lq_channel_pool_refresh notices when it recovers. */
 static void doubt(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     channel->is_doubted = true;
@@ -288,21 +288,6 @@ static void doubt(struct lq_core *core, struct lq_channel *channel, uint64_t now
     }
 }
 
-/* Makes the channel's releases fail over now, as they would after a third of their timeout. */
-static void hasten_releases(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
-        struct lq_list *sent = &channel->sent[i];
-        for (struct lq_list *at = sent->next; at != sent; at = at->next) {
-            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-            if (request->step == LQ_OP_RELEASE && request->role != LQ_OPERATION_PLACEHOLDER) {
-                request->failover_ms = now_ms;
-                lq_operation_set_timer(core, request);
-            }
-        }
-    }
-}
-
 static void tick_early_check(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (channel->liveness == LQ_LIVENESS_LIVE) {
@@ -310,7 +295,6 @@ static void tick_early_check(struct lq_core *core, struct lq_channel *channel, u
     } else {
         channel->asked_ms = LQ_NEVER;
         channel->has_failed_early_check = true;
-        hasten_releases(core, channel, now_ms);
     }
     lq_channel_pool_refresh(core, channel);
 }
@@ -337,7 +321,36 @@ static struct lq_channel *first_beaten(const struct lq_core *core, const struct 
     return NULL;
 }
 
-void lq_channel_pool_leave_doubted(struct lq_core *core, const struct lq_channel *channel,
+/* Makes the channel's releases fail over now, as they would after a third of their timeout. */
+static void hasten_releases(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
+        struct lq_list *sent = &channel->sent[i];
+        for (struct lq_list *at = sent->next; at != sent; at = at->next) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->step == LQ_OP_RELEASE && request->role != LQ_OPERATION_PLACEHOLDER) {
+                request->failover_ms = now_ms;
+                lq_operation_set_timer(core, request);
+            }
+        }
+    }
+}
+
+/* Ends the doubt about a channel that has releases but no waiting claims, and so stays open. The releases
+ * move only to another server, and `winner` carries them. */
+static void leave_releases(struct lq_core *core, struct lq_channel *beaten,
+                           struct lq_channel *winner, uint64_t now_ms)
+{
+    beaten->has_failed_early_check = false;
+    lq_channel_pool_refresh(core, beaten);
+    if (beaten->address != winner->address) {
+        hasten_releases(core, beaten, now_ms);
+        lq_channel_pool_settle(core, winner, now_ms);
+        lq_channel_pool_promote_any(core);
+    }
+}
+
+void lq_channel_pool_leave_doubted(struct lq_core *core, struct lq_channel *channel,
                                    uint64_t now_ms)
 {
     struct lq_channel *beaten;
@@ -350,8 +363,12 @@ void lq_channel_pool_leave_doubted(struct lq_core *core, const struct lq_channel
         const struct lq_fault fault = {.why = beaten->unready_ms != LQ_NEVER ? LQ_WHY_NO_LEADER
                                                                              : LQ_WHY_PING_TIMEOUT,
                                        .address = beaten->address};
-        notify_disconnected(core, &fault);
-        close_with(core, beaten, &fault, now_ms);
+        if (beaten->n_waiting_claims == 0) {
+            leave_releases(core, beaten, channel, now_ms);
+        } else {
+            notify_disconnected(core, &fault);
+            close_with(core, beaten, &fault, now_ms);
+        }
     }
 }
 

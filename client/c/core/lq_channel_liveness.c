@@ -138,8 +138,11 @@ uint64_t lq_channel_doubt_ms(const struct lq_channel *channel)
 {
     uint64_t at_ms = LQ_NEVER;
 
-    if (channel->n_waiting_claims == 0 || channel->phase != LQ_CHANNEL_OPEN ||
-        LQ_PLANTED(LQ_PLANT_CLIENT_NO_DOUBT)) {
+    if (channel->phase != LQ_CHANNEL_OPEN || LQ_PLANTED(LQ_PLANT_CLIENT_NO_DOUBT)) {
+        return LQ_NEVER;
+    }
+    if (channel->n_waiting_claims == 0 &&
+        (channel->n_releases == 0 || !channel->has_failed_early_check)) {
         return LQ_NEVER;
     }
     if (channel->liveness != LQ_LIVENESS_LIVE) {

@@ -236,7 +236,7 @@ bool lq_channel_pool_is_at_limit(const struct lq_core *core)
     return n >= LQ_CHANNEL_WAITING_MAX && has_usable;
 }
 
-/* Returns how many waits need a channel. Those in doubt count as one, which starts their race. */
+/* Returns how many waits need a channel. Any doubt counts as one, which starts the race. */
 static size_t unplaced_waits(const struct lq_core *core)
 {
     return core->n_queued_waits + (core->n_doubted > 0);

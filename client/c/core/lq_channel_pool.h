@@ -105,8 +105,9 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
 void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Called when `channel` has received something. If that makes it the winner of a race against
- * channels in doubt, closes those, so that their attempts are superseded. */
-void lq_channel_pool_leave_doubted(struct lq_core *core, const struct lq_channel *channel,
+ * channels in doubt, closes those with waiting claims, so that their attempts are superseded, and
+ * resends the releases of the others. */
+void lq_channel_pool_leave_doubted(struct lq_core *core, struct lq_channel *channel,
                                    uint64_t now_ms);
 
 /* Fails the queued requests that a server was found not to support. All nodes of a cluster have the

@@ -110,9 +110,36 @@ LQ_TEST(only_releases_leave_after_the_early_ping)
     (void)ping_at(1250);
     ck_assert_uint_eq(lq_core_due_ms(core), 1750);
     run_at(1750);
+    ck_assert_uint_eq(waiting->n_releases, 2);
     other = connect_4(1750);
+    run_at(1750);
     ck_assert(other->address != waiting->address && other->n_queued == 2);
     expect_stayed(1750);
+}
+
+/* The race ends with the response (0), or with a new connection to the same server (1). */
+LQ_LOOP_TEST(a_release_stays_unless_another_server_wins, 0, 2)
+{
+    struct lq_frame release;
+    struct lq_channel *rival;
+
+    use_addresses(2);
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    waiting = connect_4(1000);
+    release = written(waiting, 1000);
+    (void)ping_at(1250);
+    run_at(1750);
+    rival = dial(1750);
+    if (_i == 1) {
+        lq_core_lost(core, rival, 1750, LQ_WHY_DIAL, ECONNREFUSED);
+        ck_assert_uint_eq(connect_4(1760)->address, waiting->address);
+        run_at(1760);
+        expect_no_dial(1760);
+    }
+    answer(waiting, release, 'R', 1900);
+    expect(LOQUET_RELEASED, 1900);
+    run_at(2100);
+    expect_no_dial(2100);
 }
 
 LQ_TEST(a_server_that_recovers_first_keeps_the_wait)
