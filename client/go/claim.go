@@ -80,6 +80,7 @@ func (p *pool) continueIfDue(r *request) time.Duration {
 	r.claim.isContinued, r.claim.instance = true, r.conn.instance
 	r.isContinued, r.givenUp = true, true
 	r.conn.callers--
+	r.conn.countPending(r, -1)
 	r.response.op = opTimeout // If the call ends before the next attempt, it has waited in vain.
 	r.finish(nil)
 	return 0

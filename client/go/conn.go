@@ -36,31 +36,34 @@ type conn struct {
 	// held.
 	ready, draining, closed bool
 
-	suspected    bool                // an acquire could not wait any longer for the pong; see routing.go
-	barred       bool                // suspected, and not even used as a last resort, because its server is in doubt
-	inDoubt      bool                // the connection is in pool.inDoubt
-	inEarlyCheck bool                // nothing has arrived since a waiting claim or a release was sent; see doubt.go
-	earlyRun     time.Duration       // when the first of them was sent, in running time
-	announced    bool                // EventConnected was reported, and EventDisconnected was not
-	writing      bool                // a goroutine is in flush
-	batch        []byte              // write buffer, owned by the goroutine in flush
-	level        byte                // the cluster's feature level
-	instance     uint64              // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
-	received     time.Time           // when the last frame arrived
-	wroteAt      time.Time           // when the last frame was sent
-	suspendedRun time.Duration       // when the server ceased to be ready, in running time
-	answered     bool                // at least one request has received a response other than FAILED
-	queue        sendQueue           // requests not yet sent
-	control      []byte              // unsent control frames: pings, cancels and the client's name
-	open         map[tag][]*request  // sent requests awaiting a response, oldest first
-	watches      map[uint64]*request // live watches, by ID
-	callers      int                 // number of unsent or unanswered requests that a caller is still waiting for
-	silentSince  time.Time           // when a frame last arrived, or when the connection last went from idle to busy
-	pinged       time.Time           // when the oldest unanswered ping was sent; zero if there is none
-	pingedRun    time.Duration       // the same moment in running time
-	roundTrip    time.Duration       // the shortest time that a ping has taken
-	idle         time.Duration       // how long the connection has had no caller
-	watchdog     *time.Timer         // timer that runs the watch method; nil while no run is scheduled
+	suspected     bool                // an acquire could not wait any longer for the pong; see routing.go
+	barred        bool                // suspected, and not even used as a last resort, because its server is in doubt
+	inDoubt       bool                // the connection is in pool.inDoubt
+	doubtedAt     time.Time           // when that doubt began
+	inEarlyCheck  bool                // nothing has arrived since a waiting claim or a release was sent; see doubt.go
+	earlyRun      time.Duration       // when the first of them was sent, in running time
+	announced     bool                // EventConnected was reported, and EventDisconnected was not
+	writing       bool                // a goroutine is in flush
+	batch         []byte              // write buffer, owned by the goroutine in flush
+	level         byte                // the cluster's feature level
+	instance      uint64              // ID of the cluster, changed by a restore from backup; 0 if not reported (yet)
+	received      time.Time           // when the last frame arrived
+	wroteAt       time.Time           // when the last frame was sent
+	suspendedRun  time.Duration       // when the server ceased to be ready, in running time
+	answered      bool                // at least one request has received a response other than FAILED
+	queue         sendQueue           // requests not yet sent
+	control       []byte              // unsent control frames: pings, cancels and the client's name
+	open          map[tag][]*request  // sent requests awaiting a response, oldest first
+	watches       map[uint64]*request // live watches, by ID
+	callers       int                 // number of unsent or unanswered requests that a caller is still waiting for
+	waitingClaims int                 // number of waiting claims among them that were sent
+	releases      int                 // likewise for releases
+	silentSince   time.Time           // when a frame last arrived, or when the connection last went from idle to busy
+	pinged        time.Time           // when the oldest unanswered ping was sent; zero if there is none
+	pingedRun     time.Duration       // the same moment in running time
+	roundTrip     time.Duration       // the shortest time that a ping has taken
+	idle          time.Duration       // how long the connection has had no caller
+	watchdog      *time.Timer         // timer that runs the watch method; nil while no run is scheduled
 }
 
 // A tag holds the fields that match a response to its request.
@@ -185,6 +188,7 @@ func (c *conn) render(batch []byte) []byte {
 		q.wait = min(q.wait, r.deadline.Sub(now))
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt, r.sentRun = true, sentAt, sentRun
+		c.countPending(r, 1)
 		c.beginEarlyCheck(r)
 		if r.watch != nil {
 			c.callers--
@@ -234,6 +238,7 @@ func (c *conn) prepare(r *request) *Error {
 func (c *conn) giveUp(r *request) {
 	r.givenUp = true
 	c.callers--
+	c.countPending(r, -1)
 	if r.mayLeaveGrant() {
 		c.pool.busy++ // Make Client.Close wait for the response, because a late grant would have to be released.
 	}
@@ -323,7 +328,7 @@ func (c *conn) close(why *Error) {
 			}
 		}
 	}
-	c.open = nil
+	c.open, c.waitingClaims, c.releases = nil, 0, 0
 }
 
 // closeFailed closes a broken connection. If the connection had served a request or lasted a while, its server may be

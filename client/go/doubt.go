@@ -7,8 +7,9 @@
 // Closing the connection makes its attempts unknown, so their calls supersede them.
 //
 // A new waiting claim or release also starts an early check, which any frame ends. It has one ping, sooner and with less
-// patience than the others. A release that fails it is resent by checkProgress. All methods in this file require pool.mu
-// to be held.
+// patience than the others. If it fails, the connection is in doubt for its releases too. They are resent if another
+// server responds first, but do not cause the connection to be closed. All methods in this file require pool.mu to be
+// held.
 
 package loquet
 
@@ -17,17 +18,16 @@ import (
 	"time"
 )
 
-func (c *conn) hasWaitingClaim() bool {
-	if c.level < 4 {
-		return false
+// countPending is called with 1 when r is sent, and with -1 when its caller stops waiting for the response.
+func (c *conn) countPending(r *request, change int) {
+	if r.op == opRelease {
+		c.releases += change
+	} else if r.isAttempt() && r.wait > 0 {
+		c.waitingClaims += change
 	}
-	for _, requests := range c.open {
-		if r := requests[0]; r.isAttempt() && r.wait > 0 && !r.givenUp {
-			return true
-		}
-	}
-	return false
 }
+
+func (c *conn) hasWaitingClaim() bool { return c.level >= 4 && c.waitingClaims > 0 }
 
 // beginEarlyCheck is called when r is sent. It needs no timer, because the watchdog runs within earlyPingAfter. With only
 // one address there is no check, because it could only make requests fail sooner.
@@ -64,7 +64,13 @@ func (c *conn) timeForPong(now time.Time, patience time.Duration) time.Duration 
 
 // timeUntilDoubt returns how much longer the connection is trusted if nothing arrives on it.
 func (c *conn) timeUntilDoubt(now time.Time) time.Duration {
+	if !c.hasWaitingClaim() && c.releases == 0 {
+		return century
+	}
 	left := c.timeUntilEarlyDoubt(now)
+	if !c.hasWaitingClaim() {
+		return left
+	}
 	if !c.pinged.IsZero() {
 		left = min(left, c.timeForPong(now, doubtAfter))
 	}
@@ -74,17 +80,17 @@ func (c *conn) timeUntilDoubt(now time.Time) time.Duration {
 	return left
 }
 
-// watchClaims pings and judges a connection on which a claim waits. It returns the delay until it must run again.
-func (c *conn) watchClaims(now time.Time) time.Duration {
-	if !c.hasWaitingClaim() {
-		c.endDoubt()
-		return watchEvery
-	}
+// watchPending judges a connection on which a claim or release is pending, and pings it for a claim. It returns the
+// delay until it must run again.
+func (c *conn) watchPending(now time.Time) time.Duration {
 	pause := c.timeUntilDoubt(now)
 	if pause <= 0 {
 		if pause = watchEvery; !c.inDoubt && !c.hasBacklog() {
 			c.beginDoubt(now)
 		}
+	}
+	if !c.hasWaitingClaim() {
+		return min(pause, watchEvery)
 	}
 	if now.Sub(c.wroteAt) >= claimPingAfter {
 		c.sendPing(now) // even if one is unanswered, because the server drops a waiter that is silent
@@ -96,7 +102,7 @@ func (c *conn) watchClaims(now time.Time) time.Duration {
 // they respond.
 func (c *conn) beginDoubt(now time.Time) {
 	p := c.pool
-	c.inDoubt, p.inDoubt = true, append(p.inDoubt, c)
+	c.inDoubt, c.doubtedAt, p.inDoubt = true, now, append(p.inDoubt, c)
 	p.skipServer(c.server)
 	p.eachConn(func(other *conn) {
 		if other.server == c.server && other.isUsable() {
@@ -112,22 +118,69 @@ func (c *conn) endDoubt() {
 	}
 }
 
-// replaceDoubted closes the connections that are in doubt if another one can take their waits. Otherwise it probes or
-// dials for one. It returns the delay until it should be called again.
+// replaceDoubted runs the race of every connection that is in doubt. It returns the delay until it should be called
+// again.
 func (p *pool) replaceDoubted(now time.Time, stagger time.Duration) time.Duration {
-	if p.acquireConn(waitKind, now, century) == nil {
-		return p.findConn(waitKind, now, stagger)
-	}
+	pause := maxTimerDelay
 	for _, c := range slices.Clone(p.inDoubt) {
-		switch {
-		case !c.hasWaitingClaim():
+		if c.releases > 0 && c.timeUntilEarlyDoubt(now) <= 0 {
+			pause = min(pause, c.moveReleases(now, stagger))
+		}
+		if c.timeUntilDoubt(now) > 0 {
 			c.endDoubt()
-		case c.hasBacklog(): // It may just have recovered.
-		case c.ready:
-			c.close(c.timeoutError())
-		default:
-			c.close(c.noLeader())
+		} else if c.hasWaitingClaim() {
+			pause = min(pause, c.moveWaits(now, stagger))
 		}
 	}
+	return pause
+}
+
+// moveWaits closes the connection if another one can take its waits. Otherwise it probes or dials for one. It returns
+// the delay until it should be called again.
+func (c *conn) moveWaits(now time.Time, stagger time.Duration) time.Duration {
+	switch {
+	case c.pool.acquireConn(waitKind, now, century) == nil:
+		return c.pool.findConn(waitKind, now, stagger)
+	case c.hasBacklog(): // It may just have recovered.
+	case c.ready:
+		c.close(c.timeoutError())
+	default:
+		c.close(c.noLeader())
+	}
+	return readGrace
+}
+
+// moveReleases has the pending releases resent if another server has responded since the doubt began. Otherwise it
+// probes or dials for one. It returns the delay until it should be called again.
+func (c *conn) moveReleases(now time.Time, stagger time.Duration) (pause time.Duration) {
+	p, hasLost := c.pool, false
+	p.eachConn(func(other *conn) {
+		switch {
+		case other.server == c.server || !other.isUsable():
+		case other.received.After(c.doubtedAt) && !other.suspected:
+			hasLost = true
+		default:
+			other.suspected = true // so that the winner carries the releases
+			other.ping(now)
+			pause = max(pause, stagger-now.Sub(other.pinged))
+		}
+	})
+	switch {
+	case !hasLost && pause > 0:
+		return pause
+	case !hasLost:
+		return p.race(immediateClass, now, c.server)
+	case c.hasBacklog(): // It may just have recovered.
+		return readGrace
+	}
+	for _, requests := range c.open {
+		for _, r := range requests {
+			if r.op == opRelease && !r.givenUp {
+				r.retry = true
+				c.giveUp(r)
+			}
+		}
+	}
+	p.drainServer(c.server)
 	return readGrace
 }

@@ -56,7 +56,7 @@ type pool struct {
 	scarceUntil   time.Time            // until this time, requests share the existing connections because a new one was refused
 	timer         *time.Timer          // starts the next dial while requests are queued
 	running       runClock
-	inDoubt       []*conn // connections whose waiting claims need another one; see doubt.go
+	inDoubt       []*conn // connections whose waiting claims or releases need another one; see doubt.go
 	abandons      int     // number of pending abandons
 	releases      map[origin]*releaseQueue
 	contact       firstContact

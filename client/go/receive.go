@@ -78,9 +78,6 @@ func (c *conn) handle(a *response) {
 	default:
 		c.handleResponse(a)
 	}
-	if c.inDoubt && c.timeUntilDoubt(now) > 0 {
-		c.endDoubt()
-	}
 }
 
 // match finds the pending request to which the response belongs, removes it from c.open and returns it. It returns nil
@@ -93,6 +90,9 @@ func (c *conn) match(a *response) *request {
 		return nil
 	}
 	r := requests[i]
+	if !r.givenUp {
+		c.countPending(r, -1)
+	}
 	switch {
 	case len(requests) == 1:
 		delete(c.open, t)

@@ -142,7 +142,7 @@ func (p *pool) submit(r *request) time.Duration {
 	default:
 		// A request that has to borrow a connection from waits is not delayed, but later ones get their own.
 		if c.class != r.kind().class() && !p.isScarce(now) && !p.isClosing() {
-			p.race(immediateClass, now)
+			p.race(immediateClass, now, nil)
 		}
 		c.enqueue(r)
 	}
@@ -225,9 +225,9 @@ func (p *pool) giveUp(r *request) {
 }
 
 // checkProgress checks a pending idempotent request, and returns the delay until the next check. The delay is not
-// positive if r has no time left. If there has been no response within timeout in running time, or r is a release whose
-// server has failed the early check, checkProgress gives up the request so that another server can be tried. If there is
-// no other server, it keeps the request and sends a ping to find out whether the connection is dead.
+// positive if r has no time left. If there has been no response within timeout in running time, checkProgress gives up
+// the request so that another server can be tried. If there is no other server, it keeps the request and sends a ping
+// to find out whether the connection is dead.
 func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()
@@ -236,11 +236,7 @@ func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	if r.isDone() || !r.sent || r.noResend {
 		return pause
 	}
-	c, left := r.conn, p.running.left(now, r.sentRun, timeout)
-	if r.op == opRelease {
-		left = min(left, c.timeUntilEarlyDoubt(now))
-	}
-	switch {
+	switch c, left := r.conn, p.running.left(now, r.sentRun, timeout); {
 	case left > 0:
 		return min(pause, left)
 	case c.hasBacklog():

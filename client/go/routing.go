@@ -84,7 +84,7 @@ func (p *pool) findConn(kind requestKind, now time.Time, stagger time.Duration) 
 	if next := p.probe(kind, now, stagger); next > 0 {
 		return next
 	}
-	return p.race(kind.class(), now)
+	return p.race(kind.class(), now, nil)
 }
 
 // route returns the connection on which to send r now, or nil if there is none.

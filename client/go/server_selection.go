@@ -31,9 +31,9 @@ func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS
 // jitter returns a random duration below maximum.
 func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(maximum))) }
 
-// race dials a server for a connection of the given class, unless an earlier dial has not had its stagger yet. It
-// returns the delay until it should be called again.
-func (p *pool) race(class connClass, now time.Time) time.Duration {
+// race dials a server for a connection of the given class, unless an earlier dial has not had its stagger yet. It leaves
+// out the server except, which may be nil. It returns the delay until it should be called again.
+func (p *pool) race(class connClass, now time.Time, except *server) time.Duration {
 	p.expectContact(now)
 	p.refreshNames(now)
 	if class == waitClass && now.Before(p.waitDialAfter) && p.shortestTimeLeft(now) > 8*reconnectJitter {
@@ -43,6 +43,9 @@ func (p *pool) race(class connClass, now time.Time) time.Duration {
 	for i := range p.servers {
 		at := (p.at + i) % len(p.servers)
 		s, stagger := p.servers[at], stagger
+		if s == except {
+			continue
+		}
 		if p.tls != nil && s.ip != "" {
 			stagger = p.stagger(now, maxTLSStagger)
 		}

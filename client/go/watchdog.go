@@ -35,7 +35,7 @@ func (c *conn) watch() {
 	case due && now.Sub(c.silentSince) >= pingAfter:
 		c.ping(now)
 	}
-	if pause := min(c.pingEarly(now), c.watchClaims(now)); c.watchdog == nil && !c.closed {
+	if pause := min(c.pingEarly(now), c.watchPending(now)); c.watchdog == nil && !c.closed {
 		c.watchdog = time.AfterFunc(pause, c.watch)
 	}
 }
