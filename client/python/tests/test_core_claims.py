@@ -261,6 +261,25 @@ class Doubting(Claims):
         self.assert_granted(operation)
         self.assertEqual((self.attempts(), self.pool.monitor.doubted), ([1], {}))
 
+    def test_the_race_for_a_release_ends_with_its_attempt_or_when_its_own_server_wins(self):
+        for ending in ("response", "cut", "timeout", "own server"):
+            self.start(2)
+            release = Release(self.hold())
+            (connection,) = self.sessions
+            self.frozen.update(self.pool.servers.rotation)
+            self.iterate(release.start)
+            self.wait(1.1)
+            self.assertEqual(list(self.pool.monitor.doubted), [connection])
+            if ending == "cut":
+                self.cut(connection)
+            elif ending != "timeout":
+                self.frozen.remove(connection.server)
+            if ending == "own server":
+                self.sessions[connection].output.clear()
+            self.wait(0.6 if ending == "timeout" else 0.1)
+            self.assertEqual((self.pool.monitor.doubted, self.pool.monitor.when, len(self.of("R"))), ({}, inf, 1), ending)
+            self.assertLessEqual(len(self.sessions), 3)
+
     def test_a_server_that_is_not_ready_is_left_after_a_second(self):
         for outage, attempts in ((0.9, [1]), (1.1, [1, 2])):
             self.start()
@@ -281,7 +300,7 @@ class Doubting(Claims):
         self.frozen.clear()
         self.wait(0.01)
         self.frozen.update(self.pool.servers.rotation)
-        self.wait(2.15)
+        self.wait(2.9)
         self.assertEqual(len(self.sessions), 1)
         self.wait(0.2)
         self.assertEqual(len(self.sessions), 2)

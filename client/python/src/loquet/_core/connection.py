@@ -74,7 +74,7 @@ class Connection:
         self.has_info = False
         self.ready: bool = True  # Whether the server reports that it can commit requests.
         self.suspect = False  # A ping to this server is overdue. Any data clears the suspicion.
-        self.retired = False  # A retired connection accepts no new requests, and closes after the last response.
+        self.retired: bool = False  # A retired connection accepts no new requests, and closes after the last response.
         self.expired = False  # The certificate has expired, so any new request would end the pending ones.
         self.closed = False
         self.usable: bool = False  # Whether the connection accepts new requests; derived from the flags above.
@@ -145,8 +145,7 @@ class Connection:
             self.fail(f"sent {error}: is this the client port of a Loquet server?")
         if self.retired:
             self.retire()
-        if self._pool.monitor.doubted:
-            self._pool.monitor.check_in(0)
+        self._pool.monitor.review_doubts()
         if self._pool.queue.requests:
             self._pool.dispatch()
 
@@ -174,6 +173,7 @@ class Connection:
         self.end_watches()
         self.server.dials -= not self.established
         self._pool.changed[self] = None
+        self._pool.monitor.review_doubts()
         self._pool.connections.remove(self)
 
     def retire(self) -> None:
@@ -221,9 +221,11 @@ class Connection:
         return [each for requests in self._sent.values() for each in requests if each.op == "R" and not each.abandoned]
 
     def _expect_input(self) -> None:
-        if self.early_ping_at == inf:
-            self.early_ping_at = self._scheduler.running + limits.EARLY_PING
-        self._pool.monitor.check_in(limits.EARLY_PING)
+        """Schedules the early ping, if there is another server to move to."""
+        if len(self._pool.servers.rotation) > 1:
+            if self.early_ping_at == inf:
+                self.early_ping_at = self._scheduler.running + limits.EARLY_PING
+            self._pool.monitor.check_in(limits.EARLY_PING)
 
     def watch(self, silence: float, timeout: float) -> None:
         """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
@@ -262,7 +264,7 @@ class Connection:
                 self._make_attempt(request)
             elif self.level >= 5 and request.op == "W":
                 request.op = "Y"
-            elif request.op == "R" and len(pool.servers.rotation) > 1:
+            elif request.op == "R":
                 self._expect_input()
             if not self.load:
                 self.silent_since = scheduler.running
@@ -287,6 +289,7 @@ class Connection:
         claim.connection, request.op = self, "J" if request.slots and self.level >= 5 else "Q"
         if request.waits:
             self._expect_input()
+            self._pool.monitor.check_in(limits.WAIT_PING)
 
     def _refuse_as_too_old(self, request: Request) -> None:
         if request.slots and request.slots.wanted > 1:
@@ -310,6 +313,7 @@ class Connection:
         if request.is_open and not request.abandoned:
             request.abandoned = True
             self.load -= 1
+            self._pool.monitor.review_doubts()
             if self.retired:
                 self.retire()
 

@@ -107,15 +107,12 @@ class IdempotentRequest:
     def _wait(self, request: Request, timeout: float) -> Steps:
         """Waits until the request completes or its deadline passes.
 
-        If there is another server to try, also stops waiting `timeout` after the request was sent, or for a release
-        when the early ping is overdue.
+        If there is another server to try, also stops waiting `timeout` after the request was sent.
         """
         scheduler = self._pool.scheduler
         while request.is_open and scheduler.now < (deadline := self._real_deadline()):
             request.deadline = deadline
             left = min(request.sent_running - scheduler.running, 0) + timeout
-            if self._is_stranded(request):
-                return
             if request.connection and left <= limits.EPSILON:
                 if len(self._pool.servers.rotation) > 1:
                     return
@@ -124,18 +121,11 @@ class IdempotentRequest:
                 left = max((deadline - scheduler.now) / 3, limits.RESPONSE_MIN)
             yield min(scheduler.now + left, deadline)
 
-    def _is_stranded(self, request: Request) -> bool:
-        connection, pool = request.connection, self._pool
-        if not connection or request.op != "R" or len(pool.servers.rotation) == 1:
-            return False
-        return pool.scheduler.running >= connection.unresponsive_at() - limits.EPSILON
-
     def _too_slow(self, request: Request) -> Failure:
         connection = request.connection
         assert connection
         failure = Failure(Unknown, connection.describe("did not respond in time"))
-        had_time = self._pool.scheduler.running >= request.sent_running + limits.RESPONSE_MIN - limits.EPSILON
-        if not connection.retired and (had_time or self._is_stranded(request)):
+        if not connection.retired and self._pool.scheduler.running >= request.sent_running + limits.RESPONSE_MIN - limits.EPSILON:
             connection.retire()
             self._pool.report_failure(connection, failure)
         return failure

@@ -6,7 +6,7 @@ connection. A request is queued if no connection is available, and servers are d
 Dials race: if a server has not answered within the stagger, the next one is dialed too, and whichever is ready first is
 used. A slow handshake is not aborted, because it would lose its place in the server's TLS handshake queue. An idle
 connection may have died unnoticed, so it must answer a ping before it carries an acquire. That ping is the first
-entrant of the same race. So is a connection whose waiting claims are in doubt (see `WaitMonitor`).
+entrant of the same race. So is a connection whose waiting claims or releases are in doubt (see `WaitMonitor`).
 """
 
 from __future__ import annotations

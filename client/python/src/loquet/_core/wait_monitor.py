@@ -5,7 +5,8 @@
              +---------------recovers----------------+
 
 The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede them.
-A new claim or a release also causes one early ping, with a shorter timeout, unless some input arrives first.
+With several addresses, a new claim or a release also causes one early ping, with a shorter timeout, unless some input
+arrives first. A release moves only to another server, and its connection stays open for other pending requests.
 One timer serves all connections, so that a short wait costs no timer.
 """
 
@@ -35,6 +36,11 @@ class WaitMonitor(Timer):
         if (when := self._scheduler.now + seconds) < self.when:
             self._scheduler.set(self, when)
 
+    def review_doubts(self) -> None:
+        """Reports an event that may end a doubt: input, a closed connection, or a request that is no longer awaited."""
+        if self.doubted:
+            self.check_in(0)
+
     def suspect(self, server: Server) -> None:
         """Sends nothing more on the connections to `server` until they respond to a ping, and dials the others first."""
         for connection in self._pool.connections:
@@ -45,14 +51,18 @@ class WaitMonitor(Timer):
 
     def fire(self) -> None:
         now, running = self._scheduler.now, self._scheduler.running
-        before, self.doubted = self.doubted, {}
-        soonest = min(map(self._check_early, self._pool.connections), default=inf)
-        for connection in [each for each in self._pool.connections if each.has_waiting_claim()]:
-            # The server counts a client's silence in real time, but only running time counts against the server.
-            if now >= connection.written_at + limits.WAIT_PING - limits.EPSILON:
-                connection.ping(again=True)
-            soonest = min(soonest, connection.written_at + limits.WAIT_PING - now)
-            if (left := connection.doubtful_at() - running) > limits.EPSILON:
+        before, self.doubted, soonest = self.doubted, {}, inf
+        for connection in list(self._pool.connections):
+            soonest = min(soonest, self._ping_early(connection))
+            if connection.has_waiting_claim():
+                # The server counts a client's silence in real time, but only running time counts against the server.
+                if now >= connection.written_at + limits.WAIT_PING - limits.EPSILON:
+                    connection.ping(again=True)
+                soonest = min(soonest, connection.written_at + limits.WAIT_PING - now)
+                left = connection.doubtful_at() - running
+            else:
+                left = connection.unresponsive_at() - running if connection.pending_releases() else inf
+            if left > limits.EPSILON:
                 soonest = min(soonest, left)
             else:
                 self.doubted[connection] = before.get(connection, now)
@@ -63,15 +73,11 @@ class WaitMonitor(Timer):
             self._replace_doubted()
             self._pool.dispatch()
 
-    def _check_early(self, connection: Connection) -> float:
-        """Sends the early ping when it is due, and resumes the releases when it is overdue. Returns the time until the next step."""
-        running = self._scheduler.running
-        if (left := connection.early_ping_at - running) > limits.EPSILON:
+    def _ping_early(self, connection: Connection) -> float:
+        """Sends the early ping if it is due. Returns how long it is until then, or infinity if there is none to send."""
+        if (left := connection.early_ping_at - self._scheduler.running) > limits.EPSILON:
             return left
         connection.ping()
-        if (left := connection.unresponsive_at() - running) > limits.EPSILON:
-            return left
-        self._scheduler.ready.extend(request.operation for request in connection.pending_releases())
         return inf
 
     def _start_race(self, doubted: Connection) -> None:
@@ -89,7 +95,21 @@ class WaitMonitor(Timer):
                 continue
             del self.doubted[connection]
             text = "did not respond to a ping" if connection.ready else NOT_READY
-            if winner.server is connection.server:  # Only the connection has failed, not its address.
-                connection.close(Failure(Unknown, connection.describe(text)))
+            failure = Failure(Unknown, connection.describe(text))
+            if connection.has_waiting_claim():
+                if winner.server is connection.server:  # Only the connection has failed, not its address.
+                    connection.close(failure)
+                else:
+                    connection.fail(text)
+            elif winner.server is connection.server:
+                connection.early_ping_at = inf  # The server works, so the race ends and the releases keep their usual timeout.
             else:
-                connection.fail(text)
+                self._move_releases(connection, failure)
+
+    def _move_releases(self, connection: Connection, failure: Failure) -> None:
+        for request in connection.pending_releases():
+            connection.abandon(request)
+            request.fail(failure)
+        if not connection.retired:
+            connection.retire()
+            self._pool.report_failure(connection, failure)
