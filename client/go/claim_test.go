@@ -201,6 +201,17 @@ func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
 	}
 }
 
+func TestAWaitMovesOnlyToAConnectionThatRespondsAfterTheDoubt(t *testing.T) {
+	p, now := newPool([]endpoint{{"a", 1}, {"b", 1}}, "", nil, nil), time.Now()
+	for _, s := range p.servers { // Each has a ping on its way, so none is sent.
+		p.conns[waitClass] = append(p.conns[waitClass], &conn{pool: p, server: s, class: waitClass, ready: true, received: now, pinged: now})
+	}
+	p.conns[waitClass][0].beginDoubt(now)
+	if p.acquireConn(waitKind, now, century) != nil {
+		t.Fatal("a connection won the race without responding")
+	}
+}
+
 func TestAnUnknownAttemptGoesOnlyToItsOwnInstance(t *testing.T) {
 	k := claim{unknown: closedError(), instance: 7}
 	for c, text := range map[*conn]string{{instance: 8, level: 4}: "another cluster instance", {instance: 7, level: 3}: "below feature level 4"} {

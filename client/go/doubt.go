@@ -99,14 +99,14 @@ func (c *conn) watchPending(now time.Time) time.Duration {
 }
 
 // beginDoubt starts the search for another connection, and keeps requests away from all connections to this server until
-// they respond.
+// they respond. Those that could take its waits must respond too, because the whole network may have become slow.
 func (c *conn) beginDoubt(now time.Time) {
 	p := c.pool
 	c.inDoubt, c.doubtedAt, p.inDoubt = true, now, append(p.inDoubt, c)
 	p.skipServer(c.server)
 	p.eachConn(func(other *conn) {
-		if other.server == c.server && other.isUsable() {
-			other.suspected, other.barred = true, true
+		if isSame := other.server == c.server; other.isUsable() && (isSame || other.class == waitClass) {
+			other.suspected, other.barred = true, other.barred || isSame
 			other.ping(now)
 		}
 	})
