@@ -51,7 +51,8 @@ class Lease {
   #detached = false;
   /** Whether an earlier release got no response, so that a retry may find the lock already released. */
   #unansweredRelease = false;
-  #wasReleasedInBackground = false;
+  /** Whether an attempt may have freed the key without a response to its caller. */
+  #mayBeReleased = false;
   /** @type {LostError | undefined} */ #loss;
   /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
   /** @type {Renewal | undefined} */ #renewal;
@@ -143,7 +144,8 @@ class Lease {
     if (this.#detached) return false;
     const result = await this.#releaseOnce();
     if (this.#loss) return false;
-    if (result.response) return result.response.op === 'R' || this.#wasReleasedInBackground;
+    this.#mayBeReleased ||= result.uncertain;
+    if (result.response) return result.response.op === 'R' || this.#mayBeReleased;
     this.#unansweredRelease = true;
     this.#release = undefined; // lets the caller retry the release
     throw errorOf(this.key, 'released', result);
@@ -233,7 +235,7 @@ class Lease {
   #releaseOnce() {
     if (this.held) this.#end();
     if (!this.#release) {
-      const onReleased = () => (this.#wasReleasedInBackground = true);
+      const onReleased = () => (this.#mayBeReleased = true);
       const { lease, confirmedBy: grantedBy } = this.#validity;
       this.#release = this.#pool.releases.release({ key: this.key, token: this.token, lease, grantedBy, onReleased });
       if (this.#pool.events.wanted) this.#release.then((result) => this.#reportRelease(result));

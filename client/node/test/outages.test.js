@@ -7,6 +7,7 @@ const test = require('node:test');
 const { Entry, Heap } = require('../lib/heap');
 const { RENEWALS_MAX } = require('../lib/limits');
 const { RenewalWindow } = require('../lib/renewal-window');
+const { Session } = require('../lib/testing/session');
 const { now } = require('../lib/time');
 const { FakeServer } = require('../testing');
 const { open, serve, start, until } = require('./helpers');
@@ -29,6 +30,17 @@ test('more releases than may be in flight outlast an outage, and can be repeated
   server.setAvailable(true);
   await until(() => server.holders().length === 0);
   assert.equal(await locks[0].release(), true);
+});
+
+test('a resent release succeeds if its first attempt has freed the key', async (t) => {
+  const server = fake(t);
+  const lock = await server.client().acquire('k');
+  const { write } = Session.prototype;
+  t.mock.method(Session.prototype, 'write', function loseResponse(bytes) {
+    write.call(this.removeAllListeners('data'), bytes);
+    process.nextTick(() => this.emit('end'));
+  }, { times: 1 });
+  assert.deepEqual([await lock.release(), server.holders()], [true, []]);
 });
 
 test('releases during and after close outlast an outage, but that of a bare token fails', async (t) => {
