@@ -46,7 +46,7 @@ class Connection {
   instance = 0n;
   /**
    * The running time at which the current attempt started, if there is one. An attempt is either the opening of the
-   * connection or a ping that verifies it after idleness.
+   * connection or a ping that verifies it, after idleness or in doubt.
    * @type {number | undefined}
    */
   attemptStart;
@@ -146,6 +146,15 @@ class Connection {
     return false;
   }
 
+  get releases() {
+    return [...this.awaited].filter(({ frame }) => frame?.op === 'R');
+  }
+
+  /** Whether a release is pending, and the early ping is overdue. */
+  get hasDoubtedRelease() {
+    return runningTime() >= this.earlyDoubtAt && this.releases.length > 0;
+  }
+
   /** The running time at which a waiting claim should look for another connection. */
   get doubtfulAt() {
     return Math.min(this.earlyDoubtAt, this.#pongDueAt(limits.DOUBT_MS), this.#notReadySince + limits.DOUBT_MS);
@@ -183,11 +192,10 @@ class Connection {
     return !this.isVerifying && (time - this.receivedAt < limits.UNVERIFIED_MS || deadline - time < 3 * this.roundTrip);
   }
 
-  /** Pings an idle connection. The pool is notified of the pong. */
+  /** Pings an idle or doubted connection. The pool is notified of the pong. */
   verify() {
     if (this.isVerifying) return;
-    this.attemptStart = runningTime();
-    this.ping();
+    this.attemptStart = this.ping();
     if (!this.#alarm.isSet) this.#alarm.set(now() + limits.PING_AFTER_MS);
   }
 

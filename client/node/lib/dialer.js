@@ -52,7 +52,7 @@ class Dialer {
   }
 
   /**
-   * Returns whether to postpone dialing because only hints are queued. A pending connect keeps the process alive, so
+   * Returns whether to postpone dialing because at most hints are queued. A pending connect keeps the process alive, so
    * their dials do not overlap, and one that times out is followed by a pause in which the process can exit.
    * @param {ConnectionGroup} group
    */

@@ -263,7 +263,9 @@ class Pool {
     this.receivedAt = connection.receivedAt;
     this.lastReady = connection;
     this.#firstContact.cancel();
-    if (!this.servers.confirmed || (group.queue.size > 0 && others.some(({ slow }) => slow))) this.servers.use(server);
+    const hasWon = (group.queue.size > 0 && others.some(({ slow }) => slow))
+      || this.connections().some(({ hasDoubtedRelease }) => hasDoubtedRelease);
+    if (!this.servers.confirmed || hasWon) this.servers.use(server);
     if (server === this.servers.current) {
       for (const other of others) if (other.isVerifying && other.slow) other.retire();
       this.#endRace(connection);
@@ -276,7 +278,7 @@ class Pool {
     }
   }
 
-  /** @param {Connection} connection an idle connection that has responded to a ping */
+  /** @param {Connection} connection an idle or doubted connection that has responded to a ping */
   onVerified(connection) {
     if (connection.server === this.servers.current) this.#endRace(connection);
     this.dispatchSoon();
@@ -383,19 +385,14 @@ class Pool {
     for (const group of this.#groups) {
       if (group.queue.size > 0) this.#send(group);
       if (group.queue.size > 0 && !servers.confirmed && servers.allFailedSince(0)) this.#refuseHopeless(group);
-      if (group.queue.size === 0 && !this.#replacesDoubted(group)) continue;
+      if (group.queue.size === 0 && !this.monitor.needsConnection(group)) continue;
       if (now() < group.shortUntil && this.connections().some(({ usable }) => usable)) {
         due = Math.min(due, group.shortUntil);
       } else {
-        due = Math.min(due, this.#dialer.dial(group, this.#replacesDoubted(group)));
+        due = Math.min(due, this.#dialer.dial(group, this.monitor.needsConnection(group)));
       }
     }
     if (due < Infinity) this.#alarm.set(due);
-  }
-
-  /** @param {ConnectionGroup} group */
-  #replacesDoubted(group) {
-    return group.waits && this.monitor.needsConnection;
   }
 
   /** @param {ConnectionGroup} group */

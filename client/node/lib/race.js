@@ -1,5 +1,5 @@
 // Dials further servers while the attempts so far have no result (the "race connections" rule in docs/protocol.md).
-// An attempt is a connection that is opening, or an idle connection that has been pinged. The pool picks the winner.
+// An attempt is a connection that is opening, or an open one that is being verified. The pool picks the winner.
 'use strict';
 
 const { Connection } = require('./connection');
@@ -44,7 +44,7 @@ function nextServer({ servers }, attempts, time) {
 /**
  * Starts another attempt if the stagger has passed. Returns when to call this again.
  * @param {Pool} pool
- * @param {ConnectionGroup} group a group with queued requests
+ * @param {ConnectionGroup} group a group that needs a connection
  */
 function race(pool, group) {
   const time = now();

@@ -8,8 +8,8 @@
 // The pool dials while any connection is in doubt. Closing one makes its attempts unknown, and their calls supersede
 // them. One alarm serves all connections, so that a short wait costs no timer.
 //
-// Silence after a new wait or a release causes one early ping, with a shorter timeout. If that passes, the release is
-// resent at once.
+// Silence after a new wait or a release causes one early ping, with a shorter timeout. A connection that is in doubt
+// only for a release stays in use until it loses the race. The release is then resent, if the winner is another server.
 'use strict';
 
 const failures = require('./failures');
@@ -29,10 +29,14 @@ class WaitMonitor {
     this.#pool = pool;
   }
 
-  /** Whether a connection is in doubt, and no other is ready to replace it. */
-  get needsConnection() {
+  /**
+   * Returns whether a request that belongs in this group is in doubt, and no other connection is ready to take it.
+   * @param {import('./connection-group').ConnectionGroup} group
+   */
+  needsConnection({ waits }) {
     if (this.#doubted.size === 0) return false;
-    return [...this.#doubted].some(([{ state }, since]) => state !== 'closed' && !this.#hasWinner(since));
+    return [...this.#doubted].some(([connection, since]) => (
+      (waits ? connection.hasWaitingClaim : connection.hasDoubtedRelease) && !this.#hasWinner(connection, since)));
   }
 
   /** @param {number} time when a connection received input, which may end a doubt in either way */
@@ -51,9 +55,10 @@ class WaitMonitor {
     this.#alarm.set(time);
   }
 
-  /** @param {number} since */
-  #hasWinner(since) {
-    return this.#pool.connections().some(({ usable, receivedAt }) => usable && receivedAt >= since);
+  /** @param {Connection} doubted @param {number} since */
+  #hasWinner(doubted, since) {
+    return this.#pool.connections().some(({ usable, receivedAt, server }) => (
+      usable && receivedAt >= since && (server !== doubted.server || doubted.hasWaitingClaim)));
   }
 
   #check() {
@@ -64,7 +69,10 @@ class WaitMonitor {
     this.#checkAt = Infinity;
     for (const connection of this.#pool.connections()) {
       soonest = Math.min(soonest, this.#checkEarly(connection, runningTime(time)));
-      if (!connection.hasWaitingClaim) continue;
+      if (!connection.hasWaitingClaim) {
+        if (connection.hasDoubtedRelease) this.#doubt(connection, before.get(connection), time);
+        continue;
+      }
       // The server counts a client's silence in real time, but only running time counts against the server.
       if (time >= connection.writtenAt + WAIT_PING_MS) connection.ping({ again: true });
       soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_MS - time);
@@ -76,8 +84,7 @@ class WaitMonitor {
   }
 
   /**
-   * Sends the early ping when it is due, and fails the pending releases if it goes unanswered. Returns the time until the
-   * next step.
+   * Sends the early ping when it is due. Returns the time until it is due or overdue.
    * @param {Connection} connection
    * @param {number} running the running time
    */
@@ -85,28 +92,32 @@ class WaitMonitor {
     if (connection.awaited.size === 0) return Infinity;
     if (running < connection.earlyPingAt) return connection.earlyPingAt - running;
     connection.ping();
-    if (running < connection.earlyDoubtAt) return connection.earlyDoubtAt - running;
-    const releases = [...connection.awaited].filter(({ frame }) => frame?.op === 'R');
-    if (releases.length > 0) this.#pool.failOver(connection);
-    for (const request of releases) {
-      connection.abandon(request);
-      request.settle({ failure: failures.timedOut(connection.label), uncertain: true });
-    }
-    return Infinity;
+    return running < connection.earlyDoubtAt ? connection.earlyDoubtAt - running : Infinity;
   }
 
   /** @param {Connection} connection @param {number | undefined} since unset for a new doubt @param {number} time */
   #doubt(connection, since, time) {
-    const { ready, label } = connection;
-    if (since !== undefined && this.#hasWinner(since)) {
-      connection.close(ready ? failures.timedOut(label) : failures.noLeader(label), { failed: true });
+    const { ready, label, hasWaitingClaim } = connection;
+    if (since !== undefined && this.#hasWinner(connection, since)) {
+      if (hasWaitingClaim) connection.close(ready ? failures.timedOut(label) : failures.noLeader(label), { failed: true });
+      else this.#resendReleases(connection);
       return;
     }
     this.#doubted.set(connection, since ?? time);
     if (since !== undefined) return;
-    if (ready) this.#pool.leave(connection.server); // The pool has already left a server that is not ready.
+    if (!hasWaitingClaim) connection.verify(); // This enters it in the race.
+    else if (ready) this.#pool.leave(connection.server); // The pool has already left a server that is not ready.
     for (const other of this.#pool.connections()) if (other.usable) other.ping();
     this.#pool.dispatchSoon();
+  }
+
+  /** @param {Connection} connection */
+  #resendReleases(connection) {
+    this.#pool.failOver(connection);
+    for (const request of connection.releases) {
+      connection.abandon(request);
+      request.settle({ failure: failures.timedOut(connection.label), uncertain: true });
+    }
   }
 }
 
