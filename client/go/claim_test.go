@@ -202,7 +202,7 @@ func TestAGrantThatCrossesAContinuationIsIgnored(t *testing.T) {
 }
 
 func TestAWaitMovesOnlyToAConnectionThatRespondsAfterTheDoubt(t *testing.T) {
-	p, now := newPool([]endpoint{{"a", 1}, {"b", 1}}, "", nil, nil), time.Now()
+	p, now := newPool([]endpoint{{defaultHost, "1"}, {defaultHost, "2"}}, "", nil, nil), time.Now()
 	for _, s := range p.servers { // Each has a ping on its way, so none is sent.
 		p.conns[waitClass] = append(p.conns[waitClass], &conn{pool: p, server: s, class: waitClass, ready: true, received: now, pinged: now})
 	}
