@@ -1,10 +1,12 @@
 """Arguments, help texts, and the exit code 64."""
 
+import itertools
 import json
 import os
 import re
 
 from clicase import CliCase
+from lqports import free_endpoint
 
 COMMANDS = ("acquire", "release", "renew", "run", "who", "ping", "status", "member", "transfer", "cluster",
             "bench", "token", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence", "leader",
@@ -166,3 +168,20 @@ class Usage(CliCase):
         self.assertEqual(self.ask("ping", "--endpoints", "x:y", code=64)["result"], "invalid")
         answer = self.ask("release", "k", "x", code=64)
         self.assertEqual((answer["result"], answer["key"], answer["exit"]), ("invalid", "k", 64))
+
+    def test_errors_repeat_no_secret(self) -> None:
+        body = "MIGHAgEAMBMG" + "c2VjcmV0" * 6 + "\n" + "c2VjcmV0/" * 7
+        pem = f"-----BEGIN PRIVATE KEY-----\n{body}\n-----END PRIVATE KEY-----"
+        self.environment["LOQUET_ENDPOINTS"] = free_endpoint()
+        for secret, form in itertools.product((pem, body, "lqt_" + "5ec2e7" * 10), ("--json", "--no-json")):
+            for words, variables in (
+                (("ping",), {"LOQUET_TLS": secret}),
+                (("ping",), {"LOQUET_ENDPOINTS": secret}),
+                (("status", "--admin", secret), {}),
+                (("acquire", "--lease", secret, "k"), {}),
+                (("release", "--", secret, "x"), {}),
+            ):
+                with self.subTest(words=words, variables=variables, form=form):
+                    status, out, err = self.loquet(form, *words, env={**self.environment, **variables})
+                    self.assertEqual(status, 64)
+                    self.assertNotRegex(out + err, "MIGH|c2Vj|5ec2")

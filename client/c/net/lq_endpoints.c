@@ -111,6 +111,16 @@ static const char *parse_one(struct lq_endpoint *endpoint, const char *text, siz
     return NULL;
 }
 
+/* Omits what precedes an '@', because a URL may contain a password. */
+static void describe(char *ret_error, size_t cap, const char *text, size_t len, const char *problem)
+{
+    const char *sign = memrchr(text, '@', len), *shown = sign == NULL ? text : sign;
+
+    len -= (size_t)(shown - text);
+    (void)snprintf(ret_error, cap, "endpoint '%s%.*s': %s", sign == NULL ? "" : "...",
+                   len < 80 ? (int)len : 80, shown, problem);
+}
+
 bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
                         const char *default_port, char *ret_error, size_t error_cap)
 {
@@ -138,8 +148,7 @@ bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
         problem =
             parse_one(&ret_endpoints->items[ret_endpoints->n], given, given_len, default_port);
         if (problem != NULL) {
-            (void)snprintf(ret_error, error_cap, "endpoint '%.*s': %s",
-                           given_len < 80 ? (int)given_len : 80, given, problem);
+            describe(ret_error, error_cap, given, given_len, problem);
             return false;
         }
         ret_endpoints->n++;

@@ -11,6 +11,7 @@
 #include "lq_limits.h"
 #include "lq_output.h"
 #include "lq_safe_text.h"
+#include "lq_secret.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -255,6 +256,18 @@ static struct lq_cli_addresses choose_list(const char *given, const char *option
                                  : (struct lq_cli_addresses){by_default, variable, LQ_CLI_DEFAULT};
 }
 
+/* A key would be split into host names, which are looked up and which redaction does not recognize. */
+static bool check_list(const struct lq_cli *cli, const struct lq_cli_addresses *list)
+{
+    if (lq_secret_is_in(list->text)) {
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                          "%s: expected HOST:PORT, not a private key or a bearer token",
+                          list->origin);
+        return false;
+    }
+    return true;
+}
+
 static enum lq_exit fill_name(struct lq_cli *cli, const char *name)
 {
     const char *problem = NULL;
@@ -314,7 +327,8 @@ enum lq_exit lq_settings_fill(struct lq_cli *cli)
                              "127.0.0.1:" LQ_CLI_ADMIN_PORT);
     fill_tls(cli, getenv("LOQUET_TLS_CERT"), getenv("LOQUET_TLS_KEY"), getenv("LOQUET_TLS_CA"));
     fill_tls(cli, settings.cert, settings.key, settings.ca);
-    if (!lq_cli_tls_read_switch(cli, &settings.tls)) {
+    if (!check_list(cli, &cli->endpoints) || !check_list(cli, &cli->admin) ||
+        !lq_cli_tls_read_switch(cli, &settings.tls)) {
         return LQ_EXIT_USAGE;
     }
     cli->tls = cli->tls || settings.tls;

@@ -5,6 +5,7 @@
 #include "lq_duration.h"
 #include "lq_holder_format.h"
 #include "lq_safe_text.h"
+#include "lq_secret.h"
 #include "lq_time.h"
 
 #include <errno.h>
@@ -141,11 +142,19 @@ bool lq_out_print(FILE *stream, json_t *object)
 
 /* ---- Text. */
 
+static void redact(char *text)
+{
+    text[lq_secret_redact(text, strlen(text))] = '\0';
+}
+
 __attribute__((format(printf, 3, 0))) static void print_line(FILE *stream, const char *before,
                                                              const char *format, va_list arguments)
 {
     char line[LINE_MAX_BYTES], shown[LINE_MAX_BYTES * 4];
     (void)vsnprintf(line, sizeof line, format, arguments);
+    if (stream == stderr) {
+        redact(line);
+    }
     lq_text_escape(shown, sizeof shown, line);
     (void)fprintf(stream, "%s%s\n", before, shown);
 }
@@ -233,7 +242,8 @@ static void print_failure(const struct lq_cli *cli, const char *result, enum lq_
     const struct lq_cli_command *command = cli->command;
     json_t *object = lq_out_object(cli, result);
     if (cli->n_arguments > 0 && (command->has_key || command->action != NULL)) {
-        lq_json_set_text(object, command->has_key ? "key" : "action", cli->arguments[0]);
+        lq_json_set_text(object, command->has_key ? "key" : "action",
+                         lq_secret_is_in(cli->arguments[0]) ? "[redacted]" : cli->arguments[0]);
     }
     lq_json_set_text(object, "message", message);
     lq_json_set_number(object, "exit", (uint64_t)code);
@@ -255,6 +265,7 @@ enum lq_exit lq_out_fail_more(const struct lq_cli *cli, const char *result, enum
     (void)vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     if (cli->json) {
+        redact(message);
         print_failure(cli, result, code, more, message);
     } else {
         lq_out_warn("%s", message);

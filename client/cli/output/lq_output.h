@@ -42,7 +42,8 @@ bool lq_out_print(FILE *stream, json_t *object);
  * - lq_out_line writes to standard output.
  * - lq_out_warn writes "loquet: MESSAGE" to standard error.
  * - lq_out_note writes to standard error only if that is a terminal or --verbose is set, because
- *   cron mails all output. */
+ *   cron mails all output.
+ * Secrets (lq_secret.h) are redacted on standard error, and in the reports of lq_out_fail. */
 __attribute__((format(printf, 1, 2))) void lq_out_line(const char *format, ...);
 __attribute__((format(printf, 1, 2))) void lq_out_warn(const char *format, ...);
 __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli, const char *format,

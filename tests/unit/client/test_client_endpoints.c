@@ -63,3 +63,13 @@ LQ_TABLE_TEST(lists_of_endpoints, lists)
         ck_assert_str_ne(error, "");
     }
 }
+
+LQ_TEST(an_error_omits_a_password)
+{
+    static struct lq_endpoints endpoints;
+    char error[200];
+
+    ck_assert(
+        !lq_endpoints_parse(&endpoints, "tcp://u:p@ss@host:1,a@b", NULL, error, sizeof error));
+    ck_assert_ptr_eq(strstr(error, "endpoint '...@host:1': "), error);
+}
