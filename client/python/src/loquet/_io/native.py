@@ -38,7 +38,13 @@ NO_SIGPIPE = getattr(_socket, "MSG_NOSIGNAL", 0)
 
 def start_thread(function: Callable[[], object]) -> None:
     """Starts a daemon thread that takes no signals. Raises RuntimeError if that is impossible."""
-    signals.call_blocking_all(lambda: _start_thread(function, ()))
+    def run() -> None:
+        started.release()
+        function()
+
+    started = closed_gate()
+    signals.call_blocking_all(lambda: _start_thread(run, ()))
+    started.acquire(True, 1)  # CPython 3.11 crashes if a thread first runs while the interpreter exits.
 
 
 class Gate(Protocol):
