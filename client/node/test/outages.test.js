@@ -18,6 +18,19 @@ function fake(t) {
   return server;
 }
 
+// This comes first, because the window has no limit after a stall, which the other tests may cause.
+test('renewals beyond the window wait, and the earliest expiry goes first', () => {
+  const window = new RenewalWindow();
+  const later = now() + 20_000;
+  const turns = [];
+  for (let i = 0; i < RENEWALS_MAX; i++) window.enter();
+  assert.deepEqual([window.admits(later), window.admits(now() + 1000)], [false, true]);
+  for (const delay of [2, 0, 1]) window.wait(later + delay, () => turns.push(delay) && window.enter());
+  window.leave();
+  window.leave();
+  assert.deepEqual(turns, [0, 1]);
+});
+
 test('more releases than may be in flight outlast an outage, and can be repeated afterward', async (t) => {
   const server = fake(t);
   const client = server.client();
@@ -150,18 +163,6 @@ test('a lock takes its watch back some time after it gave way to an observer', a
     clearTimeout(timer);
   })()`], { cwd: __dirname });
   await child.succeeds();
-});
-
-test('renewals beyond the window wait, and the earliest expiry goes first', () => {
-  const window = new RenewalWindow();
-  const later = now() + 20_000;
-  const turns = [];
-  for (let i = 0; i < RENEWALS_MAX; i++) window.enter();
-  assert.deepEqual([window.admits(later), window.admits(now() + 1000)], [false, true]);
-  for (const delay of [2, 0, 1]) window.wait(later + delay, () => turns.push(delay) && window.enter());
-  window.leave();
-  window.leave();
-  assert.deepEqual(turns, [0, 1]);
 });
 
 test('the heap agrees with sorting after any moves and removals', (t) => {
