@@ -35,10 +35,10 @@ class PowerCase(LayeredCase):
         super().setUp()
         self.ledger = Ledger(self.cluster.nodes.values(), self.random.getrandbits(64))
 
-    def round(self, mode="random", skips=False):
+    def round(self, mode="random", skips=False, mix=MIX, least_s=0):
         """Returns (what the ledger found, the case of the judge, what the power losses did)."""
         nodes = list(self.cluster.nodes.values())
-        load = Load(self.cluster.folder, nodes, MIX, self.random.getrandbits(32))
+        load = Load(self.cluster.folder, nodes, mix, self.random.getrandbits(32))
         fault = load.fault("power", *nodes)  # for the whole run: this test looks for losses, not for delays
         try:
             load.wait_flowing()
@@ -48,7 +48,7 @@ class PowerCase(LayeredCase):
                 node.layer.skip_syncs(skips)
             self.ledger.begin()
             load.wait_flowing(1)
-            time.sleep(self.random.random() * 0.6)  # the random moment
+            time.sleep(least_s + self.random.random() * 0.6)  # the random moment
             story = self.lose_power(nodes, mode)
             self.ledger.end()
             self.assertEqual([paths_used(node) for node in nodes], [{self.path}] * len(nodes))
@@ -84,7 +84,8 @@ class PowerCase(LayeredCase):
     def check_loss_is_found(self, skips=False):
         """Checks that the test itself detects losses."""
         try:
-            found, case, story = self.round("nothing", skips)
+            # The history shows a lost grant only if its lease outlasts the restart, as those of a hoarder do.
+            found, case, story = self.round("nothing", skips, MIX + ",hoarder=1", least_s=0.3)
         except (lqserver.ServerTrouble, lqwire.Ended, ConnectionError):
             # The nodes noticed the loss themselves: one lacks a start or entries that another kept. It may stop after it was ready.
             nodes = self.cluster.nodes.values()

@@ -186,6 +186,35 @@ class Long(Client):
             self.driver.after(lease / 3, lambda: self._renew(key, answer.token, rest))
 
 
+class Hoarder(Client):
+    """Takes one key of its own after the other, and keeps them until the run ends."""
+
+    waits = (0,)
+    leases = (120,)
+
+    def connected(self) -> None:
+        if self.driver.ending:
+            self.give_up()
+        else:
+            self.soon(self.act)
+
+    def key(self) -> str:
+        return "%s-hoard-%d" % (self.driver.keys[0], self.driver.owner())
+
+    def is_free(self) -> bool:
+        return self.is_up and not self.driver.ending and not self.asking
+
+    def granted(self, key: str, token: int) -> None:
+        if self.driver.ending:
+            self.release(key, token)
+        else:
+            self.soon(self.act)
+
+    def give_up(self) -> None:
+        for token, key in self.holds.items():
+            self.release(key, token)
+
+
 class Brink(Client):
     """Renews just as its lease expires, while another Brink client waits for the key.
 
@@ -448,5 +477,5 @@ class Slots(Sharer):
 
 KINDS = {
     kind.__name__.lower(): kind
-    for kind in (Hot, Churn, Poll, Long, Dying, Brink, Burst, Cancel, Stranger, Crowd, Stall, Cut, Sleeper, Reader, Slots)
+    for kind in (Hot, Churn, Poll, Long, Hoarder, Dying, Brink, Burst, Cancel, Stranger, Crowd, Stall, Cut, Sleeper, Reader, Slots)
 }
