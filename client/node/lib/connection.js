@@ -74,6 +74,8 @@ class Connection {
   #claims = new ClaimSource();
   /** On a slow link, a ping may be unanswered for this long before the server is in doubt. */
   #pongAllowance = 0;
+  /** How long the latest ping took. It shows that a link has become slow since the handshake. */
+  #latestTrip = 0;
   /** The running time since which the server has reported that it is not ready. */
   #notReadySince = Infinity;
   /** @type {wire.Frame | undefined} the unanswered request that asks why the server is not ready */ #reasonQuery;
@@ -155,14 +157,15 @@ class Connection {
     return runningTime() >= this.earlyDoubtAt && this.releases.length > 0;
   }
 
-  /** The running time at which a waiting claim should look for another connection. */
+  /** The running time at which a waiting claim is in doubt even without an early ping, and the pool leaves the server. */
   get doubtfulAt() {
-    return Math.min(this.earlyDoubtAt, this.#pongDueAt(limits.DOUBT_MS), this.#notReadySince + limits.DOUBT_MS);
+    return Math.min(this.#pongDueAt(limits.DOUBT_MS), this.#notReadySince + limits.DOUBT_MS);
   }
 
   /** The running time at which the early ping, or an earlier one that is unanswered, puts the server in doubt. */
   get earlyDoubtAt() {
-    return Math.max(this.earlyPingAt, this.#pongDueAt(limits.EARLY_DOUBT_MS));
+    const timeout = Math.max(limits.EARLY_DOUBT_MS, limits.DOUBT_TRIPS * this.#latestTrip);
+    return Math.max(this.earlyPingAt, this.#pongDueAt(timeout));
   }
 
   /** @param {number} timeout */
@@ -372,7 +375,10 @@ class Connection {
     this.receivedAt = now();
     if (this.established) this.#pool.receivedAt = this.receivedAt;
     this.#quietSince = runningTime(this.receivedAt);
-    if (this.#pingedAt !== undefined) this.roundTrip = Math.min(this.roundTrip, this.#quietSince - this.#pingedAt);
+    if (this.#pingedAt !== undefined) {
+      this.#latestTrip = this.#quietSince - this.#pingedAt;
+      this.roundTrip = Math.min(this.roundTrip, this.#latestTrip);
+    }
     this.#pingedAt = undefined;
     this.earlyPingAt = Infinity;
     let at = 0;

@@ -263,8 +263,7 @@ class Pool {
     this.receivedAt = connection.receivedAt;
     this.lastReady = connection;
     this.#firstContact.cancel();
-    const hasWon = (group.queue.size > 0 && others.some(({ slow }) => slow))
-      || this.connections().some(({ hasDoubtedRelease }) => hasDoubtedRelease);
+    const hasWon = (group.queue.size > 0 && others.some(({ slow }) => slow)) || this.monitor.doubtsServerInUse;
     if (!this.servers.confirmed || hasWon) this.servers.use(server);
     if (server === this.servers.current) {
       for (const other of others) if (other.isVerifying && other.slow) other.retire();

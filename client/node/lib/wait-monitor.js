@@ -9,7 +9,7 @@
 // them. One alarm serves all connections, so that a short wait costs no timer.
 //
 // Silence after a new wait or a release causes one early ping, with a shorter timeout. A connection that is in doubt
-// only for a release stays in use until it loses the race. The release is then resent, if the winner is another server.
+// only for that ping stays in use until it loses the race. A release is then resent, if the winner is another server.
 'use strict';
 
 const failures = require('./failures');
@@ -37,6 +37,10 @@ class WaitMonitor {
     if (this.#doubted.size === 0) return false;
     return [...this.#doubted].some(([connection, since]) => (
       (waits ? connection.hasWaitingClaim : connection.hasDoubtedRelease) && !this.#hasWinner(connection, since)));
+  }
+
+  get doubtsServerInUse() {
+    return [...this.#doubted.keys()].some(({ usable, isVerifying }) => usable && isVerifying);
   }
 
   /** @param {number} time when a connection received input, which may end a doubt in either way */
@@ -78,7 +82,8 @@ class WaitMonitor {
       soonest = Math.min(soonest, connection.writtenAt + WAIT_PING_MS - time);
       const left = connection.doubtfulAt - runningTime(time);
       if (left > 0) soonest = Math.min(soonest, left);
-      else this.#doubt(connection, before.get(connection), time);
+      else if (connection.usable) this.#pool.leave(connection.server); // It has already left one that is not ready.
+      if (left <= 0 || runningTime(time) >= connection.earlyDoubtAt) this.#doubt(connection, before.get(connection), time);
     }
     this.checkBy(time + Math.max(soonest, WAIT_CHECK_MIN_MS));
   }
@@ -105,9 +110,11 @@ class WaitMonitor {
     }
     this.#doubted.set(connection, since ?? time);
     if (since !== undefined) return;
-    if (!hasWaitingClaim) connection.verify(); // This enters it in the race.
-    else if (ready) this.#pool.leave(connection.server); // The pool has already left a server that is not ready.
-    for (const other of this.#pool.connections()) if (other.usable) other.ping();
+    // Verifying enters a connection in the race, and keeps acquires off it.
+    for (const other of this.#pool.connections()) {
+      if (other.usable && other.server === connection.server) other.verify();
+      else if (other.usable) other.ping();
+    }
     this.#pool.dispatchSoon();
   }
 
