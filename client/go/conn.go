@@ -62,6 +62,7 @@ type conn struct {
 	pinged        time.Time           // when the oldest unanswered ping was sent; zero if there is none
 	pingedRun     time.Duration       // the same moment in running time
 	roundTrip     time.Duration       // the shortest time that a ping has taken
+	latestTrip    time.Duration       // how long the latest ping went without any response
 	idle          time.Duration       // how long the connection has had no caller
 	watchdog      *time.Timer         // timer that runs the watch method; nil while no run is scheduled
 }

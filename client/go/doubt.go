@@ -54,7 +54,8 @@ func (c *conn) timeUntilEarlyDoubt(now time.Time) time.Duration {
 	if !c.inEarlyCheck || c.pinged.IsZero() {
 		return century
 	}
-	return max(c.pool.running.left(now, c.earlyRun, earlyPingAfter), c.timeForPong(now, earlyDoubtAfter))
+	patience := max(earlyDoubtAfter, doubtRoundTrips*c.latestTrip) // The link may have become slow since the handshake.
+	return max(c.pool.running.left(now, c.earlyRun, earlyPingAfter), c.timeForPong(now, patience))
 }
 
 // timeForPong returns what is left of the given patience with the unanswered ping. A slow link gets more.

@@ -49,8 +49,10 @@ func (c *conn) read() {
 
 func (c *conn) handle(a *response) {
 	now := time.Now()
-	if a.op == opPing && a.number == watchNonce && !c.pinged.IsZero() {
-		c.roundTrip = min(c.roundTrip, now.Sub(c.pinged))
+	if !c.pinged.IsZero() {
+		if c.latestTrip = now.Sub(c.pinged); a.op == opPing && a.number == watchNonce {
+			c.roundTrip = min(c.roundTrip, c.latestTrip)
+		}
 	}
 	if c.suspected && c.isUsable() {
 		c.pool.reached(c.server)

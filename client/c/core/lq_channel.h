@@ -135,6 +135,7 @@ struct lq_channel {
     uint64_t pinged_ms;   /* when the pending PING was queued */
     uint64_t rtt_ms;      /* the shortest round trip of a PING */
     uint64_t probe_ms;    /* the round trip of the handshake */
+    uint64_t latest_ms;   /* the round trip of the latest PING */
     uint64_t encoded_ms;  /* when the output was last encoded */
     uint64_t spoke_ms;    /* when a byte was last written, or a PING queued */
     uint64_t unready_ms;  /* since when INFO frames have reported "not ready", or LQ_NEVER */

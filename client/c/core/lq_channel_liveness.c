@@ -74,7 +74,8 @@ bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce)
     }
     channel->liveness = LQ_LIVENESS_LIVE;
     channel->stagger_ms = LQ_NEVER;
-    channel->rtt_ms = lq_earlier(channel->rtt_ms, channel->heard_ms - channel->pinged_ms);
+    channel->latest_ms = channel->heard_ms - channel->pinged_ms;
+    channel->rtt_ms = lq_earlier(channel->rtt_ms, channel->latest_ms);
     return true;
 }
 
@@ -101,6 +102,8 @@ static uint64_t overdue_ms(const struct lq_channel *channel, uint64_t patience_m
 
 uint64_t lq_channel_early_check_ms(const struct lq_channel *channel)
 {
+    /* The link may have become slow since the handshake. */
+    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * channel->latest_ms);
     uint64_t ping_ms;
 
     if (channel->asked_ms == LQ_NEVER || channel->n_sent == 0) {
@@ -110,8 +113,7 @@ uint64_t lq_channel_early_check_ms(const struct lq_channel *channel)
     if (channel->liveness == LQ_LIVENESS_LIVE) {
         return ping_ms;
     }
-    return lq_later(lq_later(ping_ms, overdue_ms(channel, LQ_EARLY_DOUBT_MS)),
-                    channel->excused_until_ms);
+    return lq_later(lq_later(ping_ms, overdue_ms(channel, patience_ms)), channel->excused_until_ms);
 }
 
 uint64_t lq_channel_keep_alive_ms(const struct lq_channel *channel)

@@ -95,6 +95,21 @@ async def early_ping_stays(s, slow):
     need(len(s.seen("R")) == 1, "the release was resent", Late)
 
 
+@case("After a slow pong, the early ping is allowed four times as long")
+async def early_ping_adapts(s):
+    s.serve("AK")
+    client = await s.start(2, **LEVEL_4)
+    locks = [await client.acquire(key).gives("ok") for key in "ab"]
+    for lock, delay in zip(locks, (0.4, 0.9)):
+        s.on_ping = lambda ping, delay=delay: asyncio.get_running_loop().call_later(delay, s.pong, ping)
+        call = client.release(lock)
+        release = await s.next("R")
+        await sleep_until(release.at + EARLY_PING_AFTER + delay + 0.1)
+        need(not s.inbox, "the release was resent", Late)
+        s.succeed(release)
+        await call.gives("ok")
+
+
 @case("A client with one address does not doubt its server early")
 async def early_ping_alone(s):
     call = (await s.start(**LEVEL_4)).acquire(wait=20)

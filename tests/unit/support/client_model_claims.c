@@ -201,7 +201,8 @@ static void check_moved(const struct call *call, const struct conn *conn)
 /* Checks a channel on which nothing has arrived since the call's attempt was written. */
 static void check_early_doubt(const struct call *call, const struct lq_channel *channel)
 {
-    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * channel->probe_ms);
+    uint64_t trip_ms = lq_later(channel->probe_ms, channel->latest_ms);
+    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * trip_ms);
 
     MUST(channel->is_doubted ||
              model.now_ms < call->attempted_ms + LQ_EARLY_PING_MS + patience_ms + 2 * LATE_MS,

@@ -215,7 +215,7 @@ class Connection:
 
     def unresponsive_at(self) -> float:
         """Returns when the early ping is overdue, by the running clock."""
-        return max(self.early_ping_at, self.pinged_at + max(limits.EARLY_DOUBT, self._slow_pong))
+        return max(self.early_ping_at, self.pinged_at + max(limits.EARLY_DOUBT, self._slow_pong, limits.DOUBT_TRIPS * self.round_trip))
 
     def pending_releases(self) -> list[Request]:
         return [each for requests in self._sent.values() for each in requests if each.op == "R" and not each.abandoned]

@@ -70,7 +70,8 @@ final class Liveness {
 
     /** Returns the time until the early ping is overdue. It is negative from then on, and infinite without such a ping. */
     double untilEarlyDoubt() {
-        return pingedEarly ? pongDueAt(Limits.EARLY_DOUBT) - scheduler.running : Limits.NEVER;
+        double patience = Math.max(Limits.EARLY_DOUBT, Limits.DOUBT_ROUND_TRIPS * roundTrip); // The link may have become slow.
+        return pingedEarly ? pongDueAt(patience) - scheduler.running : Limits.NEVER;
     }
 
     boolean isPinging() {
