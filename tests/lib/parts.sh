@@ -447,12 +447,13 @@ jepsen_run() {
     rm -rf "$(tail -1 "$log")"
 }
 
-# jepsen_runs SECONDS: runs three mixed-fault tests: the release build, clock drift, and sanitizers with TLS. They run in
-# parallel because each has its own namespaces.
+# jepsen_runs SECONDS: runs three mixed-fault tests: the release build, clock drift, and sanitizers with TLS. The first two
+# run in parallel, each in its own namespaces. Beside them, the third would starve its clients on two slow cores.
 jepsen_runs() {
+    local status=0
     environment
-    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1" \
-        "with_tls test_case dev jepsen_run dev $1"
+    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1" || status=1
+    each "with_tls test_case dev jepsen_run dev $1" && return $status
 }
 
 # Runs the mutants that real clusters can expose.
