@@ -113,7 +113,7 @@ MISTAKES = [Mistake(*row) for row in (
     ("close_awaits_outage", "releases.close_is_bounded", "close ended after"),
     ("closed_is_final", "releases.after_close,kind=lock", "release gave closed"),
     # 29. Hold many locks
-    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 5"),
+    ("watches_every_lock", "many_locks.watches_are_capped", "the client watches 576 locks"),
     ("watches_first_locks", "many_locks.watches_are_capped", "take the free watches"),
     ("makes_no_room", "many_locks.room_for_observers,locks=12", "observe gave busy"),
     ("one_server", "many_locks.server_ends,how=crash", "check gave lost"),

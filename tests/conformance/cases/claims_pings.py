@@ -4,7 +4,7 @@ import asyncio
 from time import monotonic as now
 
 import frames
-from driver_process import Late, need
+from driver_process import Failure, Late, need
 from case_fixture import LEVEL_4, between, case, sleep_until, until
 
 from .claims import abandoned, granted, next_attempt, other_server, unknown
@@ -44,7 +44,7 @@ async def each_second(s):
     await sleep_until(request.at + 3.5)
     times = [each.at for each in s.requests if each.conn is request.conn and each.at >= request.at] + [now()]
     between("a ping came", max(after - before for before, after in zip(times, times[1:])), 0, PING_AFTER)
-    need(len(times) - 2 <= 4, f"{len(times) - 2} pings in 3.5 s", Late)
+    need(len(times) - 2 <= 4, f"{len(times) - 2} pings in 3.5 s", Late if len(times) < 12 else Failure)
     await stayed(s, call, request)
     await s.expect_silence(1.5)
 
