@@ -16,7 +16,7 @@
  * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
  * support the new level (docs/operations.md, "Rolling upgrade"). The entry also raises the last
  * fencing token, so that a re-created cluster issues higher tokens than its predecessor. From level
- * 4, each leader repeats the entry for that purpose (consensus/replica/lq_token_floor.c).
+ * 4, each leader repeats the entry for that purpose (consensus/replica/leader/lq_token_floor.c).
  *
  *   level entry   level u8 | reserved u8[7] = 0 | token u64 (the next token is higher)
  *                 | from level 3: instance u64 | max_lease_ms u64 | time_ms u64 | quarantine_ms u64

@@ -49,8 +49,8 @@ class Option(NamedTuple):
 def read(root: Path, work: Path) -> list[Option]:
     """Returns loquetd's options. Compilation fails if an option group is missing from GROUPS."""
     source = PRINTER.replace("CASES", " ".join(f'case LQ_GROUP_{group}: group = "{group}"; break;' for group in GROUPS))
-    layers = ("server", "consensus/replica", "consensus/journal", "consensus/session", "consensus/table", "protocol", "protocol/base")
-    folders = [f"-I{folder}" for folder in ("server/config", *layers)]
+    headers = [path for layer in ("server/config", "consensus", "protocol") for path in (root / layer).rglob("*.h")]
+    folders = sorted({f"-I{path.parent}" for path in headers})
     option_table = "server/config/lq_option_table.c"
     command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), option_table, "-xc", "-"]
     subprocess.run(command, input=source, cwd=root, check=True, capture_output=True, text=True)

@@ -175,7 +175,7 @@
  * read-ahead, until this many requests are queued in total. */
 #define LQ_READ_AHEAD_BROKEN 65536
 
-/* Limits of a node's commit window, in commands (consensus/replica/lq_commit_window.h). The minimum
+/* Limits of a node's commit window, in commands (consensus/replica/proposer/lq_commit_window.h). The minimum
  * is about two milliseconds of work, or two full log entries, so that one is applied while the next
  * is written. The maximum allows a million commands per second at a commit latency of 130 ms. */
 #define LQ_WINDOW_MIN 1536

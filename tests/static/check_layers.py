@@ -81,7 +81,7 @@ SYMBOL_EXCEPTIONS = {
     "lq_mem.c.o": {"__tls_get_addr"},  # its counters, when it was not optimised across files
 }
 
-LIBRAFT_FIELDS_FILE = "consensus/replica/lq_libraft_fields.c"
+LIBRAFT_FIELDS_FILE = "consensus/replica/engine/lq_libraft_fields.c"
 # A field of a `struct raft`, or such a struct under another name than `raft`, which would hide its fields from this check.
 LIBRAFT_FIELD = re.compile(r"(?:\braft|(?<!\w)\([&*][\w>.-]*raft\))(?:\.(?!h\b)|->)\w+|\bstruct raft\b[\s*]+(?!raft\b)\w+")
 
