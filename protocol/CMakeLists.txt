@@ -6,6 +6,10 @@ add_library(lq_conf STATIC base/lq_conf_preprocess.c base/lq_duration.c)
 target_include_directories(lq_conf PUBLIC ${include_folders})
 target_link_libraries(lq_conf PUBLIC lq_strict)
 
+if(LOQUET_SERVER)
+    add_subdirectory(common)
+endif()
+
 set(common base/lq_buffer.c base/lq_check.c base/lq_heap.c base/lq_lease_clock.c base/lq_mem.c lq_frame.c lq_key.c
     lq_pool_digest.c)
 if(LOQUET_PLANTED)

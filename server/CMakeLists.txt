@@ -16,7 +16,6 @@ if(LOQUET_PLANTED)
     target_sources(lq_base PRIVATE os/lq_test_hooks.c)
 endif()
 
-add_subdirectory(common)
 add_subdirectory(http)
 add_subdirectory(tls)
 add_subdirectory(disk)

@@ -95,7 +95,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
 
 def is_pure(path):
-    return any(path.is_relative_to(folder) for folder in PURE_FOLDERS)
+    return any(path.is_relative_to(folder) for folder in PURE_FOLDERS) and tree.layer_of(path) != "common"  # which reads files
 
 
 def headers_by_layer():

@@ -10,7 +10,7 @@ import junit
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("protocol", "consensus", "server", "client", "tests")
-NESTED = {"protocol/base": "base", "server/common": "common", "client/cli": "cli"}
+NESTED = {"protocol/base": "base", "protocol/common": "common", "client/cli": "cli"}
 NESTED |= {f"consensus/{name}": name for name in ("table", "session", "journal", "replica")}
 LAYERS = (*FOLDERS, *NESTED.values())
 
