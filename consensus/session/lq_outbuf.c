@@ -9,25 +9,25 @@
 /* Room for a few frames of LQ_SHORT_FRAME_MAX bytes, or over a hundred typical ones. */
 #define CHUNK_BYTES 8192
 
-/* The pool grows to this many chunks for the first frames of buffers. Beyond that, such a frame gets
- * a chunk of its own size. Otherwise one short response each to thousands of connections would cost
- * thousands of page faults in one event loop iteration, and the memory would stay. */
+/* The free list grows to this many chunks for the first frames of buffers. Beyond that, such a
+ * frame gets a chunk of its own size. Otherwise one short response each to thousands of connections
+ * would cost thousands of page faults in one event loop iteration, and the memory would stay. */
 #define FIRST_CHUNKS_MAX 128
 
 struct lq_chunk {
     struct lq_chunk *next;
     size_t len;
-    size_t cap;      /* CHUNK_BYTES exactly if the chunk belongs to the pool */
+    size_t cap;      /* CHUNK_BYTES exactly if the chunk belongs to the free list */
     size_t n_grants; /* number of grant frames in this chunk */
     uint8_t bytes[];
 };
 
-/* A frame with more bytes of items may not fit a chunk of the pool. */
-#define POOLED_ITEMS_MAX (CHUNK_BYTES - LQ_SHORT_FRAME_MAX)
+/* A frame with more bytes of items may not fit a chunk of the free list. */
+#define CHUNK_ITEMS_MAX (CHUNK_BYTES - LQ_SHORT_FRAME_MAX)
 
-void lq_outbuf_pool_init(struct lq_pool *pool, size_t keep)
+void lq_outbuf_freelist_init(struct lq_freelist *freelist, size_t keep)
 {
-    lq_pool_init(pool, sizeof(struct lq_chunk) + CHUNK_BYTES, keep);
+    lq_freelist_init(freelist, sizeof(struct lq_chunk) + CHUNK_BYTES, keep);
 }
 
 void lq_outbuf_init(struct lq_outbuf *out)
@@ -35,7 +35,7 @@ void lq_outbuf_init(struct lq_outbuf *out)
     *out = (struct lq_outbuf){0};
 }
 
-static void drop_first(struct lq_outbuf *out, struct lq_pool *pool)
+static void drop_first(struct lq_outbuf *out, struct lq_freelist *freelist)
 {
     struct lq_chunk *chunk = out->first;
     out->first = chunk->next;
@@ -44,16 +44,16 @@ static void drop_first(struct lq_outbuf *out, struct lq_pool *pool)
         out->last = NULL;
     }
     if (chunk->cap == CHUNK_BYTES) {
-        lq_pool_put(pool, chunk);
+        lq_freelist_put(freelist, chunk);
     } else {
         lq_free(chunk);
     }
 }
 
-void lq_outbuf_done(struct lq_outbuf *out, struct lq_pool *pool)
+void lq_outbuf_done(struct lq_outbuf *out, struct lq_freelist *freelist)
 {
     while (out->first != NULL) {
-        drop_first(out, pool);
+        drop_first(out, freelist);
     }
     lq_outbuf_init(out);
 }
@@ -81,19 +81,20 @@ __attribute__((noinline)) static size_t put_in_own_chunk(struct lq_outbuf *out,
     return len;
 }
 
-size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_pool *pool, const struct lq_frame *answer)
+size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_freelist *freelist,
+                     const struct lq_frame *answer)
 {
     size_t len = 0;
     if (out->last != NULL) {
         len = lq_response_encode(answer, out->last->bytes + out->last->len,
                                  out->last->cap - out->last->len);
-    } else if (pool->n_idle == 0 && pool->n_used >= FIRST_CHUNKS_MAX) {
+    } else if (freelist->n_idle == 0 && freelist->n_used >= FIRST_CHUNKS_MAX) {
         len = put_in_own_chunk(out, answer);
     }
-    if (len == 0 && answer->items_len > POOLED_ITEMS_MAX) {
+    if (len == 0 && answer->items_len > CHUNK_ITEMS_MAX) {
         len = put_in_own_chunk(out, answer);
     } else if (len == 0) {
-        add_chunk(out, lq_pool_get(pool), CHUNK_BYTES);
+        add_chunk(out, lq_freelist_get(freelist), CHUNK_BYTES);
         len = lq_response_encode(answer, out->last->bytes, CHUNK_BYTES);
     }
     LQ_CHECK(len > 0);
@@ -114,14 +115,14 @@ size_t lq_outbuf_views(const struct lq_outbuf *out, struct lq_view *ret_views, s
     return used;
 }
 
-void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len)
+void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_freelist *freelist, size_t len)
 {
     LQ_CHECK(len <= out->unread);
     out->unread -= len;
     out->sent += len;
     while (out->first != NULL && out->sent >= out->first->len) {
         size_t beyond = out->sent - out->first->len;
-        drop_first(out, pool);
+        drop_first(out, freelist);
         out->sent = beyond;
     }
     LQ_CHECK(out->first != NULL || (out->sent == 0 && out->unread == 0));
@@ -153,7 +154,7 @@ static void take(struct lq_outbuf *out, struct lq_frame *ret_answer)
     out->unread -= used;
 }
 
-bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_pool *pool, uint64_t *budget,
+bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_freelist *freelist, uint64_t *budget,
                           struct lq_frame *ret_answer)
 {
     while (*budget > 0 && out->first != NULL) {
@@ -161,7 +162,7 @@ bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_pool *pool, uint64_t 
         --*budget;
         if (out->sent == chunk->len || chunk->n_grants == 0) {
             out->unread -= chunk->len - out->sent;
-            drop_first(out, pool);
+            drop_first(out, freelist);
             continue;
         }
         take(out, ret_answer);

@@ -1,4 +1,4 @@
-/* A connection's output buffer: whole response frames, stored in pooled chunks.
+/* A connection's output buffer: whole response frames, stored in reusable chunks.
  *
  * A partially written chunk stays intact until its last byte is written. If the connection closes,
  * the chunk can therefore be decoded to find the frames that never reached the kernel. */
@@ -6,7 +6,7 @@
 #define LQ_OUTBUF_H
 
 #include "lq_frame.h"
-#include "lq_pool.h"
+#include "lq_freelist.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,24 +26,25 @@ struct lq_view {
     size_t len;
 };
 
-/* Initializes the chunk pool that the output buffers of all sessions share. The pool caches up to
- * `keep` free chunks. */
-void lq_outbuf_pool_init(struct lq_pool *pool, size_t keep);
+/* Initializes the free list of chunks that the output buffers of all sessions share. It caches up
+ * to `keep` free chunks. */
+void lq_outbuf_freelist_init(struct lq_freelist *freelist, size_t keep);
 
 void lq_outbuf_init(struct lq_outbuf *out);
 
-/* Returns all chunks to the pool. */
-void lq_outbuf_done(struct lq_outbuf *out, struct lq_pool *pool);
+/* Returns all chunks to the free list. */
+void lq_outbuf_done(struct lq_outbuf *out, struct lq_freelist *freelist);
 
 /* Appends a response frame and returns its size in bytes. */
-size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_pool *pool, const struct lq_frame *answer);
+size_t lq_outbuf_put(struct lq_outbuf *out, struct lq_freelist *freelist,
+                     const struct lq_frame *answer);
 
 /* Fills up to `n` views of the next bytes to write and returns the number filled. The views are
  * valid until lq_outbuf_wrote. */
 size_t lq_outbuf_views(const struct lq_outbuf *out, struct lq_view *ret_views, size_t n);
 
 /* Consumes `len` bytes that the kernel has accepted. */
-void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len);
+void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_freelist *freelist, size_t len);
 
 /* ---- Finding the unsent grants of a closed connection. */
 
@@ -56,7 +57,7 @@ void lq_outbuf_drop_partial(struct lq_outbuf *out);
  *
  * `*budget` limits the work done. Skipping a whole chunk that has no grants costs 1. In other
  * chunks, each frame costs 1. */
-bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_pool *pool, uint64_t *budget,
+bool lq_outbuf_take_grant(struct lq_outbuf *out, struct lq_freelist *freelist, uint64_t *budget,
                           struct lq_frame *ret_answer);
 
 #endif

@@ -62,9 +62,9 @@ enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t le
     return is_in_range(frame) || lq_op_renews_in_ms(frame->op) ? LQ_REASON_NONE : LQ_REASON_RANGE;
 }
 
-/* Returns the pool of the smallest size class that fits `len` bytes of key and value, and `count`
- * slots. */
-static struct lq_pool *pool_for(struct lq_hub *hub, size_t len, size_t count)
+/* Returns the free list of the smallest size class that fits `len` bytes of key and value, and
+ * `count` slots. */
+static struct lq_freelist *freelist_for(struct lq_hub *hub, size_t len, size_t count)
 {
     for (int i = 0; i < REQUEST_SIZES - 1; i++) {
         if (offsetof(struct lq_request, key) + len + 2 * count <= hub->requests[i].size) {
@@ -87,7 +87,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
 {
     uint8_t count = frame->op == LQ_OP_CLAIM ? frame->pool != 0 : frame->count;
     struct lq_request *request =
-        lq_pool_get(pool_for(hub, (size_t)frame->key_len + frame->value_len, count));
+        lq_freelist_get(freelist_for(hub, (size_t)frame->key_len + frame->value_len, count));
     /* A frame has its durations in either seconds or milliseconds; the other field is 0. */
     *request = (struct lq_request){.op = kind_of(frame->op),
                                    .frame_op = frame->op,
@@ -132,7 +132,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
     }
     lq_operator_request_drop(request->operation);
     lq_caller_drop(request->caller);
-    lq_pool_put(pool_for(hub, lq_request_slots_at(request), request->count), request);
+    lq_freelist_put(freelist_for(hub, lq_request_slots_at(request), request->count), request);
 }
 
 /* ---- Converting a request into a command. */

@@ -24,7 +24,7 @@
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
-/* Number of free objects that each pool caches. This is enough for the requests of a busy event
+/* Number of objects that each free list caches. This is enough for the requests of a busy event
  * loop iteration, and for one response on each of a few hundred connections. */
 #define KEEP_REQUESTS 8192
 #define KEEP_CHUNKS   512
@@ -60,11 +60,11 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_heap_init(&hub->stalls);
     lq_hub_watches_init(hub);
     for (int i = 0; i < REQUEST_SIZES; i++) {
-        lq_pool_init(&hub->requests[i], offsetof(struct lq_request, key) + request_key_len[i],
-                     KEEP_REQUESTS >> i);
+        lq_freelist_init(&hub->requests[i], offsetof(struct lq_request, key) + request_key_len[i],
+                         KEEP_REQUESTS >> i);
     }
-    lq_outbuf_pool_init(&hub->chunks, KEEP_CHUNKS);
-    lq_pool_init(&hub->carries, LQ_SHORT_FRAME_MAX, KEEP_CARRIES);
+    lq_outbuf_freelist_init(&hub->chunks, KEEP_CHUNKS);
+    lq_freelist_init(&hub->carries, LQ_SHORT_FRAME_MAX, KEEP_CARRIES);
     return hub;
 }
 
@@ -113,10 +113,10 @@ void lq_hub_free(struct lq_hub *hub)
     lq_deadlines_done(&hub->waits);
     lq_heap_done(&hub->stalls);
     for (int i = 0; i < REQUEST_SIZES; i++) {
-        lq_pool_done(&hub->requests[i]);
+        lq_freelist_done(&hub->requests[i]);
     }
-    lq_pool_done(&hub->chunks);
-    lq_pool_done(&hub->carries);
+    lq_freelist_done(&hub->chunks);
+    lq_freelist_done(&hub->carries);
     lq_free(hub);
 }
 

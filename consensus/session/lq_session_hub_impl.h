@@ -128,9 +128,9 @@ struct lq_hub {
     struct lq_list stalled;
     struct lq_heap stalls;
     struct lq_hub_watches watches;
-    struct lq_pool requests[REQUEST_SIZES];
-    struct lq_pool chunks;
-    struct lq_pool carries; /* input buffers of LQ_SHORT_FRAME_MAX bytes each */
+    struct lq_freelist requests[REQUEST_SIZES];
+    struct lq_freelist chunks;
+    struct lq_freelist carries; /* input buffers of LQ_SHORT_FRAME_MAX bytes each */
     uint8_t scratch[LQ_SCRATCH_BYTES];
 };
 

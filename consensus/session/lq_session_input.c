@@ -177,7 +177,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
     return at;
 }
 
-/* Saves unconsumed input. This is usually a partial frame, which fits a pooled buffer. The input is
+/* Saves unconsumed input. This is usually a partial frame, which fits a cached buffer. The input is
  * longer if it has a list, or if complete frames had to be postponed. */
 static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
@@ -186,7 +186,7 @@ static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t 
         return;
     }
     session->carry =
-        len <= LQ_SHORT_FRAME_MAX ? lq_pool_get(&session->hub->carries) : lq_malloc(len);
+        len <= LQ_SHORT_FRAME_MAX ? lq_freelist_get(&session->hub->carries) : lq_malloc(len);
     memcpy(session->carry, bytes, len);
     session->carry_len = len;
 }
@@ -197,7 +197,7 @@ void lq_session_free_carry(struct lq_session *session)
         return;
     }
     if (session->carry_len <= LQ_SHORT_FRAME_MAX) {
-        lq_pool_put(&session->hub->carries, session->carry);
+        lq_freelist_put(&session->hub->carries, session->carry);
     } else {
         lq_free(session->carry);
     }

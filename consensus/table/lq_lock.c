@@ -168,7 +168,7 @@ static void join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_g
  * rounding a lock up to its class costs no memory. */
 #define CLASS_BYTES 8
 
-/* Number of freed locks that each pool keeps for reuse: those of a few log entries. Sanitized
+/* Number of freed locks that each free list keeps for reuse: those of a few log entries. Sanitized
  * builds keep none, so that any use after free is detected. */
 #ifdef LOQUET_FREES_ALL
 #define KEEP_LOCKS 0
@@ -189,25 +189,25 @@ static size_t class_size(size_t size_class)
     return sizeof(struct lq_lock) + size_class * CLASS_BYTES;
 }
 
-void lq_lock_pools_init(struct lq_table *table)
+void lq_lock_freelists_init(struct lq_table *table)
 {
-    for (size_t i = 0; i < LQ_LOCK_POOLS; i++) {
-        lq_pool_init(&table->lock_pools[i], class_size(i), KEEP_LOCKS);
+    for (size_t i = 0; i < LQ_LOCK_SIZE_CLASSES; i++) {
+        lq_freelist_init(&table->lock_freelists[i], class_size(i), KEEP_LOCKS);
     }
 }
 
 static struct lq_lock *allocate_lock(struct lq_table *table, size_t key_len)
 {
     size_t size_class = class_of(key_len);
-    return size_class < LQ_LOCK_POOLS ? lq_pool_get(&table->lock_pools[size_class])
-                                      : lq_malloc(class_size(size_class));
+    return size_class < LQ_LOCK_SIZE_CLASSES ? lq_freelist_get(&table->lock_freelists[size_class])
+                                             : lq_malloc(class_size(size_class));
 }
 
 static void free_lock(struct lq_table *table, struct lq_lock *lock)
 {
     size_t size_class = class_of(lock->key_len);
-    if (size_class < LQ_LOCK_POOLS) {
-        lq_pool_put(&table->lock_pools[size_class], lock);
+    if (size_class < LQ_LOCK_SIZE_CLASSES) {
+        lq_freelist_put(&table->lock_freelists[size_class], lock);
     } else {
         lq_free(lock);
     }

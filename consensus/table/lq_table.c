@@ -43,7 +43,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_claims_init(table);
     lq_key_pools_init(table);
     lq_names_init(table);
-    lq_lock_pools_init(table);
+    lq_lock_freelists_init(table);
     lq_deadlines_init(&table->leases);
     lq_heap_init(&table->contended);
     lq_list_init(&table->in_order);

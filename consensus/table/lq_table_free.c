@@ -59,8 +59,8 @@ static void free_remainder(struct lq_table *table)
     while ((member = lq_list_take(&table->origins)) != NULL) {
         lq_free(LQ_CONTAINER(member, struct lq_origin, in_table));
     }
-    for (size_t i = 0; i < LQ_LOCK_POOLS; i++) {
-        lq_pool_done(&table->lock_pools[i]);
+    for (size_t i = 0; i < LQ_LOCK_SIZE_CLASSES; i++) {
+        lq_freelist_done(&table->lock_freelists[i]);
     }
     lq_claims_done(table);
     lq_key_pools_done(table);

@@ -120,7 +120,7 @@ static inline struct lq_name_parts lq_name_parts_of(const struct lq_table *table
 
 /* ---- lq_lock.c: locks and their holders. */
 
-void lq_lock_pools_init(struct lq_table *table);
+void lq_lock_freelists_init(struct lq_table *table);
 
 uint64_t lq_lock_hash(const struct lq_map_node *node, const void *table);
 

@@ -5,11 +5,11 @@
 #include "lq_claim_records.h"
 #include "lq_deadlines.h"
 #include "lq_event_history.h"
+#include "lq_freelist.h"
 #include "lq_heap.h"
 #include "lq_identity_usage_impl.h"
 #include "lq_list.h"
 #include "lq_map.h"
-#include "lq_pool.h"
 #include "lq_table.h"
 #include "lq_table_pools.h"
 #include "lq_tree.h"
@@ -199,8 +199,8 @@ struct lq_lists {
     uint32_t n_in_use;
 };
 
-/* Number of size classes of locks that are pooled. They cover keys of up to 128 bytes. */
-#define LQ_LOCK_POOLS 17
+/* Number of size classes of locks that have a free list. They cover keys of up to 128 bytes. */
+#define LQ_LOCK_SIZE_CLASSES 17
 
 struct lq_table {
     uint8_t secret[16];
@@ -218,8 +218,9 @@ struct lq_table {
     uint32_t n_reservations;
     uint64_t pools_digest; /* sum of the hashes of the lists and reservations */
     struct lq_names names;
-    struct lq_pool lock_pools[LQ_LOCK_POOLS]; /* a lock from a pool may also be freed by lq_free */
-    struct lq_deadlines leases;               /* the lease of every struct lq_grant */
+    /* A lock from one of these may also be freed by lq_free. */
+    struct lq_freelist lock_freelists[LQ_LOCK_SIZE_CLASSES];
+    struct lq_deadlines leases; /* the lease of every struct lq_grant */
     struct lq_heap contended; /* every wait queue, keyed by the earliest lease expiry of its lock */
     struct lq_list in_order;  /* every struct lq_lock, sorted by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, sorted by node id */

@@ -1,5 +1,5 @@
-/* Tests the output buffer by comparing it with a flat byte array. Also tests the pool of buffer
- * chunks, and that unsent grants can be read back after a disconnect. */
+/* Tests the output buffer by comparing it with a flat byte array. Also tests the free list of
+ * buffer chunks, and that unsent grants can be read back after a disconnect. */
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_outbuf.h"
@@ -23,7 +23,7 @@ static struct lq_frame frame_of(size_t size, uint64_t owner)
 
 /* An output buffer, with a flat copy of everything that was put into it. */
 struct model {
-    struct lq_pool pool;
+    struct lq_freelist freelist;
     struct lq_outbuf out;
     uint8_t *bytes;
     size_t len, written;
@@ -34,15 +34,15 @@ struct model {
 static void model_init(struct model *model, size_t keep)
 {
     *model = (struct model){.bytes = malloc((size_t)FRAMES_MAX * LQ_FRAME_MAX)};
-    lq_outbuf_pool_init(&model->pool, keep);
+    lq_outbuf_freelist_init(&model->freelist, keep);
     lq_outbuf_init(&model->out);
 }
 
 static void model_done(struct model *model)
 {
-    lq_outbuf_done(&model->out, &model->pool);
+    lq_outbuf_done(&model->out, &model->freelist);
     LQ_FAST_ASSERT(model->out.unread == 0);
-    lq_pool_done(&model->pool);
+    lq_freelist_done(&model->freelist);
     free(model->bytes);
 }
 
@@ -54,7 +54,7 @@ static void put(struct model *model, const struct lq_frame *frame)
     model->starts[model->n++] = model->len;
     memcpy(model->bytes + model->len, encoded, len);
     model->len += len;
-    LQ_FAST_ASSERT(lq_outbuf_put(&model->out, &model->pool, frame) == len);
+    LQ_FAST_ASSERT(lq_outbuf_put(&model->out, &model->freelist, frame) == len);
 }
 
 static void put_size(struct model *model, size_t size)
@@ -65,7 +65,7 @@ static void put_size(struct model *model, size_t size)
 
 static void wrote(struct model *model, size_t len)
 {
-    lq_outbuf_wrote(&model->out, &model->pool, len);
+    lq_outbuf_wrote(&model->out, &model->freelist, len);
     model->written += len;
 }
 
@@ -110,7 +110,7 @@ static void check_taken(struct model *model)
     lq_outbuf_drop_partial(&model->out);
     while (model->out.first != NULL) {
         uint64_t budget = 3;
-        while (lq_outbuf_take_grant(&model->out, &model->pool, &budget, &answer)) {
+        while (lq_outbuf_take_grant(&model->out, &model->freelist, &budget, &answer)) {
             uint8_t encoded[LQ_FRAME_MAX];
             size_t len = lq_response_encode(&answer, encoded, sizeof encoded);
             LQ_FAST_ASSERT(next < model->n);
@@ -204,34 +204,34 @@ LQ_LOOP_TEST(matches_a_flat_buffer_under_random_use, 0, 40)
     model_done(&model);
 }
 
-/* ---- The pool of buffer chunks. */
+/* ---- The free list of buffer chunks. */
 
-LQ_TEST(pool_respects_its_cache_limit)
+LQ_TEST(freelist_respects_its_cache_limit)
 {
-    struct lq_pool pool;
+    struct lq_freelist freelist;
     void *pieces[10];
     uint64_t allocations;
-    lq_pool_init(&pool, 100, 4);
+    lq_freelist_init(&freelist, 100, 4);
     for (size_t i = 0; i < 10; i++) {
-        pieces[i] = lq_pool_get(&pool);
+        pieces[i] = lq_freelist_get(&freelist);
         memset(pieces[i], (int)i, 100);
     }
     for (size_t i = 0; i < 10; i++) {
         LQ_FAST_ASSERT(((const uint8_t *)pieces[i])[99] == i);
-        lq_pool_put(&pool, pieces[i]);
-        LQ_FAST_ASSERT(pool.n_idle == (i < 4 ? i + 1 : 4));
+        lq_freelist_put(&freelist, pieces[i]);
+        LQ_FAST_ASSERT(freelist.n_idle == (i < 4 ? i + 1 : 4));
     }
     allocations = lq_mem_allocations();
     for (size_t i = 0; i < 4; i++) {
-        pieces[i] = lq_pool_get(&pool);
+        pieces[i] = lq_freelist_get(&freelist);
     }
     LQ_FAST_ASSERT(lq_mem_allocations() == allocations);
-    pieces[4] = lq_pool_get(&pool);
+    pieces[4] = lq_freelist_get(&freelist);
     LQ_FAST_ASSERT(lq_mem_allocations() == allocations + 1);
     for (size_t i = 0; i < 5; i++) {
-        lq_pool_put(&pool, pieces[i]);
+        lq_freelist_put(&freelist, pieces[i]);
     }
-    lq_pool_done(&pool);
+    lq_freelist_done(&freelist);
 }
 
 LQ_TEST(a_reused_outbuf_allocates_nothing)
@@ -242,7 +242,7 @@ LQ_TEST(a_reused_outbuf_allocates_nothing)
     model_init(&model, 4);
     for (int round = 0; round < 50; round++) {
         for (int i = 0; i < 400; i++) {
-            (void)lq_outbuf_put(&model.out, &model.pool, &frame);
+            (void)lq_outbuf_put(&model.out, &model.freelist, &frame);
         }
         wrote(&model, model.out.unread);
         allocations = round == 0 ? lq_mem_allocations() : allocations;
@@ -260,24 +260,24 @@ LQ_TEST(short_responses_to_many_connections_take_few_chunks)
     model_init(&model, 512);
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
         lq_outbuf_init(&others[i]);
-        ck_assert_uint_eq(lq_outbuf_put(&others[i], &model.pool, &frame), 50);
+        ck_assert_uint_eq(lq_outbuf_put(&others[i], &model.freelist, &frame), 50);
     }
-    ck_assert_uint_eq(model.pool.n_used, 128);
+    ck_assert_uint_eq(model.freelist.n_used, 128);
 
     put_size(&model, 1000);
-    ck_assert_uint_eq(model.pool.n_used, 128);
+    ck_assert_uint_eq(model.freelist.n_used, 128);
     put_size(&model, 19);
-    ck_assert_uint_eq(model.pool.n_used, 129);
+    ck_assert_uint_eq(model.freelist.n_used, 129);
     check_views(&model);
     wrote(&model, 1001);
     check_views(&model);
 
     lq_outbuf_drop_partial(&others[999]);
-    ck_assert(lq_outbuf_take_grant(&others[999], &model.pool, &budget, &frame));
+    ck_assert(lq_outbuf_take_grant(&others[999], &model.freelist, &budget, &frame));
     ck_assert_uint_eq(frame.owner, 1);
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        lq_outbuf_done(&others[i], &model.pool);
+        lq_outbuf_done(&others[i], &model.freelist);
     }
-    ck_assert_uint_eq(model.pool.n_idle, 128);
+    ck_assert_uint_eq(model.freelist.n_idle, 128);
     model_done(&model);
 }

@@ -84,7 +84,7 @@ LQ_TEST(acquire_and_release_reuse_memory)
     ck_assert_uint_eq(counters.granted, ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_eq(counters.requests, 2 * counters.granted);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
-#ifdef LOQUET_FREES_ALL /* sanitized builds do not pool locks */
+#ifdef LOQUET_FREES_ALL /* sanitized builds keep no freed locks */
     ck_assert_uint_eq(allocations, counters.granted);
 #else
     ck_assert_uint_eq(allocations, 0);
