@@ -18,7 +18,7 @@ endif()
 
 add_library(lq_protocol STATIC
     ${common} lq_command.c lq_entry.c lq_entry_decode.c lq_entry_header.c lq_feature_level.c lq_holder_name.c
-    lq_identity_ranking.c lq_peer_hello.c lq_peer_message.c lq_quota.c lq_revocation.c base/lq_map.c base/lq_freelist.c)
+    lq_identity_ranking.c lq_peer_hello.c lq_peer_message.c lq_quota.c lq_revocation.c base/lq_freelist.c base/lq_map.c)
 target_include_directories(lq_protocol PUBLIC ${include_folders})
 target_link_libraries(lq_protocol PUBLIC lq_strict lq_conf PRIVATE lq_unistring)
 

@@ -22,7 +22,7 @@ add_library(lq_replica STATIC
     peers/lq_peer_dispatch.c peers/lq_peer_reports.c peers/lq_peer_rtt.c peers/lq_peers.c
     membership/lq_cluster_creation.c membership/lq_health.c membership/lq_member_replacement.c membership/lq_members.c
     membership/lq_membership_change.c
-    snapshots/lq_send_window.c snapshots/lq_snapfile.c snapshots/lq_snapshot_load.c snapshots/lq_snapshot_sender.c
+    snapshots/lq_snapshot_window.c snapshots/lq_snapfile.c snapshots/lq_snapshot_load.c snapshots/lq_snapshot_sender.c
     snapshots/lq_snapshot_transfer.c snapshots/lq_snapshotter.c
     recovery/lq_boot_history.c recovery/lq_boot_number.c recovery/lq_disaster_recovery.c recovery/lq_quarantine.c
     recovery/lq_rollback_detection.c recovery/lq_startup_recovery.c)

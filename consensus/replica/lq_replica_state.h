@@ -17,8 +17,8 @@
 #include "lq_raftlog.h"
 #include "lq_replica.h"
 #include "lq_replica_limits.h"
-#include "lq_send_window.h"
 #include "lq_snapshot.h"
+#include "lq_snapshot_window.h"
 #include "lq_sync_times.h"
 #include "lq_token_pace.h"
 
@@ -30,7 +30,7 @@ struct lq_snapshot_sending {
     bool is_installed; /* the peer installed the snapshot and is catching up from the log */
     struct lq_snapshot_name name;
     uint64_t total, check;
-    struct lq_send_window window;
+    struct lq_snapshot_window window;
     bool is_reading;        /* the next chunk is being read from disk */
     uint64_t chunk_sent_ms; /* when the last chunk with data was sent */
     uint64_t poll_at_ms;

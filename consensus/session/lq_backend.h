@@ -69,7 +69,7 @@ struct lq_backend_ops {
     void (*begin)(struct lq_backend *backend, uint64_t now_ms);
 
     /* Returns how many more requests the backend can take without building up a queue. A negative
-     * result says by how many it is over that limit. The limit is soft (lq_admission.h). If the
+     * result says by how many it is over that limit. The limit is soft (lq_scheduler.h). If the
      * result grows without any input, `deadline` must say when. */
     int64_t (*room)(const struct lq_backend *backend);
 

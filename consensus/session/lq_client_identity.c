@@ -44,7 +44,7 @@ struct lq_client_identity *lq_client_identity_hold(struct lq_client_identities *
     identity = lq_malloc(sizeof *identity + len);
     *identity = (struct lq_client_identity){.hash = hash, .n_users = 1, .len = (uint8_t)len};
     memcpy(identity->name, name, len);
-    lq_admission_group_init(&identity->admission);
+    lq_scheduler_group_init(&identity->scheduler);
     lq_ranked_init(&identity->connections, identity->name, identity->len);
     lq_map_insert(&identities->by_name, &identity->by_name, hash);
     return identity;

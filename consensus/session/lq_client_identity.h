@@ -4,17 +4,17 @@
 #ifndef LQ_CLIENT_IDENTITY_H
 #define LQ_CLIENT_IDENTITY_H
 
-#include "lq_admission.h"
 #include "lq_identity_ranking.h"
 #include "lq_list.h"
 #include "lq_map.h"
+#include "lq_scheduler.h"
 
 #include <stddef.h>
 #include <stdint.h>
 
 struct lq_client_identity {
     struct lq_map_node by_name;
-    struct lq_admission_group admission;
+    struct lq_scheduler_group scheduler;
     struct lq_ranked connections; /* counts open connections, except those over the quota */
     uint64_t n_watches;           /* those that count toward the limits */
     uint64_t hash;

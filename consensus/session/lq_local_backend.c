@@ -14,7 +14,8 @@
 #include "lq_watched_keys.h"
 
 /* Requests per event loop iteration. This is less than an iteration may read, so that an overload
- * queues up in admission, which is fair, rather than in the kernel's list of readable sockets. */
+ * queues up in the scheduler, which is fair, rather than in the kernel's list of readable
+ * sockets. */
 #define BATCH_MAX (LQ_ITERATION_WORK / 2)
 
 /* In standalone mode, this process is the only origin (source of commands). */

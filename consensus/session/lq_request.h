@@ -4,7 +4,6 @@
 #ifndef LQ_REQUEST_H
 #define LQ_REQUEST_H
 
-#include "lq_admission.h"
 #include "lq_caller_name.h"
 #include "lq_command.h"
 #include "lq_deadlines.h"
@@ -13,6 +12,7 @@
 #include "lq_map.h"
 #include "lq_mem.h"
 #include "lq_operator_request.h"
+#include "lq_scheduler.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -78,7 +78,7 @@ struct lq_request {
     /* Node in session->requests or session->cancelling, or in hub->orphans if the request has no
      * session. */
     struct lq_list in_session;
-    struct lq_admission_item queued; /* used until the request is submitted to the backend */
+    struct lq_scheduler_item queued; /* used until the request is submitted to the backend */
     union {
         /* Entry in the map hub->by_owner, which a CANCEL frame uses to find a waiting acquire. If
          * several acquires have the same owner ID and key, only the oldest is in the map. */

@@ -1,4 +1,4 @@
-/* The life cycle of a request. A request is created from a frame, queued for admission
+/* The life cycle of a request. A request is created from a frame, queued in the scheduler
  * (lq_request_queue.c), submitted to the backend, answered once, and freed.
  *
  * Between submission and answer, an acquire may wait for its lock. Such an acquire is called

@@ -1,4 +1,4 @@
-/* Requests between decoding and the backend. They wait in the queues of lq_admission.h, normally
+/* Requests between decoding and the backend. They wait in the queues of lq_scheduler.h, normally
  * only until the next event loop iteration. */
 #include "lq_limits.h"
 #include "lq_request.h"
@@ -13,18 +13,19 @@ static struct lq_caller *caller_of(const struct lq_session *session)
     return session->hub->backend->level > 1 ? session->caller : NULL;
 }
 
-static enum lq_admission_kind kind_of(struct lq_hub *hub, const struct lq_request *request)
+static enum lq_scheduler_kind kind_of(struct lq_hub *hub, const struct lq_request *request)
 {
     switch (request->op) {
     case LQ_OP_RELEASE:
     case LQ_OP_ABANDON:
-        return LQ_ADMIT_RELEASE;
+        return LQ_SCHEDULE_RELEASE;
     case LQ_OP_RENEW:
-        return LQ_ADMIT_URGENT;
+        return LQ_SCHEDULE_URGENT;
     case LQ_OP_CANCEL: /* it must not pass the acquire that it names */
-        return lq_requests_find_waiting(hub, request) != NULL ? LQ_ADMIT_URGENT : LQ_ADMIT_NORMAL;
+        return lq_requests_find_waiting(hub, request) != NULL ? LQ_SCHEDULE_URGENT
+                                                              : LQ_SCHEDULE_NORMAL;
     default:
-        return LQ_ADMIT_NORMAL;
+        return LQ_SCHEDULE_NORMAL;
     }
 }
 
@@ -39,14 +40,14 @@ struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *sessio
         session->n_pending++;
         session->n_changes += lq_op_is_change(frame->op);
     }
-    lq_admission_add(&hub->admission, &session->queue, &request->queued, kind_of(hub, request));
+    lq_scheduler_add(&hub->scheduler, &session->queue, &request->queued, kind_of(hub, request));
     return request;
 }
 
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
 {
     lq_list_append(&hub->orphans, &request->in_session);
-    lq_admission_add(&hub->admission, &hub->orphan_queue, &request->queued, LQ_ADMIT_RELEASE);
+    lq_scheduler_add(&hub->scheduler, &hub->orphan_queue, &request->queued, LQ_SCHEDULE_RELEASE);
 }
 
 struct lq_request *lq_requests_release_unsent(struct lq_session *session,
@@ -86,15 +87,15 @@ static struct lq_request *request_at(struct lq_list *in_arrived)
 static void dequeue_and_submit(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_session *session = request->session;
-    lq_admission_remove(&hub->admission, session == NULL ? &hub->orphan_queue : &session->queue,
+    lq_scheduler_remove(&hub->scheduler, session == NULL ? &hub->orphan_queue : &session->queue,
                         &request->queued);
     submit(hub, request);
 }
 
 static bool is_overloaded(const struct lq_hub *hub)
 {
-    return hub->admission.n > hub->backend->batch_max ||
-           (int64_t)hub->admission.n > hub->backend->ops->room(hub->backend);
+    return hub->scheduler.n > hub->backend->batch_max ||
+           (int64_t)hub->scheduler.n > hub->backend->ops->room(hub->backend);
 }
 
 /* Submitting a request can queue a release, which belongs to the next event loop iteration. The
@@ -102,8 +103,8 @@ static bool is_overloaded(const struct lq_hub *hub)
 
 void lq_requests_submit_ended(struct lq_hub *hub)
 {
-    struct lq_list *next = hub->admission.arrived.next;
-    for (uint64_t n = is_overloaded(hub) ? 0 : hub->admission.n; n > 0; n--) {
+    struct lq_list *next = hub->scheduler.arrived.next;
+    for (uint64_t n = is_overloaded(hub) ? 0 : hub->scheduler.n; n > 0; n--) {
         struct lq_request *request = request_at(next);
         next = next->next;
         if (request->session != NULL && lq_session_ended_by_client(request->session)) {
@@ -116,7 +117,7 @@ static void submit_in_turns(struct lq_hub *hub)
 {
     int64_t room = hub->backend->ops->room(hub->backend);
     for (uint32_t n = 0; n < hub->backend->batch_max; n++) {
-        struct lq_admission_item *item = lq_admission_take(&hub->admission, room - n);
+        struct lq_scheduler_item *item = lq_scheduler_take(&hub->scheduler, room - n);
         if (item == NULL) {
             return;
         }
@@ -131,7 +132,7 @@ void lq_requests_submit(struct lq_hub *hub)
         submit_in_turns(hub);
         return;
     }
-    for (uint64_t n = hub->admission.n; n > 0; n--) {
-        dequeue_and_submit(hub, request_at(hub->admission.arrived.next));
+    for (uint64_t n = hub->scheduler.n; n > 0; n--) {
+        dequeue_and_submit(hub, request_at(hub->scheduler.arrived.next));
     }
 }

@@ -15,7 +15,7 @@ static void join_identity(struct lq_session *session)
     const uint8_t *name = caller == NULL ? (const uint8_t *)"" : caller->name;
     size_t len = caller == NULL ? 0 : lq_name_known_len(name, caller->len);
     session->identity = lq_client_identity_hold(&session->hub->identities, name, len);
-    lq_admission_queue_init(&session->queue, &session->identity->admission);
+    lq_scheduler_queue_init(&session->queue, &session->identity->scheduler);
     lq_session_count_connection(session);
 }
 

@@ -63,8 +63,8 @@ void lq_session_set_cannot_resume(struct lq_session *session, bool cannot_resume
 
 void *lq_session_link(const struct lq_session *session);
 
-/* Consumes up to LQ_READ_BYTES of input. Complete requests are queued for admission
- * (lq_admission.h), and any remaining bytes are buffered. Input is ignored if the session is ending. Call
+/* Consumes up to LQ_READ_BYTES of input. Complete requests are queued in the scheduler
+ * (lq_scheduler.h), and any remaining bytes are buffered. Input is ignored if the session is ending. Call
  * this only while lq_session_wants_input is true. */
 void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t len);
 

@@ -79,7 +79,7 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
     }
 }
 
-/* Returns true for an acquire that waits for its lock or for admission. */
+/* Returns true for an acquire that waits for its lock or in the scheduler. */
 static bool may_wait(const struct lq_request *request)
 {
     return request->op == LQ_OP_ACQUIRE &&

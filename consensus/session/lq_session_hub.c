@@ -7,7 +7,7 @@
  * 3. Submit the last requests of ended sessions, then cancel their waiting acquires again. This
  *    comes before step 4 because the order of reading may differ from the order of arrival. These
  *    requests and the disconnect may have arrived before another client's release.
- * 4. Submit the other requests (lq_admission.h), and continue closing the sessions that are ending
+ * 4. Submit the other requests (lq_scheduler.h), and continue closing the sessions that are ending
  *    and withdrawing the waiters of silent clients.
  * 5. Time out the acquires whose wait has expired. This comes late, so that a grant wins over a
  *    timeout at the same instant.
@@ -48,10 +48,10 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_client_identities_init(&hub->identities, hub->options.secret);
     lq_list_init(&hub->touched);
     lq_list_init(&hub->progress);
-    lq_admission_init(&hub->admission);
+    lq_scheduler_init(&hub->scheduler);
     lq_list_init(&hub->orphans);
-    lq_admission_group_init(&hub->orphan_group);
-    lq_admission_queue_init(&hub->orphan_queue, &hub->orphan_group);
+    lq_scheduler_group_init(&hub->orphan_group);
+    lq_scheduler_queue_init(&hub->orphan_queue, &hub->orphan_group);
     lq_list_init(&hub->stalled);
     lq_list_init(&hub->unindexed);
     lq_list_init(&hub->silence_checks);
@@ -76,12 +76,12 @@ static void free_requests(struct lq_hub *hub, struct lq_list *requests)
     }
 }
 
-/* Frees the queued cancel requests. They belong to no list except those of admission. Every other
- * request is freed through the lists of its session, or through `hub->orphans`. */
+/* Frees the queued cancel requests. They belong to no list except those of the scheduler. Every
+ * other request is freed through the lists of its session, or through `hub->orphans`. */
 static void free_unsubmitted_cancels(struct lq_hub *hub)
 {
     struct lq_list *member;
-    while ((member = lq_list_take(&hub->admission.arrived)) != NULL) {
+    while ((member = lq_list_take(&hub->scheduler.arrived)) != NULL) {
         struct lq_request *request = LQ_CONTAINER(member, struct lq_request, queued.in_arrived);
         if (lq_list_is_empty(&request->in_session)) {
             lq_request_free(hub, request);
@@ -137,10 +137,10 @@ static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 
 static void progress_sessions(struct lq_hub *hub, uint64_t budget)
 {
-    uint64_t n_queued_max = hub->admission.n + LQ_ITERATION_WORK;
+    uint64_t n_queued_max = hub->scheduler.n + LQ_ITERATION_WORK;
     uint64_t work_max = hub->input_work + LQ_ITERATION_WORK;
     struct lq_list *member;
-    while (budget > 0 && hub->admission.n < n_queued_max && hub->input_work < work_max &&
+    while (budget > 0 && hub->scheduler.n < n_queued_max && hub->input_work < work_max &&
            (member = lq_list_take(&hub->progress)) != NULL) {
         budget = lq_session_progress(LQ_CONTAINER(member, struct lq_session, in_progress), budget);
     }
@@ -181,14 +181,14 @@ static void abort_stalled(struct lq_hub *hub)
     }
 }
 
-/* Timeouts and closing sessions cancel acquires without passing admission, and a client can cause a
- * million cancellations at once. So they pause while the backend is far over its limit, which
- * leaves half of the headroom to other clients. If those clients keep the backend that busy,
+/* Timeouts and closing sessions cancel acquires without passing the scheduler, and a client can
+ * cause a million cancellations at once. So they pause while the backend is far over its limit,
+ * which leaves half of the headroom to other clients. If those clients keep the backend that busy,
  * cancellations take turns with them. */
 static bool has_room_for_cancels(const struct lq_hub *hub)
 {
-    return hub->backend->ops->room(hub->backend) > -LQ_ADMISSION_HEADROOM / 2 ||
-           hub->n_since_cancels >= LQ_ADMISSION_TURN;
+    return hub->backend->ops->room(hub->backend) > -LQ_SCHEDULER_HEADROOM / 2 ||
+           hub->n_since_cancels >= LQ_SCHEDULER_TURN;
 }
 
 void lq_hub_iterate(struct lq_hub *hub, uint64_t now_ms)
@@ -243,7 +243,7 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
 {
     uint64_t deadline = hub->backend->ops->deadline(hub->backend);
     bool may_cancel = has_room_for_cancels(hub);
-    if (lq_admission_is_ready(&hub->admission, hub->backend->ops->room(hub->backend)) ||
+    if (lq_scheduler_is_ready(&hub->scheduler, hub->backend->ops->room(hub->backend)) ||
         (may_cancel && !lq_list_is_empty(&hub->progress)) || !lq_list_is_empty(&hub->stalled) ||
         !lq_list_is_empty(&hub->touched) || lq_watches_have_work(hub)) {
         return 0;
@@ -271,7 +271,7 @@ bool lq_hub_has_stopped(const struct lq_hub *hub)
 bool lq_hub_is_empty(const struct lq_hub *hub)
 {
     return lq_list_is_empty(&hub->sessions) && lq_list_is_empty(&hub->orphans) &&
-           hub->admission.n == 0;
+           hub->scheduler.n == 0;
 }
 
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub)

@@ -1,7 +1,7 @@
 /* The hub manages all client sessions of a server and passes their requests to the backend (the
  * local lock table, or the Raft replica). Connection events are queued as they arrive and processed
  * once per event loop iteration: first scheduled work such as lease expiry, then the requests
- * (lq_admission.h), then closing sessions and timeouts. */
+ * (lq_scheduler.h), then closing sessions and timeouts. */
 #ifndef LQ_SESSION_HUB_H
 #define LQ_SESSION_HUB_H
 

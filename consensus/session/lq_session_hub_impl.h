@@ -68,7 +68,7 @@ struct lq_session {
     /* Upper bound on the number of pending requests that have yet to be checked against a reloaded
      * ACL, or against the client's silence. */
     uint64_t n_unchecked;
-    struct lq_admission_queue queue; /* requests that await admission */
+    struct lq_scheduler_queue queue; /* requests that await their turn */
     /* `queue.n`, plus one while a request is being submitted */
     uint64_t n_unsubmitted;
     /* links the session into `hub->stalled` when its client stops reading responses */
@@ -108,14 +108,14 @@ struct lq_hub {
     struct lq_client_identities identities;
     struct lq_list touched;
     struct lq_list progress;
-    struct lq_admission admission;
+    struct lq_scheduler scheduler;
     /* Requests submitted since the last event loop iteration that had room for cancellations. */
     uint64_t n_since_cancels;
     /* Requests that belong to no session: those of operators, and releases of locks whose
      * grant could not be delivered. */
     struct lq_list orphans;
-    struct lq_admission_group orphan_group; /* orphans are admitted like one more client */
-    struct lq_admission_queue orphan_queue;
+    struct lq_scheduler_group orphan_group; /* orphans are scheduled like one more client */
+    struct lq_scheduler_queue orphan_queue;
     /* Estimated cost of the input since the last event loop iteration: 1 per frame, plus 1 per 16
      * bytes of client name, plus that of lists. */
     uint64_t input_work;
@@ -222,7 +222,7 @@ void lq_request_put_slots(const struct lq_request *request, uint64_t token);
 void lq_request_put_mismatch(const struct lq_request *request);
 void lq_request_put_found(const struct lq_request *request);
 
-/* ---- lq_request_queue.c: requests that await admission. */
+/* ---- lq_request_queue.c: requests that wait in the scheduler. */
 
 /* Creates a request from a decoded frame and queues it. The hub owns the result. */
 struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
@@ -240,7 +240,7 @@ struct lq_request *lq_requests_release_unsent(struct lq_session *session,
  * nothing under overload, when these sessions take turns with the others. */
 void lq_requests_submit_ended(struct lq_hub *hub);
 
-/* Submits as many queued requests as admission allows. */
+/* Submits as many queued requests as the scheduler allows. */
 void lq_requests_submit(struct lq_hub *hub);
 
 /* ---- lq_operator_request.c */

@@ -116,17 +116,17 @@ static void end_on_bad_frame(struct lq_session *session, uint8_t error)
 /* Returns the number of queued requests at which the session stops decoding. */
 static uint64_t read_ahead_of(const struct lq_session *session)
 {
-    const struct lq_admission *admission = &session->hub->admission;
-    uint64_t share = lq_admission_read_ahead(admission, &session->queue);
-    bool has_spare = session->is_broken && admission->n < LQ_READ_AHEAD_BROKEN;
-    return has_spare ? share + session->queue.n + (LQ_READ_AHEAD_BROKEN - admission->n) : share;
+    const struct lq_scheduler *scheduler = &session->hub->scheduler;
+    uint64_t share = lq_scheduler_read_ahead(scheduler, &session->queue);
+    bool has_spare = session->is_broken && scheduler->n < LQ_READ_AHEAD_BROKEN;
+    return has_spare ? share + session->queue.n + (LQ_READ_AHEAD_BROKEN - scheduler->n) : share;
 }
 
-/* Frames that are handled at once, such as pings and names, do not pass admission. They are limited
+/* Frames that are handled at once, such as pings and names, bypass the scheduler. They are limited
  * to one turn at a time instead. A broken connection has only one more turn, so that is longer. */
 static bool has_used_turn(const struct lq_session *session)
 {
-    return session->turn_work >= (session->is_broken ? LQ_ITERATION_WORK : LQ_ADMISSION_TURN);
+    return session->turn_work >= (session->is_broken ? LQ_ITERATION_WORK : LQ_SCHEDULER_TURN);
 }
 
 /* Like take_frame, but also returns false if the session must pause. */

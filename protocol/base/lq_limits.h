@@ -151,21 +151,21 @@
  * of the writes of one event loop iteration, which leaves the rest to responses. */
 #define LQ_WATCH_WRITES 32
 
-/* ---- Admission under overload (consensus/session/lq_admission.h). */
+/* ---- Scheduling under overload (consensus/session/lq_scheduler.h). */
 
 /* A connection counts as light while it has at most this many requests queued. This is also the
  * length of its turn. */
-#define LQ_ADMISSION_LIGHT 8
+#define LQ_SCHEDULER_LIGHT 8
 
 /* Requests per turn of a pipelining connection. Each turn costs a write to the connection, so
  * shorter turns would cost throughput. */
-#define LQ_ADMISSION_TURN 128
+#define LQ_SCHEDULER_TURN 128
 
 /* Urgent and light requests may exceed the backend's room by this many, so that they need not wait
  * for a commit before their own. */
-#define LQ_ADMISSION_HEADROOM 2048
+#define LQ_SCHEDULER_HEADROOM 2048
 
-/* The server reads ahead of admission, so that it sees pings, cancels and renewals behind other
+/* The server reads ahead of the scheduler, so that it sees pings, cancels and renewals behind other
  * requests. Connections with queued requests share the total, within the limits per connection. */
 #define LQ_READ_AHEAD_TOTAL 16384
 #define LQ_READ_AHEAD_MIN   32

@@ -4,8 +4,8 @@
 #include "lq_admin_grants.h"
 #include "lq_admin_pools.h"
 #include "lq_check.h"
-#include "lq_http_pool.h"
 #include "lq_mem.h"
+#include "lq_pool_json.h"
 #include "lq_slot.h"
 
 #include <string.h>
@@ -164,7 +164,7 @@ static char *parse_pool(struct lq_admin_query *query, const json_t *pool,
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("pool: allowed only to reserve an item"));
         return NULL;
     }
-    if (!lq_http_pool_read(pool, &frame, &error)) {
+    if (!lq_pool_json_read(pool, &frame, &error)) {
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s", error.message));
         return NULL;
     }
@@ -177,7 +177,7 @@ static char *parse_pool(struct lq_admin_query *query, const json_t *pool,
     if (!json_is_array(pool) || frame.limit > LQ_LIST_ITEMS_MAX) {
         return NULL;
     }
-    list = lq_http_pool_pack(pool);
+    list = lq_pool_json_pack(pool);
     if (strlen(list) <= LQ_LIST_BYTES_MAX) {
         command->list = (const uint8_t *)list;
         command->list_len = (uint16_t)strlen(list);

@@ -1,6 +1,6 @@
 /* The HTTP lock API (docs/http-api.md), without I/O. A connection translates HTTP requests into
  * frames for an ordinary session (lq_session.h) and the session's frames into HTTP responses. HTTP
- * clients therefore share the wait queues, ACL, quotas and admission with all other clients.
+ * clients therefore share the wait queues, ACL, quotas and scheduler with all other clients.
  *
  * The I/O layer drives a connection like a session. In addition, it calls lq_http_conn_advance
  * whenever lq_hub_take_touched or lq_http_take_touched returns the connection's link. */

@@ -4,9 +4,9 @@
 #include "lq_check.h"
 #include "lq_heap.h"
 #include "lq_http_json.h"
-#include "lq_http_pool.h"
 #include "lq_http_target.h"
 #include "lq_key.h"
+#include "lq_pool_json.h"
 
 #include <inttypes.h>
 #include <sodium/utils.h>
@@ -73,10 +73,10 @@ static bool read_wait(struct lq_http_call *call, const json_t *json,
 static bool read_pool(struct lq_http_call *call, const json_t *json,
                       struct lq_http_error *ret_error)
 {
-    if (!lq_http_pool_read(json, &call->frame, ret_error)) {
+    if (!lq_pool_json_read(json, &call->frame, ret_error)) {
         return false;
     }
-    call->items = json_is_array(json) ? lq_http_pool_pack(json) : NULL;
+    call->items = json_is_array(json) ? lq_pool_json_pack(json) : NULL;
     return true;
 }
 

@@ -32,7 +32,7 @@ struct lq_http_call {
     struct lq_frame frame; /* points into this structure */
     uint8_t key[LQ_KEY_MAX], value[LQ_VALUE_MAX], name[LQ_KEY_MAX];
     uint16_t name_len;
-    /* The packed items of an acquire's pool (lq_http_pool.h), or NULL. The caller initializes it, and
+    /* The packed items of an acquire's pool (lq_pool_json.h), or NULL. The caller initializes it, and
      * frees it even if the request is invalid. */
     char *items;
 };

@@ -90,7 +90,7 @@ struct lq_http_conn {
     struct lq_http_bearer *bearer; /* NULL unless the session belongs to a token */
     struct lq_http_parser *parser; /* NULL between requests */
     struct lq_http_exchange exchange;
-    char *items; /* the packed items of the pending acquire (lq_http_pool.h), or NULL */
+    char *items; /* the packed items of the pending acquire (lq_pool_json.h), or NULL */
     struct lq_buffer unlisted;  /* that acquire's frame, if it was sent without its list */
     struct lq_buffer pipelined; /* input that follows the current request; at most one read */
     struct lq_buffer out;       /* at most one response or event */
@@ -152,17 +152,17 @@ void lq_http_respond_holders(struct lq_http_conn *conn, const struct lq_frame *e
 /* Responds with 409. `holder` is a WATCH or WHO response, or NULL if the holder is unknown. */
 void lq_http_respond_held(struct lq_http_conn *conn, const struct lq_frame *holder);
 
-/* ---- lq_http_pool_request.c */
+/* ---- lq_http_slots.c */
 
 /* Sends a POOL frame, with `conn->items` as its list if that is needed. */
-void lq_http_pool_request_send(struct lq_http_conn *conn, struct lq_frame *frame);
+void lq_http_slots_send_acquire(struct lq_http_conn *conn, struct lq_frame *frame);
 
 /* Sends that frame again with its list. Returns false if it had one, or the connection is ending. */
-bool lq_http_pool_request_resend(struct lq_http_conn *conn);
+bool lq_http_slots_resend_acquire(struct lq_http_conn *conn);
 
 /* Appends the JSON fields for the slots of a SLOT or POOL response, each after a comma. */
-void lq_http_pool_request_add_slots(const struct lq_http_conn *conn, const struct lq_frame *grant,
-                                    struct lq_buffer *body);
+void lq_http_slots_add_fields(const struct lq_http_conn *conn, const struct lq_frame *grant,
+                              struct lq_buffer *body);
 
 /* ---- lq_http_grant.c */
 

@@ -156,7 +156,7 @@ static void on_failed(struct lq_http_conn *conn, uint8_t reason)
 {
     if (conn->phase == LQ_HTTP_DESCRIBING) {
         lq_http_respond_held(conn, NULL);
-    } else if (reason != LQ_REASON_NEEDS_LIST || !lq_http_pool_request_resend(conn)) {
+    } else if (reason != LQ_REASON_NEEDS_LIST || !lq_http_slots_resend_acquire(conn)) {
         respond_failed(conn, reason);
     }
 }

@@ -78,7 +78,7 @@ void lq_http_respond_done(struct lq_http_conn *conn, const struct lq_frame *fram
         lq_http_add_number(body, conn->exchange.lease_ms, 10, 1);
     }
     if (frame->op == LQ_OP_SLOT || frame->op == LQ_OP_POOL) {
-        lq_http_pool_request_add_slots(conn, frame, body);
+        lq_http_slots_add_fields(conn, frame, body);
     }
     lq_http_add(body, "}\n");
     send_response(conn, LQ_HTTP_OK, NULL, body);

@@ -254,7 +254,7 @@ static void submit(struct lq_http_conn *conn, struct lq_http_call *call)
     conn->phase = LQ_HTTP_PENDING;
     conn->is_proven = !conn->is_over_quota || conn->certificate_names != NULL;
     if (call->frame.op == LQ_OP_POOL) {
-        lq_http_pool_request_send(conn, &call->frame);
+        lq_http_slots_send_acquire(conn, &call->frame);
     } else {
         lq_http_session_send(conn, &call->frame);
     }

@@ -11,7 +11,7 @@ static struct lq_scheduled *in_stage(struct lq_evictable *member)
     return LQ_CONTAINER(member, struct lq_scheduled, in_stage);
 }
 
-void lq_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed)
+void lq_handshake_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed)
 {
     *scheduler = (struct lq_handshake_scheduler){0};
     lq_eviction_init(&scheduler->all, LQ_GRACE_MS, seed);
@@ -20,7 +20,7 @@ void lq_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed)
     }
 }
 
-void lq_scheduler_done(struct lq_handshake_scheduler *scheduler)
+void lq_handshake_scheduler_done(struct lq_handshake_scheduler *scheduler)
 {
     lq_eviction_done(&scheduler->all);
     for (int stage = 0; stage < LQ_STAGES; stage++) {
@@ -50,14 +50,15 @@ static uint64_t stalled_at_ms(const struct lq_handshake_scheduler *scheduler,
     return last == NULL ? LQ_NEVER : last->since_ms + LQ_GRACE_MS;
 }
 
-void lq_scheduler_add(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
-                      const char *address, uint64_t arrived_ms)
+void lq_handshake_scheduler_add(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
+                                const char *address, uint64_t arrived_ms)
 {
     lq_eviction_add(&scheduler->all, &conn->in_all, address, arrived_ms);
     move(scheduler, conn, LQ_STAGE_SILENT);
 }
 
-void lq_scheduler_enqueue(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn)
+void lq_handshake_scheduler_enqueue(struct lq_handshake_scheduler *scheduler,
+                                    struct lq_scheduled *conn)
 {
     uint64_t arrived_ms = conn->in_all.since_ms;
     bool is_late = arrived_ms >= stalled_at_ms(scheduler, &conn->in_all) ||
@@ -66,8 +67,8 @@ void lq_scheduler_enqueue(struct lq_handshake_scheduler *scheduler, struct lq_sc
     move(scheduler, conn, is_late ? LQ_STAGE_LATE : LQ_STAGE_QUEUED);
 }
 
-void lq_scheduler_answered(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
-                           uint64_t now_ms)
+void lq_handshake_scheduler_answered(struct lq_handshake_scheduler *scheduler,
+                                     struct lq_scheduled *conn, uint64_t now_ms)
 {
     if (conn->stage == LQ_STAGE_STARTED) {
         lq_eviction_restart(&scheduler->all, &conn->in_all, now_ms);
@@ -75,7 +76,8 @@ void lq_scheduler_answered(struct lq_handshake_scheduler *scheduler, struct lq_s
     }
 }
 
-void lq_scheduler_remove(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn)
+void lq_handshake_scheduler_remove(struct lq_handshake_scheduler *scheduler,
+                                   struct lq_scheduled *conn)
 {
     scheduler->n_jumped -= conn->jumped_queue;
     conn->jumped_queue = false;
@@ -83,10 +85,11 @@ void lq_scheduler_remove(struct lq_handshake_scheduler *scheduler, struct lq_sch
     lq_eviction_remove(&scheduler->stages[conn->stage], &conn->in_stage);
 }
 
-void lq_scheduler_authenticated(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn)
+void lq_handshake_scheduler_authenticated(struct lq_handshake_scheduler *scheduler,
+                                          struct lq_scheduled *conn)
 {
     lq_eviction_authenticated(&scheduler->all, &conn->in_all);
-    lq_scheduler_remove(scheduler, conn);
+    lq_handshake_scheduler_remove(scheduler, conn);
 }
 
 /* ---- Eviction. */
@@ -101,7 +104,7 @@ static struct lq_schedule evict_if_due(struct lq_handshake_scheduler *scheduler,
     }
     lq_eviction_evict(&scheduler->all, &conn->in_all, now_ms);
     lq_eviction_evict(&scheduler->stages[conn->stage], &conn->in_stage, now_ms);
-    lq_scheduler_remove(scheduler, conn);
+    lq_handshake_scheduler_remove(scheduler, conn);
     return (struct lq_schedule){.evict = conn, .again_ms = now_ms};
 }
 
@@ -138,7 +141,8 @@ static uint64_t queue_stalled_at_ms(const struct lq_handshake_scheduler *schedul
                                                       : lq_eviction_due_ms(answered, now_ms);
 }
 
-struct lq_schedule lq_scheduler_make_room(struct lq_handshake_scheduler *scheduler, uint64_t now_ms)
+struct lq_schedule lq_handshake_scheduler_make_room(struct lq_handshake_scheduler *scheduler,
+                                                    uint64_t now_ms)
 {
     struct lq_evictable *victim = lq_eviction_victim(&scheduler->all);
     struct lq_scheduled *conn;
@@ -147,7 +151,8 @@ struct lq_schedule lq_scheduler_make_room(struct lq_handshake_scheduler *schedul
         return (struct lq_schedule){.again_ms = LQ_NEVER};
     }
     conn = LQ_CONTAINER(victim, struct lq_scheduled, in_all);
-    from_ms = lq_scheduler_is_queued(conn) ? queue_stalled_at_ms(scheduler, now_ms) : now_ms;
+    from_ms =
+        lq_handshake_scheduler_is_queued(conn) ? queue_stalled_at_ms(scheduler, now_ms) : now_ms;
     return from_ms > now_ms ? (struct lq_schedule){.again_ms = from_ms}
                             : evict_if_due(scheduler, conn, now_ms);
 }
@@ -185,7 +190,8 @@ static uint64_t find_queued(struct lq_handshake_scheduler *scheduler, uint64_t n
 
 /* Late connections are taken from both ends. A legitimate client thus rarely waits for all the
  * stalled connections from its own address, and newer connections cannot starve it. */
-struct lq_schedule lq_scheduler_next(struct lq_handshake_scheduler *scheduler, uint64_t now_ms)
+struct lq_schedule lq_handshake_scheduler_next(struct lq_handshake_scheduler *scheduler,
+                                               uint64_t now_ms)
 {
     struct lq_eviction_set *late = &scheduler->stages[LQ_STAGE_LATE];
     enum lq_queue_end end = LQ_QUEUE_OLDEST;

@@ -51,40 +51,43 @@ struct lq_schedule {
 };
 
 /* Initializes a scheduler, which must not be moved afterward. `seed` keys the hash of addresses. */
-void lq_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed);
+void lq_handshake_scheduler_init(struct lq_handshake_scheduler *scheduler, uint64_t seed);
 
 /* Frees the scheduler's memory. Remaining connections must not be removed later. */
-void lq_scheduler_done(struct lq_handshake_scheduler *scheduler);
+void lq_handshake_scheduler_done(struct lq_handshake_scheduler *scheduler);
 
 /* Adds a zeroed `conn` in stage SILENT. `arrived_ms` is when its TCP connection was established. */
-void lq_scheduler_add(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
-                      const char *address, uint64_t arrived_ms);
+void lq_handshake_scheduler_add(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
+                                const char *address, uint64_t arrived_ms);
 
 /* Queues a silent connection whose first TLS byte has arrived. */
-void lq_scheduler_enqueue(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn);
+void lq_handshake_scheduler_enqueue(struct lq_handshake_scheduler *scheduler,
+                                    struct lq_scheduled *conn);
 
-static inline bool lq_scheduler_is_queued(const struct lq_scheduled *conn)
+static inline bool lq_handshake_scheduler_is_queued(const struct lq_scheduled *conn)
 {
     return conn->stage == LQ_STAGE_QUEUED || conn->stage == LQ_STAGE_LATE;
 }
 
 /* Records that the server has responded to the ClientHello. The first call for a connection
  * restarts its grace period, so an incomplete ClientHello gains no time. */
-void lq_scheduler_answered(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn,
-                           uint64_t now_ms);
+void lq_handshake_scheduler_answered(struct lq_handshake_scheduler *scheduler,
+                                     struct lq_scheduled *conn, uint64_t now_ms);
 
 /* These functions remove a connection, and do nothing if it was already removed.
- * lq_scheduler_authenticated also gives credit to the connection's address (lq_eviction.h). */
-void lq_scheduler_remove(struct lq_handshake_scheduler *scheduler, struct lq_scheduled *conn);
-void lq_scheduler_authenticated(struct lq_handshake_scheduler *scheduler,
-                                struct lq_scheduled *conn);
+ * lq_handshake_scheduler_authenticated also gives credit to the connection's address (lq_eviction.h). */
+void lq_handshake_scheduler_remove(struct lq_handshake_scheduler *scheduler,
+                                   struct lq_scheduled *conn);
+void lq_handshake_scheduler_authenticated(struct lq_handshake_scheduler *scheduler,
+                                          struct lq_scheduled *conn);
 
 /* Chooses at most one handshake to start, and at most one to evict for it. */
-struct lq_schedule lq_scheduler_next(struct lq_handshake_scheduler *scheduler, uint64_t now_ms);
+struct lq_schedule lq_handshake_scheduler_next(struct lq_handshake_scheduler *scheduler,
+                                               uint64_t now_ms);
 
 /* Chooses at most one connection to evict because the port is full. A queued connection is waiting
  * for the server, so it is evicted only while other clients stall their handshakes. */
-struct lq_schedule lq_scheduler_make_room(struct lq_handshake_scheduler *scheduler,
-                                          uint64_t now_ms);
+struct lq_schedule lq_handshake_scheduler_make_room(struct lq_handshake_scheduler *scheduler,
+                                                    uint64_t now_ms);
 
 #endif

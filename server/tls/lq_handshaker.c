@@ -132,7 +132,7 @@ static void on_closed(uv_handle_t *handle)
     (void)close(handshaker->wakeup_fd);
     (void)close(handshaker->new_epoll);
     (void)close(handshaker->active_epoll);
-    lq_scheduler_done(&handshaker->scheduler);
+    lq_handshake_scheduler_done(&handshaker->scheduler);
     (void)pthread_mutex_destroy(&handshaker->mutex);
     lq_free(handshaker);
 }
@@ -165,7 +165,7 @@ struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_
     lq_list_init(&handshaker->returned);
     lq_list_init(&handshaker->authenticated);
     lq_list_init(&handshaker->anonymous);
-    lq_scheduler_init(&handshaker->scheduler, lq_clock_wall_us());
+    lq_handshake_scheduler_init(&handshaker->scheduler, lq_clock_wall_us());
     for (int i = 0; i < LQ_PENDING_STATES; i++) {
         lq_list_init(&handshaker->pending[i]);
     }

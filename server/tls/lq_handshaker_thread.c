@@ -52,7 +52,7 @@ static void unwatch(struct lq_pending_conn *conn)
 static void hand_back(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     unwatch(conn);
-    lq_scheduler_remove(&handshaker->scheduler, &conn->scheduled);
+    lq_handshake_scheduler_remove(&handshaker->scheduler, &conn->scheduled);
     lq_list_remove(&conn->in_list);
     handshaker->n_pending--;
     LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
@@ -91,7 +91,7 @@ static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *con
         next_ms < now_ms ? now_ms : lq_earlier(next_ms, now_ms + LQ_ALERT_LATE_MS);
     conn->fault = *lq_tls_fault(&conn->stream);
     lq_tls_abandon(&conn->stream, &conn->alert);
-    lq_scheduler_remove(&handshaker->scheduler, &conn->scheduled);
+    lq_handshake_scheduler_remove(&handshaker->scheduler, &conn->scheduled);
     move(handshaker, conn, LQ_PENDING_REFUSED, handshaker->alert_at_ms);
     unwatch(conn);
 }
@@ -108,7 +108,7 @@ static void wait_for_client(struct lq_handshaker *handshaker, struct lq_pending_
                             uint32_t events)
 {
     if (lq_tls_has_responded(&conn->stream)) {
-        lq_scheduler_answered(&handshaker->scheduler, &conn->scheduled, lq_clock_ms());
+        lq_handshake_scheduler_answered(&handshaker->scheduler, &conn->scheduled, lq_clock_ms());
     }
     (void)watch(handshaker, conn, handshaker->active_epoll, events);
 }
@@ -119,7 +119,7 @@ static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *co
     switch (lq_tls_handshake_step(&conn->stream)) {
     case LQ_HANDSHAKE_DONE:
         if (lq_tls_identity(&conn->stream) != NULL || conn->trust->clients.n == 0) {
-            lq_scheduler_authenticated(&handshaker->scheduler, &conn->scheduled);
+            lq_handshake_scheduler_authenticated(&handshaker->scheduler, &conn->scheduled);
         }
         hand_back(handshaker, conn);
         break;
@@ -153,7 +153,7 @@ static void classify(struct lq_handshaker *handshaker, struct lq_pending_conn *c
     } else if (first != LQ_TLS_FIRST_BYTE) {
         hand_back(handshaker, conn);
     } else if (watch(handshaker, conn, handshaker->new_epoll, EPOLLRDHUP)) {
-        lq_scheduler_enqueue(&handshaker->scheduler, &conn->scheduled);
+        lq_handshake_scheduler_enqueue(&handshaker->scheduler, &conn->scheduled);
     }
 }
 
@@ -186,7 +186,7 @@ static void serve(struct lq_handshaker *handshaker, int epoll_fd, int max)
         struct lq_pending_conn *conn = events[i].data.ptr;
         if (conn->state == LQ_PENDING_ALERTED) {
             drain(handshaker, conn);
-        } else if (lq_scheduler_is_queued(&conn->scheduled)) {
+        } else if (lq_handshake_scheduler_is_queued(&conn->scheduled)) {
             drop(handshaker, conn); /* a queued connection is polled only for a disconnect */
         } else if (conn->stream.tls == NULL) {
             classify(handshaker, conn);
@@ -261,7 +261,7 @@ static void evict(struct lq_handshaker *handshaker, struct lq_scheduled *victim)
 /* Starts at most one queued handshake, if necessary after an eviction. */
 static uint64_t start_next(struct lq_handshaker *handshaker, uint64_t now_ms)
 {
-    struct lq_schedule schedule = lq_scheduler_next(&handshaker->scheduler, now_ms);
+    struct lq_schedule schedule = lq_handshake_scheduler_next(&handshaker->scheduler, now_ms);
     if (schedule.evict != NULL) {
         evict(handshaker, schedule.evict);
     }
@@ -294,7 +294,7 @@ static uint64_t make_room(struct lq_handshaker *handshaker, uint64_t now_ms)
         if (drop_refused(handshaker)) {
             continue;
         }
-        schedule = lq_scheduler_make_room(&handshaker->scheduler, now_ms);
+        schedule = lq_handshake_scheduler_make_room(&handshaker->scheduler, now_ms);
         if (schedule.evict == NULL) {
             return schedule.again_ms;
         }
@@ -325,8 +325,8 @@ static bool accept_added(struct lq_handshaker *handshaker)
         conn->stream = lq_stream_tcp(conn->stream.fd);
         lq_stream_address(conn->stream.fd, conn->address);
         move(handshaker, conn, LQ_PENDING_HANDSHAKING, now_ms + LQ_HANDSHAKE_MS);
-        lq_scheduler_add(&handshaker->scheduler, &conn->scheduled, conn->address,
-                         lq_stream_last_send_ms(&conn->stream, now_ms));
+        lq_handshake_scheduler_add(&handshaker->scheduler, &conn->scheduled, conn->address,
+                                   lq_stream_last_send_ms(&conn->stream, now_ms));
         classify(handshaker, conn);
     }
     return !is_stopping;

@@ -173,8 +173,8 @@ static struct lq_hub *new_hub(struct sim_node *node)
                                      .unread_total_max = 1U << 20,
                                      .unread_timeout_ms = 3000};
     lq_rand_fill(&node->sim->rand, options.secret, sizeof options.secret);
-    /* The simulated load is light. Tiny batches make it an overload, so that requests wait for
-     * admission and pass one another. */
+    /* The simulated load is light. Tiny batches make it an overload, so that requests wait in
+     * the scheduler and pass one another. */
     if (options.secret[0] % 4 == 0) {
         lq_replica_backend(node->replica)->batch_max = 1 + options.secret[1] % 3U;
     }

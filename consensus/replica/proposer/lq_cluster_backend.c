@@ -33,8 +33,8 @@ static bool can_number(const struct lq_replica *replica)
             !lq_proposer_is_stalled(replica));
 }
 
-/* During an election, requests beyond the window stay in admission. In a longer outage, they all
- * come here to be rejected or to time out. */
+/* During an election, requests beyond the window stay in the scheduler. In a longer outage, they
+ * all come here to be rejected or to time out. */
 static int64_t backend_room(const struct lq_backend *backend)
 {
     const struct lq_replica *replica = LQ_CONTAINER(backend, const struct lq_replica, backend);

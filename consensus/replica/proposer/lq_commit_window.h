@@ -1,5 +1,5 @@
 /* The commit window limits how many of a node's commands may be submitted but not yet applied.
- * Whatever exceeds the window waits in admission (lq_admission.h), where it can be overtaken.
+ * Whatever exceeds the window waits in the scheduler (lq_scheduler.h), where it can be overtaken.
  *
  * The window is what the node commits in a little more than the latency of an unloaded cluster,
  * plus a fixed allowance. This is the rule of FAST TCP. The first part keeps a distant node's

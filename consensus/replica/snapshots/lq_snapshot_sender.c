@@ -1,6 +1,6 @@
 /* Sends a snapshot to a follower whose next entry has been compacted (Raft's InstallSnapshot).
  *
- * Chunks are sent without waiting for answers, as far as the window allows (lq_send_window.h). The
+ * Chunks are sent without waiting for answers, as far as the window allows (lq_snapshot_window.h). The
  * follower answers each with the number of bytes that it has, so an interrupted transfer resumes
  * after the first answer. An empty chunk, a poll, only asks for that number.
  *
@@ -47,7 +47,7 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
                                                  .total = newest->total,
                                                  .check = newest->check,
                                                  .moved_ms = replica->now_ms};
-    lq_send_window_init(&peer->sending.window, 0);
+    lq_snapshot_window_init(&peer->sending.window, 0);
 }
 
 bool lq_transfer_is_pinned(const struct lq_replica *replica)
@@ -64,7 +64,7 @@ bool lq_transfer_is_pinned(const struct lq_replica *replica)
 /* Returns the length of the chunk that may be sent now, or 0. */
 static size_t next_len(const struct lq_snapshot_sending *sending)
 {
-    return lq_send_window_next_len(&sending->window, sending->total);
+    return lq_snapshot_window_next_len(&sending->window, sending->total);
 }
 
 static void read_chunk(struct lq_replica *replica, struct lq_peer *peer)
@@ -171,7 +171,7 @@ void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const
         return;
     }
     send_chunk(replica, peer, bytes, len);
-    lq_send_window_sent(&sending->window, len, replica->now_ms);
+    lq_snapshot_window_sent(&sending->window, len, replica->now_ms);
     sending->chunk_sent_ms = replica->now_ms;
 }
 
@@ -199,10 +199,10 @@ void lq_transfer_result(struct lq_replica *replica, uint32_t node, const struct 
         sending->is_active =
             lq_engine_match(replica->engine, node) < replica->snapshots.newest.name.index;
     } else if (message->offset > sending->window.acked) {
-        lq_send_window_acked(&sending->window, message->offset, replica->now_ms);
+        lq_snapshot_window_acked(&sending->window, message->offset, replica->now_ms);
         sending->moved_ms = replica->now_ms;
         sending->poll_at_ms = replica->now_ms + poll_ms(replica);
     } else if (has_discarded(sending, message)) {
-        lq_send_window_init(&sending->window, message->offset);
+        lq_snapshot_window_init(&sending->window, message->offset);
     }
 }

@@ -149,8 +149,8 @@ LQ_TEST(a_stall_does_not_open_the_window)
 LQ_TABLE_TEST(light_requests_open_the_window_without_building_a_queue, clusters)
 {
     begin(clusters[_i].per_ms, clusters[_i].latency_ms);
-    model.headroom = LQ_ADMISSION_HEADROOM;
+    model.headroom = LQ_SCHEDULER_HEADROOM;
     (void)run(1, 10000);
     ck_assert_uint_ge(run(1, 60000), 90);
-    ck_assert_uint_le(model.longest_ms, latency_max_ms(1) + LQ_ADMISSION_HEADROOM / model.per_ms);
+    ck_assert_uint_le(model.longest_ms, latency_max_ms(1) + LQ_SCHEDULER_HEADROOM / model.per_ms);
 }

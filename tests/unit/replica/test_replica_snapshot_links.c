@@ -159,7 +159,7 @@ LQ_TEST(a_backlogged_disk_stops_the_leader)
     ck_assert_uint_lt(seen.sent_bytes, seen.total / 2);
     lq_replica_snapshot_backlog(replica_of(3), 0);
     finish_transfer(0);
-    ck_assert_uint_eq(seen.sent_bytes, seen.total + LQ_SEND_WINDOW_MIN);
+    ck_assert_uint_eq(seen.sent_bytes, seen.total + LQ_SNAPSHOT_WINDOW_MIN);
     ck_assert_uint_eq(seen.n_votes, 0);
 }
 

@@ -21,12 +21,12 @@ static void setup(void)
     memset(conns, 0, sizeof conns);
     n_conns = n_started = n_evicted = 0;
     are_hellos_complete = true;
-    lq_scheduler_init(&scheduler, 1);
+    lq_handshake_scheduler_init(&scheduler, 1);
 }
 
 static void teardown(void)
 {
-    lq_scheduler_done(&scheduler);
+    lq_handshake_scheduler_done(&scheduler);
 }
 
 LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
@@ -35,8 +35,8 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 static struct lq_scheduled *arrive(const char *address, size_t n, uint64_t arrived_ms)
 {
     for (size_t i = 0; i < n; i++, n_conns++) {
-        lq_scheduler_add(&scheduler, &conns[n_conns], address, arrived_ms);
-        lq_scheduler_enqueue(&scheduler, &conns[n_conns]);
+        lq_handshake_scheduler_add(&scheduler, &conns[n_conns], address, arrived_ms);
+        lq_handshake_scheduler_enqueue(&scheduler, &conns[n_conns]);
     }
     return &conns[n_conns - 1];
 }
@@ -45,11 +45,11 @@ static struct lq_scheduled *arrive(const char *address, size_t n, uint64_t arriv
 static uint64_t run(uint64_t now_ms)
 {
     struct lq_schedule schedule;
-    while ((schedule = lq_scheduler_next(&scheduler, now_ms)).start != NULL) {
+    while ((schedule = lq_handshake_scheduler_next(&scheduler, now_ms)).start != NULL) {
         n_started++;
         n_evicted += schedule.evict != NULL;
         if (are_hellos_complete) {
-            lq_scheduler_answered(&scheduler, schedule.start, now_ms);
+            lq_handshake_scheduler_answered(&scheduler, schedule.start, now_ms);
         }
         ck_assert_uint_le(scheduler.stages[LQ_STAGE_STARTED].count +
                               scheduler.stages[LQ_STAGE_ANSWERED].count,
@@ -75,7 +75,7 @@ LQ_TEST(a_stalled_burst_completes_without_evictions)
     for (size_t i = 0; i < n_conns; i++) {
         run(START_MS + LQ_HANDSHAKE_MS - 1);
         ck_assert_int_eq(conns[i].stage, LQ_STAGE_ANSWERED);
-        lq_scheduler_authenticated(&scheduler, &conns[i]);
+        lq_handshake_scheduler_authenticated(&scheduler, &conns[i]);
     }
     ck_assert_uint_eq(n_evicted, 0);
     ck_assert_uint_eq(scheduler.n_jumped, 0);
@@ -88,7 +88,7 @@ LQ_TEST(other_clients_pass_a_stalled_burst_without_evictions)
         struct lq_scheduled *conn = arrive(i % 2 == 0 ? "a" : "b", 1, STALLED_MS);
         run(STALLED_MS);
         ck_assert_int_eq(conn->stage, LQ_STAGE_ANSWERED);
-        lq_scheduler_authenticated(&scheduler, conn);
+        lq_handshake_scheduler_authenticated(&scheduler, conn);
     }
     ck_assert_uint_eq(n_evicted, 0);
 }
@@ -116,7 +116,8 @@ LQ_TEST(bursts_from_other_addresses_share_the_reserve)
     ck_assert_uint_eq(n_started, LQ_ACTIVE_HANDSHAKES_MAX);
     ck_assert_uint_eq(n_evicted, 0);
     arrive("c", 1, STALLED_MS + LQ_GRACE_MS);
-    ck_assert_ptr_eq(lq_scheduler_next(&scheduler, STALLED_MS + LQ_GRACE_MS).evict, &conns[0]);
+    ck_assert_ptr_eq(lq_handshake_scheduler_next(&scheduler, STALLED_MS + LQ_GRACE_MS).evict,
+                     &conns[0]);
 }
 
 LQ_TEST(a_continuing_flood_evicts_one_handshake_per_arrival)
@@ -157,9 +158,9 @@ LQ_TEST(incomplete_hellos_are_evicted_for_any_queued_connection)
 LQ_TEST(a_full_port_evicts_queued_connections_only_while_clients_stall)
 {
     arrive("a", BURST, START_MS - LQ_GRACE_MS);
-    ck_assert_uint_eq(lq_scheduler_make_room(&scheduler, START_MS).again_ms, LQ_NEVER);
+    ck_assert_uint_eq(lq_handshake_scheduler_make_room(&scheduler, START_MS).again_ms, LQ_NEVER);
     run(START_MS);
-    ck_assert_uint_eq(lq_scheduler_make_room(&scheduler, START_MS).again_ms, STALLED_MS);
-    ck_assert_ptr_eq(lq_scheduler_make_room(&scheduler, STALLED_MS).evict,
+    ck_assert_uint_eq(lq_handshake_scheduler_make_room(&scheduler, START_MS).again_ms, STALLED_MS);
+    ck_assert_ptr_eq(lq_handshake_scheduler_make_room(&scheduler, STALLED_MS).evict,
                      &conns[LQ_SHARED_HANDSHAKES_MAX]);
 }

@@ -1,4 +1,4 @@
-/* Tests sessions whose requests wait for admission. The standalone backend's limit on grants per
+/* Tests sessions whose requests wait in the scheduler. The standalone backend's limit on grants per
  * millisecond causes the overload, so that a test controls it with the clock. */
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -147,7 +147,7 @@ LQ_TEST(a_new_acl_applies_to_queued_acquires)
     lq_acl_free(acl);
 }
 
-/* Neither pings nor names pass admission, so they need their own backpressure. */
+/* Neither pings nor names pass the scheduler, so they need their own backpressure. */
 LQ_LOOP_TEST(pings_and_names_are_processed_in_turns, 0, 2)
 {
     enum { N_CLIENTS = 64, N_EACH = 800 };

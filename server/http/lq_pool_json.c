@@ -1,4 +1,4 @@
-#include "lq_http_pool.h"
+#include "lq_pool_json.h"
 
 #include "lq_check.h"
 #include "lq_http_json.h"
@@ -39,7 +39,7 @@ static bool set_pool(const struct lq_pool_item *items, size_t size, struct lq_fr
                               lq_pool_fault_text(error.fault));
 }
 
-bool lq_http_pool_read(const json_t *json, struct lq_frame *frame, struct lq_http_error *ret_error)
+bool lq_pool_json_read(const json_t *json, struct lq_frame *frame, struct lq_http_error *ret_error)
 {
     struct lq_pool_item *items;
     uint32_t size = 0;
@@ -64,7 +64,7 @@ bool lq_http_pool_read(const json_t *json, struct lq_frame *frame, struct lq_htt
 }
 
 /* Each item is followed by a line feed. A valid item contains neither that nor a NUL. */
-char *lq_http_pool_pack(const json_t *array)
+char *lq_pool_json_pack(const json_t *array)
 {
     size_t len = 0;
     char *packed, *at;
@@ -81,7 +81,7 @@ char *lq_http_pool_pack(const json_t *array)
     return packed;
 }
 
-json_t *lq_http_pool_item(const char *packed, uint16_t slot)
+json_t *lq_pool_json_item(const char *packed, uint16_t slot)
 {
     for (; slot > 0 && *packed != '\0'; slot--) {
         packed += strcspn(packed, "\n") + 1;

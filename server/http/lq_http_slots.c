@@ -6,7 +6,7 @@
 #include "lq_check.h"
 #include "lq_http_impl.h"
 #include "lq_http_json.h"
-#include "lq_http_pool.h"
+#include "lq_pool_json.h"
 #include "lq_table_pools.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ static void send_with_list(struct lq_http_conn *conn, struct lq_frame *frame)
     lq_http_session_send(conn, frame);
 }
 
-void lq_http_pool_request_send(struct lq_http_conn *conn, struct lq_frame *frame)
+void lq_http_slots_send_acquire(struct lq_http_conn *conn, struct lq_frame *frame)
 {
     uint8_t bytes[LQ_SHORT_FRAME_MAX];
     frame->has_list = conn->items != NULL && frame->limit <= LQ_LIST_ITEMS_MAX &&
@@ -42,7 +42,7 @@ void lq_http_pool_request_send(struct lq_http_conn *conn, struct lq_frame *frame
     }
 }
 
-bool lq_http_pool_request_resend(struct lq_http_conn *conn)
+bool lq_http_slots_resend_acquire(struct lq_http_conn *conn)
 {
     uint64_t waited_ms = conn->http->now_ms - conn->exchange.started_ms;
     struct lq_frame frame;
@@ -65,15 +65,15 @@ static uint16_t slot_at(const struct lq_frame *grant, size_t index)
                : (uint16_t)(grant->slots[2 * index] << 8 | grant->slots[2 * index + 1]);
 }
 
-void lq_http_pool_request_add_slots(const struct lq_http_conn *conn, const struct lq_frame *grant,
-                                    struct lq_buffer *body)
+void lq_http_slots_add_fields(const struct lq_http_conn *conn, const struct lq_frame *grant,
+                              struct lq_buffer *body)
 {
     size_t count = grant->slots_len / 2U;
     lq_http_add(body, ",\"slot\":");
     lq_http_add_number(body, slot_at(grant, 0), 10, 1);
     if (conn->items != NULL) {
         lq_http_add(body, ",\"item\":");
-        lq_http_json_dump(lq_http_pool_item(conn->items, slot_at(grant, 0)), body);
+        lq_http_json_dump(lq_pool_json_item(conn->items, slot_at(grant, 0)), body);
     }
     if (grant->op == LQ_OP_SLOT) {
         return; /* at level 4, the grant may be posted to a node that refuses further fields */
@@ -86,7 +86,7 @@ void lq_http_pool_request_add_slots(const struct lq_http_conn *conn, const struc
     lq_http_add(body, "],\"items\":[");
     for (size_t i = 0; i < count && conn->items != NULL; i++) {
         lq_http_add(body, i > 0 ? "," : "");
-        lq_http_json_dump(lq_http_pool_item(conn->items, slot_at(grant, i)), body);
+        lq_http_json_dump(lq_pool_json_item(conn->items, slot_at(grant, i)), body);
     }
     lq_http_add(body, "]");
 }
