@@ -5,7 +5,7 @@
 # usage: deploy/install-deps.sh [GROUP]...
 #   build test bench admin clients apps packages site roots tarball smoke past   default: all of these
 #   arm64                                                                        for cross-compiling; adds the architecture to dpkg
-#   api                                                                          for tests/upgrade/api/check.sh
+#   api                                                                          for tests/cluster/upgrade/api/check.sh
 #   zookeeper                                                                    for tests/bench/measure.sh, which compares with it
 #
 # Packages come from the system's configured apt sources. Debian 12 needs backports for libraft and Go; if backports are
@@ -38,7 +38,7 @@ clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8
 # A Node.js installed from another source includes npm and conflicts with Debian's packages.
 command -v node >/dev/null || clients+=(nodejs)
 command -v npm >/dev/null || clients+=(npm)
-# For tests/apps: uWSGI is compiled from PyPI, Redis is Celery's broker, and pip and npm verify their registries.
+# For tests/clients/apps: uWSGI is compiled from PyPI, Redis is Celery's broker, and pip and npm verify their registries.
 apps=("${clients[@]}" python3-dev redis-server ca-certificates git)
 packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
 [ "$has_llhttp_package" = yes ] || packages+=(node-llhttp) # a build dependency of the Debian package

@@ -1,15 +1,17 @@
 # ./tests/run.sh builds and runs all tests. docs/testing.md explains how to read and extend them.
 loquet_require(CHECK check 0.15 check)
+# Runs the module of the package `tests` that follows it.
+set(LOQUET_PYTHON env PYTHONPATH=${PROJECT_SOURCE_DIR} /usr/bin/python3 -B -m)
 
-add_subdirectory(lib)
+add_subdirectory(support/c)
 add_subdirectory(unit)
 if(LOQUET_CLIENT)
-    add_subdirectory(client)
-    add_subdirectory(conformance)
+    add_subdirectory(clients/c)
+    add_subdirectory(clients/conformance)
 endif()
-add_subdirectory(golden)
+add_subdirectory(unit/golden)
 add_subdirectory(sim)
-add_subdirectory(faults)
+add_subdirectory(support/faults)
 if(LOQUET_FUZZ)
     add_subdirectory(fuzz)
 endif()

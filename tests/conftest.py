@@ -13,21 +13,14 @@ import os
 import re
 import resource
 import signal
-import sys
 import termios
 import unittest
 
-import lqleftovers
-import lqports
 import pytest
 from _pytest import runner
 
-import lqcase
-import lqprograms
-import lqserver
-from lqseed import SEED
-
-sys.dont_write_bytecode = True
+from tests.support import lqcase, lqleftovers, lqports, lqprograms, lqserver
+from tests.support.lqseed import SEED
 
 MAX_LOGS = 6
 notes = []

@@ -9,7 +9,7 @@
 #   --soak MINUTES  failover tests, the simulator and the fuzzers on fresh seeds, for about that long
 #   --only NAME     only this part or group, and its dependencies; NAME may be a pattern such as 'static-*'
 #   --serial        run one part at a time
-#   --strict        fail on any skip that tests/runner/skips.txt does not list; a part that --only names exactly
+#   --strict        fail on any skip that tests/skips.txt does not list; a part that --only names exactly
 #                   always fails if it is skipped as a whole
 #   --list          print the table of parts and groups
 # LQ_BUILD sets the directory for builds and logs (default: build/).
@@ -21,4 +21,4 @@ case " $* " in
 esac
 # A bare Debian has no Python, or only python3-minimal.
 /usr/bin/python3 -c 'import concurrent.futures' 2>/dev/null || "$root/deploy/install-deps.sh" build test
-exec /usr/bin/python3 -B "$root/tests/runner/main.py" "$@"
+PYTHONPATH=$root exec /usr/bin/python3 -B -P -m tests.support.runner.main "$@"

@@ -10,15 +10,15 @@
 set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
-driver=$root/tests/conformance/drivers/go
+driver=$root/tests/clients/conformance/drivers/go
 LOQUETD=$(realpath -m "${LOQUETD:-${LQ_BUILD:-$root/build}/release/server/loquetd}")
 tools=$(realpath -m "${LQ_BUILD:-$root/build}/go-tools")
 proxy=${GOPROXY:-}
 # Every step uses -race, so that the standard library is compiled only once.
 export LOQUETD GOFLAGS='-race -buildvcs=false' GOPROXY=off GOTOOLCHAIN=local GOWORK=off GORACE=atexit_sleep_ms=0
 failed=0
-# shellcheck source=../../tests/lib/reports.sh
-. "$root/tests/lib/reports.sh"
+# shellcheck source=../../tests/support/reports.sh
+. "$root/tests/support/reports.sh"
 
 give_up() {
     echo "check: $*" >&2
@@ -61,7 +61,7 @@ fuzz() {
 }
 
 step_lint() {
-    is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/http/generated" &&
+    is_formatted . "$driver" "$root/tests/bench/etcd_driver" "$root/tests/server/http/generated" &&
         go vet ./... && go -C "$driver" vet . && run_staticcheck || return
     [ "${LQ_LONG:-}" = 1 ] || return 0
     for target in darwin/arm64 windows/amd64 linux/386; do

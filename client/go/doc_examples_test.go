@@ -46,7 +46,7 @@ func TestDocumentationExamples(t *testing.T) {
 	ok(t, err)
 	u.run(t, "go mod init example", "")
 	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		if block[1] == "bash" { // tests/apps/test_install.py runs it
+		if block[1] == "bash" { // tests/clients/apps/test_install.py runs it
 			continue
 		}
 		if block[1] == "sh" {

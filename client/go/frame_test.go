@@ -1,4 +1,4 @@
-// Tests the frame codec against the golden vectors in tests/golden.
+// Tests the frame codec against the golden vectors in tests/unit/golden.
 
 package loquet
 
@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// A vector is a golden test vector from tests/golden.
+// A vector is a golden test vector from tests/unit/golden.
 type vector struct {
 	Name, Hex string
 	Error     int
@@ -43,7 +43,7 @@ type goldenFrame struct {
 }
 
 func vectors(t *testing.T, direction string) (all []vector) {
-	paths, _ := filepath.Glob("../../tests/golden/" + direction + "*.json")
+	paths, _ := filepath.Glob("../../tests/unit/golden/" + direction + "*.json")
 	for _, path := range paths {
 		var file struct{ Vectors []vector }
 		text, err := os.ReadFile(path)

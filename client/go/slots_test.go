@@ -21,7 +21,7 @@ func TestGoldenPoolDigests(t *testing.T) {
 			Items      []string
 		}
 	}
-	text, err := os.ReadFile("../../tests/golden/requests_pools.json")
+	text, err := os.ReadFile("../../tests/unit/golden/requests_pools.json")
 	ok(t, err)
 	ok(t, json.Unmarshal(text, &file))
 	if len(file.Pools) == 0 {

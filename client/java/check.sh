@@ -16,8 +16,8 @@ out=$(realpath -m "${LQ_BUILD:-$root/build}")
 LOQUETD=$(realpath -m "${LOQUETD:-$out/release/server/loquetd}")
 export LOQUETD
 options=(--batch-mode --quiet -Plint "-Dmaven.repo.local=$out/maven")
-# shellcheck source=../../tests/lib/reports.sh
-. "$root/tests/lib/reports.sh"
+# shellcheck source=../../tests/support/reports.sh
+. "$root/tests/support/reports.sh"
 
 give_up() {
     echo "check: $*" >&2
@@ -44,7 +44,7 @@ step_test() {
     local report status=0
     [ -x "$LOQUETD" ] || give_up "no server binary at $LOQUETD: build it, or set LOQUETD"
     # The tests of virtual threads use this JDK, and report a skip without it.
-    LQ_JDK_21=$(LQ_BUILD=$out tests/lib/conda_tool.sh jdk-21) || [ $? -eq 77 ] || return
+    LQ_JDK_21=$(LQ_BUILD=$out tests/support/conda_tool.sh jdk-21) || [ $? -eq 77 ] || return
     export LQ_JDK_21
     rm -rf client/java/*/target/surefire-reports
     maven "$@" --fail-at-end surefire:test '-Dtest=*Test,*IT' || status=$?

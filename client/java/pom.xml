@@ -205,8 +205,8 @@
               <testSourceDirectories>
                 <directory>${project.build.testSourceDirectory}</directory>
                 <!-- These belong to no module. The paths exist only for this parent, so they are checked once. -->
-                <directory>${project.basedir}/../../tests/conformance/drivers/java</directory>
-                <directory>${project.basedir}/../../tests/spring/application/src</directory>
+                <directory>${project.basedir}/../../tests/clients/conformance/drivers/java</directory>
+                <directory>${project.basedir}/../../tests/clients/spring/application/src</directory>
               </testSourceDirectories>
               <excludes>**/module-info.java</excludes>
             </configuration>

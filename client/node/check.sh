@@ -12,8 +12,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 build=$(realpath -m "${LQ_BUILD:-$root/build}")
 tools=$build/node
-# shellcheck source=../../tests/lib/reports.sh
-. "$root/tests/lib/reports.sh"
+# shellcheck source=../../tests/support/reports.sh
+. "$root/tests/support/reports.sh"
 LOQUETD=${LOQUETD:-$build/release/server/loquetd}
 for program in node npm openssl "$LOQUETD"; do
     if ! command -v "$program" >/dev/null; then
@@ -39,7 +39,7 @@ step() {
 
 cd "$root"
 NODE_PATH=$LQ_NODE_TOOLS step "$LQ_NODE_TOOLS/.bin/eslint" --config "$here/eslint.config.js" client/node \
-    tests/conformance/drivers/node tests/apps/programs
+    tests/clients/conformance/drivers/node tests/clients/apps/programs
 step "$LQ_NODE_TOOLS/.bin/tsc" --project "$here" --typeRoots "$LQ_NODE_TOOLS/@types"
 for file in "$here"/test/*.test.js; do
     step timeout 300 node --test-reporter=spec --test-reporter-destination=stdout \

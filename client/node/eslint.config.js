@@ -13,7 +13,7 @@ module.exports = [
   js.configs.recommended,
   { files: ['**/*.js'], languageOptions: { sourceType: 'commonjs' } },
   {
-    files: ['tests/apps/programs/*.test.js'],
+    files: ['tests/clients/apps/programs/*.test.js'],
     languageOptions: { globals: readonly(['afterAll', 'afterEach', 'beforeEach', 'expect', 'jest', 'test']) },
   },
   {
@@ -30,5 +30,5 @@ module.exports = [
       strict: 'error',
     },
   },
-  { files: ['tests/apps/programs/*.mjs'], languageOptions: { ecmaVersion: 'latest' } }, // for `await using`
+  { files: ['tests/clients/apps/programs/*.mjs'], languageOptions: { ecmaVersion: 'latest' } }, // for `await using`
 ];

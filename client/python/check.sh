@@ -13,8 +13,8 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export LOQUETD PYTHONDONTWRITEBYTECODE=1
 unset PYTHONPATH
-# shellcheck source=../../tests/lib/reports.sh
-. "$root/tests/lib/reports.sh"
+# shellcheck source=../../tests/support/reports.sh
+. "$root/tests/support/reports.sh"
 
 quietly() {
     "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; return 1; }
@@ -26,7 +26,7 @@ if [ "${1:-}" = test ]; then
 else
     mkdir "$work/examples"
     "$tools" "$here/tests/doc_examples.py" "$work/examples"
-    "$tools" -m flake8 "$here/src" "$here/tests" tests/conformance/drivers/python "$work/examples"
+    "$tools" -m flake8 "$here/src" "$here/tests" tests/clients/conformance/drivers/python "$work/examples"
     "$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$work/examples"
 fi
 

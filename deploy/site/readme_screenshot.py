@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Takes the README's screenshot of the web UI, on a temporary three-node cluster on loopback.
 
 Needs the packages of `deploy/install-deps.sh admin`. The binaries come from build/release unless LOQUETD and LOQUET
@@ -13,8 +12,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from pythonpath import ROOT
-from pagecase import start_browser  # type: ignore[import]
+from tests import ROOT
+from tests.server.page.pagecase import start_browser
 
 LOQUET = os.environ.get("LOQUET") or f"{os.environ.get('LQ_BUILD') or ROOT / 'build'}/release/client/cli/loquet"
 SCREEN = {"width": 1280, "height": 558, "deviceScaleFactor": 1, "mobile": False}

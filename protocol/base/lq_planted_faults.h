@@ -1,5 +1,5 @@
 /* Mutants are deliberate bugs. They test the checkers: the simulator's checks, and the history
- * checker for real runs (tests/jepsen), must detect them. Mutants exist only in test builds that
+ * checker for real runs (tests/cluster/jepsen), must detect them. Mutants exist only in test builds that
  * define LOQUET_PLANTED. In all other builds LQ_PLANTED() is 0. */
 #ifndef LQ_PLANTED_FAULTS_H
 #define LQ_PLANTED_FAULTS_H

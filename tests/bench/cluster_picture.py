@@ -4,7 +4,7 @@ background so that it stays readable when the page's color scheme differs from t
 import math
 from collections.abc import Callable
 
-from reports import p95
+from tests.bench.reports import p95
 
 LINES = {"max": "longest", "p95": "p95", "p50": "median"}
 LEFT, TOP, WIDTH, HEIGHT, GAP = 64, 64, 220, 200, 28

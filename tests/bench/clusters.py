@@ -13,11 +13,10 @@ import socket
 import subprocess
 import urllib.request
 
-import lqbench
-import lqcluster
-import lqprograms
-from lqports import free_port
-from lqwait import poll
+from tests.bench import lqbench
+from tests.support import lqcluster, lqprograms
+from tests.support.lqports import free_port
+from tests.support.lqwait import poll
 
 READY_SECONDS = 30
 STOP_SECONDS = 10

@@ -1,9 +1,8 @@
-#!/usr/bin/python3
 """Server CPU for a pair of acquire and release: one loquetd over another, or the same one with other options.
 
-    tests/upgrade/build_past_releases.sh --optimised build/baseline
-    tests/bench/compare_builds.py build/baseline/0.4.0/bin/loquetd build/release/server/loquetd
-    tests/bench/compare_builds.py LOQUETD LOQUETD --new-args="--turn-stats"
+    tests/cluster/upgrade/build_past_releases.sh --optimised build/baseline
+    python3 -m tests.bench.compare_builds build/baseline/0.4.0/bin/loquetd build/release/server/loquetd
+    python3 -m tests.bench.compare_builds LOQUETD LOQUETD --new-args="--turn-stats"
 
 Both run all the time and get the load of 64 connections in turns, for short rounds, so that what disturbs one disturbs
 the other, too. A figure is the median of the rounds' ratios. A cluster is loaded through its leader, and the CPU of its
@@ -17,10 +16,8 @@ import shlex
 import statistics
 import sys
 
-import pythonpath  # noqa: F401
-import lqbench
-import servers
-from goals import Goals
+from tests.bench import lqbench, servers
+from tests.bench.goals import Goals
 
 NAME = "web-3/4711 deploy"
 WARMUP_S = 0.1

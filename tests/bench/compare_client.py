@@ -1,10 +1,9 @@
-#!/usr/bin/python3
 """What the blocking client costs: its pairs of acquire and release per second, from one thread, beside those of the
 raw load generator on one connection, one request at a time, in turns on the same server. Prints both medians and the
 median of the ratios; exits with 1 if that is below the goal. With --pool, it compares the client's pool of 256 named items with its
 semaphore of 256.
 
-    LOQUETD=path/to/loquetd tests/bench/compare_client.py [--rounds N] [--duration S] [--threads N] [--pool]
+    LOQUETD=path/to/loquetd python3 -m tests.bench.compare_client [--rounds N] [--duration S] [--threads N] [--pool]
 
 LOQUETD and LQ_BENCH name the programs (bench_client is beside lq_bench); the defaults are those of the release build.
 """
@@ -15,9 +14,8 @@ import statistics
 import subprocess
 import sys
 
-import pythonpath  # noqa: F401
-import lqbench
-import lqserver
+from tests.bench import lqbench
+from tests.support import lqserver
 
 GOAL = 0.8
 POOL_GOAL = 0.9

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Measures the server's cost of mTLS and ACLs: CPU per acquire/release pair, memory per idle connection, and the
 effect of 500 clients with expired certificates on the valid clients.
 
@@ -18,14 +17,10 @@ import tempfile
 import threading
 import time
 
-import pythonpath  # noqa: F401
-import lqbench
-import servers
-from goals import Goals
-
-import lqpki
-import lqwire
-from lqprocess import allow_all_files
+from tests.bench import lqbench, servers
+from tests.bench.goals import Goals
+from tests.support import lqpki, lqwire
+from tests.support.lqprocess import allow_all_files
 
 IDLE, STRANGERS = 1000, 500
 SETTLE_S = 5  # pause before measuring; longer than the server's delay in refusing a certificate

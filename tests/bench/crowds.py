@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """What many holders of one key cost, on a single server and in a cluster.
 
 readers   10,000 readers wait behind a writer, spread over all nodes: the time from its release until the last of them
@@ -16,13 +15,11 @@ import statistics
 import sys
 import time
 
-import pythonpath  # noqa: F401
-import lqbench
-import servers
-from goals import Goals
-from lqprocess import allow_all_files
-from lqwait import wait_until
-from servers import lqwire
+from tests.bench import lqbench, servers
+from tests.bench.goals import Goals
+from tests.bench.servers import lqwire
+from tests.support.lqprocess import allow_all_files
+from tests.support.lqwait import wait_until
 
 READER = 65535
 LEASE_MS = WAIT_MS = 600_000

@@ -4,7 +4,7 @@ import pathlib
 import re
 from collections.abc import Collection
 
-from reports import NAMES, cell, figure, rate, table
+from tests.bench.reports import NAMES, cell, figure, rate, table
 
 
 def merge_rows(old: str, new: str) -> str:

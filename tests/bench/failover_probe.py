@@ -12,7 +12,7 @@ import math
 import struct
 import time
 
-import clusters
+from tests.bench import clusters
 
 INTERVAL_S = 0.01
 ATTEMPT_TIMEOUT_S = 2

@@ -11,10 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-import clusters
-import lqbench
-import reports
-import servers
+from tests.bench import clusters, lqbench, reports, servers
 
 TROUBLE = (OSError, ValueError, subprocess.SubprocessError, http.client.HTTPException, *servers.TROUBLE)
 RIVALS = ("etcd", "zookeeper")

@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """Measures the cost of inspecting a million locks once per second: all web UI requests, a listing, a search with no
 matches, and the metrics. Prints a table, and exits with 1 if a goal is missed.
 
-    tests/bench/inspection_cost.py [--mode single|cluster] [--seconds S] [--queues N]
+    python3 -m tests.bench.inspection_cost [--mode single|cluster] [--seconds S] [--queues N]
 
 CPU usage is that of the queried server minus its idle usage. Event loop iteration times come from the server's
 histogram, so only an upper bound of the longest one is known. LOQUETD and LQ_BENCH select the binaries.
@@ -14,11 +13,9 @@ import sys
 import time
 import urllib.request
 
-import pythonpath  # noqa: F401
-import lqbench
-import servers
-from goals import Goals
-from servers import lqwire
+from tests.bench import lqbench, servers
+from tests.bench.goals import Goals
+from tests.bench.servers import lqwire
 
 SEARCH = "/v1/locks?prefix=none"
 PATHS = (

@@ -7,8 +7,8 @@ from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-import lqbench
-from driver_process import Client, Driver, Failure, Program, drivers
+from tests.bench import lqbench
+from tests.clients.conformance.driver_process import Client, Driver, Failure, Program, drivers
 
 __all__ = ["FIVE", "NAMES", "Client", "Driver", "Program", "build", "build_etcd", "build_released", "run"]
 

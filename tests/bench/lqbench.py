@@ -6,7 +6,7 @@ import re
 import socket
 import subprocess
 
-import lqprograms
+from tests.support import lqprograms
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))

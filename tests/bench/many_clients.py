@@ -7,12 +7,12 @@ import signal
 import socket
 from collections.abc import Iterator
 
-import clusters
-from goals import Goals
-from harness import Harness
-from lqbench import BenchTrouble
-from reports import runs_of
-from servers import lqwire
+from tests.bench import clusters
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness
+from tests.bench.lqbench import BenchTrouble
+from tests.bench.reports import runs_of
+from tests.bench.servers import lqwire
 
 COUNT = 10_000
 MOST_ITERATION_MS = 10

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Measures every figure in docs/benchmarks.md, in about 45 minutes on two cores, and prints the tables and goals.
 
 Each section's raw results are kept in FOLDER/SECTION.json. The output covers every section found there, so --only repeats one
@@ -21,14 +20,12 @@ import time
 import traceback
 from collections.abc import Iterator
 
-import pythonpath  # noqa: F401
-import docs_writer
-import lqbench
-import lqprograms
-from goals import Goals
-from harness import TROUBLE, Harness
-from lqprocess import allow_all_files
-from reports import number, rate
+from tests.bench import docs_writer, lqbench
+from tests.bench.goals import Goals
+from tests.bench.harness import TROUBLE, Harness
+from tests.bench.reports import number, rate
+from tests.support import lqprograms
+from tests.support.lqprocess import allow_all_files
 
 # A section NAME is the module section_NAME, with measure(harness) and render(data), and optionally judge(data, goals) and
 # pictures(data). Its data maps "SYSTEM" or "SYSTEM/CASE" to a series (see reports.py). A section with KEEPS_ROWS is one table, whose
@@ -37,7 +34,7 @@ ON_THE_PAGE = (
     "machine", "throughput", "latency", "connections", "failover", "progress", "holding", "disks", "isolation", "release",
     "standalone", "pools", "tls", "http", "waiters", "watchers", "notice", "capacity", "values",
 )  # fmt: skip
-SECTIONS = {name: importlib.import_module("section_" + name) for name in (*ON_THE_PAGE, "background")}
+SECTIONS = {name: importlib.import_module("tests.bench.section_" + name) for name in (*ON_THE_PAGE, "background")}
 
 # These sections continue with the warmed-up systems of the section before them.
 REUSES_SYSTEMS = ("latency", "connections", "failover")
@@ -69,7 +66,7 @@ def parse() -> argparse.Namespace:
     add("--baseline", default=str(root / "build/baseline/0.4.0/bin/loquetd"), metavar="PROGRAM",
         help="an optimized loquetd of the previous release (build/baseline/0.4.0/bin/loquetd)")  # fmt: skip
     add("--baseline-source", type=pathlib.Path, metavar="FOLDER", help="its source tree, for its libraries (source, beside its bin)")
-    add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/conformance (all)")
+    add("--client", action="append", metavar="DRIVER", help="measure only this library, named as in tests/clients/conformance (all)")
     add("--rounds", type=int, help="rounds of every measurement (by section); in progress, the number of kills")
     add("--time-factor", type=float, default=1, metavar="X", help="multiplies the duration of every run (1)")
     add("--size-factor", type=float, default=1, metavar="X", help="scales large counts and rates, to try out the tools (1)")

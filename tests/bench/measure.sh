@@ -14,9 +14,9 @@ case " $* " in
     env -C "$root" cmake --build --preset release -j "${LQ_JOBS:-2}" --target loquetd loquet lq_bench lq_conformance
     "$root/tests/bench/build_rivals.sh" "$root/build/rivals" || echo "measure: continuing without etcd or NATS" >&2
     if [[ " $* " != *" --baseline"* && " $* " != *" baseline "* ]]; then
-        "$root/tests/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
+        "$root/tests/cluster/upgrade/build_past_releases.sh" --optimised "$root/build/baseline" ||
             echo "measure: continuing without the previous release" >&2
     fi
     ;;
 esac
-exec /usr/bin/python3 -B "$root/tests/bench/measure.py" "$@"
+PYTHONPATH=$root exec /usr/bin/python3 -B -m tests.bench.measure "$@"

@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """What a million held locks cost: bytes each, the longest turn of the server's loop while the table grows, is swept and
 shrinks, and the speed over TCP beside a small table. Prints a table; exits with 1 if a goal is missed.
 
-    LOQUETD=path/to/loquetd tests/bench/memory.py [--part rss|cluster|turns|tcp] [--rounds N] [--duration S]
+    LOQUETD=path/to/loquetd python3 -m tests.bench.memory [--part rss|cluster|turns|tcp] [--rounds N] [--duration S]
 
 LOQUETD and LQ_BENCH name the programs; the defaults are those of the release build. Sanitizers make all figures
 meaningless.
@@ -16,12 +15,10 @@ import struct
 import sys
 import time
 
-import pythonpath  # noqa: F401
-import lqbench
-import servers
-from goals import Goals
-from lqprocess import cpu_ticks
-from servers import longest_turn_us, target
+from tests.bench import lqbench, servers
+from tests.bench.goals import Goals
+from tests.bench.servers import longest_turn_us, target
+from tests.support.lqprocess import cpu_ticks
 
 KEY_BYTES = 32
 MILLION = 1_000_000

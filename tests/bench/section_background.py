@@ -2,10 +2,10 @@
 
 import statistics
 
-import tail_latency
-from goals import Goals
-from harness import Harness, Shape, load
-from reports import latency_ms, p95, runs_of, table
+from tests.bench import tail_latency
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, Shape, load
+from tests.bench.reports import latency_ms, p95, runs_of, table
 
 LOCKS = 1_000_000
 MOST_TAIL_TIMES = 2

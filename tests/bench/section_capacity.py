@@ -4,12 +4,11 @@ import contextlib
 import time
 import urllib.request
 
-import clusters
-import lqbench
-from harness import PIPELINED, Harness, load, settle
-from lqprocess import memory_bytes
-from reports import cell, figure, rate, table
-from servers import lqwire
+from tests.bench import clusters, lqbench
+from tests.bench.harness import PIPELINED, Harness, load, settle
+from tests.bench.reports import cell, figure, rate, table
+from tests.bench.servers import lqwire
+from tests.support.lqprocess import memory_bytes
 
 LOCKS = 1_000_000
 CONNECTIONS = 10_000

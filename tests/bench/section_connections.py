@@ -1,7 +1,7 @@
 """Throughput of three-node clusters with very many connections, each with one request in flight."""
 
-from harness import RIVALS, Harness, Shape
-from reports import NAMES, cell, figure, latency_ms, rate, table
+from tests.bench.harness import RIVALS, Harness, Shape
+from tests.bench.reports import NAMES, cell, figure, latency_ms, rate, table
 
 CONNECTIONS = 18_000  # fits a limit of 20,000 file descriptors per process
 LAST_ROUND_S = 130  # the rivals need so long to connect and drain that a third round may not fit

@@ -6,11 +6,10 @@ import math
 import re
 import time
 
-import clusters
-import failover_probe
-from harness import Harness
-from reports import NAMES, cell, median, number, table
-from slow_disk import SlowDisk
+from tests.bench import clusters, failover_probe
+from tests.bench.harness import Harness
+from tests.bench.reports import NAMES, cell, median, number, table
+from tests.bench.slow_disk import SlowDisk
 
 SYSTEMS = ("loquet", "etcd")
 SYNCS_MS = {10: "10 ms", 300: "300 ms", 2000: "2 s"}

@@ -5,9 +5,9 @@ import random
 import signal
 import time
 
-import failover_probe
-from harness import RIVALS, TROUBLE, Harness, Shape, load, settle
-from reports import NAMES, spread_cell, table
+from tests.bench import failover_probe
+from tests.bench.harness import RIVALS, TROUBLE, Harness, Shape, load, settle
+from tests.bench.reports import NAMES, spread_cell, table
 
 SYSTEMS = ("loquet", *RIVALS)
 

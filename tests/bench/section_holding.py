@@ -5,13 +5,12 @@ import math
 import signal
 import time
 
-import clusters
-import libraries
-from goals import Goals
-from harness import Harness, cpu_seconds
-from lqprocess import memory_bytes
-from many_clients import need, split
-from reports import cell, figure, table
+from tests.bench import clusters, libraries
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, cpu_seconds
+from tests.bench.many_clients import need, split
+from tests.bench.reports import cell, figure, table
+from tests.support.lqprocess import memory_bytes
 
 LOCKS = 100_000
 LEASE_S = 30

@@ -1,8 +1,8 @@
 """Closed-loop throughput of the HTTP API on three nodes, beside the binary protocol and etcd's HTTP lock API."""
 
-from goals import Goals
-from harness import Harness, Shape
-from reports import cell, figure, latency_ms, rate, ratio, runs_of, server_cpu, table
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, Shape
+from tests.bench.reports import cell, figure, latency_ms, rate, ratio, runs_of, server_cpu, table
 
 SHAPE = Shape(64)
 TITLES = {"loquet": "Loquet, binary protocol", "http": "Loquet, HTTP", "etcd": "etcd, HTTP"}

@@ -7,13 +7,12 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-import clusters
-import lqbench
-import lqprograms
-from goals import Goals
-from harness import Harness
-from lqprocess import memory_bytes
-from reports import cell, figure, latency_ms, median, number, runs_of, table
+from tests.bench import clusters, lqbench
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness
+from tests.bench.reports import cell, figure, latency_ms, median, number, runs_of, table
+from tests.support import lqprograms
+from tests.support.lqprocess import memory_bytes
 
 FLOODS = (32, 320)  # connections
 FLOOD_DEPTH = 16_000

@@ -1,7 +1,7 @@
 """Acquire latency of three-node clusters at fixed offered rates (open loop)."""
 
-from harness import PIPELINED, RIVALS, Harness, Shape
-from reports import NAMES, cell, latency_ms, p95, runs_of, table
+from tests.bench.harness import PIPELINED, RIVALS, Harness, Shape
+from tests.bench.reports import NAMES, cell, latency_ms, p95, runs_of, table
 
 RATES = (1_000, 4_000, 10_000, 100_000)
 SYSTEMS = ("loquet", *RIVALS)

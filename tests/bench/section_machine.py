@@ -3,10 +3,9 @@
 import os
 import subprocess
 
-import clusters
-import lqprograms
-import stall_probe
-from harness import TROUBLE, Harness
+from tests.bench import clusters, stall_probe
+from tests.bench.harness import TROUBLE, Harness
+from tests.support import lqprograms
 
 
 def output_of(*command: str) -> list[str]:

@@ -7,13 +7,12 @@ import os
 import subprocess
 import time
 
-import clusters
-import libraries
-import lqprograms
-from goals import Goals
-from harness import Harness, settle
-from many_clients import TIMEOUT_S, need, split
-from reports import cell, median_and_maximum, table
+from tests.bench import clusters, libraries
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, settle
+from tests.bench.many_clients import TIMEOUT_S, need, split
+from tests.bench.reports import cell, median_and_maximum, table
+from tests.support import lqprograms
 
 LOCKS = 10
 LEASE_S = 600  # so that no regular renewal can reveal the loss

@@ -1,8 +1,8 @@
 """The largest pool, and the longest list that servers store, each against a semaphore of the same size."""
 
-from goals import Goals
-from harness import PIPELINED, Harness, Shape, load
-from reports import cell, figure, rate, ratio, runs_of, server_cpu, table
+from tests.bench.goals import Goals
+from tests.bench.harness import PIPELINED, Harness, Shape, load
+from tests.bench.reports import cell, figure, rate, ratio, runs_of, server_cpu, table
 
 SIZE = 65535
 HELD = 57000  # leaves room for the acquires in flight

@@ -7,12 +7,11 @@ import signal
 import statistics
 import time
 
-import clusters
-import libraries
-from goals import Goals
-from harness import Harness, attempt
-from many_clients import need, split
-from reports import cell, median_and_maximum, table
+from tests.bench import clusters, libraries
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, attempt
+from tests.bench.many_clients import need, split
+from tests.bench.reports import cell, median_and_maximum, table
 
 WORKERS = 9
 WAIT_S = 60

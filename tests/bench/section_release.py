@@ -3,12 +3,12 @@
 import contextlib
 import pathlib
 
-import libraries
-from goals import Goals
-from harness import PIPELINED, Harness, Shape, attempt, settle
-from many_clients import split
-from reports import cell, figure, median, rate, ratio, runs_of, server_cpu, table
-from section_capacity import LOCKS, bytes_per_lock
+from tests.bench import libraries
+from tests.bench.goals import Goals
+from tests.bench.harness import PIPELINED, Harness, Shape, attempt, settle
+from tests.bench.many_clients import split
+from tests.bench.reports import cell, figure, median, rate, ratio, runs_of, server_cpu, table
+from tests.bench.section_capacity import LOCKS, bytes_per_lock
 
 LOADS = {"64 clients": Shape(64), "Pipelined": PIPELINED}
 STANDALONE = {"loquet": "standalone", "baseline": "baseline-standalone"}

@@ -1,8 +1,8 @@
 """A standalone server against Redis and an echo server."""
 
-from goals import Goals
-from harness import Harness, Shape
-from reports import NAMES, cell, figure, rate, ratio, runs_of, server_cpu, table
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, Shape
+from tests.bench.reports import NAMES, cell, figure, rate, ratio, runs_of, server_cpu, table
 
 SYSTEMS = ("standalone", "redis", "echo")
 DEPTHS = (1, 16)

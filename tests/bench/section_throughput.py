@@ -1,9 +1,9 @@
 """Closed-loop throughput of three-node clusters: with one request per client, pipelined, and contended."""
 
-import cluster_picture
-from goals import Goals
-from harness import PIPELINED, RIVALS, Harness, Shape
-from reports import NAMES, cell, cpu_without_client, figure, latency_ms, median, rate, ratio, runs_of, server_cpu, table
+from tests.bench import cluster_picture
+from tests.bench.goals import Goals
+from tests.bench.harness import PIPELINED, RIVALS, Harness, Shape
+from tests.bench.reports import NAMES, cell, cpu_without_client, figure, latency_ms, median, rate, ratio, runs_of, server_cpu, table
 
 CLIENTS = (1, 64, 256)
 WAITERS = 16

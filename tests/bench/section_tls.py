@@ -2,11 +2,10 @@
 
 import contextlib
 
-import compare_tls
-import servers
-from harness import Harness
-from reports import cell, figure, ratio, runs_of, table
-from servers import lqwire
+from tests.bench import compare_tls, servers
+from tests.bench.harness import Harness
+from tests.bench.reports import cell, figure, ratio, runs_of, table
+from tests.bench.servers import lqwire
 
 TITLES = {"single": "Standalone", "cluster": "Cluster"}
 CONNECTIONS = 1000

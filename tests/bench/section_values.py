@@ -1,10 +1,10 @@
 """What a value adds to the memory of a lock, on a standalone server."""
 
-from goals import Goals
-from harness import Harness
-from memory import GOAL_BYTES
-from reports import cell, figure, median, runs_of, table
-from section_capacity import LOCKS, bytes_per_lock
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness
+from tests.bench.memory import GOAL_BYTES
+from tests.bench.reports import cell, figure, median, runs_of, table
+from tests.bench.section_capacity import LOCKS, bytes_per_lock
 
 CASES = {"loquet/plain": ("Without a value", ()), "loquet/value": ("With a 32-byte value of its own", ("--with-value",))}
 

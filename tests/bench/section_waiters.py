@@ -3,14 +3,13 @@
 import json
 import socket
 
-import clusters
-import many_clients
-from goals import Goals
-from harness import Harness
-from lqprocess import memory_bytes
-from many_clients import KEY, LEASE_MS, SYSTEMS, need, post
-from reports import cell, figure, spread_cell, table
-from servers import lqwire
+from tests.bench import clusters, many_clients
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness
+from tests.bench.many_clients import KEY, LEASE_MS, SYSTEMS, need, post
+from tests.bench.reports import cell, figure, spread_cell, table
+from tests.bench.servers import lqwire
+from tests.support.lqprocess import memory_bytes
 
 ENDINGS = ("served", "disconnected")
 

@@ -6,13 +6,12 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-import clusters
-import many_clients
-from goals import Goals
-from harness import Harness, settle
-from many_clients import KEY, SYSTEMS, need
-from reports import runs_of, spread_cell, table
-from servers import lqwire
+from tests.bench import clusters, many_clients
+from tests.bench.goals import Goals
+from tests.bench.harness import Harness, settle
+from tests.bench.many_clients import KEY, SYSTEMS, need
+from tests.bench.reports import runs_of, spread_cell, table
+from tests.bench.servers import lqwire
 
 VALUE = "https://web-3.example:8443"
 MOST_NOTIFIED_MS = 500

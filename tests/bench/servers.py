@@ -6,14 +6,9 @@ import ssl
 import time
 from typing import Iterator, Optional, Sequence
 
-import clusters
-import lqbench
-import lqadmin
-import lqcluster
-import lqprograms
-import lqserver
-import lqwire
-from lqwait import TimedOut, wait_until
+from tests.bench import clusters, lqbench
+from tests.support import lqadmin, lqcluster, lqprograms, lqserver, lqwire
+from tests.support.lqwait import TimedOut, wait_until
 
 MODES = ("single", "cluster")
 

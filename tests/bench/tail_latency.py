@@ -14,8 +14,7 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator
 
-import clusters
-import lqbench
+from tests.bench import clusters, lqbench
 
 POLL_SECONDS = 0.1
 SEGMENT_BYTES = "512K"

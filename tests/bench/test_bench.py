@@ -9,8 +9,8 @@ import subprocess
 import time
 import unittest
 
-import lqbench
-from lqports import Listener
+from tests.bench import lqbench
+from tests.support.lqports import Listener
 
 SECONDS = 30
 

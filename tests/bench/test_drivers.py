@@ -12,10 +12,8 @@ import subprocess
 import tempfile
 import unittest
 
-import clusters
-import failover_probe
-import lqbench
-from lqports import Listener
+from tests.bench import clusters, failover_probe, lqbench
+from tests.support.lqports import Listener
 
 SECONDS = 30
 SHORT = ("--duration", 0.3, "--warmup", 0.1)

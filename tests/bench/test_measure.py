@@ -7,9 +7,8 @@ import sys
 import tempfile
 import unittest
 
-import lqbench
-import lqprograms
-import measure
+from tests.bench import lqbench, measure
+from tests.support import lqprograms
 
 TINY = ("--rounds", 1, "--time-factor", 0.1, "--size-factor", 0.005, "--client", "python",
         "--without", "zookeeper", "--etcd", "false", "--nats", "false")  # fmt: skip

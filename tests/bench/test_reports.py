@@ -10,14 +10,8 @@ from contextlib import redirect_stderr, redirect_stdout
 from unittest import mock
 from xml.etree import ElementTree
 
-import docs_writer
-import harness
-import lqbench
-import measure
-import reports
-import stall_probe
-import tail_latency
-from goals import Goals
+from tests.bench import docs_writer, harness, lqbench, measure, reports, stall_probe, tail_latency
+from tests.bench.goals import Goals
 
 
 def run(rate=1, p50=500, p95=2000, cpu=10, kernel=0, **changes):

@@ -7,9 +7,9 @@ import pathlib
 
 import pytest
 
-import lqbench
-import lqserver
-from lqprocess import run
+from tests.bench import lqbench
+from tests.support import lqserver
+from tests.support.lqprocess import run
 
 SHAPES = {
     "own keys, depth 1": ("--connections", 8, "--depth", 1),

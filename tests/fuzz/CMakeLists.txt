@@ -36,7 +36,7 @@ loquet_fuzz(locks_json lq_cli_core)
 loquet_fuzz(cli_text lq_cli_core)
 loquet_fuzz(endpoints loquet_client)
 loquet_fuzz(client loquet_client -max_len=1500)
-target_include_directories(fuzz_client PRIVATE ${PROJECT_SOURCE_DIR}/tests/lib)
+target_include_directories(fuzz_client PRIVATE ${PROJECT_SOURCE_DIR}/tests/support/c)
 
 get_property(declared GLOBAL PROPERTY loquet_fuzz_files)
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS fuzz_*.c)

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Generates the server's TLS files for fuzz_tls and matching seed inputs, unless they already exist.
 
-usage: make_tls_seeds.py SEEDS FILES
+usage: python3 -m tests.fuzz.make_tls_seeds SEEDS FILES
 """
 import contextlib
 import ipaddress
@@ -13,8 +12,7 @@ import sys
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
-import pythonpath  # noqa: F401
-import lqpki
+from tests.support import lqpki
 
 BMP_NAME = bytes.fromhex("3011 310f 300d 0603550403 1e06 00c4 0020 00df")  # a CN of the type BMPString
 

@@ -11,8 +11,8 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 build=$(cd "$1" && pwd)
 shift
-# shellcheck source=../lib/reports.sh
-. "$here/../lib/reports.sh"
+# shellcheck source=../support/reports.sh
+. "$here/../support/reports.sh"
 
 run_one() {
     local name=$1
@@ -25,9 +25,9 @@ run_one() {
         return 1
     fi
     if [ "$name" = frame ]; then
-        "$here/make_seeds.py" "$seeds" "$here"/../golden/{requests,answers}*.json || return
+        "$here/make_seeds.py" "$seeds" "$here"/../unit/golden/{requests,answers}*.json || return
     elif [ "$name" = tls ]; then
-        "$here/make_tls_seeds.py" "$seeds" "$build/tls-files" || return
+        PYTHONPATH=$here/../.. /usr/bin/python3 -B -m tests.fuzz.make_tls_seeds "$seeds" "$build/tls-files" || return
     fi
     read -r -a options <"$program.options" || true
     options+=("-artifact_prefix=$found/" -timeout=20 -rss_limit_mb=2048 -print_final_stats=1 "-seed=$seed")

@@ -1,12 +1,11 @@
-#!/usr/bin/python3
 """Checks that documentation points to what exists: relative links in Markdown, their #headings, and paths of the
 project written as code (`tests/run.sh`)."""
 
 import re
 import sys
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 TOP = "|".join((*tree.FOLDERS, "deploy", "docs"))

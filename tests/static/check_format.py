@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """clang-format in check mode over every C file. To mend a file: clang-format -i FILE."""
 
 import subprocess
 import sys
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 
 def main():

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Checks that the layers stay apart: SEES lists what each one may include.
 
-usage: check_layers.py BUILD_FOLDER     (of preset release, built)
+usage: python3 -m tests.static.check_layers BUILD_FOLDER     (of preset release, built)
 
 1. No include points upward or sideways, or goes through "..".
 2. The pure files include only the system headers on a short list: no socket, file, clock, thread or random number.
@@ -22,8 +21,8 @@ import shlex
 import subprocess
 import sys
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 PROTOCOL = ("protocol", "base")
 REPLICA = ("replica", "session", "table", "journal", *PROTOCOL)

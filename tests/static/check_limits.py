@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Checks the constants of all five clients against the table "Timeouts and limits" in docs/clients.md."""
 
 import re
@@ -6,8 +5,8 @@ import runpy
 import sys
 from collections.abc import Iterator
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 PAGE = "docs/clients.md"
 CLIENTS = ("C", "Python", "Node.js", "Go", "Java")

@@ -1,16 +1,15 @@
-#!/usr/bin/python3
 """Runs eslint and the TypeScript checker on the web UI, flake8 on all Python, and mypy on the Python outside tests/
 and client/. Each client has its own check.sh.
 
-usage: check_lint.py CACHE_FOLDER
+usage: python3 -m tests.static.check_lint CACHE_FOLDER
 """
 
 import os
 import subprocess
 import sys
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 PAGE = "server/admin/page"
 # Debian installs eslint's modules here. A Node.js from another source does not search these paths by default.
@@ -30,7 +29,7 @@ def main(cache):
         "tsc": ["/usr/bin/tsc", "--project", PAGE],
         "flake8": ["/usr/bin/flake8", *python],
         "mypy": ["/usr/bin/mypy", "--cache-dir", cache, *(path for path in python if path.parts[0] not in ("tests", "client"))],
-        "mypy (runner)": ["/usr/bin/mypy", "--cache-dir", cache, "tests/runner/main.py"],
+        "mypy (runner)": ["/usr/bin/mypy", "--cache-dir", cache, "--module", "tests.support.runner.main"],
     }
     tally = junit.Report("lint")
     for name, command in commands.items():

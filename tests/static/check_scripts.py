@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """shellcheck on every shell script, byte-compilation of every Python file, and that scripts can be executed."""
 
 import os
@@ -7,8 +6,8 @@ import subprocess
 import sys
 import tempfile
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 
 def first_line(path):

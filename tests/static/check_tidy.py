@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """clang-tidy over every C file that some build compiles; a C file that no build compiles is a fault.
 
-usage: check_tidy.py [--since COMMIT] STAMP_FOLDER BUILD_FOLDER...
+usage: python3 -m tests.static.check_tidy [--since COMMIT] STAMP_FOLDER BUILD_FOLDER...
 
 The compile commands come from the build folders (presets dev, fuzz and planted). A file that was clean is not looked at again
 as long as it, the headers it includes, its command and .clang-tidy stay the same: its stamp lies in STAMP_FOLDER.
@@ -22,8 +21,8 @@ import subprocess
 import sys
 import tempfile
 
-import tree
-import junit
+from tests.static import tree
+from tests.support import junit
 
 # Most of the time goes into the few functions that use up the static analyser's budget of states. 225,000 is its default.
 MAX_NODES = 225_000 if os.environ.get("LQ_LONG") else 20_000

@@ -1,14 +1,13 @@
-#!/usr/bin/python3
 """Prints the longest functions and files, in C, Python and shell: where to look for what could be two things.
 
-usage: tests/static/lengths.py [N]     (20 of each)
+usage: python3 -m tests.static.lengths [N]     (20 of each)
 """
 
 import ast
 import sys
 from collections.abc import Iterator
 
-import tree
+from tests.static import tree
 
 # A function: its length, and where it begins.
 Found = tuple[int, str]

@@ -5,8 +5,7 @@ import pathlib
 import subprocess
 import sys
 
-import pythonpath  # noqa: F401
-import junit
+from tests.support import junit
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("protocol", "consensus", "server", "client", "tests")

@@ -10,7 +10,7 @@ set(cli_library lq_cli_core)
 
 loquet_build_quickly()
 
-# A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/lib/launch.sh.
+# A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/support/launch.sh.
 set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
 
 function(loquet_unit_test file)

@@ -1,4 +1,4 @@
-# Example programs for users to copy. tests/client/test_examples.py runs them.
+# Example programs for users to copy. tests/clients/c/test_examples.py runs them.
 loquet_require(SQLITE sqlite3 3.40 libsqlite3-dev)
 loquet_build_quickly()
 foreach(name worker election leader fenced slots)

@@ -1,4 +1,4 @@
-// Tests the frame codec against the golden vectors (tests/golden/README.md).
+// Tests the frame codec against the golden vectors (tests/unit/golden/README.md).
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -48,20 +48,20 @@ test('parts of J, M and Y that are too long or incomplete', () => {
 });
 
 test('the digests of pools', () => {
-  const { pools } = require(`${ROOT}/tests/golden/requests_pools.json`);
+  const { pools } = require(`${ROOT}/tests/unit/golden/requests_pools.json`);
   assert.ok(pools.length > 0);
   for (const { name, limit, items, pool } of pools) assert.equal(digestOf(limit, items), BigInt(`0x${pool}`), name);
 });
 
 for (const suffix of ['', '_probe', '_shared', '_level_3', '_watch', '_claims', '_pools', '_lists']) {
   test(`requests${suffix}.json`, () => {
-    const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
+    const vectors = require(`${ROOT}/tests/unit/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);
     for (const { name, frame, hex } of vectors) assert.equal(encode(ours(frame)).toString('hex'), hex, name);
   });
 
   test(`answers${suffix}.json: whole, truncated at every offset, and in streams`, () => {
-    const { vectors, streams } = require(`${ROOT}/tests/golden/answers${suffix}.json`);
+    const { vectors, streams } = require(`${ROOT}/tests/unit/golden/answers${suffix}.json`);
     assert.ok(vectors.length > 0);
     for (const vector of vectors) {
       const bytes = Buffer.from(vector.hex, 'hex');

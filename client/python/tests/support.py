@@ -14,9 +14,8 @@ from doc_examples import ROOT
 
 for name in [name for name in os.environ if name.startswith("LOQUET_") or name == "LQ_TLS"]:
     del os.environ[name]
-sys.path.append(str(ROOT / "tests/harness"))
-import lqserver  # noqa: E402
-import lqwait  # noqa: E402
+sys.path.append(str(ROOT))
+from tests.support import lqserver, lqwait  # noqa: E402
 
 TIMEOUT = 30
 

@@ -1,4 +1,4 @@
-"""Tests the frame codec against the golden vectors in tests/golden."""
+"""Tests the frame codec against the golden vectors in tests/unit/golden."""
 
 import json
 import unittest
@@ -13,7 +13,7 @@ ORDER = ("failed reason number code level ready mode kind id instance revision w
 
 def files(kind):
     parts = ("", "_probe", "_shared", "_level_3", "_watch", "_claims", "_lists", "_pools")
-    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in parts]
+    return [json.loads((ROOT / f"tests/unit/golden/{kind}{part}.json").read_bytes()) for part in parts]
 
 
 def response_of(frame):

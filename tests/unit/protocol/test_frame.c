@@ -1,5 +1,5 @@
 /* Tests of the client protocol's requests and responses: the exact bytes of each opcode, invalid
- * frames, and the precedence of errors. tests/golden has more valid frames, which the clients in
+ * frames, and the precedence of errors. tests/unit/golden has more valid frames, which the clients in
  * other languages also use. test_frame_stream.c covers streams of frames. */
 #include "lq_frame_properties.h"
 

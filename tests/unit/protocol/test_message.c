@@ -1,6 +1,6 @@
 /* Tests of the peer message codec. Every field and item round-trips. The decoder rejects truncated
  * or extended messages, changed constants, and wrong counts and lengths, and never reads past its
- * input. tests/golden/messages.json pins the exact bytes. */
+ * input. tests/unit/golden/messages.json pins the exact bytes. */
 #include "lq_mem.h"
 #include "lq_peer_message.h"
 #include "lq_test.h"

@@ -1,5 +1,5 @@
 /* Tests of the validation and the digest of pools. The digests are those of
- * tests/golden/requests_pools.json. */
+ * tests/unit/golden/requests_pools.json. */
 #include "lq_limits.h"
 #include "lq_pool_digest.h"
 #include "lq_test.h"

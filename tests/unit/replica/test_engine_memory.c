@@ -1,6 +1,6 @@
 /* Tests the Raft engine's assumptions about which memory libraft frees, and which memory its caller
  * must free. These tests count libraft's allocations and check that repeated operations do not
- * leak. They also run with tests/faults/libraft_preload.c, because later revisions have other rules. */
+ * leak. They also run with tests/support/faults/libraft_preload.c, because later revisions have other rules. */
 #include "lq_test.h"
 #include "support/replica_engines_fixture.h"
 

@@ -1,5 +1,5 @@
 /* Tests combinations of loquetd options. Individual options are tested end to end in
- * tests/integration/test_options.py. */
+ * tests/server/integration/test_options.py. */
 #include "lq_config.h"
 #include "lq_limits.h"
 #include "lq_test.h"

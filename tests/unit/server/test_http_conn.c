@@ -1,5 +1,5 @@
 /* Tests HTTP connections on a standalone backend, with control over time and over every byte that
- * the kernel accepts. tests/http has the tests that need neither. */
+ * the kernel accepts. tests/server/http has the tests that need neither. */
 #include "lq_heap.h"
 #include "lq_http_api.h"
 #include "lq_http_limits.h"

@@ -34,7 +34,7 @@ class CodecTest {
             + "pool nonce count has_list reservations").split(" "));
 
     private static JSONObject load(String name) throws IOException {
-        return new JSONObject(Files.readString(Support.ROOT.resolve("tests/golden/" + name + ".json")));
+        return new JSONObject(Files.readString(Support.ROOT.resolve("tests/unit/golden/" + name + ".json")));
     }
 
     private static Map<String, JSONObject> vectors(JSONObject file) {

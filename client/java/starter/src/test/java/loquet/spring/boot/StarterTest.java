@@ -36,7 +36,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 
-/** Tests the auto-configuration against the test double. The applications of tests/spring test it in Spring Boot itself. */
+/** Tests the auto-configuration against the test double. The applications of tests/clients/spring test it in Spring Boot itself. */
 class StarterTest {
     private final FakeServer server = FakeServer.start();
     private final ApplicationContextRunner runner = runner().withPropertyValues("loquet.endpoints=" + server.endpoint());

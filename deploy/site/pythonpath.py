@@ -1,1 +1,0 @@
-../../tests/harness/pythonpath.py

@@ -1,0 +1,21 @@
+#!/bin/bash
+# Builds the Python wheel and the npm package, and installs them beside the frameworks from install_frameworks.sh.
+#
+# usage: tests/clients/apps/install_clients.sh
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/../../.." && pwd)
+out=$(realpath -m "${LQ_BUILD:-$root/build}")/apps
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+
+cp -r "$root/client/python" source # Build from a copy, because setuptools writes into the source directory.
+pip=("$out/python/bin/python" -m pip --quiet --disable-pip-version-check --no-cache-dir)
+"${pip[@]}" wheel --no-index --no-build-isolation ./source
+"${pip[@]}" install --no-index --force-reinstall loquet-*.whl
+
+# `npm install` would also rewrite the lock file and check every other package.
+rm -rf "$out/node/node_modules/loquet"
+tar -xf "$(npm pack --silent --offline "$root/client/node")"
+mv package "$out/node/node_modules/loquet"

@@ -1,0 +1,111 @@
+"""Runs the recipes of docs/jobs.md."""
+
+import os
+import pathlib
+import re
+import subprocess
+import unittest
+
+from tests.clients.cli.clicase import TERM, ScriptCase, children, program
+from tests.clients.cli.systemd_host import SERVICE, SystemdCase
+
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/jobs.md"
+
+
+def blocks(language):
+    return re.findall(r"^```%s\n(.*?)^```" % language, PAGE.read_text(), re.M | re.S)
+
+
+class Scripts(ScriptCase):
+    def shell(self, text):
+        return super().shell(text.replace("/srv/app", self.folder))
+
+    def cron(self, changes=None, installed_in="/usr/local/bin"):
+        """Starts the crontab's command in cron's environment, with loquet installed in one directory."""
+        *settings, line = blocks("cron")[0].splitlines()
+        environment = {"PATH": "/usr/bin:/bin", "SHELL": "/bin/sh", **dict(each.split("=", 1) for each in settings)}
+        environment["PATH"] = environment["PATH"].replace(installed_in, f"{os.path.dirname(program())}:{installed_in}")
+        environment.update((name, value) for name, value in self.environment.items() if name.startswith("LOQUET_"))
+        command = line.split(None, 5)[5].split("%")[0]
+        for old, new in {"/srv/app": self.folder, **(changes or {})}.items():
+            self.assertIn(old, command)
+            command = command.replace(old, new)
+        return self.start("-c", command, executable="/bin/sh", cwd="/", env=environment)
+
+    def test_cron(self):
+        self.script("nightly", "echo ran")
+        hosts = [self.cron(installed_in=folder) for folder in ("/usr/local/bin", "/usr/local/bin", "/usr/bin")]
+        self.assertEqual(sorted(host.end(20) for host in hosts), [(0, "", ""), (0, "", ""), (0, "ran\n", "")])
+        self.server.kill()
+        self.assertSays(self.cron({"5s": "0.2s"}).end(), 69)
+
+    def test_cron_reports_a_hung_job_and_runs_the_next(self):
+        self.script("nightly", "trap '' TERM; sleep 60")
+        for _ in range(2):
+            status, _, err = self.cron({"10m": "1s", "1m": "0.1s", "6h": "0.3s"}).end()
+            self.assertNotEqual(status, 0)
+            self.assertIn("sending signal TERM", err)
+
+    def test_one_ci_step(self):
+        self.script("deploy", "sleep 60 >/dev/null 2>&1 & echo $!")
+        status, out, err = self.shell(blocks("sh")[0]).end()
+        self.assertEqual((status, err), (0, ""))
+        os.kill(int(out), TERM)
+
+    def test_several_ci_steps(self):
+        _, acquire, renew, release = blocks("sh")
+        self.assertEqual(self.shell(release).end(), (0, "", ""), "the pipeline failed before it had the lock")
+        connection, token = self.take("deploy/production")
+        step = self.shell(acquire)
+        self.assertIn("position 1, held by", step.stderr.readline())
+        connection.release(b"deploy/production", token)
+        self.assertEqual([step.end()[0], self.shell(renew).end()[0]], [0, 0])
+        self.assertTrue(self.is_held("deploy/production"))
+        self.assertEqual([self.shell(release).end()[0], self.shell(renew).end()[0]], [0, 76])
+
+    @unittest.skipIf(subprocess.run(["unshare", "-rpf", "true"], capture_output=True).returncode, "no namespaces here")
+    def test_cron_job_as_the_first_process_of_a_pod(self):
+        import yaml  # the quick run loads this file without having installed it
+
+        (manifest,) = map(yaml.safe_load, blocks("yaml"))
+        (container,) = manifest["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+        admin = (PAGE.parents[1] / "deploy/kubernetes/cert-manager/files.yaml").read_text()
+        for variable in container["env"][1:]:
+            self.assertRegex(admin, r"%s\W+value: \S*/%s" % (variable["name"], os.path.basename(variable["value"])))
+        self.script("nightly", f"exec {SERVICE} 0 {self.folder}/notes")
+        command = [word.replace("/srv/app", self.folder) for word in container["command"]]
+        first = self.start("-rpf", "--mount-proc", "--kill-child", *command, executable="unshare")
+        self.until(self.noted, "the job runs")
+        self.assertSays(self.start("-rpf", *command, executable="unshare").end(), 0, "did not become free")
+        os.kill(children(first.pid)[0], TERM)
+        self.assertEqual((first.end(), self.noted()), ((0, "", ""), ["up", "TERM", "drained"]))
+        self.assertFalse(self.is_held("billing/nightly"))
+
+
+class Units(SystemdCase):
+    def setUp(self):
+        super().setUp()
+        self.units = {text.split()[1]: text for text in blocks("ini")}
+        for name, text in self.units.items():
+            self.host.add_unit(name, text)
+
+    def test_timer(self):
+        self.host.write("/srv/app/nightly", "#!/bin/sh\necho ran >>/run/notes")
+        self.host.add_unit("nightly.timer", self.units["nightly.timer"].replace("[Timer]", "[Timer]\nOnActiveSec=0"))
+        self.host.add_unit("other-host.service", self.units["nightly.service"])
+        self.host.sh("systemctl enable --now nightly.timer")
+        self.host.until("test -s /run/notes")
+        self.assertEqual(self.host.sh("systemctl start other-host; cat /run/notes"), "ran")
+        self.assertEqual(self.host.show("Result", "nightly"), "success")
+
+    def test_service(self):
+        self.host.write("/srv/app/scheduler", "#!/bin/sh\nSERVICE_JOB=1 exec /srv/app/service 0.2")
+        self.host.add_unit("other-host.service", self.units["scheduler.service"])
+        self.host.sh("systemctl enable --now scheduler")
+        self.host.until("grep -q up /run/notes")
+        self.host.sh("systemctl start other-host; systemctl reload scheduler")
+        self.host.until("grep -q HUP /run/notes && /usr/local/bin/loquet who scheduler | grep '1 waits'")
+        self.host.sh("systemctl restart other-host; systemctl stop scheduler")
+        self.host.until("test $(grep -c up /run/notes) = 2")
+        self.assertEqual(self.host.sh("cat /run/notes").split(), ["up", "HUP", "TERM", "drained", "up"])
+        self.assertEqual(self.host.show("Result", "scheduler"), "success")

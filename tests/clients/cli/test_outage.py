@@ -1,0 +1,106 @@
+"""An outage is not "somebody has it": 69 whenever no server could decide, 75 only when one decided against it."""
+
+import json
+import time
+
+from tests.clients.cli.clicase import CliCase
+from tests.support import lqserver
+from tests.support.lqports import free_endpoint, free_port
+from tests.support.lqscripted import FakeServer
+
+ACQUIRES = (("acquire", "k"), ("acquire", "k", "--wait", "0.3"), ("run", "k", "--", "true"))
+CHANGES = (("release", "k", 5), ("renew", "k", 5))
+COMMANDS = (*ACQUIRES, *CHANGES, ("ping",))
+
+
+def frozen(peer):
+    """Takes all that comes."""
+    while peer.sock.recv(4096):
+        pass
+
+
+def without_leader(peer):
+    """As release 0.1.0 answers without one: B after a second, T when a wait is over, releases not at all."""
+    while (request := peer.request()) is not None:
+        if request.op == "A" and request.wait == 0:
+            time.sleep(1)
+            peer.answer("B", request)
+        elif request.op == "C":
+            peer.answer("T", request)
+
+
+class Outage(CliCase):
+    serverless = True
+
+    def check(self, commands, endpoints, code, result, *words):
+        """Runs all commands at once, since each waits for an answer that does not come."""
+        self.environment["LOQUET_ENDPOINTS"] = endpoints
+        texts = [self.start(*command) for command in commands]
+        answers = [self.start("--json", *command) for command in commands]
+        for command, text, answer in zip(commands, texts, answers):
+            with self.subTest(command):
+                self.assertSays(text.end(), code, *words)
+                status, out, err = answer.end()
+                self.assertEqual(status, code, out + err)
+                answer = json.loads(out + err)
+                self.assertEqual((answer["result"], answer["exit"]), (result, code))
+                for word in words:
+                    self.assertIn(word, answer["message"])
+
+    def dead(self):
+        return free_endpoint()
+
+    def test_refused(self):
+        self.check(COMMANDS, self.dead(), 69, "closed", "Connection refused", "LOQUET_ENDPOINTS")
+        self.check(COMMANDS, ",".join(self.dead() for _ in range(3)), 69, "closed", "Connection refused")
+
+    def test_no_such_name(self):
+        self.check(COMMANDS, "no-such-host.invalid", 69, "closed", "no-such-host.invalid", "LOQUET_ENDPOINTS")
+
+    def test_all_frozen(self):
+        """Where there are several servers, each has to answer the greeting before it gets a request: so nothing was
+        sent."""
+        with FakeServer(frozen) as one, FakeServer(frozen) as two:
+            both = one.endpoint + "," + two.endpoint
+            self.check(COMMANDS, both, 69, "closed", "was not", "Check that loquetd is running there")
+
+    def test_released_server_without_leader(self):
+        with FakeServer(without_leader) as server:
+            self.check(ACQUIRES, server.endpoint, 69, "no_leader", server.endpoint, "no leader", "loquet status")
+
+    def test_node_without_leader(self):
+        port = free_port()
+        first = "1=127.0.0.1:%d,2=%s,3=%s" % (port, self.dead(), self.dead())
+        with lqserver.Server(
+            "--node-id", 1, "--data-dir", self.folder + "/node", "--peer", "127.0.0.1:%d" % port,
+            "--admin", self.dead(), "--bootstrap", "--initial-cluster", first,
+        ) as server:  # fmt: skip
+            endpoint = "%s:%d" % server.address
+            self.check(ACQUIRES + CHANGES, endpoint, 69, "no_leader", endpoint, "no leader", "loquet status")
+
+    def test_standalone_server_in_quarantine(self):
+        with lqserver.Server("--quarantine", "1h") as server:
+            commands = (*ACQUIRES, ("run", "-E", 0, "k", "--wait", "0.3", "--", "true"), ("renew", "k", 5), ("check", "k", 5))
+            self.check(commands, "%s:%d" % server.address, 69, "closed", "quarantine")
+
+
+class Decision(CliCase):
+    """A server decided, even if its answer came late: it is asked again, and not treated as one that can't decide."""
+
+    def test_held_by_another(self):
+        self.take("k", lease=60)
+        for options in ((), ("--wait", "0.2"), ("--wait", "1.2")):
+            self.assertEqual(self.ask("acquire", "k", *options, code=75)["result"], "timeout")
+            self.assertEqual(self.ask("run", "k", *options, "--", "true", code=75)["result"], "timeout")
+
+    def test_held_by_another_at_a_released_server(self):
+        def script(peer):
+            while (request := peer.request()) is not None:
+                if request.op != "A":
+                    peer.answer("T" if request.op == "C" else "N", request)
+
+        with FakeServer(script) as server:
+            answer = self.ask("acquire", "k", "--wait", "0.2", "--endpoints", server.endpoint, code=75)
+        self.assertEqual(answer["result"], "timeout")
+        self.assertEqual(server.ops(), "ACR")
+        self.assertEqual(server.heard[-1].number, 0, "nobody's token")

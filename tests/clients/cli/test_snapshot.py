@@ -1,0 +1,219 @@
+"""Tests `loquet snapshot` with files, directories and failing nodes. tests/cluster/scenarios/test_backup.py tests restoring."""
+
+import os
+import pathlib
+import re
+import resource
+import subprocess
+import threading
+
+from tests.clients.cli import admins
+from tests.clients.cli.clicase import PATIENCE, TERM, CliCase
+from tests.support import lqcluster, lqprograms
+from tests.support.lqadmin import Single
+
+BUSY = (503, {"error": "busy", "message": "not yet"})
+
+
+class SnapshotServers(admins.Cluster):
+    """Fake nodes of the snapshot's cluster. They respond to successive snapshot requests with the items of `answers`."""
+
+    def __init__(self, facts, *answers):
+        super().__init__(2)
+        self.index, self.cluster_id, self.answers, self.paths = facts["index"], facts["cluster_id"], list(answers), []
+
+    def status(self, node):
+        return {**super().status(node), "cluster_id": self.cluster_id}
+
+    def get(self, node, path):
+        if not path.startswith("/v1/snapshot"):
+            return super().get(node, path)
+        self.paths.append(path)
+        self.index += 1
+        answer = self.answers.pop(0)
+        return answer() if callable(answer) else answer
+
+
+class Snapshot(CliCase):
+    serverless = True
+
+    def setUp(self):
+        super().setUp()
+        cluster = lqcluster.Cluster(1)
+        self.addCleanup(cluster.kill)
+        self.node = cluster.start()[1]
+        self.environment.update(LOQUET_ADMIN="%s:%d" % self.node.admin, LOQUET_ENDPOINTS="%s:%d" % self.node.client)
+        self.token = int(self.output("acquire", "--lease", 200, "k"))
+        self.file = pathlib.Path(self.folder, "backup")
+        self.facts = self.ask("snapshot", "save", self.file, umask=0)
+        self.good = self.file.read_bytes()
+
+    def save(self, *words, **more):
+        return self.loquet("snapshot", "save", self.file, *words, **more)
+
+    def senders(self, *answers):
+        senders = SnapshotServers(self.facts, *answers).start(self)
+        self.environment["LOQUET_ADMIN"] = senders.admins
+        return senders
+
+    def assertAsBefore(self):
+        self.assertEqual((os.listdir(self.folder), self.file.read_bytes()), (["backup"], self.good))
+
+    def test_save_and_inspect(self):
+        wanted = {
+            "locks": 1, "token": self.token, "level": 5, "bytes": len(self.good), "cluster_id": self.node.status()["cluster_id"],
+            "checksum": self.good[-8:].hex(), "members": [{"node": 1, "address": self.node.peer_text, "role": "voter"}],
+        }  # fmt: skip
+        for facts in (self.facts, self.ask("snapshot", "inspect", self.file)):
+            self.assertEqual({name: facts[name] for name in wanted}, wanted)
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        token = self.output("acquire", "other")
+        self.assertIn(": 2 locks of cluster", self.output("snapshot", "save", self.file))
+        self.assertIn("\nlocks: 2\nlast token: " + token, self.output("snapshot", "inspect", self.file))
+
+    def test_documented_commands(self):
+        page = (pathlib.Path(__file__).resolve().parents[3] / "docs/backup.md").read_text(encoding="utf-8")
+        commands = re.findall(r"^ {4,}(?:\$ )?(loquetd?) (.*)\n((?: {4}.*\n)*)", page, re.M)
+        self.assertEqual(len(commands), 4)
+        for name, words, shown in commands:
+            words = re.sub(r"/var/\S*/", "", words).replace("10.0.0.1", "127.0.0.1")
+            done = self.shell(f"${name.upper()} {words}")
+            self.assertEqual(done.returncode, 0, done)
+            out = done.stdout.decode()
+            self.assertLessEqual(*({line.split()[0] for line in text.splitlines()} for text in (shown, out)))
+
+    def test_inspect_invalid_files(self):
+        flipped = self.good[:120] + bytes([self.good[120] ^ 1]) + self.good[121:]
+        for data, said in (
+            (b"", "is empty"), (b"text\n" * 30, "not a Loquet snapshot"), (self.good[:-1], "truncated"), (self.good + b"\n", "damaged"),
+            (flipped, "damaged"), (b"LQSN\x02" + self.good[5:], "later release"),
+        ):  # fmt: skip
+            self.file.write_bytes(data)
+            self.assertSays(self.loquet("snapshot", "inspect", self.file), 65, said)
+        self.assertSays(self.loquet("snapshot", "inspect", self.folder), 73, "loquetd --inspect")
+        self.assertSays(self.loquet("snapshot", "inspect", self.folder + "/none"), 73, "No such file")
+
+    def test_invalid_destinations(self):
+        self.assertSays(self.save(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (50, 50))), 73, "File too large")
+        self.assertAsBefore()
+        os.symlink("backup", self.folder + "/link")
+        for words, code, said in (
+            (("save", "."), 73, "--keep"), (("save", "link"), 73, "a link"), (("save", "no/file"), 73, "No such file"),
+            (("save", "--keep", 1, "backup"), 73, "Not a directory"), (("save", "--keep", 0, "."), 64, "at least 1"),
+            (("save", "--keep", 1, "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore"),
+            (("inspect", "--keep", 1, "backup"), 64, "only to save"),
+        ):  # fmt: skip
+            self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
+
+    def shell(self, line, **more):
+        environment = {**self.environment, "LOQUET": lqprograms.find("LOQUET"), "LOQUETD": lqprograms.find("LOQUETD")}
+        more = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **more}
+        return subprocess.run(["bash", "-o", "pipefail", "-c", line], cwd=self.folder, env=environment, stderr=subprocess.PIPE,
+                              timeout=PATIENCE, check=False, **more)
+
+    def test_a_pipe_gets_only_a_verified_snapshot(self):
+        bad = (200, self.good + b"more")
+        for option in ("", "--json"):
+            self.senders(bad, (200, self.good))
+            done = self.shell(f"$LOQUET snapshot save - {option}")
+            self.assertEqual((done.returncode, done.stdout), (0, self.good))
+            self.assertIn(b"saved", done.stderr)
+            self.senders(bad, bad)
+            done = self.shell(f"$LOQUET snapshot save - {option}")
+            self.assertEqual((done.returncode, done.stdout), (65, b""))
+
+    def test_messages_do_not_damage_a_stream_that_shares_standard_error(self):
+        self.senders((200, self.good + b"more"), (200, self.good))
+        done = self.shell("$LOQUET snapshot save - 2>&1")
+        self.assertEqual((done.returncode, done.stdout), (0, self.good))
+        self.senders((200, self.good + b"more"), (200, self.good + b"more"))
+        done = self.shell("$LOQUET snapshot save - 2>&1")
+        self.assertEqual((done.returncode, done.stdout[:8]), (65, b"loquet: "))
+
+    def test_an_incomplete_stream_fails(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.addCleanup(os.close, writer)
+        for done in (self.shell("$LOQUET snapshot save -", stdout=writer), self.shell("$LOQUET snapshot save - >/dev/full")):
+            self.assertEqual((done.returncode, b"incomplete" in done.stderr), (73, True), done)
+        self.assertNotEqual(self.shell("$LOQUET snapshot save - >&-").returncode, 0)
+        self.assertEqual(self.shell("head -c -1 backup | $LOQUET snapshot inspect -").returncode, 65)
+        self.assertEqual(self.shell("head -c -1 backup | $LOQUETD --restore - --to new --node-id 1 --peer 127.0.0.1:1").returncode, 1)
+        self.assertEqual(os.listdir(self.folder), ["backup"])
+
+    def test_a_terminal_is_refused(self):
+        master, terminal = os.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, terminal)
+        for line, stream, code in (("$LOQUET snapshot save -", "stdout", 64), ("$LOQUET snapshot inspect -", "stdin", 64),
+                                   ("$LOQUETD --restore - --to new --node-id 1 --peer 127.0.0.1:1 >&2", "stdin", 1)):
+            done = self.shell(line, **{stream: terminal})
+            self.assertEqual((done.returncode, b"is a terminal" in done.stderr), (code, True), done)
+
+    def test_from_a_pipe_onto_a_fresh_volume(self):
+        restore = "$LOQUETD --node-id 1 --peer 127.0.0.1:1 --restore"
+        for line in ("$LOQUET snapshot save - | gzip | zcat | $LOQUET snapshot inspect -", "$LOQUET snapshot inspect <(cat backup)",
+                     f"mkdir -p a/lost+found && $LOQUET snapshot save - | {restore} - --to a", f"{restore} <(cat backup) --to b"):
+            done = self.shell(line)
+            self.assertEqual(done.returncode, 0, done)
+        done = self.shell(f"rm a/identity && {restore} backup --to a")  # what an interrupted restore leaves
+        self.assertEqual((done.returncode, b"incomplete" in done.stdout), (1, True), done)
+
+    def test_keep(self):
+        shelf = pathlib.Path(self.folder, "shelf")
+
+        def keep(n):
+            return os.path.basename(self.ask("snapshot", "save", "--keep", n, shelf)["file"])
+
+        names = [keep(2) for _ in range(4)]
+        self.assertEqual(sorted(os.listdir(shelf)), names[2:])
+        self.assertEqual(shelf.stat().st_mode & 0o777, 0o700)
+        others = {"notes", names[0] + ".gz", "loquet-before-upgrade.snapshot", ".loquet-draft-in_use"}
+        for name in (*others, "loquet-29990101T000000.000Z.snapshot", ".loquet-draft-killed"):
+            (shelf / name).touch()
+        os.utime(shelf / ".loquet-draft-killed", (1, 1))
+        self.assertEqual({keep(1), *others}, set(os.listdir(shelf)))
+        keep(2)
+        before = set(os.listdir(shelf))
+        self.node.kill()
+        self.assertSays(self.loquet("snapshot", "save", "--keep", 1, shelf), 69, "nothing was saved", "refused")
+        self.assertEqual(set(os.listdir(shelf)), before)
+
+    def test_a_damaged_snapshot_replaces_nothing(self):
+        bad = (200, self.good + b"more")
+        self.senders(bad, bad)
+        self.assertSays(self.save(), 65, "nothing was saved", "checksum")
+        self.assertAsBefore()
+        self.senders((200, self.good), (200, self.good)).index += 1
+        self.assertSays(self.save(), 65, "is stale")
+        self.senders(bad, (200, self.good))
+        self.assertSays(self.save(), 0, "checksum", "another node")
+        self.assertAsBefore()
+
+    def test_busy_nodes_are_retried_with_the_same_request(self):
+        senders = self.senders(BUSY, BUSY, (200, self.good), BUSY, BUSY)
+        self.assertEqual(self.save()[0], 0)
+        self.assertEqual(senders.paths, ["/v1/snapshot?index=%d" % self.facts["index"]] * 3)
+        self.assertSays(self.save("--wait", 0), 75, "not yet")
+
+    def test_servers_without_snapshots(self):
+        old, single = admins.Cluster(1).start(self), Single()
+        self.addCleanup(single.kill)
+        single.start()
+        self.assertSays(self.save("--admin", single.admin_text()), 78, "standalone server")
+        self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
+        self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "a different cluster")
+        old.not_ready = {1: "no leader is known"}
+        self.assertSays(self.save("--admin", old.admins, "--wait", 0.3), 69, "no leader is known")
+        self.assertAsBefore()
+
+    def test_a_signal_leaves_nothing_behind(self):
+        over = threading.Event()
+        senders = self.senders(lambda: over.wait(PATIENCE) and BUSY)
+        self.addCleanup(over.set)
+        run = self.start("snapshot", "save", self.file)
+        self.until(lambda: senders.paths, "it asks")
+        self.assertEqual(len(os.listdir(self.folder)), 2)
+        run.send_signal(TERM)
+        self.assertEqual(run.end()[0], 143)
+        self.assertAsBefore()

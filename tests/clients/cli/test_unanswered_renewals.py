@@ -1,0 +1,102 @@
+"""Tests that a command reports its unanswered renewals, which can still take effect after it exits. Also tests
+commands against servers in quarantine."""
+
+import itertools
+
+from tests.clients.cli.clicase import CliCase
+from tests.support.lqscripted import FakeServer
+
+QUARANTINE = 6
+
+
+def losing_first_renewal():
+    """Returns a fake server's script. The server closes the connection instead of answering the first renewal that has
+    a nonzero token. It accepts all other requests."""
+    renewals = itertools.count()
+
+    def script(peer):
+        while (request := peer.request()) is not None:
+            if request.op in "AS":
+                peer.grant(request)
+            elif request.op == "W":
+                peer.tell(request)
+            elif request.op == "R":
+                peer.answer("R", request)
+            elif request.number == 0:
+                peer.answer("N", request)
+            elif next(renewals) == 0:
+                return
+            else:
+                peer.answer("K", request)
+
+    return script
+
+
+class UnansweredRenewals(CliCase):
+    serverless = True
+
+    def play(self, level, command, *words, code=0):
+        """Runs a command against two fake servers. Returns its JSON output and the opcodes that the servers received."""
+        script = losing_first_renewal()
+        with FakeServer(script, level=level) as server, FakeServer(script, level=level) as other:
+            other.heard = server.heard
+            return self.ask(command, "--endpoints", f"{server.endpoint},{other.endpoint}", *words, code=code), server.ops()
+
+    def test_renew(self):
+        answer, ops = self.play(2, "renew", "--lease", 2, "k", 5, code=70)
+        self.assertEqual((answer["result"], ops), ("indeterminate", "KK"))
+        self.assertIn("may still arrive", answer["message"])
+        self.assertEqual(self.play(3, "renew", "--lease", 2, "k", 5)[1], "XX")
+
+    def test_renew_for_the_same_lease_shortens_nothing(self):
+        self.assertEqual(self.play(2, "renew", "k", 5)[1], "LLW")
+
+    def test_long_acquire_releases_the_lock(self):
+        answer, ops = self.play(2, "acquire", "--lease", "10m", "k", code=70)
+        self.assertEqual((answer["result"], ops), ("indeterminate", "LSLLR"))
+        self.assertEqual(self.play(3, "acquire", "--lease", "10m", "k")[1], "LSXX")
+
+    def test_run_survives_a_lost_renewal(self):
+        answer, ops = self.play(2, "run", "--lease", 2, "k", "--", "sleep", 1)
+        self.assertEqual(answer["release"], "released")
+        self.assertRegex(ops, "^AKK+R$")
+
+    def test_keep_at_least(self):
+        words = ("run", "--keep-at-least", 5, "--lease", 60, "k", "--", "true")
+        answer, _ = self.play(2, *words)
+        self.assertEqual(answer["release"], "indeterminate")
+        self.assertIn("may still arrive", answer["message"])
+        self.assertEqual(self.play(3, *words)[0]["release"], "kept")
+
+
+class Quarantine(CliCase):
+    serverless = True
+
+    def test_acquire_is_unavailable(self):
+        def script(peer):
+            while (request := peer.request()) is not None:
+                if request.op == "A":
+                    peer.refuse(request, QUARANTINE)
+
+        for wait in (0, 0.3):
+            with self.subTest(wait), FakeServer(script, level=3) as server:
+                self.assertSays(self.loquet("acquire", "--endpoints", server.endpoint, "--wait", wait, "k"), 69, "in quarantine")
+
+
+class TwoInstances(CliCase):
+    serverless = True
+
+    def test_acquire_is_unavailable(self):
+        """The CLI uses one connection to check that a long lease is allowed, and another to wait for the lock. The fake
+        server reports a different cluster instance on each."""
+        instances = itertools.count(0xA1)
+
+        def script(peer):
+            peer.send(b"D" + next(instances).to_bytes(8, "big") + b"\n")
+            while (request := peer.request()) is not None:
+                peer.answer("N", request)
+
+        with FakeServer(script, level=3) as server:
+            outcome = self.loquet("acquire", "--endpoints", server.endpoint, "--wait", 5, "--lease", "10m", "k")
+        self.assertSays(outcome, 69, "two cluster instances", "00000000000000a1", "00000000000000a2")
+        self.assertEqual(server.ops(), "L")

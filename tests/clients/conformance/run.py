@@ -1,0 +1,157 @@
+"""The conformance suite. Runs every case against every client, and checks that the cases catch the bugs of a mutant client.
+
+    python3 -m tests.clients.conformance.run [DRIVER...] [-k WORD] [--list]
+
+The default is all drivers, including the mutant, "planted". See docs/writing-a-client.md.
+"""
+
+import argparse
+import asyncio
+import itertools
+import os
+import sys
+import zlib
+from time import monotonic as now
+
+from tests.clients.conformance import suite_paths  # noqa: F401
+from tests.clients.conformance import cases  # noqa: F401
+
+from tests.clients.conformance.case_fixture import CASES, Scene, is_final, together, until
+from tests.clients.conformance.driver_process import Inconclusive, Program, Failure, drivers
+from tests.clients.conformance.mutants import MISTAKES
+from tests.support import junit
+from tests.support.lqprocess import allow_all_files
+from tests.support.stall_monitor import StallMonitor, cpu_wait
+
+START_EVERY = 0.03  # seconds between case starts; cases run concurrently and mostly sleep
+STALL = 0.1  # seconds; a case that was late is retried only if the machine or the suite stalled at least this long
+TRIES = 4
+TRACE_LINES = 40
+
+
+class Run:
+    """Runs cases concurrently in one driver process."""
+
+    def __init__(self, program, monitor, report):
+        self.program, self.monitor, self.report = program, monitor, report
+        self.throttled_until = 0
+        self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
+
+    async def play(self, case, options):
+        """Runs one test case and returns its fixture (a Scene), which lists any problems."""
+        async with self.start_mutex:  # Cases start one at a time, and more slowly on a busy machine.
+            is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
+            await asyncio.sleep(START_EVERY * (10 if is_busy else 1))
+            echo = await self.program.echo().gives("ok", "unsupported")
+            if echo.ended - echo.began > STALL:
+                self.throttled_until = now() + 1
+        scene = Scene(self.program, options, case.traits)
+        await scene.play(case)
+        return scene
+
+    async def last(self, act):
+        """Waits until every test case that is queued to start has started, then calls `act`."""
+        async with self.start_mutex:
+            act()
+
+    async def stall_since(self, moment):
+        """Returns the longest stall since `moment`, in seconds. If there was none, returns the current CPU scheduling delay."""
+        end = now()
+        await until("a report from the stall monitor", lambda: self.monitor.complete_until() >= end)
+        # Measure one at a time, because concurrent measurements would see each other's CPU load.
+        async with self.probing:
+            return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
+
+    async def check(self, case, mistake=None):
+        """Runs a case and records the result.
+
+        `mistake` is a deliberate client bug. Without one, the case must pass. With one, it must fail with the expected text.
+        """
+        title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
+        title, retries = title.replace(" ", "_"), []
+        for tries_left in reversed(range(TRIES)):
+            scene = await self.play(case, {"mistake": mistake.name} if mistake else {})
+            if scene.skipped and not scene.problems:
+                return self.report.skip(title, scene.skipped)
+            problem = "; ".join(map(str, scene.problems[:3]))
+            if (mistake.problem in problem) if mistake else not problem:
+                return self.report.retry(title, "; ".join(retries)) if retries else self.report.add(title)
+            problem = problem or "the mutant was not caught"
+            if not tries_left or any(map(is_final, scene.problems)):
+                break
+            if scene.problems and all(isinstance(each, Inconclusive) for each in scene.problems):
+                retries.append(f"attempt {len(retries) + 1} was inconclusive ({problem})")
+                continue
+            stall = await self.stall_since(scene.began)
+            if stall < STALL:
+                break
+            retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({problem.splitlines()[-1]})")
+        self.report.add(title, [problem, case.rule, *retries, *scene.trace[-TRACE_LINES:]])
+
+
+def checks(driver, chosen):
+    """Returns the (case, mistake or None) pairs to run. A mistake is a deliberate bug in the mutant driver.
+
+    That driver runs each of its cases once without a mistake, and once with each mistake that the case must catch.
+    """
+    if driver.name != "planted":
+        return [(case, None) for case in chosen]
+    mistakes = [each for each in MISTAKES if CASES[each.case] in chosen]
+    return [(CASES[each.case], each) for each in mistakes] + [(CASES[name], None) for name in dict.fromkeys(each.case for each in mistakes)]
+
+
+async def run_driver(driver, chosen, monitor, report, all_begun):
+    began = now()
+    try:
+        async with Program(driver) as program:
+            run = Run(program, monitor, report)
+            await together([*(run.check(*check) for check in checks(driver, chosen)), run.last(all_begun.set)])
+    except Failure as failure:
+        all_begun.set()
+        report.add(driver.name, [str(failure)])
+    print(f"{driver.name}: finished in {now() - began:.0f} s", flush=True)
+
+
+async def run_drivers(chosen_drivers, chosen, monitor, report):
+    """Runs all drivers. Each driver starts as soon as the previous driver has started its last case. The heavy cases run
+    afterward, one at a time.
+    """
+    monitor.watch_event_loop()
+    tasks, light = [], [case for case in chosen if not case.is_heavy]
+    for driver in chosen_drivers if light else []:
+        all_begun = asyncio.Event()
+        tasks.append(asyncio.create_task(run_driver(driver, light, monitor, report, all_begun)))
+        await all_begun.wait()
+    await together(tasks)
+    for driver, case in itertools.product(chosen_drivers, chosen):
+        if case.is_heavy and checks(driver, [case]):
+            await run_driver(driver, [case], monitor, report, asyncio.Event())
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="DRIVER")
+    parser.add_argument("-k", dest="words", metavar="WORD", action="append",
+                        help="run only cases whose name contains WORD; may be repeated")
+    parser.add_argument("--list", action="store_true", help="print the cases and their rules")
+    options = parser.parse_args()
+    chosen = [case for case in CASES.values() if any(word in case.name for word in options.words or [""])]
+    if not chosen:
+        parser.error("no case matches; see --list")
+    if os.environ.get("LQ_TLS"):
+        parser.error("each case decides whether to use TLS: unset LQ_TLS")
+    if options.list:
+        print("\n".join(f"{case.name:56} {case.rule}" for case in chosen))
+        return 0
+    allow_all_files()
+    # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
+    chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
+    chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))
+    report = junit.Report("conformance")
+    with StallMonitor(STALL) as monitor:
+        asyncio.run(run_drivers(chosen_drivers, chosen, monitor, report))
+    return report.close()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,203 @@
+"""A scripted server. It handles handshakes and pings itself, and passes all other requests to the Scene.
+
+The server fails the running test case if the client sends a malformed request, a request before the first pong, a
+frame that the simulated server version does not support, or a request that misuses a claim.
+"""
+
+import asyncio
+import contextlib
+import socket
+import ssl
+from time import monotonic as now
+
+from tests.clients.conformance.driver_process import Failure, need
+from tests.support import frames
+from tests.support.lqproxy import reset
+
+TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
+
+
+class Tls:
+    """TLS over memory buffers. The TLS transport of asyncio is not used because it closes without sending its alerts."""
+
+    def __init__(self, context, write):
+        self.incoming, self.outgoing, self.write = ssl.MemoryBIO(), ssl.MemoryBIO(), write
+        self.session = context.wrap_bio(self.incoming, self.outgoing, server_side=True)
+
+    def receive(self, data):
+        self.incoming.write(data)
+        plain = b""
+        try:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                while piece := self.session.read():
+                    plain += piece
+        finally:
+            self.write(self.outgoing.read())
+        return plain
+
+    def send(self, data):
+        self.session.write(data)
+        self.write(self.outgoing.read())
+
+    def peer(self):
+        return self.session.getpeercert()["subject"][0][0][1]
+
+
+class Connection(asyncio.Protocol):
+    def __init__(self, server):
+        self.server, self.scene = server, server.scene
+        self.buffer, self.name = bytearray(), None
+        self.opened, self.closed = now(), None
+        self.watches = {}  # (ID, key) -> the request of each watch that can receive further events
+        self.knows_level_3 = False  # The client has sent the probe for feature level 3.
+        self.first_level = 0  # the level in the handshake. A request may race with a later announcement, but not with this one.
+        self.is_established = self.is_shut = self.is_mute = False
+        self.is_forgotten = False  # Respond to the next bytes with a reset, like a gateway that has dropped its state.
+
+    @property
+    def level(self):
+        return self.server.level if self.knows_level_3 else min(self.server.level, 2)
+
+    def note(self, text):
+        self.scene.note(f"    server {self.server.address[1]}, connection {self.scene.connections.index(self)}: {text}")
+
+    # Input from the client
+
+    def connection_made(self, transport):
+        self.transport = transport
+        transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.tls = self.server.tls and Tls(self.server.tls, transport.write)
+        self.scene.connections.append(self)
+        self.note("opened")
+        if self.server.is_down:
+            self.cut()
+        elif self.server.reads_after:
+            # Python 3.11.2 starts to read after this method returns, even if the transport is paused.
+            asyncio.get_running_loop().call_soon(transport.pause_reading)
+            asyncio.get_running_loop().call_later(self.server.reads_after, transport.resume_reading)
+
+    def connection_lost(self, error):
+        self.closed = now()
+        self.watches.clear()
+        self.note("closed")
+
+    def data_received(self, data):
+        if self.is_forgotten:
+            self.cut()
+        if self.is_shut:
+            return
+        try:
+            self.buffer += self.tls.receive(data) if self.tls else data
+            if not self.is_established and self.buffer[:1] == bytes([TLS_HANDSHAKE]):
+                self.end(1)
+            while not self.is_shut and (request := frames.take(self.buffer)):
+                self._take(request.but(conn=self, at=now()))
+        except ssl.SSLError as error:
+            self.note(error)
+            self.end()
+        except (Failure, frames.Malformed) as failure:
+            self.scene.problems.append(failure)
+            self.end(1)
+
+    def _take(self, request):
+        self.note(f"got {request}")
+        need(self.is_established or request.op in "PI", f"{request.op} was sent before the first pong")
+        need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not support it")
+        need(request.op not in "XVOU" or self.level >= 3, f"{request.op} was sent before an INFO frame announced feature level 3")
+        need(request.op not in "QZH" or self.level >= 4, f"{request.op} was sent before an INFO frame announced feature level 4")
+        need(request.op not in "ASV" or self.first_level < 4, f"{request.op} was sent instead of Q at feature level 4")
+        need(request.op not in "JY" or self.level >= 5, f"{request.op} was sent before an INFO frame announced feature level 5")
+        need(request.op != "Q" or not request.pool or self.first_level < 5, "Q with a pool was sent instead of J at feature level 5")
+        if request.op in "QJZ":
+            self.scene.ledger.enter(request)
+        self.scene.requests.append(request)
+        if request.op == "O" and request.mode != frames.ONCE:
+            self.watches[request.number, request.key] = request
+        if request.op == "I":
+            self.name = request.key
+        elif request.op == "U":
+            self.watches.pop((request.number, request.key), None)
+        elif request.op != "P":
+            self.scene.take(request)
+        elif request.number == frames.PROBE_3 and self.server.instance is not None:
+            self.knows_level_3 = True
+            self.send(frames.instance(self.server.instance) + frames.info(self.server.ready, self.level) + b"Ploquet?3\n")
+        elif self.is_established:
+            self.scene.on_ping(request)
+        elif request.number != frames.PROBE:
+            self.send(frames.answer(request, "P"))
+        else:
+            self.scene.on_probe(self)
+
+    # Server actions
+
+    def complete_handshake(self):
+        info_frame = b"" if self.server.is_old else frames.info(self.server.ready, self.level)
+        self.is_established, self.first_level = not self.server.is_frozen, self.level
+        self.send(info_frame + b"Ploquet?2\n")
+
+    def send(self, data):
+        if not (self.is_shut or self.is_mute or self.server.is_frozen or self.transport.is_closing()):
+            self.note(f"sent {data[:60]}")
+            (self.tls.send if self.tls else self.transport.write)(data)
+
+    def fail(self, request, reason):
+        if request.op == "O":
+            self.watches.pop((request.number, request.key), None)
+        self.send(frames.failure(request, reason))
+
+    def end(self, code=None):
+        """Sends an ERROR frame if `code` is given, shuts down the write side, and discards further input."""
+        if code is not None:
+            self.send(frames.error(code))
+        self.is_shut = True
+        self.watches.clear()
+        with contextlib.suppress(OSError):
+            self.transport.write_eof()
+
+    def cut(self):
+        self.is_shut = True
+        self.watches.clear()
+        reset(self.transport)
+
+
+class Server:
+    """A scripted server. Its port refuses connections until start() is called."""
+
+    def __init__(self, scene):
+        self.scene, self.listener = scene, None
+        self.socket = socket.socket()
+        self.socket.bind(("127.0.0.1", 0))
+        self.address = self.socket.getsockname()
+        self.ready, self.level, self.tls = 1, 2, None
+        # If set, even to 0, the server supports the feature level 3 probe and reports this instance ID.
+        self.instance = None
+        self.reason = frames.NO_LEADER  # the FAILED reason to report while not ready
+        self.reads_after = 0  # seconds before the server starts reading a new connection
+        self.is_old = False  # Behave like 0.1.0, which has no INFO or FAILED frames.
+        self.is_frozen = False  # Accept connections and data, but send nothing.
+        self.is_down = False  # Reset new connections. The port stays bound, so that no other case can get it.
+
+    async def start(self):
+        self.listener = await asyncio.get_running_loop().create_server(lambda: Connection(self), sock=self.socket)
+
+    def connections(self):
+        return [conn for conn in self.scene.connections if conn.server is self]
+
+    def announce(self, ready):
+        """Reports a change of readiness or feature level. A server that is no longer ready also ends its watches."""
+        self.ready = ready
+        for conn in self.connections():
+            if conn.is_established:
+                conn.send(frames.info(ready, conn.level))
+            for watch in list(conn.watches.values()) if ready != 1 else []:
+                conn.fail(watch, frames.STOPPING if ready == frames.EXPIRED else self.reason)
+
+    def crash(self):
+        self.is_down = True
+        for conn in self.connections():
+            conn.cut()
+
+    def close(self):
+        (self.listener or self.socket).close()
+        self.crash()

@@ -1,0 +1,74 @@
+"""Runs one platform's procedures from docs/disaster-recovery.md, and checks the cluster after each procedure."""
+
+import json
+import time
+
+from tests.deploy.site import doc_blocks
+from tests.deploy.site.lqshell import until
+
+PAGE = "docs/disaster-recovery.md"
+CREATE_DELAY_S = 2
+
+
+def headings(platform):
+    return {block.heading for block in doc_blocks.blocks(PAGE) if block.heading.startswith(platform + ": ")}
+
+
+class Drill:
+    """A disaster recovery drill. `loquet` is the command that runs the CLI on this platform."""
+
+    def __init__(self, case, shell, platform, loquet):
+        self.case, self.shell, self.platform, self.loquet = case, shell, platform, loquet
+        self.held, self.last_token = {}, 0
+        self.instances = {self.nodes()[0]["instance_id"]}
+
+    def follow(self, step):
+        return "".join(map(self.shell.type, doc_blocks.commands_under(PAGE, f"{self.platform}: {step}")))
+
+    def nodes(self):
+        """Returns the status of each node that responds."""
+        report = json.loads(self.shell.attempt(f"{self.loquet} status --json")[1])
+        return [node["status"] for node in report.get("nodes", ()) if node.get("status")]
+
+    def wait_for_all(self, what, holds):
+        return until(what, lambda: len(nodes := self.nodes()) == 3 and all(map(holds, nodes)) and nodes)
+
+    def hold(self, key):
+        """Acquires `key` and waits until all nodes have the grant on disk."""
+        token = int(self.shell.type(f"{self.loquet} acquire --wait 60 --lease 1h {key}"))
+        self.case.assertGreater(token, self.last_token)
+        self.held[key] = self.last_token = token
+        self.wait_for_all("the grant", lambda node: int(node["table"]["last_token"]) >= token)
+
+    def check_that_empty_nodes_wait(self):
+        self.wait_for_all("empty nodes", lambda node: node["cluster_id"] is None)
+        time.sleep(CREATE_DELAY_S)
+        self.shell.type(f"{self.loquet} acquire --wait 1 saved", status=69)
+        self.case.assertEqual([node["creation"]["state"] for node in self.nodes()], 3 * ["awaits_init"])
+
+    def rebuild(self, step):
+        self.follow(step)
+        self.follow("add the other nodes")
+        self.check_new_cluster()
+
+    def start_over(self):
+        self.follow("start over")
+        self.held.clear()
+        self.check_new_cluster()
+        self.hold("saved")
+
+    def check_new_cluster(self):
+        def is_whole(node):
+            return [(member["node"], member["role"]) for member in node["members"]] == [(number, "voter") for number in (1, 2, 3)]
+
+        nodes = self.wait_for_all("three voters in quarantine", lambda node: is_whole(node) and node["quarantine"]["active"])
+        (instance,) = {node["instance_id"] for node in nodes}
+        self.case.assertNotIn(instance, self.instances)
+        self.instances.add(instance)
+        self.case.assertGreater(nodes[0]["quarantine"]["left_ms"], 3000_000)
+        self.shell.type(f"{self.loquet} cluster end-quarantine")
+        self.shell.until(f"{self.loquet} status")
+        # Retry, because a Kubernetes Service starts routing to a pod some time after it is ready.
+        self.shell.until(f"{self.loquet} ping")
+        for key, token in self.held.items():
+            self.shell.until(f"{self.loquet} renew --lease 1h {key} {token}")

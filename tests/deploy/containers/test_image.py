@@ -1,0 +1,124 @@
+"""Tests the image on its own and as a three-node cluster under the Compose file."""
+
+import os
+import pathlib
+import re
+import unittest
+
+from tests.deploy.containers import recovery_drill
+from tests.deploy.containers.fake_docker import Engine
+from tests.deploy.containers.runtime import HAS_TOOLS, show_logs
+from tests.deploy.site import doc_blocks
+from tests.deploy.site.doc_blocks import covers
+from tests.deploy.site.lqshell import LOQUET, LOQUETD, Case, isolated, run
+from tests.support import lqprograms
+
+PAGE = "docs/containers.md"
+ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
+
+
+def built(case):
+    case.addCleanup(show_logs)
+    engine = Engine()
+    engine.type(doc_blocks.block(PAGE, "docker build").commands[0])
+    return engine
+
+
+class Image(Case):
+    @covers(PAGE, "The image")
+    @isolated
+    def test_single_server(self):
+        engine = built(self)
+        _, *commands, stop = doc_blocks.commands_under(PAGE, "The image")
+        self.assertRegex("".join(map(engine.type, commands)), r"token \d{16}")
+        self.assertIn("single", engine.type("loquet ping && loquet status"))
+        status = engine.type("docker exec loquet cat /proc/1/status")
+        self.assertRegex(status, r"(?s)Name:\tloquetd\n.*Uid:\t65532\t.*CapEff:\t0{16}\n")
+        engine.type(stop)
+
+    def test_content(self):
+        root = pathlib.Path(lqprograms.find("LQ_IMAGE"))
+        files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]
+        self.assertLess(sum(path.stat().st_size for path in files), 30e6)
+        self.assertEqual([path for path in files if path.stat().st_mode & 0o6026 != 0o4], [])
+        for package in ("busybox", "libc6", "libraft0"):
+            self.assertIn("\nVersion: ", (root / "var/lib/dpkg/status.d" / package).read_text())
+            self.assertIn(root / "usr/share/doc" / package / "copyright", files)
+
+    @isolated
+    def test_the_context_is_enough_to_configure_the_build(self):
+        folder = doc_blocks.ROOT / "deploy/container"
+        os.mkdir("context")
+        for name in re.findall(r"^!(.*)", (folder / "Dockerfile.dockerignore").read_text(), re.M):
+            run("cp", "-rs", doc_blocks.ROOT / name, "context")
+        run(*re.search(r"^RUN (cmake .*?) &&", (folder / "Dockerfile").read_text(), re.M)[1].split(), cwd="context")
+
+    @isolated
+    def test_wrong_arguments_leave_nothing(self):
+        script, before = "deploy/container/rootfs.sh", sorted(os.listdir())
+        self.assertIn("usage:", run(script, "new", status=64))
+        self.assertIn("already exists", run(script, "bin", LOQUETD, LOQUET, status=1))
+        self.assertIn("nothing is not an executable file", run(script, "new", LOQUETD, "nothing", status=1))
+        self.assertIn("expected dynamically linked programs", run(script, "new", LOQUETD, script, status=1))
+        self.assertEqual(sorted(os.listdir()), before)
+
+
+class Compose(Case):
+    @isolated
+    def test_late_names_and_new_addresses(self):
+        engine = built(self)
+        engine.type(doc_blocks.commands_under(PAGE, "Compose")[0])
+        service = engine.services()["node1"]
+        engine.start_service("node1", service)
+        engine.wait_until_healthy("node1", engine.images[service["image"]].health)
+        engine.type("docker compose exec node1 loquet cluster init --wait 1", status=69)
+        self.assertLessEqual({"node2", "node3"}, engine.network.unknown)
+        self.assertIn("one at a time", engine.block("export COMPOSE_FILE"))
+        token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
+        engine.block("docker compose down")
+        engine.type("docker compose up --wait")
+        engine.until("docker compose exec node1 loquet status")
+        engine.type(f"loquet release {ENDPOINTS} kept {token}")
+
+    @isolated
+    def test_volumes_of_a_file_with_bootstrap(self):
+        engine = built(self)
+        engine.type(doc_blocks.commands_under(PAGE, "Compose")[0])
+        for name, service in engine.services().items():
+            service["environment"] = service["environment"] | {"LOQUETD_BOOTSTRAP": "true", "LOQUETD_CREATE_DELAY_MS": "0"}
+            engine.start_service(name, service)
+        engine.until("docker compose exec node1 loquet status")
+        token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
+        engine.type("docker compose up --wait")
+        engine.until("docker compose exec node1 loquet status")
+        self.assertNotIn("bootstrap", engine.type("docker compose exec node1 loquet status"))
+        engine.type("docker compose exec node1 loquet cluster init", status=78)
+        engine.type(f"loquet release {ENDPOINTS} kept {token}")
+
+    @covers(recovery_drill.PAGE, *recovery_drill.headings("Compose"))
+    @isolated
+    def test_disasters(self):
+        engine = built(self)
+        engine.block("export COMPOSE_FILE")
+        drill = recovery_drill.Drill(self, engine, "Compose", "docker compose exec node1 loquet")
+        drill.hold("saved")
+        engine.type("loquet snapshot save --admin 127.0.0.1:7313,127.0.0.1:7323,127.0.0.1:7333 backup.snapshot")
+        engine.type("docker compose down --volumes")
+        engine.type("docker compose up --wait")
+        drill.check_that_empty_nodes_wait()
+        drill.rebuild("restore a backup")
+        drill.hold("later")
+        drill.rebuild("recover from a volume")
+        drill.start_over()
+
+
+@unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
+class ComposeWithTls(Case):
+    @covers(PAGE, "Compose")
+    @isolated
+    def test_page(self):
+        engine = built(self)
+        engine.section("Compose")
+        engine.type(f"loquet run {ENDPOINTS} --wait 60 key -- true")
+        engine.type("unset LOQUET_TLS_CERT LOQUET_TLS_KEY LOQUET_TLS_CA")
+        self.assertIn("TLS", engine.type(f"! loquet acquire {ENDPOINTS} key"))

@@ -1,0 +1,29 @@
+"""Extracts the commands from docs/install.md, the monitoring guide and the Debian sections of
+docs/disaster-recovery.md. test_manual.py checks that the tests have run all of them."""
+
+import re
+import textwrap
+
+from tests.deploy.packages.machines import TOP
+
+PAGES = {"docs/install.md": r"^## (.*)\n", "deploy/prometheus/README.md": r"^## (.*)\n",
+         "docs/disaster-recovery.md": r"^### (Debian: .*)\n"}
+
+taken = set()
+
+
+def blocks():
+    """Returns {(heading, zero-based block index): commands}."""
+    return {(heading, number): textwrap.dedent(block)
+            for page, pattern in PAGES.items()
+            for heading, text in re.findall(pattern + r"((?:[^#\n].*\n|\n)*)", (TOP / page).read_text(), re.M)
+            for number, block in enumerate(re.findall(r"(?:^    .*\n)+", text, re.M))}
+
+
+def commands(heading, number=0, **values):
+    """Returns a block of commands. `values` override the variables set on its first line, as a reader would edit them."""
+    first, _, rest = blocks()[heading, number].partition("\n")
+    taken.add((heading, number))
+    for name, value in values.items():
+        first = re.sub(r"\b%s=\S+" % name, "%s=%s" % (name, value), first)
+    return first + "\n" + rest

@@ -1,0 +1,55 @@
+"""The base class for tests of a cluster that loquet-setup creates. `desk` is the operator's machine, which has only the
+package loquet."""
+
+import functools
+import json
+import os
+import subprocess
+
+from tests.deploy.packages.machines import HERE, Machine, Network
+from tests.deploy.packages.packagecase import PackageCase, at_once, disk_with_libraries, disks, follow
+
+AS_REPORTS = "export LOQUET_CONFIG=/root/loquet-cluster/certificates/reports/loquet.conf\n"
+
+
+@functools.cache
+def disk_with_ssh():
+    """Returns a disk image without Loquet whose copies can log in to each other as root."""
+    path = os.path.join(disks.name, "ssh")
+    with Network() as network:
+        machine = Machine(network, 1, disk_with_libraries())
+        machine.sh("""apt-get -o Dpkg::Options::=--force-unsafe-io install --no-install-recommends openssh-server openssh-client
+                      ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cp .ssh/id_ed25519.pub .ssh/authorized_keys
+                      echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >.ssh/known_hosts
+                      echo 'KexAlgorithms curve25519-sha256' >.ssh/config""")
+        machine.keep_disk(path)
+    return path
+
+
+class ClusterCase(PackageCase):
+    def setUp(self):
+        super().setUp()
+        disk = disk_with_ssh()
+        *self.nodes, self.spare, self.desk = at_once(lambda number: Machine(self.network, number, disk), [1, 2, 3, 4, 9])
+        self.first = self.nodes[0]
+        self.watchers = [self.run_beside(node, "watch_ports.py") for node in (*self.nodes, self.spare)]
+        at_once(lambda node: follow(node, "Run a standalone server"), [*self.nodes, self.spare])
+        self.desk.sh("apt install ./loquet_*.deb && [ ! -e /usr/bin/loquetd ]")
+
+    def run_beside(self, machine, script, *arguments):
+        """Starts a script of this directory in the machine's network, and waits for its first line."""
+        process = self.enterContext(subprocess.Popen([*machine.namespace.enter, HERE / script, *arguments],
+                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        self.assertTrue(process.stdout.readline())
+        return process
+
+    def assertPortsWereProtected(self):
+        for watcher in self.watchers:
+            self.assertEqual(set(watcher.communicate(timeout=120)[0].splitlines()), {"%d protected" % port for port in (7311, 7312, 7313)})
+
+    def status(self, node):
+        return json.loads(self.desk.until("loquet status --json --admin %s || [ $? = 77 ]" % node.host))["nodes"][0]["status"]
+
+    def assertVoters(self, numbers):
+        members = self.status(self.first)["members"]
+        self.assertEqual({member["node"]: member["role"] for member in members}, dict.fromkeys(numbers, "voter"))

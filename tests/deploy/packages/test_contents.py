@@ -1,0 +1,26 @@
+"""Checks the packages and unit files without installing them."""
+
+import re
+import tempfile
+import unittest
+
+from tests.deploy.packages.machines import ENVIRONMENT, NEW, TOP, call
+from tests.deploy.packages.packagecase import field
+
+
+def settings(unit):
+    return [line for line in (TOP / "deploy" / unit).read_text().split("\n") if not line.startswith("#")]
+
+
+class Contents(unittest.TestCase):
+    def test_lintian_is_clean(self):
+        environment = ENVIRONMENT | {"TMPDIR": self.enterContext(tempfile.TemporaryDirectory())}  # lintian leaves files there
+        self.assertEqual(call("lintian", "--allow-root", "--show-overrides", *NEW.glob("*.changes"), env=environment), "")
+
+    def test_libraft_is_linked_statically(self):
+        self.assertNotIn("raft", field("loquetd", "Depends"))
+        self.assertRegex(field("loquetd", "Built-Using"), r"(^|, )raft \(= ")
+        self.assertIn("/copyright.libraft", call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")))
+
+    def test_instances_differ_by_their_name_alone(self):
+        self.assertEqual([re.sub("[@ ]%i", "", line) for line in settings("loquetd@.service")], settings("loquetd.service"))

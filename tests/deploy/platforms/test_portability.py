@@ -1,0 +1,61 @@
+"""Checks what the tarball and the image need from the sources and the release build in order to work outside Debian."""
+
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+from tests.support import lqprograms
+
+TOP = pathlib.Path(__file__).resolve().parents[3]
+RELEASE = lqprograms.BUILD / "release"
+LOQUETD, LOQUET = RELEASE / "server/loquetd", RELEASE / "client/cli/loquet"
+BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem")
+# Prints the exit status of a command that uses the lock protocol, and of one that uses libcurl.
+CONNECT = """
+"$0" --cert certificates/node/cert.pem --key certificates/node/key.pem &
+until "$1" locks --ca certificates/ca.pem &>/dev/null; do sleep 0.05; done
+for command in ping locks; do LOQUET_TLS=1 "$1" $command >&2; echo $?; done
+"""
+
+
+def output(*words, **options):
+    return subprocess.run(words, check=True, capture_output=True, text=True, timeout=120, **options).stdout
+
+
+class Portability(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    @unittest.skipUnless(os.confstr("CS_GNU_LIBC_VERSION") == "glibc 2.36", "only a build on Debian 12 runs on older systems")
+    def test_the_programs_and_their_libraries_need_only_glibc_2_34(self):
+        libraries = set(re.findall(r"=> (/\S+)", output("ldd", LOQUETD, LOQUET)))
+        for file in (LOQUETD, LOQUET, *(each for each in libraries if not re.search(r"/lib(c|m|resolv)\.so", each))):
+            symbols = re.findall(r"GLIBC_2\.(\d+)\S*\s+(\w+)", output("objdump", "-T", file))
+            self.assertEqual([name for minor, name in symbols if int(minor) > 34], [], file)
+            self.assertNotIn("GLIBC_ABI_", output("objdump", "-p", file), file)
+        self.assertIn("GLIBC_2.34", output("objdump", "-T", LOQUET))
+
+    def connect(self, bundle, *options):
+        """Returns the exit statuses on a system that lacks the paths of Debian's OpenSSL, and has the CA in `bundle`."""
+        return output("bwrap", "--unshare-net", "--unshare-pid", "--die-with-parent", "--clearenv", "--ro-bind", "/", "/", "--dev", "/dev",
+                      "--tmpfs", "/etc", "--tmpfs", "/usr/lib/ssl", "--ro-bind", "certificates/ca.pem", bundle, *options,
+                      "/bin/bash", "-c", CONNECT, LOQUETD, LOQUET, cwd=self.folder).split()  # fmt: skip
+
+    def test_the_system_cas_of_other_distributions(self):
+        output(TOP / "deploy/certificates.sh", "--node", "node=localhost", cwd=self.folder)
+        for bundle in BUNDLES:
+            self.assertEqual(self.connect(bundle), ["0", "0"], bundle)
+        self.assertEqual(self.connect("/etc/elsewhere.pem"), ["79", "79"])
+        # A trust store that somebody has chosen is not extended.
+        for choice in ("--setenv SSL_CERT_FILE /dev/null", "--setenv SSL_CERT_DIR /etc", "--dir /usr/lib/ssl/certs"):
+            self.assertEqual(self.connect(BUNDLES[1], *choice.split()), ["79", "79"], choice)
+
+    @unittest.skipUnless((TOP / ".git").exists(), "needs a Git clone")
+    def test_a_clone_on_windows_has_the_same_bytes(self):
+        for system, is_windows in (("unix", "false"), ("windows", "true")):
+            output("git", "-C", TOP, "-c", f"core.autocrlf={is_windows}", "checkout-index", "--all", f"--prefix={self.folder}/{system}/")
+        differences = subprocess.run(["diff", "-rq", "unix", "windows"], cwd=self.folder, capture_output=True, text=True)
+        self.assertEqual(differences.returncode, 0, differences.stdout[:500])

@@ -1,0 +1,68 @@
+"""Tests deploy/cluster.sh, including its port and option handling."""
+
+import os
+import socket
+
+from tests.deploy.site.lqshell import Case, Shell, isolated
+
+CLUSTER = "deploy/cluster.sh --dir 'my cluster'"
+
+
+class ClusterScript(Case):
+    @isolated
+    def test_ports(self):
+        shell = Shell()
+        said = shell.type(f"{CLUSTER} start --port=7311")
+        self.assertIn("http://127.0.0.1:7313/", said)
+        shell.type(said.splitlines()[0].partition(": ")[2])
+        self.assertEqual(shell.variables()["LOQUET_ENDPOINTS"], "127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331")
+        self.assertIn("<html", shell.type(f"curl -s $({CLUSTER} page 3)"))
+        shell.type(f"{CLUSTER} --port 7311 start")
+        self.assertIn("starts at 127.0.0.1:7311", shell.type(f"{CLUSTER} --port 8000 start", status=1))
+        shell.type(f"{CLUSTER} destroy")
+        self.assertFalse(os.path.exists("my cluster"))
+
+    @isolated
+    def test_nodes_keep_their_options(self):
+        shell = Shell()
+        shell.type(f"{CLUSTER} start -- --name 'two *'; {CLUSTER} start -- --name 'two *'")
+        self.assertIn("is running with different options", shell.type(f"{CLUSTER} start -- --name other", status=1))
+        shell.type(f"{CLUSTER} kill 1 && {CLUSTER} start")
+        shell.type(f"{CLUSTER} stop 2 && {CLUSTER} start 2 -- --name=other")
+        shell.type(f"{CLUSTER} stop 3 && {CLUSTER} start 3 --")
+        self.assertRegex(shell.attempt(f"{CLUSTER} status")[1], r"two \*.*\n.*other.*\n.*node3")
+
+    @isolated
+    def test_only_the_first_start_creates_a_cluster(self):
+        shell = Shell()
+        self.assertIn("node 2 is not running", shell.type(f"{CLUSTER} start 1", status=1))
+        shell.type(f"{CLUSTER} start && eval \"$({CLUSTER} env)\"")
+        self.assertNotIn("bootstrap", shell.type("loquet status"))
+        shell.type(f"{CLUSTER} kill 1 2 3 && rm -r 'my cluster'/node?/data")
+        # 3 s is longer than create_delay_ms, so the empty nodes would have had time to create a cluster.
+        shell.type(f"timeout 3 {CLUSTER} start", status=124)
+        self.assertEqual(shell.type("loquet status", status=77).count("run loquet cluster init"), 3)
+
+    @isolated
+    def test_tls(self):
+        shell = Shell()
+        shell.type("eval $(deploy/certificates.sh --dir tls --node node=localhost --admin me | grep export)")
+        self.assertIn("https://", shell.type(f"{CLUSTER} start -- --cert ~/tls/node/cert.pem --key ~/tls/node/key.pem --ca ~/tls/ca.pem"))
+        shell.until(f"{CLUSTER} status && {CLUSTER} leader")
+
+    @isolated
+    def test_invalid_arguments_leave_no_files(self):
+        shell = Shell()
+        self.enterContext(socket.create_server(("127.0.0.1", 9012)))
+        for words, message in {
+            "--port 9000": "port 9012 is in use",
+            "--port 65520": "up to 65542",
+            "--port 0": "invalid port number",
+            "--port localhost:7311": "invalid port number",
+            "--port": "needs a value",
+            "--max-lease 2h": "go after --",
+            "-- --max-lease soon": "max-lease",
+            "-- --data-dir=elsewhere": "is set by this script",
+        }.items():
+            self.assertIn(message, shell.type(f"{CLUSTER} start {words}", status=1))
+            self.assertFalse(os.path.exists("my cluster"), words)

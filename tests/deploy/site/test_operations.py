@@ -1,0 +1,84 @@
+"""Runs the commands in docs/operations.md, including the inline commands in its numbered steps."""
+
+import json
+import pathlib
+
+from tests.deploy.site import doc_blocks
+from tests.deploy.site.doc_blocks import covers
+from tests.deploy.site.hosts import PAGE, Machines, script
+from tests.deploy.site.lqshell import Case, Shell, isolated, until
+
+
+def step(beginning):
+    found = [span for span in doc_blocks.spans(PAGE) if span.startswith(beginning)]
+    assert found, f"{PAGE} has no `{beginning}...`"
+    return found[0]
+
+
+class Operations(Case):
+    def begin(self):
+        self.machines, self.shell = Machines(), Shell(PAGE)
+        self.shell.section("Change cluster membership")
+
+    def voters(self):
+        members = json.loads(self.shell.type("loquet member list --json"))["members"]
+        return sorted(member["node"] for member in members if member["role"] == "voter")
+
+    @covers(PAGE, "Start a cluster", "Change cluster membership", "Planned maintenance")
+    @isolated
+    def test_start_and_maintenance(self):
+        self.begin()
+        script("report.sh", "echo reported")
+        self.assertIn("reported", "".join(map(self.shell.type, doc_blocks.block(PAGE, "loquet cluster init").commands[1:])))
+        self.shell.type(step("loquet cluster raise"))
+        self.shell.section("Planned maintenance")
+        self.shell.until("loquet status | grep 'node 3 leads'")
+
+    def replace(self, machine):
+        self.begin()
+        self.machines.kill(2)
+        told = pathlib.Path("told")
+        self.shell.type(step(f"loquet member replace 2 4 10.0.0.{machine}") + " >told 2>&1 &")
+        until("the configuration", lambda: told.exists() and told.read_text().count(" = ") >= 3)
+        self.machines.start(4, machine, told.read_text())
+        self.shell.type("wait $! || ! cat told")
+        self.assertEqual(self.voters(), [1, 3, 4])
+
+    @isolated
+    def test_replace_a_machine(self):
+        self.replace(4)
+
+    @isolated
+    def test_replace_a_disk(self):
+        self.replace(2)
+
+    @isolated
+    def test_move_and_rejoin(self):
+        self.begin()
+        self.shell.type(step("loquet member update 2"))
+        self.machines.kill(2)
+        self.machines.start(2, 12, 'node_id = 2; peer = "10.0.0.12:7312";')
+        self.machines.wait(1, 12, 3)
+        self.machines.kill(2)
+        self.shell.type("rm -r node2/data; LOQUET_ADMIN=10.0.0.1,10.0.0.12,10.0.0.3")
+        self.machines.start(2, 12, 'node_id = 2; peer = "10.0.0.12:7312"; initial_cluster = "2=10.0.0.12:7312";')
+        self.shell.type(step("loquet member replace 2"))
+        self.assertEqual(self.voters(), [1, 3, 4])
+
+    @isolated
+    def test_grow_and_shrink(self):
+        self.begin()
+        self.machines.start(4, 4, self.shell.type(step("loquet member add")))
+        self.machines.wait(1, 2, 3, 4)
+        self.shell.type(step("loquet member promote"))
+        self.assertEqual(self.voters(), [1, 2, 3, 4])
+        self.shell.type(step("loquet member remove"))
+        self.assertEqual(self.voters(), [1, 2, 3])
+
+    @covers(PAGE, "Health checks")
+    @isolated
+    def test_health(self):
+        shell = Shell(PAGE)
+        shell.type("loquetd &")
+        shell.until("loquet ping")
+        self.assertIn("ok", shell.section("Health checks"))

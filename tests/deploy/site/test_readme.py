@@ -1,0 +1,86 @@
+"""Runs the commands in the README, and those that build a program against the installed library."""
+
+import os
+import pathlib
+import shutil
+import sys
+
+from tests.deploy.site import doc_blocks
+from tests.deploy.site.doc_blocks import ROOT, covers
+from tests.deploy.site.lqshell import Case, Shell, isolated, run
+from tests.support.lqprograms import BUILD
+
+PAGE = "README.md"
+LIBRARY = "docs/client-library.md"
+JOB = """#include <loquet.h>
+#include <stdio.h>
+static void work(uint64_t token) { puts(token > 0 ? "worked" : "no token"); }
+static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context) {}
+int main(void) { \n%s }
+"""
+
+
+def mount_overlay(folder):
+    """Mounts an overlay on `folder`, so that later writes to it are visible only to this test."""
+    upper, work = (pathlib.Path(f"{part}-{folder.name}").resolve() for part in ("upper", "work"))
+    upper.mkdir()
+    work.mkdir()
+    run("mount", "-t", "overlay", "-o", f"lowerdir={folder},upperdir={upper},workdir={work},userxattr", "overlay", folder)
+
+
+def at_the_top_of_the_source(page):
+    """Returns a shell at the root of the source tree, without Loquet in its PATH. The existing build is reused but
+    not modified."""
+    shutil.rmtree("bin")
+    mount_overlay(ROOT)
+    if not BUILD.is_relative_to(ROOT):
+        mount_overlay(BUILD)
+    shell = Shell(page)
+    shell.type(f"cd '{ROOT}' && rm -rf build/cluster && unset LOQUET LOQUETD")
+    return shell
+
+
+class Readme(Case):
+    @covers(PAGE, "Quick start", "Example", "Build from source")
+    @covers(LIBRARY, "Compiling and linking")
+    @isolated
+    def test_from_the_source_to_a_cluster_and_a_program(self):
+        shell = at_the_top_of_the_source(PAGE)
+        for folder in ("/usr/local", "/var/cache"):
+            run("mount", "-t", "tmpfs", "tmpfs", folder)
+        # Adapt the commands: the test already runs as root, must not start the test suite again, and must not change
+        # the host's linker cache.
+        shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
+        shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
+        for command in doc_blocks.commands_under(PAGE, "Build from source"):
+            shell.type(command, seconds=500)
+        self.run_the_example(shell)
+        self.build_a_program()
+        shell.type("kill $! && wait $!")
+        said = "".join(shell.type(command, seconds=500) for command in doc_blocks.commands_under(PAGE, "Quick start"))
+        self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/"
+                               r".*Running the backup with token")
+
+    def run_the_example(self, shell):
+        server, client, curl = doc_blocks.commands_under(PAGE, "Example")
+        shell.type(server)
+        shell.until("loquet ping")
+        self.assertIn("one at a time\n", shell.type(client))
+        program = doc_blocks.block(PAGE, "import loquet").text
+        output = run(sys.executable, "-B", "-c", program, env={"PYTHONPATH": str(ROOT / "client/python/src")})
+        self.assertRegex(output, r"^working with fencing token \d+\n$")
+        shell.type("loquet who nightly-report", status=76)
+        self.assertRegex(shell.type(curl), r'\{"token":"\d+"')
+        self.assertIn('"error":"held"', shell.type(curl, status=22))
+
+    def build_a_program(self):
+        shell = Shell(LIBRARY)
+        pathlib.Path("job.c").write_text(JOB % doc_blocks.block(LIBRARY, "#include").text.replace("10.0.0.1,", "127.0.0.1,"))
+        for command in doc_blocks.commands_under(LIBRARY, "Compiling and linking"):
+            if command.startswith("find_package"):
+                lines = ["cmake_minimum_required(VERSION 3.25)", "project(job C)", "add_executable(job job.c)", *command.split("  ")]
+                pathlib.Path("CMakeLists.txt").write_text("\n".join(lines))
+                shell.filled[command] = "cmake -B made && cmake --build made && mv made/job a.out"
+            shell.type(command)
+            self.assertEqual(run("./a.out"), "worked\n")
+            os.remove("a.out")

@@ -1,0 +1,268 @@
+"""Tests what loquet-setup does in the weeks after the first run: offboarding, restores, quotas and a new CA."""
+
+import hashlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import ssl
+
+from tests.deploy.site import doc_blocks, test_setup
+from tests.deploy.site.lqshell import isolated, run, until
+from tests.deploy.site.test_setup import HOSTS, PAGE, SETUP, contents
+
+PKI = "loquet-cluster/certificates"
+INSTALL = f"ssh {HOSTS[0]} loquet-install-node <loquet-cluster/bundles/{HOSTS[0]}.tar"
+CURL = ("curl -s -o /dev/null -w '%{{http_code}}' --cacert {0}/ca.pem -H \"Authorization: Bearer $(cat {0}/token)\" "
+        """https://{1}:7314/v1/acquire --json '{{"key": "billing/'$RANDOM'", "lease_ms": 1000, "wait_ms": 30000}}'""")
+
+
+class Access(test_setup.SetupCase):
+    def create(self, words):
+        self.prepare()
+        self.shell.type(f"{SETUP} {words} --ssh root")
+        for host in HOSTS:
+            self.start(host)
+        self.shell.type("loquet cluster init --wait 60")
+        self.shell.until("loquet status")
+
+    def assertLockedOut(self, folder, hosts=HOSTS):
+        for host in hosts:
+            self.shell.type(f"loquet acquire --config {folder}/loquet.conf --endpoints {host} billing/a", 79)
+            self.assertIn(self.shell.type(CURL.format(folder, host)), ("401", "403"))
+
+    @isolated
+    def test_offboarding_binds_a_node_with_old_files_and_a_restored_cluster(self):
+        self.create("--token 'billing=billing/*' --client 'search=search/*'")
+        self.shell.type(doc_blocks.commands_under(PAGE, "Add an HTTP client")[1])
+        self.shell.type(f"cp -r {PKI}/billing {PKI}/search . && mkdir backups && loquet snapshot save backups/1.snapshot")
+        self.shell.type("loquet member transfer 1")
+        self.stop(HOSTS[2])
+        # No bundle is installed, so only the cluster's state can refuse anyone.
+        self.assertIn("search keeps its ACL rules (lock search search/*)", self.shell.type("loquet-setup --revoke search"))
+        self.assertIn("has no certificate", self.shell.type("loquet-setup --offboard biling", 1))
+        for _ in range(2):
+            self.assertIn("offboarded billing", self.shell.type("loquet-setup --offboard billing"))
+        self.assertFalse([path for path, text in contents(PKI).items() if b"billing" in text and path.name != ".revoked"])
+        self.start(HOSTS[2])
+        self.shell.until("loquet status")
+        self.assertLockedOut("billing")
+        self.shell.type(f"loquet acquire --config search/loquet.conf --endpoints {HOSTS[2]} search/a", 79)
+        self.restore()
+        self.assertLockedOut("billing")
+
+        self.assertIn("add --reinstate billing", self.shell.type("loquet-setup --token billing", 1))
+        self.shell.type("loquet-setup --reinstate billing --token 'billing=billing/*'")
+        self.shell.type(INSTALL)
+        self.reload()
+        self.assertEqual(self.shell.type(CURL.format(PKI + "/billing", HOSTS[0])), "200")
+        self.assertLockedOut("billing")
+
+    @isolated
+    def test_what_is_reported_is_in_force(self):
+        self.create("--client billing --client search")
+        self.shell.type(f"cp -r {PKI}/billing {PKI}/node1 .")
+        # The directory has not seen the cluster yet, and a node's certificate does not get its status.
+        self.shell.type("cp -r loquet-cluster cut-off && cp node1/{cert,key}.pem cut-off/certificates/operator/")
+        self.assertIn("the offboarding is not complete", self.shell.type("loquet-setup --dir cut-off --offboard search", 1))
+
+        self.assertIn("is not revoked", self.shell.type("loquet-setup --reinstate biling"))
+        self.shell.type("loquet revoke billing")
+        self.assertIn("work again", self.shell.type("loquet-setup --reinstate billing"))
+        self.shell.type("loquet acquire --config billing/loquet.conf --wait 30 billing/a")
+
+        output = self.shell.type("loquet-setup --revoke node1 --ssh root")
+        self.assertIn("but those of nodes", output)
+        self.assertNotIn("has stored the revocations", output)
+        self.reload()
+        self.shell.until("loquet-setup | grep 'has stored the revocations'")
+        self.shell.type("loquet revocations --json | jq -e '[.revocations[].covers_peers] == [true]'")
+        self.shell.until("loquet status")
+
+    @isolated
+    def test_a_connection_quota_must_fit_the_memory_limit(self):
+        limit = re.search(r"LOQUETD_MAX_CONNECTIONS=(\d+)", (doc_blocks.ROOT / "deploy/loquetd-memory.conf").read_text())[1]
+        os.environ["LOQUETD_MAX_CONNECTIONS"] = limit
+        self.create("")
+        self.assertNotIn("max_connections", self.shell.type("loquet-setup"))
+        self.assertIn(f"connection quota 10000 lets one client take all {limit}", self.shell.type("loquet-setup --connection-quota 10000"))
+
+    def fill_revocations(self, subjects):
+        """Revokes as loquet-setup does, but over one connection to node 1, which must lead."""
+        context = ssl.create_default_context(cafile=f"{PKI}/ca.pem")
+        context.load_cert_chain(f"{PKI}/operator/cert.pem", f"{PKI}/operator/key.pem")
+        connection = http.client.HTTPSConnection(HOSTS[0], 7313, context=context)
+        for subject in subjects:
+            connection.request("POST", "/v1/revocations", json.dumps({"subject": subject, "reason": "loquet-setup"}),
+                               {"Content-Type": "application/json"})
+            self.assertEqual(json.load(connection.getresponse()).get("result"), "started")
+
+    def revocations(self):
+        return set(self.shell.type("loquet revocations --json | jq -r '.revocations[].subject'").split())
+
+    @isolated
+    def test_rotations_leave_room_for_an_offboarding(self):
+        self.create("--token 'ci=billing/*' --token 'billing=billing/*'")
+        self.shell.type(f"cp -r {PKI}/billing {PKI}/ci . && loquet-setup --revoke-token ci --token ci --revoke ci")
+        self.shell.type("loquet member transfer 1 && loquet revoke stranger")
+        rotated = [f"sha256:{number:064x}" for number in range(997)]
+        self.fill_revocations(rotated)
+        with open(f"{PKI}/.revoked", "a") as file:
+            print(*rotated, sep="\n", file=file)
+        self.stop(HOSTS[2])
+        self.assertIn("the list of revocations is full", self.shell.type("loquet-setup --offboard billing"))
+        self.start(HOSTS[2])
+        self.shell.until("loquet status")
+        self.assertLockedOut("billing")
+        self.assertLockedOut("ci")
+
+        # Node 3 lacks its bundle, so only the cluster's list keeps it from accepting the old token.
+        for host in HOSTS[:2]:
+            self.shell.type(INSTALL.replace(HOSTS[0], host))
+            run("loquetd", "--reload", self.servers[host].pid)
+        full = self.revocations()
+        self.assertIn("no room", self.shell.type("loquet-setup"))
+        self.assertEqual(self.revocations(), full)
+        self.shell.type(INSTALL.replace(HOSTS[0], HOSTS[2]))
+        self.reload()
+        self.assertIn("has stored the revocations", self.shell.type("loquet-setup"))
+        left = self.revocations()
+        self.assertEqual((len(left), left - full), (900, set()))
+        self.assertLessEqual({"billing", "stranger", *rotated[-99:]}, left)
+        self.assertLockedOut("ci")
+
+    def restore(self):
+        for host in HOSTS:
+            self.stop(host)
+        self.assertIn("its data is unchanged", self.shell.type(f"ssh {HOSTS[0]} loquet-reset-node --restore - <billing/token", 1))
+        self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet/identity")
+        self.shell.type(f"""echo 'cluster_id = "0123456789abcdef";' >>hosts/{HOSTS[1]}/etc/loquet/loquetd.conf""")
+        *resets, join, _ = doc_blocks.commands_under("docs/disaster-recovery.md", "Debian: restore a backup")
+        for command in resets:
+            self.shell.type(command.replace("/var/lib/loquet-backups", "backups"))
+        self.shell.type(f"ls hosts/{HOSTS[0]}/var/lib/loquet.old.*/identity")
+        for host in HOSTS:
+            self.start(host)
+        self.shell.type(join + " --wait 60")
+        self.assertIn("has stored the revocations", self.shell.type("loquet-setup"))
+        self.shell.type("loquet cluster end-quarantine")
+        self.shell.until("loquet status")
+        self.reload()
+
+
+class Files(test_setup.SetupCase):
+    def setting(self, name):
+        return self.shell.type(f"sed -n 's/^{name} = //p' hosts/{HOSTS[0]}/etc/loquet/loquetd.conf").strip('";\n')
+
+    @isolated
+    def test_an_outdated_copy_of_the_directory_is_refused(self):
+        self.prepare()
+        install = f"ssh {HOSTS[0]} loquet-install-node <old/bundles/{HOSTS[0]}.tar"
+
+        def run_old_copy(words, status):
+            until("a later serial number", lambda: self.shell.attempt("[ $EPOCHSECONDS -gt $serial ]")[0] == 0)
+            return self.shell.type(f"loquet-setup --dir old {words} && {install}", status)
+
+        def run_current(words):
+            self.shell.type(f"loquet-setup {words} && {install.replace('old', 'loquet-cluster')}")
+            self.shell.type("serial=$(sed -n 's/^serial //p' loquet-cluster/cluster)")
+
+        self.shell.type(SETUP + " --admin sam && cp -r loquet-cluster old")
+        run_current("--renew")
+        run_old_copy("", 0)
+        self.shell.type("sed -i \"s/^serial .*/$(grep ^serial old/cluster)/\" loquet-cluster/cluster")
+        run_current("--revoke sam")
+        before = contents("hosts")
+        self.assertIn("differ: revoked.pem", run_old_copy("", 1))
+        self.assertIn("another copy", run_old_copy("--client other", 1))
+        self.assertEqual(contents("hosts"), before)
+        run_old_copy("--revoke sam --overwrite", 0)
+
+    @isolated
+    def test_a_bundle_without_revisions_may_only_renew(self):
+        self.prepare()
+        # Like loquet-setup 0.3.0, this copy writes no revisions.
+        self.shell.type("mkdir tool && cp -r deploy/{setup,prometheus,certificates.sh} tool && "
+                        r"sed -i 's/^    sha256sum manifest/sed -i -E \"\/^(revisions|overwrites) \/d\" manifest; &/' tool/setup/output.sh")
+
+        def run_old_tool(words, status):
+            self.shell.type("rm -rf copy && cp -r old copy && sed -i \"s/^serial .*/$(grep ^serial loquet-cluster/cluster)/\" copy/cluster")
+            return self.shell.type(f"tool/setup/setup.sh --dir copy {words} && {INSTALL.replace('loquet-cluster', 'copy')}", status)
+
+        self.shell.type(f"tool/setup/setup.sh {' '.join(HOSTS)} && {INSTALL} && tool/setup/setup.sh --client a && {INSTALL}")
+        self.shell.type(f"loquet-setup && {INSTALL} && cp -r loquet-cluster old")
+        run_old_tool("", 0)
+        self.shell.type("sed -i 's/^serial /&1/' loquet-cluster/cluster")
+        self.assertIn("earlier release", run_old_tool("--lock-quota 5", 1))
+        self.shell.type(f"loquet-setup --client search && {INSTALL}")
+        before = contents("hosts")
+        self.assertIn("differ: rights", run_old_tool("", 1))
+        self.assertEqual(contents("hosts"), before)
+
+    @isolated
+    def test_tokens_that_were_made_by_hand_are_imported(self):
+        self.prepare()
+        self.shell.type(f"{SETUP} --client gone && {INSTALL}")
+        a, b, c = (digit * 64 for digit in "abc")
+        pathlib.Path("tokens").write_text(f"\ufeff# ours\r\n\r\n kept\tSHA256:{a.upper()} - # CI\r\nold\\b sha256:{b}\rgone sha256:{c}")
+        configuration = f"hosts/{HOSTS[0]}/etc/loquet/loquetd.conf"
+        self.shell.type(f"""echo 'http = "{HOSTS[0]}:7314"; http_tokens = "'$PWD/tokens'";' >>{configuration}""")
+        self.assertIn("--import-tokens", self.shell.type(f"loquet-setup --token new --offboard gone; {INSTALL}", 1))
+        self.assertIn("kept keeps its bearer token", self.shell.type("loquet-setup --import-tokens tokens --token kept"))
+        self.shell.type(r"loquet-setup --revoke-token 'old\b' --reinstate gone")
+        self.assertIn("left out a token of gone", self.shell.type("loquet-setup --import-tokens <(cat tokens)"))
+        self.shell.type(f"sed -i '$d' {configuration} && {INSTALL}")
+        self.assertRegex(pathlib.Path(self.setting("http_tokens")).read_text(), rf"^#.*\nnew sha256:\w+\nkept sha256:{a}\n$")
+
+        before = contents("loquet-cluster")
+        refused = {f"lqt_{b}\nx sha256:{a}": "line 1: expected", f"other sha256:{a}": "another name", "# none": "no tokens"}
+        refused |= {f"x sha256:{hashlib.sha256(token).hexdigest()}": "an empty token" for token in (b"", b"\n")}
+        refused[f"caf\xe9 sha256:{'d' * 64}"] = "UTF-8"
+        for text, why in refused.items():
+            pathlib.Path("tokens").write_text(text, encoding="latin-1")
+            said = self.shell.type("loquet-setup --import-tokens tokens", 1)
+            self.assertIn(why, said)
+            self.assertNotIn(b, said)
+        self.assertEqual(contents("loquet-cluster"), before)
+
+    @isolated
+    def test_quotas_and_tokens(self):
+        self.prepare()
+        self.shell.type(SETUP + " --lock-quota a=1 --token x")
+        token = pathlib.Path(PKI, "x/token").read_text()
+        self.assertIn("lock_quota is 100000,b=2,a=1", self.shell.type("loquet-setup --lock-quota b=2 --token x"))
+        self.assertEqual(pathlib.Path(PKI, "x/token").read_text(), token)
+        self.assertIn("keeps its bearer token", self.shell.type("loquet-setup --lock-quota a=3 --revoke x --client x --ssh root"))
+        self.assertEqual((self.setting("lock_quota"), self.setting("http")), ("100000,a=3,b=2", HOSTS[0] + ":7314"))
+        self.assertIn("removed: a=3", self.shell.type("loquet-setup --lock-quota 5,b=1 --revoke-token x --token x --http off --ssh root"))
+        self.assertNotEqual(pathlib.Path(PKI, "x/token").read_text(), token)
+        self.assertEqual((self.setting("lock_quota"), self.setting("http")), ("5,b=1", ""))
+        for words in ("--http yes", "--offboard operator", "--offboard ../x", "--offboard x --client x"):
+            self.shell.type("loquet-setup " + words, 64)
+
+    @isolated
+    def test_the_old_ca_signs_until_the_renewal(self):
+        self.prepare()
+        self.shell.type(f"{SETUP} && cp {PKI}/ca.pem old.pem && loquet-setup --new-ca")
+        self.shell.type(f"deploy/certificates.sh --dir {PKI} --lifetime 1s --renew --node node1={HOSTS[0]}")
+        verify = f"openssl verify -trusted old.pem {PKI}/node1/cert.pem"
+        self.assertRegex(self.shell.type("loquet-setup"), "renewed for 365d: .*node1")
+        self.shell.type(verify)
+        self.assertIn("still signed by the old CA", self.shell.type("loquet-setup --drop-old-ca", 1))
+        self.assertIn("unless they have the new ca.pem", self.shell.type("loquet-setup --renew"))
+        self.shell.type("! " + verify)
+
+    @isolated
+    def test_a_ca_that_expires(self):
+        self.prepare()
+        shorten = f"openssl x509 -in first.pem -signkey {PKI}/ca.key -out {PKI}/ca.pem -days "
+        self.shell.type(f"{SETUP} && cp {PKI}/ca.pem first.pem && {shorten} 300")
+        self.assertIn("expires within a year", self.shell.type("loquet-setup"))
+        self.shell.type(shorten + "0")
+        self.shell.until(f"! openssl x509 -checkend 0 -in {PKI}/ca.pem")
+        before = contents("loquet-cluster")
+        self.assertIn("--new-ca", self.shell.type("loquet-setup --renew", 1))
+        self.assertIn("--new-ca", self.shell.type(f"deploy/certificates.sh --dir {PKI} --renew --client operator", 1))
+        self.assertEqual(contents("loquet-cluster"), before)
+        self.shell.type("loquet-setup --new-ca --ssh root && loquet-setup --drop-old-ca")

@@ -1,0 +1,640 @@
+#!/bin/bash
+# The commands that tests/run.sh runs, one function each: parts.sh COMMAND [ARGUMENT]...
+# Iteration counts and durations are set here; docs/testing.md explains them.
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/.." && pwd)
+cd "$root"
+# shellcheck source=tests/support/reports.sh
+. tests/support/reports.sh
+out=${LQ_BUILD:-$root/build}
+jobs=${LQ_JOBS:-2}
+export GOCACHE=${GOCACHE:-$out/go-cache}
+valgrind='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite --num-callers=25'
+
+# default_to NAME VALUE: exports NAME unless it is already set.
+default_to() {
+    export "$1=${!1:-$2}"
+}
+
+need() {
+    if [ ! -e "$1" ]; then
+        echo "$1 does not exist"
+        exit 1
+    fi
+}
+
+# python MODULE [ARGUMENT]...: runs a program of the package `tests`.
+python() {
+    /usr/bin/python3 -B -m "tests.$1" "${@:2}"
+}
+
+# each COMMAND...: runs every command, each a string of words, and fails if any does.
+each() {
+    local command status=0
+    for command; do
+        # shellcheck disable=SC2086 # split into words
+        "$root/tests/parts.sh" $command || status=1
+    done
+    return $status
+}
+
+# at_once COMMAND...: like `each`, but in parallel.
+at_once() {
+    local command pid pids=() status=0
+    for command; do
+        each "$command" &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do
+        wait "$pid" || status=1
+    done
+    return $status
+}
+
+# with_long COMMAND...: runs the exhaustive variants of the command's tests.
+with_long() {
+    LQ_LONG=1 "$@"
+}
+
+# The unit tests that the quick run executes under sanitizers: those that parse untrusted input or generate random
+# histories.
+quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect journal_damage journal_forged
+    links_hostile members message message_hello replica_replace session_random session_unsent_grants snapfile table_model)
+
+# packages GROUP...: installs these dependency groups with deploy/install-deps.sh.
+packages() {
+    deploy/install-deps.sh "$@"
+}
+
+# Installs the tools from conda-forge ahead of the tests that use them. Without micromamba, those tests report a skip.
+conda_tools() {
+    tests/support/conda_tool.sh "$@" || [ $? -eq 77 ]
+}
+
+# with_tool NAME COMMAND...: runs the command with $tool set to that tool's directory, or skips the part.
+with_tool() {
+    tool=$(tests/support/conda_tool.sh "$1") || { [ $? -eq 77 ] || exit 1; skip_part "needs micromamba in PATH"; }
+    "${@:2}"
+}
+
+# compiling COMMAND...: runs the command with a heap that grows in large steps and uses huge pages. Otherwise, a compiler
+# spends a sixth of its short life on page faults.
+compiling() {
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=$((64 << 20)):glibc.malloc.trim_threshold=$((256 << 20)) "$@"
+}
+
+# build PRESET [quick | bench]: builds the targets that the preset's tests need. "quick" builds only what the quick run
+# needs, and "bench" adds the load generators.
+build() {
+    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF) targets=() file
+    case $* in
+    *quick)
+        options+=(-DLOQUET_BENCH=OFF)
+        targets=(--target loquetd loquet_sim "${quick_units[@]/#/test_}")
+        ;;
+    release*)
+        options+=("-DLOQUET_BENCH=$([ "${2:-}" = bench ] && echo ON || echo OFF)")
+        options+=("-DLOQUET_TEST_LAUNCHER=$root/tests/support/launch.sh")
+        ;;
+    dev) options+=(-DLOQUET_BENCH=ON) ;;
+    tsan)
+        targets=(--target loquetd)
+        for file in blocking elections fork dns threads uv; do
+            targets+=(--target "test_client_$file")
+        done
+        ;;
+    fuzz) targets=(--target lq_fuzz) ;;
+    planted)
+        for file in loquet_sim test_table_model test_client_random loquetd lq_users lqfaults; do
+            targets+=(--target "$file")
+        done
+        ;;
+    esac
+    cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
+    compiling cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
+}
+
+# ---- Tests in C, run by ctest.
+
+# run_ctest PRESET SELECTION: ctest reports on the programs, and each program on its tests.
+run_ctest() {
+    ctest --test-dir "$out/$1" "${@:2}" --output-on-failure --no-tests=error --parallel "$jobs" \
+        --output-junit "$(new_report ctest)" --test-output-truncation head --timeout "$ctest_limit" || return 1
+}
+
+# unit PRESET [valgrind | emulated | engine]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use
+# fewer iterations.
+unit() {
+    local selection=^unit leave_out=()
+    ctest_limit=170
+    case $* in
+    *valgrind)
+        ctest_limit=580
+        # Skip client_package, which compiles programs, and client_tls, whose handshakes are too slow under valgrind.
+        leave_out=(-E 'client_package|client_tls')
+        export CK_TIMEOUT_MULTIPLIER=20
+        default_to LQ_SEEDS 1
+        default_to LQ_OPS 1500
+        default_to LQ_THREADS 100
+        export LQ_LAUNCHER="$valgrind --max-threads=$((LQ_THREADS + 500))" # the default limit is 500
+        ;;
+    *emulated)
+        ctest_limit=580
+        leave_out=(-E client_package) # this test compiles programs with the host's compiler
+        export CK_TIMEOUT_MULTIPLIER=20
+        default_to LQ_SEEDS 2
+        default_to LQ_OPS 20000
+        default_to LQ_THREADS 100
+        ;;
+    dev)
+        export CK_TIMEOUT_MULTIPLIER=5
+        ;;
+    *engine) selection='^unit\.engine' ;; # the tests of the code that calls libraft
+    esac
+    run_ctest "$1" -R "$selection" "${leave_out[@]}"
+}
+
+# Runs the multithreaded client tests under ThreadSanitizer, against the release server.
+client_tsan() {
+    local name status=0
+    default_to LQ_THREADS 200
+    for name in blocking elections fork dns threads uv; do
+        LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/clients/c/test_client_$name" || status=1
+    done
+    return $status
+}
+
+# Tests the server's disk, resolver, handshake and reload threads under ThreadSanitizer. Reports are written to files so
+# that a report fails the part even if a test later kills the server on purpose.
+server_tsan() {
+    local reports=$out/tsan/reports status=0
+    environment
+    rm -rf "$reports" && mkdir "$reports"
+    export TSAN_OPTIONS=log_path=$reports/loquetd LOQUETD=$out/tsan/server/loquetd
+    security tsan test_tls_reconfiguration test_certificates test_unauthenticated_floods::Resources \
+        test_option_reload::test_new_security_options_apply \
+        test_automatic_reload::test_acl_changes_and_lifted_revocations_need_a_reload || status=1
+    suite cluster/scenarios 3 test_life test_backup test_io_uring::test_batches test_btrfs || status=1
+    ! grep -rh '' "$reports" && return $status
+}
+
+# Checks the spin model of leases, origins and claims.
+model() {
+    tests/sim/model/check.sh "$out/model"
+}
+
+# ---- The simulator.
+
+# simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED if it is set and at a random seed otherwise.
+simulate() {
+    environment
+    "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" ${LQ_SEED:+--first "$LQ_SEED"} --jobs "$jobs" "${@:2}" 2>&1
+}
+
+# Like `simulate`, but ends with the first failed check and the command that replays it, which the timelines would bury.
+simulate_and_explain() {
+    simulate "$@" | awk '{ print } /^FAILED: |^replay: / && n++ < 2 { first = first " " $0 } END { if (n) print substr(first, 2) }'
+}
+
+# sim PRESET SEEDS [OPTION]...: runs the simulator from that build. SIM_SEEDS overrides the number of seeds.
+sim() {
+    local SIM_SEEDS=${SIM_SEEDS:-$2}
+    test_case --count "$SIM_SEEDS" "loquet_sim $1${3:+ ${*:3}}" simulate_and_explain "$1" "${@:3}"
+}
+
+build_assertions() {
+    tests/sim/build_raft_with_assertions.sh "$out/raft"
+}
+
+# with_assertions COMMAND...: runs the release build's programs on the libraft that has assertions.
+with_assertions() {
+    local libraries
+    export LD_LIBRARY_PATH=$out/raft
+    libraries=$(ldd "$out/release/tests/sim/loquet_sim")
+    if [[ $libraries != *"$out/raft/libraft.so.0"* ]]; then
+        echo "loquet_sim does not load $out/raft/libraft.so.0"
+        exit 1
+    fi
+    "$@"
+}
+
+quick_sim() {
+    each "sim release 500" "sim dev 50"
+}
+
+same_timeline() {
+    cmp <("$out/release/tests/sim/loquet_sim" --seed "$1" --verbose) <("$out/dev/tests/sim/loquet_sim" --seed "$1" --verbose) && return
+    echo "diff the output of both builds for --seed $1 --verbose, and look for an expression that draws two random numbers"
+    return 1
+}
+
+# Checks that gcc's and clang's builds play a seed identically, so that any failure can be replayed under the sanitizers.
+sim_compilers() {
+    local first=${LQ_SEED:-$((RANDOM << 30 | RANDOM << 15 | RANDOM))} seed status=0
+    environment
+    default_to SIM_SEEDS 10
+    echo "first seed: $first"
+    for ((seed = first; seed < first + SIM_SEEDS; seed++)); do
+        test_case "seed $seed" same_timeline $seed || status=1
+    done
+    return $status
+}
+
+sim_failover() {
+    each "sim release 200 --failover closed" "sim release 200 --failover silent"
+}
+
+# each_mutant HEADER PREFIX CHECK: runs CHECK NUMBER as one test for each mutant that the header defines.
+each_mutant() {
+    local number name status=0
+    while read -r number name; do
+        echo -n "$name ($number): "
+        test_case "$name ($number)" "$3" "$number" || status=1
+    done < <(sed -n "s/^ *$2\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p" "$1")
+    return $status
+}
+
+# sim_detects NUMBER: succeeds if the simulator detects that mutant (a deliberately injected bug) with some seed.
+# A detection counts only if a simulator check or a product assertion fails, and the same seed passes without the
+# mutant.
+sim_detects() {
+    local found seed why
+    if found=$(simulate planted --plant "$1" --until-fail --quick); then
+        echo "not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
+        return 1
+    fi
+    seed=$(sed -n 's/^replay: .*--seed \([0-9]*\).*/\1/p' <<<"$found" | head -n 1)
+    why=$(grep -m 1 -E '^FAILED: at |: check failed: ' <<<"$found") || why=
+    if [ -z "$seed" ] || [ -z "$why" ]; then
+        printf '%s\nseed %s failed, but not in a check\n' "$(tail -n 20 <<<"$found")" "$seed"
+        return 1
+    fi
+    if ! "$out/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
+        echo "seed $seed also fails without the mutant"
+        return 1
+    fi
+    echo "seed $seed: $why"
+}
+
+# model_detects NUMBER: with that mutant, the lock table must differ from the reference model.
+model_detects() {
+    local found
+    found=$(env -u LQ_REPORTS LQ_PLANT="$1" "$out/planted/tests/sim/test_table_model" 2>&1) && return 1
+    grep -m 1 'assertion failed: ' <<<"$found"
+}
+
+sim_planted() {
+    local number status=0
+    default_to SIM_SEEDS 5000
+    each_mutant protocol/base/lq_planted_faults.h LQ_PLANT_ sim_detects || status=1
+    for number in 53 54 58 59 60 61 62; do # the mutants of pools
+        test_case "reference model ($number)" model_detects "$number" || status=1
+    done
+    return $status
+}
+
+# client_detects NUMBER: with that mutant of the client core, the randomized test must fail a check or an assertion.
+# Without it, the same seed must pass. These runs write no reports, since they are meant to fail.
+client_detects() {
+    local found plain seed test=(env -u LQ_REPORTS "$out/planted/tests/unit/test_client_random")
+    found=$(LQ_PLANT=$1 "${test[@]}" 2>&1) && found="passed: $found"
+    seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
+    if ! grep -qE ':[0-9]+:F:|check failed: ' <<<"$found"; then
+        printf '%s\nnot detected\n' "$found"
+        return 1
+    fi
+    if ! plain=$(LQ_SEED=$seed "${test[@]}" 2>&1); then
+        echo "seed $seed also fails without the mutant: $(tail -n 1 <<<"$plain")"
+        return 1
+    fi
+    echo "seed $seed: $(tail -n 1 <<<"$found")"
+}
+
+client_planted() {
+    default_to LQ_SEEDS 20
+    each_mutant client/c/core/lq_client_planted_faults.h LQ_PLANT_CLIENT_ client_detects
+}
+
+quick_unit() {
+    local IFS='|'
+    ctest_limit=170
+    export CK_TIMEOUT_MULTIPLIER=5
+    run_ctest dev -R "^unit\.(${quick_units[*]})\$"
+}
+
+golden() {
+    ctest_limit=50
+    run_ctest release -R ^golden
+}
+
+fuzz() {
+    default_to FUZZ_SECONDS 3
+    tests/fuzz/run.sh "$out/fuzz"
+}
+
+# ---- Static checks.
+
+static() {
+    python "static.check_$1"
+}
+
+layers() {
+    python static.check_layers "$out/release"
+}
+
+lint() {
+    python static.check_lint "$out/mypy"
+}
+
+workflows() {
+    test_case actionlint "$tool/bin/actionlint" .github/workflows/*.yml
+}
+
+# tidy [new]: runs clang-tidy on all C code, or on what is new since the last release.
+tidy() {
+    local last_release
+    last_release=$(sed -n 's/^ *[0-9.]*=\([0-9a-f]\{40\}\)$/\1/p' tests/cluster/upgrade/build_past_releases.sh | tail -n 1)
+    compiling python static.check_tidy ${1:+--since "$last_release"} "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
+}
+
+# ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
+
+# Exports the sanitizer options for the test programs.
+environment() {
+    export ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:detect_stack_use_after_return=1
+    export UBSAN_OPTIONS=print_stacktrace=1
+}
+
+# suite FOLDER PROCESSES [NAME | --OPTION]...: runs pytest on tests/FOLDER, against the release build unless LOQUETD is
+# set. With names, it runs only the tests whose ID contains one of them. FILE::CLASS requires both words.
+# A name that ends in .py keeps other files from being imported, which may need packages that are not installed.
+suite() {
+    local word names='' files=() options=(--quiet --numprocesses="${LOQUET_TEST_JOBS:-$2}")
+    for word in "${@:3}"; do
+        case $word in
+        -*) options+=("$word") ;;
+        *.py) files+=("tests/$1/$word") ;;
+        *) names+="${names:+ or }(${word//::/ and })" ;;
+        esac
+    done
+    [ -z "${LQ_LONG:-}" ] || options+=(--timeout=0)
+    environment
+    LQ_BUILD=$out LOQUETD=${LOQUETD:-$out/release/server/loquetd} run_pytest "${files[@]:-tests/$1}" -k "$names" "${options[@]}"
+}
+
+cli() {
+    LOQUETD=$out/$1/server/loquetd suite clients/cli 4 "${@:2}"
+}
+
+integration() {
+    LOQUETD=$out/$1/server/loquetd suite server/integration 6 "${@:2}"
+}
+
+# Self-tests of the fault injection library (faults) and the history checker (judge).
+faults() {
+    default_to LQ_FAULTS_ROUNDS 30
+    suite support/faults 0
+}
+
+# judge [NAME | --OPTION]...
+judge() {
+    default_to LQ_JUDGE_SEEDS 4
+    suite support/judge 0 "$@"
+}
+
+# porcupine build | test: the linearizability checker that the failover suite and the Jepsen-style runs use.
+porcupine() {
+    environment
+    default_to LQ_JUDGE_SEEDS 2
+    LQ_BUILD=$out tests/support/porcupine/check.sh "$@"
+}
+
+# without_porcupine COMMAND...: for the quick run, which does not install Go.
+without_porcupine() {
+    LQ_PORCUPINE=off "$@"
+}
+
+# Runs the tests that start real clusters and inject faults into their nodes.
+cluster() {
+    default_to LQ_POWER_ROUNDS 6
+    suite cluster/scenarios 4 "$@"
+}
+
+# Builds the previous releases for the upgrade tests.
+released() {
+    compiling tests/cluster/upgrade/build_past_releases.sh "$out/released"
+}
+
+# upgrade [older]: tests the last release, and the data and configurations of all. "older" runs the remaining tests instead.
+upgrade() {
+    local older='(_0_1_0 or _0_2_0 or _0_3_0) and not (test_data.py or test_config.py)'
+    suite cluster/upgrade 3 "-k$([ $# -gt 0 ] || echo not)($older)"
+}
+
+# Compares the public API of each library with every earlier release.
+api() {
+    LQ_BUILD=$out tests/cluster/upgrade/api/check.sh
+}
+
+# jepsen_run PRESET SECONDS: runs tests/cluster/jepsen once, and prints the end of the log if the run fails.
+jepsen_run() {
+    local log=$out/jepsen-$1.log kind why
+    if ! python cluster.jepsen.jepsen --out "$out/jepsen" --with "$1" --time "$2" --rate 300 ${LQ_SEED:+--seed "$LQ_SEED"} >"$log" 2>&1; then
+        tail -50 "$log"
+        head -1 "$log"
+        return 1
+    fi
+    head -1 "$log"
+    while IFS=: read -r kind why; do
+        skip_case "$1 build, $kind" "${why# }"
+    done < <(sed -n 's/^skipped //p' "$log")
+    rm -rf "$(tail -1 "$log")"
+}
+
+# jepsen_runs SECONDS: runs three mixed-fault tests: the release build, clock drift, and sanitizers with TLS. The first two
+# run in parallel, each in its own namespaces. Beside them, the third would starve its clients on two slow cores.
+jepsen_runs() {
+    local status=0
+    environment
+    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1" || status=1
+    each "with_tls test_case dev jepsen_run dev $1" && return $status
+}
+
+# Runs the mutants that real clusters can expose.
+jepsen_planted() {
+    python cluster.jepsen.planted --out "$out/jepsen"
+}
+
+# Tests the fault injection harness itself, then uses it.
+jepsen() {
+    suite cluster/jepsen 0 --ignore=tests/cluster/jepsen/disks
+    jepsen_runs "${LQ_JEPSEN_SECONDS:-60}"
+}
+
+# Runs the scenarios with slow, hung, full and rolled-back disks. They mostly wait, so all run at once.
+jepsen_disks() {
+    suite cluster/jepsen/disks 10
+}
+
+# Tests the C library against a cluster during faults and planned restarts, and runs the examples.
+library() {
+    default_to LQ_LIBRARY_SECONDS 25
+    suite clients/c 6 test_examples test_faults test_planned "$@"
+}
+
+# Tests embedding the client library in other projects.
+embed() {
+    suite clients/c/test_embed.py 0
+}
+
+cluster_matrix() {
+    environment
+    LOQUETD=$out/release/server/loquetd python cluster.scenarios.matrix
+}
+
+# ---- TLS.
+
+security() {
+    LOQUET=$out/release/client/cli/loquet LOQUETD=$out/$1/server/loquetd suite server/security 3 "${@:2}"
+}
+
+http() {
+    LOQUET=$out/release/client/cli/loquet LOQUETD=$out/$1/server/loquetd suite server/http 4 --ignore=tests/server/http/generated "${@:2}"
+}
+
+# Generates clients from the OpenAPI description, and runs them.
+http_generated() {
+    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh generator
+    suite server/http/generated 2
+}
+
+# with_tls COMMAND...: runs the command with mTLS enabled for all servers and clients.
+with_tls() {
+    LQ_TLS=1 "$@"
+}
+
+tls_matrix() {
+    cluster_matrix
+    integration release test_undeliverable test_caps::MaxRequests test_hostile::NeverReads
+}
+
+tls_library() {
+    ctest_limit=170
+    default_to LQ_LIBRARY_SECONDS 12
+    run_ctest release -R '^unit\.client_(blocking|fork|shared_locks_api|dns|threads|uv|uv_fork|uv_holders)$'
+    library test_reconnect_storm
+}
+
+# The handshakes of this many clients need both cores to finish within a lease, so this part must run alone.
+tls_storm() {
+    LQ_STORM_CLIENTS=${LQ_STORM_CLIENTS:-2000} suite clients/c 6 test_reconnect_storm
+}
+
+# ---- Clients in other languages, and release artifacts.
+
+client_check() {
+    environment
+    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "client/$1/check.sh" "${@:2}"
+}
+
+oldest_python() {
+    LQ_PYTHON=$tool/bin/python client_check python test
+}
+
+conformance() {
+    environment
+    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd python "clients.conformance.$1" "${@:2}"
+}
+
+app_frameworks() {
+    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh python node schemathesis
+}
+
+# apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
+apps() {
+    LQ_BUILD=$out tests/clients/apps/install_clients.sh
+    suite clients/apps 4 "$@"
+}
+
+spring_applications() {
+    LQ_BUILD=$out tests/clients/spring/build.sh
+}
+
+debian_packages() {
+    LQ_BUILD=$out python deploy.packages.prepare
+}
+
+# Like debian_packages, but in a fraction of the time: without optimization, and without the packages of earlier releases.
+quick_debian_packages() {
+    DEB_CFLAGS_APPEND=-g0 DEB_BUILD_OPTIONS="noopt nostrip parallel=$jobs" deploy/packages.sh "$out/packages-quick"
+    LQ_PACKAGES=$out/packages-quick debian_packages
+}
+
+five_commands() {
+    LQ_PACKAGES=$out/packages-quick suite deploy/packages 0 test_the_five_commands
+}
+
+# containers containers | helm [NAME]...
+containers() {
+    LQ_BUILD=$out tests/deploy/containers/prepare.sh
+    suite "deploy/$1" 3 "${@:2}"
+}
+
+bench() {
+    ctest_limit=150
+    run_ctest release -R ^bench
+    suite bench 2
+}
+
+quickstart() {
+    test_case quickstart deploy/quickstart.sh
+}
+
+runner() {
+    run_pytest tests/support/runner
+}
+
+# ---- Other distributions and architectures.
+
+platform() {
+    LQ_BUILD=$out tests/deploy/platforms/run.sh "$@"
+}
+
+# ---- Soak tests. The runner sets LQ_SOAK_SECONDS and LQ_SEED.
+
+# soak COMMAND...: runs the commands in turn, each time with new seeds, until one fails or time is up. A round that is
+# as long as the longest so far must still fit.
+soak() {
+    local commands=("$@") round began longest=0
+    for ((round = 0; round == 0 || SECONDS + longest < LQ_SOAK_SECONDS; round++)); do
+        began=$SECONDS
+        echo "round $round: LQ_SEED=$LQ_SEED tests/parts.sh ${commands[round % $#]}"
+        each "${commands[round % $#]}"
+        longest=$((SECONDS - began > longest ? SECONDS - began : longest))
+        LQ_SEED=$((LQ_SEED + ${SIM_SEEDS:-1000})) # past the seeds that a round of the simulator has played
+    done
+}
+
+soak_sim() {
+    soak "sim release 200" "sim dev 20" "with_assertions sim release 100" "sim release 50 --repeat-check"
+}
+
+# Repeats the unit tests that parse untrusted input or generate random histories.
+soak_units() {
+    soak quick_unit
+}
+
+# Each target needs about a second besides its fuzzing time. A time of 0 would mean no limit.
+soak_fuzz() {
+    local targets=("$out"/fuzz/tests/fuzz/fuzz_*.options) seconds
+    seconds=$((LQ_SOAK_SECONDS / ((${#targets[@]} + jobs - 1) / jobs) - 1))
+    FUZZ_SECONDS=$((seconds > 1 ? seconds : 1)) fuzz
+}
+
+# The shortest round comes first, because the first always runs.
+soak_failover() {
+    soak library "jepsen_runs 60" "cluster test_failover test_power" "jepsen_runs 90" "conformance run_under_faults"
+}
+
+"$@"

@@ -1,0 +1,45 @@
+"""The metrics as docs/metrics.md has them, and as a server gives them."""
+
+import re
+
+from tests.server.monitoring.promtool import ROOT
+
+
+def documented(without=()):
+    """{name: its labels}, perhaps without those under some headings."""
+    found = {}
+    for section in (ROOT / "docs/metrics.md").read_text(encoding="utf-8").split("\n## "):
+        if section.partition("\n")[0] not in without:
+            for names, meaning in re.findall(r"^\| (`.*?) \| (.*)", section, re.M):
+                for name, labels in re.findall(r"`(\w+)(?:\{(.*?)\})?`", names):
+                    found |= series_of(name, set(re.findall(r"\w+", labels)), meaning)
+    return found
+
+
+def series_of(name, labels, meaning):
+    if meaning.startswith("histogram"):
+        return {f"{name}_bucket": labels | {"le"}, f"{name}_sum": labels, f"{name}_count": labels}
+    return {name: labels}
+
+
+def scrape(node):
+    status, text = node.ask("GET", "/metrics", timeout=30)
+    if status != 200:
+        raise AssertionError(f"/metrics answers {status}: {text}{node.story()}")
+    return text
+
+
+def samples(text):
+    """{series: value}"""
+    return dict(line.rsplit(" ", 1) for line in text.splitlines() if line and not line.startswith("#"))
+
+
+def served(text):
+    """{name: its labels}"""
+    return {series.partition("{")[0]: set(re.findall(r'(\w+)="', series)) for series in samples(text)}
+
+
+def used_by(expression):
+    """The names in PromQL that are no function, keyword or label."""
+    bare = re.sub(r"\{.*?\}|\[.*?\]|\b(by|on) \(.*?\)", "", expression)
+    return set(re.findall(r"\b[a-z_]\w*\b(?! *\()", bare)) - {"and", "or", "unless"}

@@ -1,0 +1,34 @@
+"""Each rule fires, alone, on the series of cases.yml that are meant to, and none does on those that come close."""
+
+import pathlib
+import unittest
+
+import yaml
+
+from tests.server.monitoring import promtool
+
+CASES = yaml.safe_load(pathlib.Path(__file__).with_name("cases.yml").read_bytes())
+STEPS = 41
+HEALTHY = {"1 up": "1x40", "2 up": "1x40", "1 loquet_ready": "1x40", "2 loquet_ready": "1x40"}
+
+
+def replay(case, kind, expected):
+    series = {}
+    for name, values in {**HEALTHY, **case.get("given", {}), **case[kind]}.items():
+        node, _, metric = name.partition(" ")
+        series[promtool.scraped(metric, node)] = values
+    promtool.replay(series, case.get("step_s", 60), STEPS, [promtool.alerts(expected)])
+
+
+class Rules(unittest.TestCase):
+    seconds = 300
+
+    def test_each_fires(self):
+        for name in promtool.RULES:
+            with self.subTest(name):
+                replay(CASES[name], "fires", [name])
+
+    def test_each_stays_silent(self):
+        for name in promtool.RULES:
+            with self.subTest(name):
+                replay(CASES[name], "silent", [])

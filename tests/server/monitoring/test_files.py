@@ -1,0 +1,34 @@
+"""The files of deploy/prometheus fit Prometheus, the metrics and the server's options."""
+
+import re
+import unittest
+
+from tests.server.monitoring import metrics, promtool
+from tests.support import lqserver
+
+
+class Files(unittest.TestCase):
+    def test_configuration_and_rules_are_valid(self):
+        promtool.run("check", "config", "--lint-fatal", promtool.FILES / "prometheus.yml")
+
+    def test_expressions_use_metrics_that_exist(self):
+        known = {"up", *metrics.documented()}
+        for expression in [rule["expr"] for rule in promtool.RULES.values()] + promtool.PANEL_EXPRESSIONS:
+            self.assertTrue(metrics.used_by(expression), expression)
+            self.assertEqual(metrics.used_by(expression) - known, set(), expression)
+
+    def test_advice_names_options_and_headings_that_exist(self):
+        usage = lqserver.run_to_exit("--help")[1]
+        for name, rule in promtool.RULES.items():
+            advice = rule["annotations"]["description"]
+            for option in re.findall(r"`(\w+_\w+)`", advice):
+                self.assertIn("--" + option.replace("_", "-"), usage, name)
+            for heading, page in re.findall(r'"([^"]+)" in (docs/\S+\.md)', advice):
+                self.assertIn(f"# {heading}\n", (promtool.ROOT / page).read_text(encoding="utf-8"), name)
+
+    def test_panels_have_ids_and_places_of_their_own(self):
+        panels = promtool.DASHBOARD["panels"]
+        places = [panel["gridPos"] for panel in panels]
+        cells = [(at["x"] + x, at["y"] + y) for at in places for x in range(at["w"]) for y in range(at["h"])]
+        self.assertEqual(len(set(cells)), len(cells))
+        self.assertEqual(len({panel["id"] for panel in panels}), len(panels))

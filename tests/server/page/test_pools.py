@@ -1,0 +1,84 @@
+"""Pools and reservations on the page."""
+
+from tests.server.page.pagecase import LONG_MS, Keys, PageCase
+from tests.support import lqwire
+
+HOSTILE = "<img src=x>\u202e&amp;" + "w" * 200
+SHOWN = HOSTILE.replace("\u202e", "U+202E")
+STATES = "#pool td[data-title=State]"
+CLIPPED = "return [...document.querySelectorAll('td')].filter(e => e.scrollWidth > e.clientWidth + 1 && e.querySelector('.state')).length"
+
+
+class Pools(PageCase):
+    def setUp(self):
+        super().setUp()
+        self.node = self.single()
+        self.job = self.client(self.node, "<i>job</i>")
+
+    def take(self, pool, count=1, wait_ms=0):
+        owner = self.owner()
+        self.job.send(lqwire.pool_frame(b"gpus", owner, owner.to_bytes(16, "big"), pool, count, wait_ms=wait_ms, lease_ms=LONG_MS))
+
+    def test_an_item_is_reserved_and_given_to_a_waiter_afterwards(self):
+        items = [b"gpu0", b"gpu1", HOSTILE.encode(), b"gpu3"]
+        self.take(items, count=2)
+        self.open(self.node, "#key=gpus")
+        self.see_all("#pool code", ["gpu0", "gpu1", SHOWN, "gpu3"])
+        self.see_all(STATES, ["Held", "Held", "Free", "Free"])
+        self.see("#holders tr", "gpu0, gpu1", "<i>job</i>")
+        self.click("#pool tr:nth-child(3) button")
+        self.see("#grant", "gpus", SHOWN)
+        self.confirm("<b>fan</b>" + Keys.TAB + "Ada")
+        self.see("#outcome", "Reserved.", "standalone")
+        self.click("#cancel")
+        self.see("#pool tr:nth-child(3)", "Reserved", "<b>fan</b>", "Ada")
+        self.click("#pool tr:nth-child(1) button")
+        self.confirm()
+        self.see("#outcome", "still held by 1 client")
+        self.click("#cancel")
+        self.see_all(STATES, ["Held Reserved", "Held", "Reserved", "Free"])
+        self.take(items, count=2, wait_ms=LONG_MS)
+        self.see("#queue", "2 slots of a pool of 4 slots")
+        self.assertEqual(self.texts("img, i, main b"), [])
+        self.click("#pool tr:nth-child(3) button")
+        self.click("#confirm")
+        self.see("#outcome", "is lifted", "1 other reservation")
+        self.click("#cancel")
+        self.see("#history tr", "Granted from queue", f"items {SHOWN}, gpu3")
+        self.see("#history tr", "Unreserved", "Ada", "<b>fan</b>", f"item {SHOWN}")
+        self.assertEqual(self.script(CLIPPED), 0)
+        self.assert_readable()
+
+    def test_the_last_slot_of_the_largest_pool(self):
+        self.take(65535)
+        self.open(self.node, "#key=gpus")
+        self.see("#pool-summary", "65,535 slots: 1 held, 0 reserved")
+        self.find("#slot").send_keys("65534")
+        self.see("#pool tr:last-child", "65534", "Free")
+        self.click("#pool tbody tr:last-child button")
+        self.confirm("clash")
+        self.see("#pool tr:last-child", "Reserved", "clash")
+        self.see("#reserved tr", "65534", "clash")
+
+    def test_items_without_known_names_cannot_be_reserved(self):
+        self.take([b"%d" % n for n in range(300)])
+        self.open(self.node, "#key=gpus")
+        self.see("#pool", "unknown", "does not know this pool's items")
+        self.assertEqual(self.texts("#pool button"), [])
+
+    def test_a_whole_key(self):
+        self.open(self.node, "#key=deploy")
+        self.click("#reserve-key button")
+        self.confirm("freeze")
+        self.see("#summary", "no holder, 1 reservation")
+        self.job.send(lqwire.share_frame(b"deploy", self.owner(), LONG_MS, LONG_MS))
+        self.click("#cancel")
+        self.click("#back")
+        self.see("#queues tr", "deploy", "Reserved")
+        self.see("#locks tr", "deploy", "Reserved")
+        self.see("#reservations tr", "deploy", "Whole key", "freeze")
+        self.assert_readable()
+        self.click("#reservations button")
+        self.click("#confirm")
+        self.granted(self.job)
+        self.see_all("#reservations tr", [])

@@ -1,0 +1,127 @@
+"""Tests deploy/certificates.sh and every code block in docs/security.md, changing only addresses and directories."""
+import json
+import os
+import re
+import subprocess
+import textwrap
+
+from tests.server.page import pagecase
+from tests.server.security.securecase import SecureCase
+from tests.support import lqpki, lqprograms
+from tests.support.lqports import free_port
+from tests.support.lqprocess import run
+from tests.support.lqprograms import ROOT
+from tests.support.lqwait import wait_until
+
+PAGE = (ROOT / "docs/security.md").read_text()
+MAKE, CONF, USE, RIGHTS, RENEW, NEW_CA, REVOKE, CURL, IMPORT, PROXY = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", PAGE))
+
+
+class ManualCase(SecureCase):
+    seconds = 300
+
+    def setUp(self):
+        super().setUp()
+        (self.folder / "deploy").symlink_to(ROOT / "deploy")
+        self.made = self.folder / "certificates"
+        self.variables = {"HOME": str(self.folder), "PATH": os.path.dirname(lqprograms.find("LOQUET")) + ":/usr/bin:/usr/sbin"}
+        self.printed = self.shell(MAKE)
+        self.ops = self.files("ops")
+
+    def shell(self, commands, status=0):
+        return run("bash", "-ec", commands, status=status, cwd=self.folder, env=self.variables, stderr=subprocess.STDOUT, timeout=100)
+
+    def files(self, name):
+        return lqpki.Files(*(str(self.made / name / f"{file}.pem") for file in ("cert", "key", "ca")))
+
+    def configured(self, name):
+        self.write(**{name: CONF.replace("/etc/loquet/tls", str(self.made / name))})
+        return [f"--config={self.folder / name}"]
+
+
+class Manual(ManualCase):
+    def test_setup_and_maintenance_of_an_mtls_cluster(self):
+        self.assertIn(textwrap.indent(CONF, "    "), self.printed)
+        cluster = self.cluster(flags=[])
+        for node in cluster.nodes.values():
+            node.options += self.configured(f"n{node.id}")
+        nodes = cluster.start().running()
+        self.variables["LOQUET_ENDPOINTS"] = ",".join("%s:%d" % node.client for node in nodes)
+        self.assertIn("loquet_denied_requests_total", self.shell(CURL.replace("7313", str(nodes[0].admin[1]))))
+        stolen = self.files("worker").context()
+        for change in ("", MAKE, RENEW, REVOKE):
+            self.shell(change)
+            self.assertTrue(self.reload(*nodes))
+            self.assertEqual(self.shell(USE), "one at a time\n")
+            self.assertIn("worker lacks the right 'lock' on 'payroll'", self.shell(USE.replace("jobs/nightly", "payroll"), 79))
+        self.assertAlert(nodes[2].client, stolen, "CERTIFICATE_REVOKED")
+        for change in NEW_CA.splitlines():
+            self.shell(change)
+            self.assertTrue(self.reload(*nodes))
+            self.shell(USE)
+        stolen.load_verify_locations(self.ops.ca)
+        self.assertAlert(nodes[2].client, stolen, "UNKNOWN_CA")
+        self.shell(USE.replace("jobs/nightly", "payroll"), 79)
+        (self.made / "n1/rights").write_text(RIGHTS)
+        self.assertTrue(self.reload(nodes[0]))
+
+    def test_the_script_protects_keys_and_keeps_existing_files(self):
+        def contents():
+            return {path: path.read_bytes() for path in self.made.rglob("*") if path.is_file()}
+
+        before = contents()
+        self.assertEqual({path.stat().st_mode & 0o777 for path in before if b"PRIVATE" in before[path]}, {0o600})
+        self.shell(MAKE)
+        for words, status, why in (
+            ("--node n4", 64, "needs at least one host"), ("--node n4=10.0.0.4:7312", 64, "without a port"),
+            ("--client ../x", 64, "invalid name"),
+            ("--days 1y", 64, "takes a number"), ("--node n1=10.0.0.9", 1, "--renew"), ("--client n1", 1, "--renew"),
+            ("--revoke nobody", 1, "no certificate was issued"), ("--client $'x=a\\nadmin x *'", 64, "needs a key"),
+        ):
+            self.assertIn(why, self.shell("deploy/certificates.sh --client new " + words, status))
+        self.assertEqual(contents(), before)
+
+    def test_the_script_neither_widens_acls_nor_locks_anyone_out(self):
+        (self.made / "rights").write_text("lock work* jobs/*\n")
+        self.shell(RENEW + REVOKE + "deploy/certificates.sh --new-ca --admin ops")
+        self.assertEqual((self.made / "n1/rights").read_text(), "lock work* jobs/*\n")
+        self.assertIn("still signed by the old CA", self.shell("deploy/certificates.sh --drop-old-ca", 1))
+
+    def test_documented_messages_exist_in_the_server(self):
+        source = re.sub(r'"\s+"', "", "".join(path.read_text() for path in (ROOT / "server").rglob("*.c")))
+        for row in re.findall(r"^\| (`.*?) \|", PAGE.partition("## Troubleshoot TLS errors")[2], re.M):
+            for words in re.findall("`(.*?)`", row):
+                self.assertTrue(words in source, words)
+
+
+class Browsers(ManualCase):
+    def setUp(self):
+        super().setUp()
+        self.shell(IMPORT)
+        self.server = self.single(flags=self.configured("n1"))
+        self.grant(self.to(self.server, self.files("worker")), b"jobs/seen", lease=255)
+
+    def test_with_a_certificate(self):
+        site = "https://127.0.0.1:%d" % self.server.admin[1]
+        # Have the browser select the client certificate without asking the user.
+        chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}
+        (self.folder / "profile/Default").mkdir(parents=True)
+        self.write(**{"profile/Default/Preferences": json.dumps({"profile": {"content_settings": {"exceptions": chosen}}})})
+        browser = pagecase.start_browser(str(self.folder))
+        self.addCleanup(browser.quit)
+        browser.set_page_load_timeout(60)
+        browser.get(site)
+        wait_until("the page shows the lock", lambda: "jobs/seen" in browser.page_source, 60)
+
+    def test_through_a_proxy(self):
+        port = free_port()
+        location = PROXY.replace("/etc/nginx/loquet", str(self.made / "desk")).replace("7313", str(self.server.admin[1]))
+        paths = "".join(f"{kind}_temp_path temp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (self.made / "desk/users").write_text("desk:{PLAIN}word\n")
+        self.write(nginx="daemon off; master_process off; pid pid; events {} "
+                         f"http {{ access_log off; {paths} server {{ listen 127.0.0.1:{port}; {location} }} }}")
+        proxy = self.enterContext(subprocess.Popen(["nginx", "-e", "log", "-p", self.folder, "-c", "nginx"], env=self.variables))
+        self.addCleanup(proxy.kill)
+        ask = f"curl -s --retry 10 --retry-connrefused 127.0.0.1:{port}/v1/locks"
+        self.assertIn("401", self.shell(ask))
+        self.assertIn("jobs/seen", self.shell(ask + " -u desk:word"))

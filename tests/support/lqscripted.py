@@ -1,0 +1,90 @@
+"""A server that does what a test says: for answers that come late, never, twice or in a foreign tongue.
+
+    with FakeServer(script) as server:   # script(peer) runs in a thread for each connection, in their order
+        ...                              # server.endpoint for --endpoints, server.heard: all requests
+
+It is a server of release 0.1.0, unless it is given a feature level. frames.py decodes the requests and encodes the answers.
+"""
+
+import time
+
+from tests.support import frames
+from tests.support.lqports import Listener
+
+
+class Peer:
+    """One connection, seen from the server."""
+
+    def __init__(self, server, sock):
+        self.server, self.sock, self.buffer, self.has_ended = server, sock, bytearray(), False
+        self.send = sock.sendall
+
+    def request(self):
+        """The next request; None when the connection has ended. Pings are answered on the way."""
+        while not self.has_ended:
+            if (request := frames.take(self.buffer)) is None:
+                self.buffer += (data := self.sock.recv(4096))
+                self.has_ended = not data
+            elif request.op == "I":
+                self.server.names.append(request.key.decode())
+            else:
+                request.at = time.clock_gettime(time.CLOCK_BOOTTIME)
+                if request.number not in (frames.PROBE, frames.PROBE_3):  # the latter gets only a pong, as from released servers
+                    self.server.heard.append(request)
+                elif self.server.level and request.number == frames.PROBE:
+                    self.send(frames.info(1, self.server.level))
+                if request.op != "P":
+                    return request
+                self.answer("P", request)
+
+    def grant(self, request, token=4711):
+        self.send(frames.grant(request, token))
+
+    def answer(self, op, request):
+        self.send(frames.answer(request, op))
+
+    def refuse(self, request, reason):
+        self.send(frames.failure(request, reason))
+
+    def tell(self, request, name=b"", held=0, left=30000, **counts):
+        """W: who holds the key; times in ms."""
+        self.send(frames.holder(request, name, held=held, left=left, **counts))
+
+    def event(self, request, revision=1):
+        """O: the watched key is free."""
+        self.send(frames.event(request, 1, revision, holders=0))
+
+    def idle(self):
+        """Reads everything and answers nothing until the client is gone."""
+        while self.request() is not None:
+            pass
+
+
+class FakeServer(Listener):
+    def __init__(self, script, port=0, level=None):
+        self.script, self.level = script, level
+        self.heard = []
+        self.names = []  # what clients said of themselves
+        super().__init__(self.talk, ("127.0.0.1", port))
+
+    def talk(self, sock):
+        peer = Peer(self, sock)
+        try:
+            self.script(peer)
+        except AttributeError:
+            if not peer.has_ended:  # otherwise the script expected one more request
+                raise
+
+    def ops(self):
+        return "".join(request.op for request in self.heard if request.op != "P")
+
+
+def well_behaved(peer):
+    """A script: grants and confirms whatever it is asked."""
+    while (request := peer.request()) is not None:
+        if request.op in "ASQ":
+            peer.grant(request)
+        elif request.op == "W":
+            peer.tell(request)
+        else:
+            peer.answer("K" if request.op in "LX" else request.op, request)
