@@ -9,9 +9,9 @@ add_subdirectory(core)
 add_library(lq_client_driver OBJECT
     api/lq_api_args.c api/lq_error_class.c api/lq_error_text.c api/lq_holder_description.c
     api/lq_pool_cache.c api/lq_pool_items.c api/lq_printable.c
-    os/lq_claim_pool.c os/lq_fork.c os/lq_time.c
+    os/lq_claim_batch.c os/lq_fork.c os/lq_time.c
     net/lq_endpoints.c net/lq_name_lookup.c net/lq_poll_driver.c net/lq_server_set.c net/lq_socket.c
-    held/lq_client_base.c held/lq_events.c held/lq_held_acquire.c held/lq_held_set.c held/lq_lock_state.c)
+    held/lq_client_base.c held/lq_reporter.c held/lq_held_acquire.c held/lq_held_set.c held/lq_lock_state.c)
 # Only include/ is public. The other headers are for the CLI and the tests, and are not installed.
 set(private_headers api os tls net held)
 list(TRANSFORM private_headers PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
@@ -44,7 +44,7 @@ if(UV_FOUND)
 endif()
 
 add_library(lq_client_testing OBJECT testing/loquet_testing.c testing/lq_fake_table.c testing/lq_fake_watches.c
-    testing/lq_fake_requests.c testing/lq_fake_records.c testing/lq_fake_faults.c testing/lq_fake_pools.c)
+    testing/lq_fake_session.c testing/lq_fake_records.c testing/lq_fake_faults.c testing/lq_fake_pool.c)
 target_link_libraries(lq_client_testing PUBLIC lq_client_driver)
 
 set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<TARGET_OBJECTS:lq_protocol_client>)

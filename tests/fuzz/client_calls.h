@@ -7,8 +7,8 @@
 #include "lq_check.h"
 #include "lq_core_impl.h"
 #include "lq_error_text.h"
-#include "lq_key_set.h"
 #include "lq_lease.h"
+#include "lq_lock_set.h"
 
 #include <string.h>
 
@@ -52,7 +52,7 @@ static inline void check_claim(const struct lq_frame *frame)
         struct call *call = &calls[i];
         if (frame->op == LQ_OP_ABANDON) {
             LQ_CHECK(!call->is_acquired || call->params.is_campaign ||
-                     call->params.key_set != NULL ||
+                     call->params.lock_set != NULL ||
                      !lq_claim_matches(&call->claim, &frame->claim));
         } else if (call->params.goal == LQ_GOAL_ACQUIRE && owner_of(call) == frame->owner) {
             LQ_CHECK(call->params.wait_ms > 0 ||
@@ -66,7 +66,7 @@ static inline void check_claim(const struct lq_frame *frame)
 /* Turns some calls into the requests of feature levels 3 to 5, campaigns or sets of keys. */
 static inline void vary(struct call *call, uint8_t variant)
 {
-    static const struct lq_key_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
+    static const struct lq_lock_set_key keys[] = {{"key", 3}, {"k", 1}, {"a longer key", 12}};
     struct lq_request_params *params = &call->params;
 
     if (params->goal == LQ_GOAL_ACQUIRE && params->limit == 3 && variant != 3) {
@@ -88,7 +88,7 @@ static inline void vary(struct call *call, uint8_t variant)
     } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 2) {
         lq_campaign_prepare(params, now_ms);
     } else if (params->goal == LQ_GOAL_ACQUIRE && variant == 3) {
-        lq_key_set_prepare(lq_key_set_new(keys, 3), params);
+        lq_lock_set_prepare(lq_lock_set_new(keys, 3), params);
     }
 }
 
@@ -197,7 +197,7 @@ static inline void check_outcome(const struct call *call,
 static inline bool check_repeated(const struct call *call,
                                   const struct lq_operation_outcome *outcome)
 {
-    const struct lq_key_set *set = call->params.key_set;
+    const struct lq_lock_set *set = call->params.lock_set;
 
     if (call->params.is_campaign && outcome->result != LOQUET_ACQUIRED) {
         LQ_CHECK(outcome->result == LOQUET_INVALID || outcome->why == LQ_WHY_CANCELED ||

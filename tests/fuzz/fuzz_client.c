@@ -13,9 +13,9 @@
 #include "client_watches.h"
 #include "fuzz_input.h"
 #include "lq_buffer.h"
-#include "lq_channel.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
+#include "lq_connection.h"
 #include "lq_core.h"
 #include "lq_core_impl.h"
 #include "lq_frame.h"
@@ -24,9 +24,9 @@
 
 #include <string.h>
 
-#define CHANNELS_MAX 64
-#define ADDRESSES    3
-#define DRAINS_MAX   10000
+#define CONNECTIONS_MAX 64
+#define ADDRESSES       3
+#define DRAINS_MAX      10000
 
 /* Extra time allowed for closing, because the I/O driver may call the core late. */
 #define LATE_MS 100
@@ -52,7 +52,7 @@ enum event {
 };
 
 struct wire {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     bool is_connecting; /* not connected yet */
     bool is_slow;
     uint64_t nonce;         /* nonce of the last ping sent */
@@ -62,17 +62,17 @@ struct wire {
     struct lq_buffer written;
 };
 
-static struct wire wires[CHANNELS_MAX];
+static struct wire wires[CONNECTIONS_MAX];
 static bool is_shut, is_secure;
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 /* ---- The I/O driver. */
 
-static struct wire *wire_of(const struct lq_channel *channel)
+static struct wire *wire_of(const struct lq_connection *connection)
 {
-    for (size_t i = 0; i < CHANNELS_MAX; i++) {
-        if (wires[i].channel == channel) {
+    for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
+        if (wires[i].connection == connection) {
             return &wires[i];
         }
     }
@@ -111,12 +111,12 @@ static void write_some(struct wire *wire, size_t at_most)
 {
     size_t len;
     const uint8_t *bytes;
-    bytes = lq_core_output(core, wire->channel, now_ms, &len);
+    bytes = lq_core_output(core, wire->connection, now_ms, &len);
     len = len < at_most ? len : at_most;
     if (len > 0) {
         lq_buffer_add(&wire->written, bytes, len);
         check_written(wire);
-        lq_core_wrote(core, wire->channel, len);
+        lq_core_wrote(core, wire->connection, len);
     }
 }
 
@@ -124,13 +124,13 @@ static void write_some(struct wire *wire, size_t at_most)
  * becomes writable. */
 static void write_all(void)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     size_t n = 0;
-    while ((channel = lq_core_next_output(core)) != NULL) {
-        struct wire *wire = wire_of(channel);
+    while ((connection = lq_core_next_output(core)) != NULL) {
+        struct wire *wire = wire_of(connection);
         LQ_CHECK(wire != NULL && ++n < DRAINS_MAX);
         if (wire->is_slow) {
-            lq_core_full(core, channel);
+            lq_core_full(core, connection);
         } else {
             write_some(wire, SIZE_MAX);
         }
@@ -139,29 +139,29 @@ static void write_all(void)
 
 static void forget_closed(void)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     void *io;
-    while ((channel = lq_core_next_closed(core, &io)) != NULL) {
-        struct wire *wire = wire_of(channel);
+    while ((connection = lq_core_next_closed(core, &io)) != NULL) {
+        struct wire *wire = wire_of(connection);
         if (wire != NULL) {
             lq_buffer_done(&wire->written);
-            wire->channel = NULL;
+            wire->connection = NULL;
         }
     }
 }
 
 static void drain(void)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     size_t address, n = 0;
     struct wire *wire;
-    while ((channel = lq_core_next_dial(core, now_ms, &address)) != NULL) {
+    while ((connection = lq_core_next_dial(core, now_ms, &address)) != NULL) {
         LQ_CHECK(address < ADDRESSES && ++n < DRAINS_MAX);
         wire = wire_of(NULL);
         if (wire == NULL) {
-            lq_core_lost(core, channel, now_ms, LQ_WHY_DIAL, 0);
+            lq_core_lost(core, connection, now_ms, LQ_WHY_DIAL, 0);
         } else {
-            *wire = (struct wire){.channel = channel, .is_connecting = true};
+            *wire = (struct wire){.connection = connection, .is_connecting = true};
         }
         forget_closed();
     }
@@ -187,15 +187,15 @@ static void settle(void)
 
 static void receive(struct wire *wire, const uint8_t *bytes, size_t len)
 {
-    while (len > 0 && lq_core_is_open(wire->channel)) {
+    while (len > 0 && lq_core_is_open(wire->connection)) {
         size_t cap;
-        uint8_t *space = lq_core_input_buffer(core, wire->channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, wire->connection, &cap);
         size_t n = len < cap ? len : cap;
         LQ_CHECK(cap > 0);
         memcpy(space, bytes, n);
         bytes += n;
         len -= n;
-        lq_core_received(core, wire->channel, n, now_ms);
+        lq_core_received(core, wire->connection, n, now_ms);
     }
 }
 
@@ -331,7 +331,7 @@ static void respond(struct input *input, struct wire *wire, bool is_corrupted)
                               .name_len = op == LQ_OP_WHO ? which % 16 : 0,
                               .key = call->params.key,
                               .key_len = (uint16_t)call->params.key_len};
-    if (call->params.key_set != NULL && call->request != NULL) {
+    if (call->params.lock_set != NULL && call->request != NULL) {
         frame.key = call->request->key;
         frame.key_len = call->request->key_len;
     }
@@ -435,7 +435,7 @@ static enum lq_why why_broken(const struct wire *wire, struct input *input)
     static const enum lq_why whys[] = {LQ_WHY_BROKEN, LQ_WHY_EOF, LQ_WHY_TLS_ALERT,
                                        LQ_WHY_UNTRUSTED};
 
-    if (wire->channel->is_secure) {
+    if (wire->connection->is_secure) {
         return whys[take(input) % 4];
     }
     return wire->is_connecting ? LQ_WHY_DIAL : whys[take(input) % 2];
@@ -445,18 +445,18 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
 {
     const uint8_t *bytes;
     size_t n;
-    bool is_open = !wire->is_connecting && lq_core_is_open(wire->channel);
+    bool is_open = !wire->is_connecting && lq_core_is_open(wire->connection);
     switch (event) {
     case EVENT_ACCEPT:
-        if (wire->is_connecting && is_secure && !wire->channel->is_secure) {
-            lq_core_tls_started(core, wire->channel, now_ms);
+        if (wire->is_connecting && is_secure && !wire->connection->is_secure) {
+            lq_core_tls_started(core, wire->connection, now_ms);
         } else if (wire->is_connecting) {
             wire->is_connecting = false;
-            lq_core_connected(core, wire->channel, now_ms);
+            lq_core_connected(core, wire->connection, now_ms);
         }
         break;
     case EVENT_BREAK:
-        lq_core_lost(core, wire->channel, now_ms, why_broken(wire, input), 0);
+        lq_core_lost(core, wire->connection, now_ms, why_broken(wire, input), 0);
         break;
     case EVENT_BYTES:
         bytes = take_bytes(input, take(input), &n);
@@ -474,14 +474,14 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
         break;
     case EVENT_SLOW:
         wire->is_slow = !wire->is_slow;
-        if (is_open && !wire->is_slow && lq_core_is_full(wire->channel)) {
-            lq_core_writable(core, wire->channel);
+        if (is_open && !wire->is_slow && lq_core_is_full(wire->connection)) {
+            lq_core_writable(core, wire->connection);
         }
         break;
     case EVENT_WRITE:
         n = take(input);
-        if (is_open && lq_core_is_full(wire->channel)) {
-            lq_core_writable(core, wire->channel);
+        if (is_open && lq_core_is_full(wire->connection)) {
+            lq_core_writable(core, wire->connection);
             write_some(wire, n);
         }
         break;
@@ -544,7 +544,7 @@ static void play_event(struct input *input)
     case EVENT_CORRUPT:
     case EVENT_WRITE:
     case EVENT_SLOW:
-        if (wire->channel != NULL) {
+        if (wire->connection != NULL) {
             play_on_wire(event, wire, input);
         }
         break;
@@ -578,7 +578,7 @@ static void finish(void)
     }
     lq_core_drop_all(core, now_ms);
     drain();
-    for (size_t i = 0; i < CHANNELS_MAX; i++) {
+    for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
         lq_buffer_done(&wires[i].written);
         wires[i] = (struct wire){0};
     }
@@ -598,7 +598,7 @@ static void play(const uint8_t *bytes, size_t len)
     finish();
     lq_core_free(core);
     for (size_t i = 0; i < n_calls; i++) {
-        lq_key_set_free(calls[i].params.key_set);
+        lq_lock_set_free(calls[i].params.lock_set);
     }
 }
 

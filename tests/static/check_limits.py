@@ -13,7 +13,7 @@ CLIENTS = ("C", "Python", "Node.js", "Go", "Java")
 JAVA = "client/java/core/src/main/java/loquet/internal"
 # The form of a definition, and the files that have them. Python's file is simply run.
 SOURCES = {
-    "C": (r"^#define (\w+) +(.+)", "client/c/core/lq_client_limits.h", "client/c/include/loquet.h", "client/c/held/lq_events.c"),
+    "C": (r"^#define (\w+) +(.+)", "client/c/core/lq_client_limits.h", "client/c/include/loquet.h", "client/c/held/lq_reporter.c"),
     "Node.js": (r"^  (\w+): (.+),", "client/node/lib/limits.js"),
     "Go": (r"^\t(\w+) += (.+)", "client/go/limits.go"),
     "Java": (r"static final \w+ (\w+) = (.+);", f"{JAVA}/core/Limits.java", f"{JAVA}/io/Reporter.java"),
@@ -35,9 +35,9 @@ CONSTANTS = {
     "Longest renewal interval": "LQ_RENEW_MAX_MS RENEW_MAX RENEW_MAX_MS maxRenewGap RENEW_MAX",
     "Longest pause after a failed renewal": "LQ_RENEW_RETRY_MAX_MS RETRY_MAX RENEW_RETRY_MAX_MS maxRetryGap RETRY_MAX",
     "Renewals in flight": "LQ_RENEWALS_MAX RENEWALS_MAX RENEWALS_MAX maxRenewals RENEWALS",
-    "Time held before a lock is watched": "LQ_HINT_AFTER_MS NOTICE_AFTER WATCH_AFTER_MS watchAfter NOTICE_AFTER",
-    "Watched locks": "LQ_HINTS_MAX NOTICES_MAX NOTICES_MAX maxHints NOTICES",
-    "Time with fewer, after a refused watch": "LQ_HINTS_LOWERED_MS NOTICES_LOWERED NOTICES_LOWERED_MS hintLimitPeriod NOTICES_LOWERED",
+    "Time held before a lock is watched": "LQ_EARLY_NOTICE_AFTER_MS NOTICE_AFTER WATCH_AFTER_MS watchAfter NOTICE_AFTER",
+    "Watched locks": "LQ_EARLY_NOTICES_MAX NOTICES_MAX NOTICES_MAX maxHints NOTICES",
+    "Time with fewer, after a refused watch": "LQ_EARLY_NOTICES_LOWERED_MS NOTICES_LOWERED NOTICES_LOWERED_MS hintLimitPeriod NOTICES_LOWERED",
     "Releases or abandons in flight": "LQ_RELEASES_STARTED_MAX RELEASES_MAX RELEASES_MAX maxReleases RELEASES",
     "Pending releases": "LQ_RELEASES_PENDING_MAX - - - -",
     "Time beyond the lease that a release or abandon continues":
@@ -54,16 +54,16 @@ CONSTANTS = {
     "The same with TLS": "LQ_TLS_STAGGER_MS NEXT_SERVER STAGGER_TLS_MS maxTLSStagger STAGGER_TLS",
     "The same at the least": "LQ_STAGGER_MIN_MS STAGGER_MIN STAGGER_MIN_MS minStagger STAGGER_MIN",
     "Interval of name lookups while a dial is overdue": "LQ_LOOKUP_GAP_MS LOOKUP_GAP LOOKUP_GAP_MS lookupGap LOOKUP_GAP",
-    "Concurrent dials": "LQ_CHANNEL_DIALS DIALS DIALS_MAX maxDials DIALS",
+    "Concurrent dials": "LQ_DIALS_MAX DIALS DIALS_MAX maxDials DIALS",
     "Shortest backoff": "LQ_BACKOFF_MIN_MS BACKOFF_MIN BACKOFF_MIN_MS minBackoff BACKOFF_MIN",
     "Longest backoff": "LQ_BACKOFF_MAX_MS BACKOFF_MAX BACKOFF_MAX_MS maxBackoff BACKOFF_MAX",
     "Longest jitter before a TLS reconnect": "LQ_JITTER_MS RECONNECT_JITTER JITTER_MS reconnectJitter RECONNECT_JITTER",
     "Time until the warning that no server was reached":
         "LQ_NEVER_CONNECTED_MS FIRST_CONTACT FIRST_CONTACT_MS contactTimeout FIRST_CONTACT",
-    "Waits per connection": "LQ_CHANNEL_WAITS WAITS_PER_CONNECTION WAITS_MAX waitsPerConn WAITS_PER_CONNECTION",
-    "Connections for waits": "LQ_CHANNEL_WAITING_MAX WAIT_CONNECTIONS WAIT_CONNECTIONS_MAX maxWaitConns WAIT_CONNECTIONS",
-    "Pause in dialing when descriptors or the quota run out": "LQ_CHANNEL_SCARCE_MS SHARE SHORTAGE_MS scarcePeriod SHARE",
-    "Idle timeout": "LQ_CHANNEL_IDLE_MS IDLE IDLE_MS idleTimeout IDLE",
+    "Waits per connection": "LQ_WAITS_PER_CONNECTION WAITS_PER_CONNECTION WAITS_MAX waitsPerConn WAITS_PER_CONNECTION",
+    "Connections for waits": "LQ_WAIT_CONNECTIONS_MAX WAIT_CONNECTIONS WAIT_CONNECTIONS_MAX maxWaitConns WAIT_CONNECTIONS",
+    "Pause in dialing when descriptors or the quota run out": "LQ_SHORTAGE_PAUSE_MS SHARE SHORTAGE_MS scarcePeriod SHARE",
+    "Idle timeout": "LQ_IDLE_TIMEOUT_MS IDLE IDLE_MS idleTimeout IDLE",
     "Silence after which an acquire needs a ping first": "LQ_QUIET_MS PROBE_AFTER UNVERIFIED_MS probeAfter PROBE_AFTER",
     "Silence after which a pending request causes a ping": "LQ_PING_AFTER_MS PING_AFTER PING_AFTER_MS pingAfter PING_AFTER",
     "Ping timeout": "LQ_PING_TIMEOUT_MS PING_TIMEOUT PING_TIMEOUT_MS pingTimeout PING_TIMEOUT",

@@ -4,8 +4,8 @@
 #include "lq_client_limits.h"
 #include "lq_error_class.h"
 #include "lq_key.h"
-#include "lq_key_set.h"
 #include "lq_limits.h"
+#include "lq_lock_set.h"
 #include "lq_tls_backoff.h"
 
 #include <string.h>
@@ -161,7 +161,7 @@ const char *lq_api_args_read_keys(const struct loquet_lock_request *request,
                                   const struct loquet_keys *keys, struct lq_request_params *params,
                                   size_t **ret_failed)
 {
-    struct lq_key_set_key list[LOQUET_KEYS_MAX];
+    struct lq_lock_set_key list[LOQUET_KEYS_MAX];
     struct loquet_keys known;
     const char *problem = copy_sized(&known, sizeof known, keys);
 
@@ -187,7 +187,7 @@ const char *lq_api_args_read_keys(const struct loquet_lock_request *request,
             return problem;
         }
     }
-    lq_key_set_prepare(lq_key_set_new(list, known.count), params);
+    lq_lock_set_prepare(lq_lock_set_new(list, known.count), params);
     *ret_failed = known.failed;
     return NULL;
 }

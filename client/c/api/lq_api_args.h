@@ -24,7 +24,7 @@ const char *lq_api_args_read_pool(const struct loquet_lock_request *request,
                                   struct lq_pool_cache *cache, struct lq_request_params *params);
 
 /* Adds the keys of loquet_lock_all to the results of lq_api_args_read_lock, and validates all of it.
- * On success, the caller owns `params->key_set`, and `ret_failed` receives the field `failed`. */
+ * On success, the caller owns `params->lock_set`, and `ret_failed` receives the field `failed`. */
 const char *lq_api_args_read_keys(const struct loquet_lock_request *request,
                                   const struct loquet_keys *keys, struct lq_request_params *params,
                                   size_t **ret_failed);

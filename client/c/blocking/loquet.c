@@ -170,7 +170,7 @@ void loquet_on_event(struct loquet_client *client, loquet_event_fn *on_event, vo
 {
     if (!lq_client_is_inherited(client)) {
         lq_client_lock(client);
-        lq_events_subscribe(&client->base.events, on_event, context);
+        lq_reporter_subscribe(&client->base.reporter, on_event, context);
         lq_client_unlock(client);
     }
 }

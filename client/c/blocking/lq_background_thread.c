@@ -44,7 +44,7 @@ static void run_loss_callback(struct loquet_client *client)
 
 static void deliver_event(struct loquet_client *client)
 {
-    struct lq_event *event = lq_events_take(&client->base.events);
+    struct lq_event *event = lq_reporter_take(&client->base.reporter);
 
     begin_work(client);
     lq_event_deliver(event);
@@ -76,10 +76,10 @@ void *lq_worker_main(void *argument)
 
     (void)prctl(PR_SET_NAME, "loquet");
     lq_client_lock(client);
-    while (!client->base.closing || client->base.events.n_queued > 0) {
+    while (!client->base.closing || client->base.reporter.n_queued > 0) {
         if (!lq_list_is_empty(&client->lost)) {
             run_loss_callback(client);
-        } else if (client->base.events.n_queued > 0) {
+        } else if (client->base.reporter.n_queued > 0) {
             deliver_event(client);
         } else if (!client->polling && lq_client_has_to_poll(client)) {
             lq_client_poll(client);

@@ -69,8 +69,8 @@ enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_req
         lq_client_report(client, &failed, began_ms, ret_why);
     }
     lq_client_unlock(client);
-    if (params.key_set != NULL && result != LOQUET_ACQUIRED) {
-        lq_held_set_name_failed(params.key_set, ret_why, call->ret_failed);
+    if (params.lock_set != NULL && result != LOQUET_ACQUIRED) {
+        lq_held_set_name_failed(params.lock_set, ret_why, call->ret_failed);
     }
     return result;
 }

@@ -225,7 +225,7 @@ void lq_client_iterate(struct loquet_client *client)
         }
         wake_sleepers(client);
     } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_ITERATION);
-    if (!lq_list_is_empty(&client->lost) || client->base.events.n_queued > 0) {
+    if (!lq_list_is_empty(&client->lost) || client->base.reporter.n_queued > 0) {
         lq_client_wake_worker(client);
     }
     if (driver->changes != client->polled_changes) {
@@ -393,7 +393,7 @@ void lq_client_sleep(struct loquet_client *client, struct loquet_cancel *cancel,
 void lq_client_report(struct loquet_client *client, const struct lq_request_params *request,
                       uint64_t began_ms, const struct loquet_why *why)
 {
-    struct lq_event *event = lq_events_of_call(&client->base.events, request, began_ms, why);
+    struct lq_event *event = lq_reporter_call_event(&client->base.reporter, request, began_ms, why);
 
     if (event != NULL) {
         lq_client_enter(client);

@@ -147,7 +147,7 @@ void lq_client_await(struct loquet_client *client, struct lq_caller *caller,
 enum loquet_result lq_client_query(struct loquet_client *client, struct lq_request_params *params,
                                    size_t size, struct loquet_why *ret_why);
 
-/* Runs an acquire, and creates a ticket for its lock or for each member of its key set. It takes the
+/* Runs an acquire, and creates a ticket for its lock or for each member of its lock set. It takes the
  * mutex itself (lq_blocking_acquire.c). `ret_why` may be NULL. */
 enum loquet_result lq_client_acquire(struct loquet_client *client, struct lq_request_params params,
                                      const struct lq_call_context *call,
@@ -183,7 +183,7 @@ bool lq_client_has_to_poll(const struct loquet_client *client);
 void lq_client_wake_worker(struct loquet_client *client);
 
 /* Delivers the event for a finished acquire, release or renewal in the calling thread, with the
- * mutex released meanwhile. See lq_events_of_call. */
+ * mutex released meanwhile. See lq_reporter_call_event. */
 void lq_client_report(struct loquet_client *client, const struct lq_request_params *request,
                       uint64_t began_ms, const struct loquet_why *why);
 

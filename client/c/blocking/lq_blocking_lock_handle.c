@@ -53,7 +53,7 @@ void lq_ticket_revoke(void *context, uint64_t token)
     lq_client_lock(client);
     lq_client_base_revoke(&client->base, token);
     lq_client_iterate(client);
-    while (!lq_list_is_empty(&client->lost) || client->base.events.n_queued > 0 || client->busy) {
+    while (!lq_list_is_empty(&client->lost) || client->base.reporter.n_queued > 0 || client->busy) {
         (void)pthread_cond_wait(&client->changed, &client->mutex);
     }
     lq_client_unlock(client);

@@ -8,7 +8,7 @@
 #include "lq_time.h"
 
 struct loquet_set {
-    struct lq_key_set *keys;
+    struct lq_lock_set *keys;
     struct loquet_ticket *tickets[LOQUET_KEYS_MAX]; /* in the order of `keys->members` */
 };
 
@@ -33,12 +33,12 @@ enum loquet_result loquet_lock_all(struct loquet_client *client,
         return lq_api_args_refuse(problem, ret_why);
     }
     set = lq_calloc(1, sizeof *set);
-    set->keys = params.key_set;
+    set->keys = params.lock_set;
     result = lq_client_acquire(client, params, &call, set->tickets, ret_why);
     if (result == LOQUET_ACQUIRED) {
         *ret_set = set;
     } else {
-        lq_key_set_free(set->keys);
+        lq_lock_set_free(set->keys);
         lq_free(set);
     }
     return result;
@@ -81,7 +81,7 @@ enum loquet_result loquet_set_release(struct loquet_set *set, struct loquet_why 
         const struct lq_request_params *params = &releases[i].params;
         lq_client_await(client, &releases[i].caller, &why);
         lq_client_report(client, params, now_ms, &why);
-        lq_held_set_add_release(&all, &(struct lq_key_set_key){params->key, params->key_len},
+        lq_held_set_add_release(&all, &(struct lq_lock_set_key){params->key, params->key_len},
                                 releases[i].caller.outcome.result, &why);
     }
     lq_client_leave(client);
@@ -112,7 +112,7 @@ void loquet_set_free(struct loquet_set *set)
 {
     if (set != NULL) {
         lq_ticket_free_all(set->tickets, set->keys->n_members);
-        lq_key_set_free(set->keys);
+        lq_lock_set_free(set->keys);
         lq_free(set);
     }
 }

@@ -38,6 +38,8 @@ bool lq_campaign_continues(struct lq_core *core, struct lq_operation *request, u
     if (now_ms - request->began_ms >= LQ_REQUEST_TIMEOUT_MS) {
         request->backoff_ms = 0;
     }
-    lq_operation_pause(core, request, now_ms + lq_dial_backoff(&core->dial, &request->backoff_ms));
+    lq_operation_pause(core, request,
+                       now_ms +
+                           lq_server_selection_backoff(&core->selection, &request->backoff_ms));
     return true;
 }

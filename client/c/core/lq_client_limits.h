@@ -25,25 +25,25 @@
  * application is waiting for the close to finish. */
 #define LQ_CLEANUP_RELEASE_MS 1250
 
-/* A channel that expects a response sends a PING after LQ_PING_AFTER_MS of silence, and is closed
- * if nothing arrives within a further LQ_PING_TIMEOUT_MS. This detects a frozen server in 7 s, but
- * tolerates a pause of a few seconds, such as a VM migration. */
+/* A connection that expects a response sends a PING after LQ_PING_AFTER_MS of silence, and is
+ * closed if nothing arrives within a further LQ_PING_TIMEOUT_MS. This detects a frozen server in 7
+ * s, but tolerates a pause of a few seconds, such as a VM migration. */
 #define LQ_PING_AFTER_MS   2000
 #define LQ_PING_TIMEOUT_MS 5000
 
-/* While a CLAIM waits, its channel sends something at least this often. A server removes a waiter
- * after 3 s of silence at the earliest. */
+/* While a CLAIM waits, its connection sends something at least this often. A server removes a
+ * waiter after 3 s of silence at the earliest. */
 #define LQ_CLAIM_PING_MS 1000
 
-/* Such a channel is in doubt once its server has not been ready for LQ_DOUBT_MS, or a PING has been
- * unanswered for that time and for LQ_DOUBT_RTTS round trips. An election takes less. Leaving a
- * server by mistake is cheap, because the next attempt keeps the position in the queue. */
+/* Such a connection is in doubt once its server has not been ready for LQ_DOUBT_MS, or a PING has
+ * been unanswered for that time and for LQ_DOUBT_RTTS round trips. An election takes less. Leaving
+ * a server by mistake is cheap, because the next attempt keeps the position in the queue. */
 #define LQ_DOUBT_MS   1000
 #define LQ_DOUBT_RTTS 4
 
-/* If nothing arrives for LQ_EARLY_PING_MS after a waiting CLAIM or a release, its channel sends a PING,
- * and is in doubt after LQ_EARLY_DOUBT_MS instead of LQ_DOUBT_MS. That allows for one lost packet, and
- * keeps a frozen server from pausing a busy key for a whole second. */
+/* If nothing arrives for LQ_EARLY_PING_MS after a waiting CLAIM or a release, its connection sends
+ * a PING, and is in doubt after LQ_EARLY_DOUBT_MS instead of LQ_DOUBT_MS. That allows for one lost
+ * packet, and keeps a frozen server from pausing a busy key for a whole second. */
 #define LQ_EARLY_PING_MS  250
 #define LQ_EARLY_DOUBT_MS 500
 
@@ -78,15 +78,15 @@
 
 /* The usual maximum of waiting acquires per connection. It is small, because aborting an acquire
  * may require closing its connection, which makes the other acquires on it fail. */
-#define LQ_CHANNEL_WAITS 8
+#define LQ_WAITS_PER_CONNECTION 8
 
 /* The maximum number of connections for waiting acquires. Further acquires share them, so that the
  * client uses only a small part of the usual limit of 1,024 file descriptors. */
-#define LQ_CHANNEL_WAITING_MAX 64
+#define LQ_WAIT_CONNECTIONS_MAX 64
 
 /* After running out of file descriptors or reaching the connection quota, the client shares its
  * connections for this long before it tries to open another. */
-#define LQ_CHANNEL_SCARCE_MS 1000
+#define LQ_SHORTAGE_PAUSE_MS 1000
 
 /* A connection that has been quiet for this long is pinged before it carries an acquire, unless the
  * acquire has fewer than LQ_QUIET_RTTS round trips left. An acquire that is written to a dead
@@ -116,23 +116,23 @@
 /* A connection for waiting acquires stays open when it becomes idle, so that a caller that acquires
  * in a loop can reuse it. To avoid burdening the server, these constants limit how long such a
  * connection stays idle, and how many may be idle at once. */
-#define LQ_CHANNEL_IDLE_MS  10000
-#define LQ_CHANNEL_IDLE_MAX 2
+#define LQ_IDLE_TIMEOUT_MS      10000
+#define LQ_IDLE_CONNECTIONS_MAX 2
 
 /* The maximum number of concurrent connection attempts to an address that is known to work. The
  * number is far below a server's listen backlog. */
-#define LQ_CHANNEL_DIALS 16
+#define LQ_DIALS_MAX 16
 
 /* The most bytes in one write, and the initial size of the output buffer. That is enough for several
  * hundred typical frames, and for 7 of the largest without a pool's list. */
-#define LQ_CHANNEL_OUT_MAX 16384
+#define LQ_CONNECTION_OUT_MAX 16384
 
 /* The initial size of the input buffer. It holds any frame without the names of items. */
-#define LQ_CHANNEL_IN_MAX 4096
+#define LQ_CONNECTION_IN_MAX 4096
 
 /* The size to which either buffer grows when a frame needs it. It holds the largest frame, with room
  * for control frames behind it. */
-#define LQ_CHANNEL_LARGE_MAX 24576
+#define LQ_CONNECTION_LARGE_MAX 24576
 
 /* How many lists of items a client remembers (lq_pool_cache.h). A program has few kinds of device,
  * and may use one list with many keys. */
@@ -233,14 +233,14 @@
 
 /* An automatically renewed lock is watched once it has been held for this long. Shorter holds thus
  * cause no further traffic. */
-#define LQ_HINT_AFTER_MS 1000
+#define LQ_EARLY_NOTICE_AFTER_MS 1000
 
 /* The maximum number of locks that are watched. Each failover restarts all of these watches, and
  * each restart causes a renewal. A lock quota may allow an identity as few as 1,000 watches. */
-#define LQ_HINTS_MAX 512
+#define LQ_EARLY_NOTICES_MAX 512
 
 /* After a server has refused a watch for lack of room, fewer locks are watched for this long. */
-#define LQ_HINTS_LOWERED_MS 60000
+#define LQ_EARLY_NOTICES_LOWERED_MS 60000
 
 /* After a blocking call, the background thread leaves the sockets to the next caller for up to this
  * long, even if there are watches. A series of calls then needs no context switch. */

@@ -27,11 +27,11 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_ANY_OWNER = 116,    /* a response is matched by its key alone */
     /* the lease is timed from the response, not the request */
     LQ_PLANT_CLIENT_LEASE_FROM_ANSWER = 117,
-    LQ_PLANT_CLIENT_ONE_CHANNEL = 118, /* all waiting acquires share one connection */
-    LQ_PLANT_CLIENT_NO_GREETING = 119, /* an acquire is sent before the handshake completes */
-    LQ_PLANT_CLIENT_NO_REST = 120,     /* an acquire is sent to a server that is not ready */
-    LQ_PLANT_CLIENT_SAME_OWNER = 121,  /* a retry after a FAILED response reuses the owner ID */
-    LQ_PLANT_CLIENT_DOUBT_F = 122,     /* a FAILED response is treated as an unknown outcome */
+    LQ_PLANT_CLIENT_ONE_CONNECTION = 118, /* all waiting acquires share one connection */
+    LQ_PLANT_CLIENT_NO_GREETING = 119,    /* an acquire is sent before the handshake completes */
+    LQ_PLANT_CLIENT_NO_REST = 120,        /* an acquire is sent to a server that is not ready */
+    LQ_PLANT_CLIENT_SAME_OWNER = 121,     /* a retry after a FAILED response reuses the owner ID */
+    LQ_PLANT_CLIENT_DOUBT_F = 122,        /* a FAILED response is treated as an unknown outcome */
     /* an acquire requests a long lease at once, instead of starting with a short one */
     LQ_PLANT_CLIENT_LONG_AT_ONCE = 123,
     /* the caller gets the lock while it still has its initial short lease */
@@ -39,12 +39,13 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_S_TO_ALL = 125, /* a server is sent requests that it is too old to support */
     /* renewals at feature level 3 do not use the EXTEND_ONLY request */
     LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126,
-    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,   /* a renewal that may shorten the lease is resent */
-    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,   /* a renewal never shortens the lease */
-    LQ_PLANT_CLIENT_OLD_EVENT = 129,       /* an observer reports an event with an old revision */
-    LQ_PLANT_CLIENT_ONE_HINT = 130,        /* a hint is ignored while a renewal is in flight */
-    LQ_PLANT_CLIENT_NO_CLAIM = 131,        /* an acquire at feature level 4 has no claim */
-    LQ_PLANT_CLIENT_FRESH_CLAIM = 132,     /* each attempt has another claim */
+    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127, /* a renewal that may shorten the lease is resent */
+    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128, /* a renewal never shortens the lease */
+    LQ_PLANT_CLIENT_OLD_EVENT = 129,     /* an observer reports an event with an old revision */
+    LQ_PLANT_CLIENT_ONE_EARLY_NOTICE =
+        130,                           /* an early notice is ignored while a renewal is in flight */
+    LQ_PLANT_CLIENT_NO_CLAIM = 131,    /* an acquire at feature level 4 has no claim */
+    LQ_PLANT_CLIENT_FRESH_CLAIM = 132, /* each attempt has another claim */
     LQ_PLANT_CLIENT_SAME_ATTEMPT = 133,    /* each attempt has the number 1 */
     LQ_PLANT_CLIENT_NO_SUPERSEDE = 134,    /* a wait ends when its connection breaks */
     LQ_PLANT_CLIENT_TRY_TWICE = 135,       /* an acquire without a wait has a second attempt */

@@ -1,16 +1,16 @@
 #include "lq_client_watch.h"
 
-#include "lq_channel_pool.h"
-#include "lq_channel_watches.h"
 #include "lq_check.h"
 #include "lq_client_planted_faults.h"
+#include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_key_state.h"
 #include "lq_mem.h"
+#include "lq_router.h"
 
 #include <string.h>
 
-static bool is_hint(const struct lq_client_watch *watch)
+static bool is_early_notice(const struct lq_client_watch *watch)
 {
     return watch->state == NULL;
 }
@@ -20,7 +20,7 @@ static bool is_hint(const struct lq_client_watch *watch)
 /* Returns whether the unread state may come from the second of two live cluster instances. */
 static bool is_withheld(const struct lq_core *core, const struct lq_client_watch *watch)
 {
-    return core->has_conflict && watch->is_unread && !is_hint(watch) &&
+    return core->has_conflict && watch->is_unread && !is_early_notice(watch) &&
            watch->state->instance != watch->read_instance;
 }
 
@@ -47,7 +47,7 @@ enum lq_news lq_client_watch_read(struct lq_core *core, struct lq_client_watch *
 {
     if (watch->is_unread && !is_withheld(core, watch)) {
         watch->is_unread = false;
-        if (!is_hint(watch)) {
+        if (!is_early_notice(watch)) {
             *ret_state = *watch->state;
             watch->read_instance = watch->state->instance;
         }
@@ -62,42 +62,43 @@ enum lq_news lq_client_watch_read(struct lq_core *core, struct lq_client_watch *
     return LQ_NEWS_NONE;
 }
 
-/* ---- The slots of hints. */
+/* ---- The slots of early notices. */
 
 static bool has_free_slot(const struct lq_core *core)
 {
-    const struct lq_hint_slots *slots = &core->hint_slots;
+    const struct lq_early_notice_slots *slots = &core->early_notice_slots;
 
     return slots->n_holders <
-           (core->now_ms < slots->lowered_until_ms ? slots->lowered_max : LQ_HINTS_MAX);
+           (core->now_ms < slots->lowered_until_ms ? slots->lowered_max : LQ_EARLY_NOTICES_MAX);
 }
 
 static void lower_slots(struct lq_core *core, size_t max)
 {
-    core->hint_slots.lowered_max = max;
-    core->hint_slots.lowered_until_ms = core->now_ms + LQ_HINTS_LOWERED_MS;
+    core->early_notice_slots.lowered_max = max;
+    core->early_notice_slots.lowered_until_ms = core->now_ms + LQ_EARLY_NOTICES_LOWERED_MS;
 }
 
-static void wait_for_slot(struct lq_core *core, struct lq_client_watch *hint)
+static void wait_for_slot(struct lq_core *core, struct lq_client_watch *watch)
 {
-    hint->phase = LQ_CLIENT_WATCH_WAITING;
-    lq_list_append(&core->hint_slots.waiting, &hint->slot);
+    watch->phase = LQ_CLIENT_WATCH_WAITING;
+    lq_list_append(&core->early_notice_slots.waiting, &watch->slot);
 }
 
-static void take_slot(struct lq_core *core, struct lq_client_watch *hint)
+static void take_slot(struct lq_core *core, struct lq_client_watch *watch)
 {
-    lq_list_append(&core->hint_slots.holders, &hint->slot);
-    core->hint_slots.n_holders++;
+    lq_list_append(&core->early_notice_slots.holders, &watch->slot);
+    core->early_notice_slots.n_holders++;
 }
 
 void lq_client_watch_pass_slots(struct lq_core *core)
 {
-    while (!lq_list_is_empty(&core->hint_slots.waiting) && has_free_slot(core)) {
-        struct lq_client_watch *hint =
-            LQ_CONTAINER(lq_list_take(&core->hint_slots.waiting), struct lq_client_watch, slot);
-        take_slot(core, hint);
-        hint->phase = LQ_CLIENT_WATCH_PAUSED;
-        lq_heap_insert(&core->paused_watches, &hint->timer, core->now_ms + LQ_HINT_AFTER_MS);
+    while (!lq_list_is_empty(&core->early_notice_slots.waiting) && has_free_slot(core)) {
+        struct lq_client_watch *watch = LQ_CONTAINER(
+            lq_list_take(&core->early_notice_slots.waiting), struct lq_client_watch, slot);
+        take_slot(core, watch);
+        watch->phase = LQ_CLIENT_WATCH_PAUSED;
+        lq_heap_insert(&core->paused_watches, &watch->timer,
+                       core->now_ms + LQ_EARLY_NOTICE_AFTER_MS);
     }
 }
 
@@ -106,18 +107,19 @@ void lq_client_watch_pass_slots(struct lq_core *core)
 static void withdraw_request(struct lq_core *core, struct lq_operation *request)
 {
     if (request->phase == LQ_PHASE_SENT) {
-        lq_channel_unwatch(request->channel, request->nonce, request->key, request->key_len);
+        lq_connection_unwatch(request->connection, request->nonce, request->key, request->key_len);
     }
-    lq_channel_pool_withdraw(core, request, core->now_ms);
+    lq_router_withdraw(core, request, core->now_ms);
     lq_operation_free(core, request);
 }
 
-/* Takes a watch off its channel and timer, and out of its slot. The caller sets the next phase. */
+/* Takes a watch off its connection and timer, and out of its slot. The caller sets the next
+ * phase. */
 static void stop(struct lq_core *core, struct lq_client_watch *watch)
 {
-    struct lq_channel *channel = watch->channel;
+    struct lq_connection *connection = watch->connection;
 
-    core->hint_slots.n_holders -=
+    core->early_notice_slots.n_holders -=
         !lq_list_is_empty(&watch->slot) && watch->phase != LQ_CLIENT_WATCH_WAITING;
     lq_list_remove(&watch->slot);
     lq_core_set_timer(&core->paused_watches, &watch->timer, LQ_NEVER);
@@ -125,10 +127,10 @@ static void stop(struct lq_core *core, struct lq_client_watch *watch)
         withdraw_request(core, watch->request);
         watch->request = NULL;
     }
-    if (channel != NULL) {
-        lq_channel_unwatch(channel, watch->id, watch->key, watch->key_len);
-        lq_channel_detach_watch(core, watch);
-        lq_channel_pool_settle(core, channel, core->now_ms);
+    if (connection != NULL) {
+        lq_connection_unwatch(connection, watch->id, watch->key, watch->key_len);
+        lq_connection_detach_watch(core, watch);
+        lq_router_settle(core, connection, core->now_ms);
     }
     lq_list_remove(&watch->link);
 }
@@ -214,14 +216,14 @@ lq_client_watch_observe(struct lq_core *core, const struct lq_request_params *ke
     return watch;
 }
 
-struct lq_client_watch *lq_client_watch_hint(struct lq_core *core,
-                                             const struct lq_request_params *lock,
-                                             uint64_t granted_ms)
+struct lq_client_watch *lq_client_watch_early_notice(struct lq_core *core,
+                                                     const struct lq_request_params *lock,
+                                                     uint64_t granted_ms)
 {
-    struct lq_client_watch *watch = create(core, lock, granted_ms + LQ_HINT_AFTER_MS);
+    struct lq_client_watch *watch = create(core, lock, granted_ms + LQ_EARLY_NOTICE_AFTER_MS);
 
     watch->mode = lock->limit <= 1 ? LQ_WATCH_CHANGES : LQ_WATCH_FORCED;
-    watch->live_ms = granted_ms + LQ_HINT_AFTER_MS;
+    watch->live_ms = granted_ms + LQ_EARLY_NOTICE_AFTER_MS;
     if (watch->phase == LQ_CLIENT_WATCH_PAUSED && !core->knows_level_3) {
         sleep_until_level_3(core, watch);
     }
@@ -250,12 +252,12 @@ void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, u
                                              .redial_until_ms = LQ_NEVER};
 
     LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_PAUSED);
-    if (is_hint(watch) && !core->knows_level_3) {
+    if (is_early_notice(watch) && !core->knows_level_3) {
         sleep_until_level_3(core, watch);
         return;
     }
     lq_heap_remove(&core->paused_watches, &watch->timer);
-    if (is_hint(watch) && lq_list_is_empty(&watch->slot)) {
+    if (is_early_notice(watch) && lq_list_is_empty(&watch->slot)) {
         if (!has_free_slot(core)) {
             wait_for_slot(core, watch);
             return;
@@ -263,7 +265,7 @@ void lq_client_watch_tick(struct lq_core *core, struct lq_client_watch *watch, u
         take_slot(core, watch);
     }
     watch->phase = LQ_CLIENT_WATCH_STARTING;
-    watch->yields_seen = core->hint_slots.n_yields;
+    watch->yields_seen = core->early_notice_slots.n_yields;
     watch->request = lq_operation_begin(core, &params, LQ_OPERATION_WATCH, now_ms);
     watch->request->watch = watch;
     watch->request->mode = watch->mode;
@@ -299,19 +301,19 @@ static bool record_state(struct lq_client_watch *watch, const struct lq_frame *e
 static void receive(struct lq_core *core, struct lq_client_watch *watch,
                     const struct lq_frame *event, bool is_first)
 {
-    if (is_hint(watch) || record_state(watch, event, is_first)) {
+    if (is_early_notice(watch) || record_state(watch, event, is_first)) {
         watch->is_unread = true;
         announce(core, watch);
     }
 }
 
 void lq_client_watch_started(struct lq_core *core, struct lq_client_watch *watch,
-                             struct lq_channel *channel, const struct lq_frame *event)
+                             struct lq_connection *connection, const struct lq_frame *event)
 {
     LQ_CHECK(watch->phase == LQ_CLIENT_WATCH_STARTING);
     lq_operation_free(core, watch->request);
     watch->request = NULL;
-    lq_channel_attach_watch(core, channel, watch, event->owner);
+    lq_connection_attach_watch(core, connection, watch, event->owner);
     receive(core, watch, event, true);
 }
 
@@ -327,29 +329,29 @@ void lq_client_watch_event(struct lq_core *core, struct lq_client_watch *watch,
 static bool is_final(const struct lq_client_watch *watch,
                      const struct lq_operation_outcome *outcome)
 {
-    if (!is_hint(watch)) {
+    if (!is_early_notice(watch)) {
         return outcome->result == LOQUET_INVALID || lq_tls_backoff_is_refusal(outcome->why);
     }
-    /* Without a code, no server has refused the hint. The client has found that the level is too
-     * low, and the level may be raised. */
+    /* Without a code, no server has refused the early notice. The client has found that the level
+     * is too low, and the level may be raised. */
     return outcome->code != 0 &&
            (outcome->result == LOQUET_INVALID || outcome->why == LQ_WHY_REFUSED);
 }
 
-/* Handles an observer that a server has no room for. Returns whether hints have made room since its
- * request began, or do so now. */
+/* Handles an observer that a server has no room for. Returns whether early notices have made room
+ * since its request began, or do so now. */
 static bool make_room(struct lq_core *core, const struct lq_client_watch *observer)
 {
-    struct lq_hint_slots *slots = &core->hint_slots;
+    struct lq_early_notice_slots *slots = &core->early_notice_slots;
 
     if (observer->yields_seen == slots->n_yields && slots->n_holders > 0) {
         slots->n_yields++;
         lower_slots(core, slots->n_holders / 2);
         while (slots->n_holders > slots->lowered_max) {
-            struct lq_client_watch *hint =
+            struct lq_client_watch *watch =
                 LQ_CONTAINER(slots->holders.prev, struct lq_client_watch, slot);
-            stop(core, hint);
-            wait_for_slot(core, hint);
+            stop(core, watch);
+            wait_for_slot(core, watch);
         }
     }
     return observer->yields_seen != slots->n_yields;
@@ -361,15 +363,17 @@ void lq_client_watch_failed(struct lq_core *core, struct lq_client_watch *watch,
     bool lacks_room = outcome->why == LQ_WHY_MAX_WATCHES;
 
     watch->request = NULL;
-    if (lacks_room && is_hint(watch)) {
-        lower_slots(core, core->hint_slots.n_holders - 1); /* or the next hint would fail too */
+    if (lacks_room && is_early_notice(watch)) {
+        lower_slots(core, core->early_notice_slots.n_holders -
+                              1); /* or the next early notice would fail too */
     }
-    if (!is_final(watch, outcome) || (lacks_room && !is_hint(watch) && make_room(core, watch))) {
-        lq_channel_pause_watch(core, watch);
+    if (!is_final(watch, outcome) ||
+        (lacks_room && !is_early_notice(watch) && make_room(core, watch))) {
+        lq_connection_pause_watch(core, watch);
         return;
     }
-    if (watch->channel != NULL) {
-        lq_channel_detach_watch(core, watch);
+    if (watch->connection != NULL) {
+        lq_connection_detach_watch(core, watch);
     }
     end(core, watch);
     watch->outcome = *outcome;

@@ -4,8 +4,8 @@
 #include "lq_campaign.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
-#include "lq_key_set.h"
 #include "lq_lease.h"
+#include "lq_lock_set.h"
 #include "lq_mem.h"
 
 #include <string.h>
@@ -26,27 +26,27 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random, struct lq_claim
                                &core->news,
                                &core->withheld,
                                &core->deferred_releases,
-                               &core->hint_slots.holders,
-                               &core->hint_slots.waiting};
+                               &core->early_notice_slots.holders,
+                               &core->early_notice_slots.waiting};
 
     lq_heap_init(&core->operations);
-    lq_heap_init(&core->channels);
+    lq_heap_init(&core->connections);
     lq_heap_init(&core->leases);
     lq_heap_init(&core->due_leases);
     lq_heap_init(&core->paused_watches);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         lq_list_init(lists[i]);
     }
-    for (size_t i = 0; i < LQ_CHANNEL_N_KINDS; i++) {
+    for (size_t i = 0; i < LQ_CONNECTION_N_KINDS; i++) {
         lq_list_init(&core->queues[i]);
     }
-    lq_dial_init(&core->dial, n_addresses, random);
+    lq_server_selection_init(&core->selection, n_addresses, random);
     lq_tls_backoff_reset(core);
     core->first_contact.due_ms = LQ_NEVER;
     core->claims = claims;
     core->nonce = random;
     /* start the owner IDs at random, so that they differ between clients */
-    core->owner = lq_dial_random(&core->dial);
+    core->owner = lq_server_selection_random(&core->selection);
     return core;
 }
 
@@ -67,11 +67,11 @@ void lq_core_free(struct lq_core *core)
         lq_operation_free(core, LQ_CONTAINER(core->all.next, struct lq_operation, all));
     }
     lq_heap_done(&core->operations);
-    lq_heap_done(&core->channels);
+    lq_heap_done(&core->connections);
     lq_heap_done(&core->leases);
     lq_heap_done(&core->due_leases);
     lq_heap_done(&core->paused_watches);
-    lq_channel_free(core->forgotten);
+    lq_connection_free(core->forgotten);
     lq_free(core);
 }
 
@@ -102,7 +102,7 @@ void lq_core_on_notice(struct lq_core *core, lq_core_notice_fn *on_notice, void 
  * a call. */
 static bool has_queued(const struct lq_core *core)
 {
-    const struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
+    const struct lq_list *queue = &core->queues[LQ_CONNECTION_COMMON];
 
     for (struct lq_list *at = queue->prev; at != queue; at = at->prev) {
         const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
@@ -117,7 +117,7 @@ struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_reques
                                     uint64_t now_ms)
 {
     if (!has_queued(core)) { /* no other request is queued, so dial without backoff */
-        lq_dial_restart(&core->dial);
+        lq_server_selection_restart(&core->selection);
     }
     return lq_operation_begin(core, params, LQ_OPERATION_CALLER, now_ms);
 }
@@ -140,8 +140,8 @@ bool lq_core_is_unsent(const struct lq_operation *request)
 
 static bool continues(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    if (request->key_set != NULL) {
-        return lq_key_set_continues(core, request, now_ms);
+    if (request->lock_set != NULL) {
+        return lq_lock_set_continues(core, request, now_ms);
     }
     return request->is_campaign && lq_campaign_continues(core, request, now_ms);
 }
@@ -151,7 +151,7 @@ bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_out
     struct lq_list *first;
 
     core->now_ms = now_ms;
-    lq_key_set_check_losses(core, now_ms);
+    lq_lock_set_check_losses(core, now_ms);
     while ((first = lq_list_take(&core->done)) != NULL) {
         struct lq_operation *request = LQ_CONTAINER(first, struct lq_operation, link);
         core->n_done--;
@@ -175,13 +175,14 @@ void lq_core_shutdown(struct lq_core *core, uint64_t now_ms)
     core->is_shut = true;
     lq_first_contact_end(core);
     if (core->n_cleanups > 0) {
-        lq_dial_restart(&core->dial); /* a backoff could take most of the remaining time */
+        lq_server_selection_restart(
+            &core->selection); /* a backoff could take most of the remaining time */
     }
     while (core->leases.count > 0) {
         lq_core_stop_auto_renewal(
             core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer));
     }
-    lq_key_set_check_losses(core, now_ms);
+    lq_lock_set_check_losses(core, now_ms);
     lq_client_watch_end_all(core);
     at = core->all.next;
     while (at != &core->all) { /* the body may free the current request, but no other */

@@ -11,14 +11,16 @@
  * feature level 3, and fail without being sent if the server has a lower level.
  *
  * At feature level 4, the ACQUIRE step is sent as CLAIM, and a waiting acquire repeats it after the
- * loss of its channel (lq_attempts.h). Attempts that stay unknown are abandoned (lq_abandon.h).
- * Pools and token checks need that level. A pool is granted with SLOT instead of ACQUIRE.
+ * loss of its connection (lq_client_claim.h). Attempts that stay unknown are abandoned
+ * (lq_abandon.h). Pools and token checks need that level. A pool is granted with SLOT instead of
+ * ACQUIRE.
  *
  * At feature level 5, a pool's ACQUIRE step is sent as POOL, and a WHO step as DETAILS. POOL
  * carries the pool's list only after a server has asked for it.
  *
- * Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) are acquires that start again until they
- * have a final outcome. Watches (lq_client_watch.h) have a stream of events instead of an outcome.
+ * Campaigns (lq_campaign.h) and sets of keys (lq_lock_set.h) are acquires that start again until
+ * they have a final outcome. Watches (lq_client_watch.h) have a stream of events instead of an
+ * outcome.
  *
  * A RENEW step may be sent more than once, and a delayed copy must not shorten a later lease. At
  * feature level 3 the step is therefore sent as EXTEND_ONLY. If the caller wants a shorter lease
@@ -34,7 +36,7 @@
  *              first byte written             response
  *     QUEUED --------------------> SENT ------------------> DONE, or for a grant:
  *      |  ^                       |  |                     GRANTED
- *      |  '--- channel lost ------'  |                        |  lq_core_take
+ *      |  '--- connection lost ------'  |                        |  lq_core_take
  *      |    (if idempotent or a      |                        +-- in time: DONE, ACQUIRED
  *      |    waiting CLAIM), FAILED   |                        '-- late: DONE, INDETERMINATE,
  *      |                             |                            and a cleanup release
@@ -43,7 +45,7 @@
  *      |                         CANCELING (CANCEL was sent)
  *      |                             +-- TIMEOUT or BUSY: DONE, definitely not acquired
  *      |                             +-- grant: DONE, INDETERMINATE, and a cleanup release
- *      |                             '-- no response in time: DONE, INDETERMINATE, channel closed
+ *      |                             '-- no response in time: DONE, INDETERMINATE, connection closed
  *      | deadline
  *      '--> DONE, TIMEOUT or CLOSED: definitely not sent
  *
@@ -51,14 +53,14 @@
  * delivered to the caller, or to continue a caller's release (lq_background_release.h). Its outcome
  * is discarded.
  *
- * Each connection is a channel (lq_channel.h). The common channel pipelines releases, renewals,
- * pings and acquires without a wait. Waiting acquires use separate channels, at most
- * LQ_CHANNEL_WAITS per channel, because an unanswered acquire is aborted by closing its channel
- * (the "cancel at the deadline" rule). lq_channel_assign.c lists the exceptions. New channels go to
- * the address that last worked (lq_dial.h), and race others if it is slow (lq_dial_race.h).
- * A new channel carries no request until its server has answered a probe, which shows that the
- * server is not frozen and which features it supports. A channel is suspended while its server
- * reports that it is not ready, and other addresses are tried in the meantime.
+ * The common connection (lq_connection.h) pipelines releases, renewals, pings and acquires without
+ * a wait. Waiting acquires use separate connections, at most LQ_WAITS_PER_CONNECTION per
+ * connection, because an unanswered acquire is aborted by closing its connection (the "cancel at
+ * the deadline" rule). lq_router_assign.c lists the exceptions. New connections go to the address
+ * that last worked (lq_server_selection.h), and race others if it is slow (lq_dial_race.h). A new
+ * connection carries no request until its server has answered a probe, which shows that the server
+ * is not frozen and which features it supports. A connection is suspended while its server reports
+ * that it is not ready, and other addresses are tried in the meantime.
  *
  * The driver (lq_poll_driver.c, uv/lq_uv.c) must read before it writes, and before it calls
  * lq_core_tick. At the end of each event loop iteration it must call the following functions in
@@ -78,10 +80,10 @@
 #include <stdint.h>
 
 struct lq_core;
-struct lq_operation; /* a request in progress */
-struct lq_channel;   /* a connection */
-struct lq_lease;     /* the renewal state of one lock (lq_lease.h), in the caller's memory */
-struct lq_key_set;   /* several keys that one request acquires (lq_key_set.h) */
+struct lq_operation;  /* a request in progress */
+struct lq_connection; /* a connection */
+struct lq_lease;      /* the renewal state of one lock (lq_lease.h), in the caller's memory */
+struct lq_lock_set;   /* several keys that one request acquires (lq_lock_set.h) */
 
 enum lq_goal {
     LQ_GOAL_ACQUIRE,
@@ -206,8 +208,8 @@ struct lq_request_params {
     /* ACQUIRE: at feature level 4, each attempt has all of `wait_ms`, and the next one follows after
      * half of it, so that the wait never ends and keeps its position in the queue. */
     bool is_unlimited;
-    bool is_campaign;           /* ACQUIRE: set by lq_campaign_prepare */
-    struct lq_key_set *key_set; /* ACQUIRE: set by lq_key_set_prepare */
+    bool is_campaign;             /* ACQUIRE: set by lq_campaign_prepare */
+    struct lq_lock_set *lock_set; /* ACQUIRE: set by lq_lock_set_prepare */
     struct lq_key_state
         *state; /* WATCH: receives the response, and must stay valid like `holder` */
     /* Output: where the core stores information about the lock's holder. The memory must stay valid
@@ -296,7 +298,7 @@ struct lq_claim_source {
  * at least one. `random` is a seed from the system's random number generator. */
 struct lq_core *lq_core_new(size_t n_addresses, uint64_t random, struct lq_claim_source claims);
 
-/* Frees a core and all requests in progress. Its channels must be closed (by lq_core_next_closed
+/* Frees a core and all requests in progress. Its connections must be closed (by lq_core_next_closed
  * after lq_core_shutdown, or by lq_core_drop_all), and automatic renewal must be stopped for all
  * leases. `core` may be NULL. */
 void lq_core_free(struct lq_core *core);
@@ -306,8 +308,9 @@ void lq_core_free(struct lq_core *core);
  * keep the old name. */
 void lq_core_set_name(struct lq_core *core, const char *name);
 
-/* Replaces the address list after host names were resolved again. Open channels stay open. `moved`
- * gives the new index of each old address, or SIZE_MAX if it is gone. NULL means that all are. */
+/* Replaces the address list after host names were resolved again. Open connections stay open.
+ * `moved` gives the new index of each old address, or SIZE_MAX if it is gone. NULL means that all
+ * are. */
 void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_t *moved);
 
 /* Returns whether the server at `address` has accepted a connection whose handshake is still in
@@ -354,7 +357,7 @@ struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_reques
                                     uint64_t now_ms);
 
 /* Cancels an acquire, as if its deadline had just passed. Its outcome is still delivered, and other
- * requests on its channel are not affected. Does nothing for other kinds of request. */
+ * requests on its connection are not affected. Does nothing for other kinds of request. */
 void lq_core_cancel(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Like lq_core_cancel, but waits until `until_ms` for the server to respond to the CANCEL. */
@@ -408,74 +411,75 @@ bool lq_core_is_waiting(const struct lq_core *core);
 /* Returns whether events of watches may arrive, for which the driver must also poll. */
 bool lq_core_is_watching(const struct lq_core *core);
 
-/* ---- Channels. */
+/* ---- Connections. */
 
-/* Returns the next channel that the driver must connect, or NULL. Stores the index of the server
+/* Returns the next connection that the driver must connect, or NULL. Stores the index of the server
  * address to connect to in `*ret_address`. */
-struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address);
+struct lq_connection *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address);
 
 /* Reports that the TCP connection is established and a TLS handshake is starting. The driver calls
  * lq_core_connected when the handshake completes. */
-void lq_core_tls_started(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+void lq_core_tls_started(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
 
 /* Reports that the connection is established, which starts the protocol handshake. Does nothing if
- * the core has already closed the channel. */
-void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+ * the core has already closed the connection. */
+void lq_core_connected(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
 
 /* Reports that a connection was lost or could not be established. `code` is an errno or 0.
- * lq_core_next_closed will return the channel. */
-void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
+ * lq_core_next_closed will return the connection. */
+void lq_core_lost(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms,
                   enum lq_why why, int code);
 
 /* Like lq_core_lost, for a dial that failed because no file descriptor was left. */
-void lq_core_out_of_descriptors(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
-                                int code);
+void lq_core_out_of_descriptors(struct lq_core *core, struct lq_connection *connection,
+                                uint64_t now_ms, int code);
 
-/* Returns an open channel that has bytes to write, or NULL. Skips channels whose socket send buffer
- * is known to be full. */
-struct lq_channel *lq_core_next_output(struct lq_core *core);
+/* Returns an open connection that has bytes to write, or NULL. Skips connections whose socket send
+ * buffer is known to be full. */
+struct lq_connection *lq_core_next_output(struct lq_core *core);
 
-/* Returns the bytes to write now, at most LQ_CHANNEL_OUT_MAX. `ret_len` is 0 if there are none. A
- * frame is encoded again on each call, until its first byte has been written. This keeps the
+/* Returns the bytes to write now, at most LQ_CONNECTION_OUT_MAX. `ret_len` is 0 if there are none.
+ * A frame is encoded again on each call, until its first byte has been written. This keeps the
  * remaining wait time in an acquire up to date, and ensures that no request is sent after its
  * deadline. */
-const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
-                              size_t *ret_len);
+const uint8_t *lq_core_output(struct lq_core *core, struct lq_connection *connection,
+                              uint64_t now_ms, size_t *ret_len);
 
 /* Reports that the kernel accepted `len` bytes from lq_core_output. `len` must be at least 1. */
-void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len);
+void lq_core_wrote(struct lq_core *core, struct lq_connection *connection, size_t len);
 
-/* Reports that the socket's send buffer is full. lq_core_next_output skips the channel until the
- * driver calls lq_core_writable. Its unsent waiting acquires may move to another channel. */
-void lq_core_full(struct lq_core *core, struct lq_channel *channel);
-void lq_core_writable(struct lq_core *core, struct lq_channel *channel);
+/* Reports that the socket's send buffer is full. lq_core_next_output skips the connection until the
+ * driver calls lq_core_writable. Its unsent waiting acquires may move to another connection. */
+void lq_core_full(struct lq_core *core, struct lq_connection *connection);
+void lq_core_writable(struct lq_core *core, struct lq_connection *connection);
 
-/* Returns whether the channel is waiting for lq_core_writable. */
-bool lq_core_is_full(const struct lq_channel *channel);
+/* Returns whether the connection is waiting for lq_core_writable. */
+bool lq_core_is_full(const struct lq_connection *connection);
 
-/* Returns the buffer for received bytes of an open channel, which has room for at least one byte.
- * After reading, call lq_core_received with the byte count. That call may close the channel, so
- * check lq_core_is_open afterwards. */
-uint8_t *lq_core_input_buffer(struct lq_core *core, struct lq_channel *channel, size_t *ret_cap);
-void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t len,
+/* Returns the buffer for received bytes of an open connection, which has room for at least one
+ * byte. After reading, call lq_core_received with the byte count. That call may close the
+ * connection, so check lq_core_is_open afterwards. */
+uint8_t *lq_core_input_buffer(struct lq_core *core, struct lq_connection *connection,
+                              size_t *ret_cap);
+void lq_core_received(struct lq_core *core, struct lq_connection *connection, size_t len,
                       uint64_t now_ms);
-bool lq_core_is_open(const struct lq_channel *channel);
+bool lq_core_is_open(const struct lq_connection *connection);
 
-/* Returns whether the channel is closed, in which case lq_core_next_closed will return it. */
-bool lq_core_is_closed(const struct lq_channel *channel);
+/* Returns whether the connection is closed, in which case lq_core_next_closed will return it. */
+bool lq_core_is_closed(const struct lq_connection *connection);
 
-/* Returns the next closed channel, or NULL. The core forgets the channel, and the driver must close
- * its socket. */
-struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io);
+/* Returns the next closed connection, or NULL. The core forgets the connection, and the driver must
+ * close its socket. */
+struct lq_connection *lq_core_next_closed(struct lq_core *core, void **ret_io);
 
-/* Closes all channels, for example after a fork. Requests sent on them are handled as if the
+/* Closes all connections, for example after a fork. Requests sent on them are handled as if the
  * connections had been lost, except that no attempt is superseded or abandoned, because the other
  * process may have accepted its grant. */
 void lq_core_drop_all(struct lq_core *core, uint64_t now_ms);
 
-/* Setter and getter for the driver's opaque per-channel pointer, which is initially NULL. */
-void lq_core_set_io(struct lq_channel *channel, void *io);
-void *lq_core_io(const struct lq_channel *channel);
+/* Setter and getter for the driver's opaque per-connection pointer, which is initially NULL. */
+void lq_core_set_io(struct lq_connection *connection, void *io);
+void *lq_core_io(const struct lq_connection *connection);
 
 /* ---- Timers. */
 

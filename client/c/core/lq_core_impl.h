@@ -4,66 +4,66 @@
  * which tests/static/check_layers.py enforces from this list.
  *
  *   Entry points
- *     lq_stall.c               allowance for time in which the client was not running
- *     lq_core_timers.c         the timers of all other files
- *     lq_core.c                the life cycle of the core, requests and outcomes
- *     lq_core_io.c             addresses, and what to dial, write and close
- *     lq_channel_receive.c     the protocol handshake, and dispatch of received frames
- *     lq_split_brain_guard.c   detection of connections to different cluster instances
+ *     lq_stall.c                allowance for time in which the client was not running
+ *     lq_core_timers.c          the timers of all other files
+ *     lq_core.c                 the life cycle of the core, requests and outcomes
+ *     lq_core_io.c              addresses, and what to dial, write and close
+ *     lq_connection_receive.c   the protocol handshake, and dispatch of received frames
+ *     lq_instance_conflict.c    detection of connections to different cluster instances
  *   Policy
- *     lq_campaign.c            acquires that are repeated until they succeed
- *     lq_key_set.c             acquires of several keys
- *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
- *     lq_channel_failure.c     lost, silent, unready and outdated servers
- *     lq_dial_race.c           setting slow connection attempts aside to try other servers
- *     lq_retry.c               whether an unanswered or failed request is retried
- *     lq_operation_response.c  what each response means, and completion of requests
- *     lq_abandon.c             abandoning the attempts of an acquire that stay unknown
- *     lq_background_release.c  releases that no caller waits for
- *     lq_lease.c               automatic renewal
- *     lq_client_watch.c        observers, and early notice of a loss
+ *     lq_campaign.c             acquires that are repeated until they succeed
+ *     lq_lock_set.c             acquires of several keys
+ *     lq_operation_deadline.c   deadlines, cancellation and failover of slow requests
+ *     lq_router_failure.c       lost, silent, unready and outdated servers
+ *     lq_dial_race.c            setting slow connection attempts aside to try other servers
+ *     lq_retry.c                whether an unanswered or failed request is retried
+ *     lq_operation_response.c   what each response means, and completion of requests
+ *     lq_abandon.c              abandoning the attempts of an acquire that stay unknown
+ *     lq_background_release.c   releases that no caller waits for
+ *     lq_lease.c                automatic renewal
+ *     lq_client_watch.c         observers, and early notice of a loss
  *   Mechanism
- *     lq_operation_submit.c    creation of requests, and queueing of their steps
- *     lq_channel_assign.c      assignment of requests to channels
- *     lq_channel_pool.c        the lists and timers of channels, and dialing
- *     lq_first_contact.c       why no server has been ready yet
- *     lq_stagger.c             how long to wait for one server before trying the next
- *     lq_tls_backoff.c         backoff after TLS rejections, and reconnect jitter
- *     lq_channel_watches.c     the live watches of one connection
- *     lq_channel_liveness.c    the probes and pings of one connection, and their deadlines
- *     lq_channel.c             the buffers and sent requests of one connection
- *     lq_operation.c           the timer and phases of one request, and the `done` list
- *     lq_operation_encode.c    encoding of steps as frames
- *     lq_attempts.c            the claim of one acquire, and which of its attempts are unknown
- *     lq_key_state.c           decoding of slots, holders and states
- *     lq_dial.c                address rotation and backoff
- *     lq_renewal_plan.c        renewal and termination times of a lease */
+ *     lq_operation_submit.c     creation of requests, and queueing of their steps
+ *     lq_router_assign.c        assignment of requests to connections
+ *     lq_router.c               the lists and timers of connections, and dialing
+ *     lq_first_contact.c        why no server has been ready yet
+ *     lq_stagger.c              how long to wait for one server before trying the next
+ *     lq_tls_backoff.c          backoff after TLS rejections, and reconnect jitter
+ *     lq_connection_watches.c   the live watches of one connection
+ *     lq_connection_liveness.c  the probes and pings of one connection, and their deadlines
+ *     lq_connection.c           the buffers and sent requests of one connection
+ *     lq_operation.c            the timer and phases of one request, and the `done` list
+ *     lq_operation_encode.c     encoding of steps as frames
+ *     lq_client_claim.c         the claim of one acquire, and which of its attempts are unknown
+ *     lq_key_state.c            decoding of slots, holders and states
+ *     lq_server_selection.c     address rotation and backoff
+ *     lq_renewal_plan.c         renewal and termination times of a lease */
 #ifndef LQ_CORE_IMPL_H
 #define LQ_CORE_IMPL_H
 
-#include "lq_channel.h"
 #include "lq_client_watch.h"
+#include "lq_connection.h"
 #include "lq_core.h"
-#include "lq_dial.h"
 #include "lq_first_contact.h"
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_operation.h"
+#include "lq_server_selection.h"
 #include "lq_tls_backoff.h"
 
 struct lq_core {
-    struct lq_heap operations; /* requests, ordered by their next timer */
-    struct lq_heap channels;   /* channels, ordered by their next timer */
-    struct lq_heap leases;     /* auto-renewed leases, ordered by their next timer */
-    struct lq_heap due_leases; /* those whose renewal waits for room, ordered by their loss */
-    size_t n_renewals;         /* number of automatic renewals in progress */
+    struct lq_heap operations;  /* requests, ordered by their next timer */
+    struct lq_heap connections; /* connections, ordered by their next timer */
+    struct lq_heap leases;      /* auto-renewed leases, ordered by their next timer */
+    struct lq_heap due_leases;  /* those whose renewal waits for room, ordered by their loss */
+    size_t n_renewals;          /* number of automatic renewals in progress */
 
     struct lq_list all; /* all requests, except abandoned ones that only await a late response */
-    struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
+    struct lq_list queues[LQ_CONNECTION_N_KINDS]; /* requests not yet assigned to a connection */
     struct lq_list done;              /* finished requests whose outcome has not been taken */
     struct lq_list lost;              /* lost leases that lq_core_take_lost has yet to return */
-    struct lq_list lost_members;      /* lost leases of key sets that are still being acquired */
+    struct lq_list lost_members;      /* lost leases of lock sets that are still being acquired */
     size_t n_requests;                /* length of `all` */
     size_t n_done;                    /* length of `done` */
     size_t n_abandons;                /* number of requests in `all` whose step is ABANDON */
@@ -71,31 +71,31 @@ struct lq_core {
     struct lq_list deferred_releases; /* background releases that wait for room */
     size_t n_started_releases;        /* number of the other background releases */
     uint64_t linger_ms;    /* the latest cleanup keeps the process alive until this time */
-    size_t n_queued_waits; /* length of queues[LQ_CHANNEL_WAITING] */
-    bool is_unsorted[LQ_CHANNEL_N_KINDS]; /* the queue may not be in submission order */
+    size_t n_queued_waits; /* length of queues[LQ_CONNECTION_WAITING] */
+    bool is_unsorted[LQ_CONNECTION_N_KINDS]; /* the queue may not be in submission order */
 
     struct lq_list watches;        /* all watches */
     struct lq_heap paused_watches; /* ordered by when they start */
-    struct lq_list dormant;        /* hints that wait for feature level 3 */
+    struct lq_list dormant;        /* early notices that wait for feature level 3 */
     struct lq_list news;           /* watches that lq_core_take_news has yet to return */
     struct lq_list withheld;       /* watches whose news wait until `has_conflict` ends */
     size_t n_watches;              /* number of watches that have not ended */
     size_t n_live_watches;
-    struct lq_hint_slots hint_slots;
+    struct lq_early_notice_slots early_notice_slots;
     bool knows_level_3; /* the server that last reported being ready has feature level 3 */
 
-    struct lq_list open;      /* channels that are open or dialing */
-    struct lq_list ready;     /* open channels with bytes to write */
-    struct lq_list with_room; /* open channels with room for a waiting acquire */
-    struct lq_list closed;    /* channels waiting for lq_core_next_closed */
+    struct lq_list open;      /* connections that are open or dialing */
+    struct lq_list ready;     /* open connections with bytes to write */
+    struct lq_list with_room; /* open connections with room for a waiting acquire */
+    struct lq_list closed;    /* connections waiting for lq_core_next_closed */
     /* the connection that carries every request other than a waiting acquire; NULL if none */
-    struct lq_channel *common;
-    struct lq_channel *forgotten; /* the channel last returned by lq_core_next_closed */
-    size_t n_dialing[LQ_CHANNEL_N_KINDS];
-    size_t n_idle;    /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
-    size_t n_doubted; /* number of channels that are in doubt */
-    bool is_held_back[LQ_CHANNEL_N_KINDS]; /* the queue awaits the PING of a quiet channel */
-    uint64_t scarce_until_ms;              /* no further connection can be opened until this time */
+    struct lq_connection *common;
+    struct lq_connection *forgotten; /* the connection last returned by lq_core_next_closed */
+    size_t n_dialing[LQ_CONNECTION_N_KINDS];
+    size_t n_idle;    /* number of idle LQ_CONNECTION_WAITING connections that are not suspended */
+    size_t n_doubted; /* number of connections that are in doubt */
+    bool is_held_back[LQ_CONNECTION_N_KINDS]; /* the queue awaits the PING of a quiet connection */
+    uint64_t scarce_until_ms; /* no further connection can be opened until this time */
 
     uint64_t now_ms;                 /* the time of the driver's latest call */
     uint64_t woken_ms;               /* the time of the latest lq_core_wake */
@@ -106,17 +106,17 @@ struct lq_core {
     void *notice_context;
     struct lq_claim_source claims;
 
-    struct lq_dial dial;
+    struct lq_server_selection selection;
     struct lq_first_contact first_contact;
     struct lq_tls_backoff_address addresses[LQ_ADDRESSES_MAX];
-    uint64_t waits_from_ms; /* earliest time to dial a channel for waiting acquires */
+    uint64_t waits_from_ms; /* earliest time to dial a connection for waiting acquires */
     uint64_t nonce;         /* nonce of the most recent PING */
     uint64_t owner;         /* owner ID assigned to the most recent attempt or abandon */
     uint64_t n_begun;       /* number of requests created so far */
     bool wants_lookup;
     bool has_unsupported;       /* some queued request may have `is_unsupported` set */
     char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
-    /* Two channels report different cluster instance IDs, so acquires stay queued. */
+    /* Two connections report different cluster instance IDs, so acquires stay queued. */
     bool has_conflict;
     /* Servers have reported two different cluster instance IDs. The client has pinged all its
      * connections, and is waiting to see whether both clusters are still running. */

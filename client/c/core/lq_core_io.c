@@ -1,15 +1,15 @@
-/* The driver's calls for addresses and channels: what to dial, write and close. */
-#include "lq_channel_pool.h"
-#include "lq_channel_watches.h"
+/* The driver's calls for addresses and connections: what to dial, write and close. */
 #include "lq_client_planted_faults.h"
+#include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
-#include "lq_split_brain_guard.h"
+#include "lq_instance_conflict.h"
+#include "lq_router.h"
 #include "lq_stagger.h"
 
-static struct lq_channel *channel_at(struct lq_list *link)
+static struct lq_connection *connection_at(struct lq_list *link)
 {
-    return LQ_CONTAINER(link, struct lq_channel, link);
+    return LQ_CONTAINER(link, struct lq_connection, link);
 }
 
 /* ---- Addresses. */
@@ -25,17 +25,18 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_
     size_t new_address = lq_dial_race_pick_new(core, n_addresses, moved);
 
     lq_first_contact_move(core, moved);
-    lq_dial_set(&core->dial, n_addresses, moved_to(moved, core->dial.at));
+    lq_server_selection_set(&core->selection, n_addresses, moved_to(moved, core->selection.at));
     lq_tls_backoff_reset(core);
     while (at != &core->open) {
-        struct lq_channel *channel = channel_at(at);
+        struct lq_connection *connection = connection_at(at);
         at = at->next;
-        channel->address = moved_to(moved, channel->address);
-        if (lq_channel_is_dialing(channel) && channel->address == SIZE_MAX) {
-            lq_channel_pool_mark_closed(core, channel);
-        } else if (lq_channel_is_dialing(channel) && channel->stagger_ms == LQ_NEVER) {
-            lq_stagger_start(core, channel, channel->stagger_from_ms); /* it may have rivals now */
-            lq_channel_pool_refresh(core, channel);
+        connection->address = moved_to(moved, connection->address);
+        if (lq_connection_is_dialing(connection) && connection->address == SIZE_MAX) {
+            lq_router_mark_closed(core, connection);
+        } else if (lq_connection_is_dialing(connection) && connection->stagger_ms == LQ_NEVER) {
+            lq_stagger_start(core, connection,
+                             connection->stagger_from_ms); /* it may have rivals now */
+            lq_router_refresh(core, connection);
         }
     }
     if (new_address != SIZE_MAX) {
@@ -46,16 +47,17 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses, const size_
         request->outcome.address = moved_to(moved, request->outcome.address);
         request->outcome.interruption.address =
             moved_to(moved, request->outcome.interruption.address);
-        request->failures_seen = core->dial.failures; /* none of the new addresses has been tried */
+        request->failures_seen =
+            core->selection.failures; /* none of the new addresses has been tried */
     }
 }
 
 bool lq_core_is_handshaking(const struct lq_core *core, size_t address)
 {
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        const struct lq_channel *channel = channel_at(at);
-        if (channel->address == address && lq_channel_is_dialing(channel) &&
-            lq_channel_is_reached(channel)) {
+        const struct lq_connection *connection = connection_at(at);
+        if (connection->address == address && lq_connection_is_dialing(connection) &&
+            lq_connection_is_reached(connection)) {
             return true;
         }
     }
@@ -92,8 +94,8 @@ bool lq_core_is_idle(const struct lq_core *core)
 
 bool lq_core_is_waiting(const struct lq_core *core)
 {
-    return core->n_requests > core->n_done || core->n_dialing[LQ_CHANNEL_COMMON] > 0 ||
-           core->n_dialing[LQ_CHANNEL_WAITING] > 0;
+    return core->n_requests > core->n_done || core->n_dialing[LQ_CONNECTION_COMMON] > 0 ||
+           core->n_dialing[LQ_CONNECTION_WAITING] > 0;
 }
 
 bool lq_core_is_watching(const struct lq_core *core)
@@ -101,59 +103,59 @@ bool lq_core_is_watching(const struct lq_core *core)
     return core->n_live_watches > 0;
 }
 
-/* ---- Channels. */
+/* ---- Connections. */
 
-struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address)
+struct lq_connection *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     core->now_ms = now_ms;
-    lq_split_brain_guard_check(core, now_ms);
-    lq_channel_pool_refuse_unsupported(core, now_ms);
+    lq_instance_conflict_check(core, now_ms);
+    lq_router_refuse_unsupported(core, now_ms);
     do {
-        if (now_ms < lq_channel_pool_dial_ms(core)) {
+        if (now_ms < lq_router_dial_ms(core)) {
             return NULL;
         }
     } while (lq_dial_race_skip_dial(core, now_ms));
-    channel = lq_channel_pool_dial(core, now_ms);
-    lq_first_contact_dialed(core, channel->address, now_ms);
-    *ret_address = channel->address;
-    return channel;
+    connection = lq_router_dial(core, now_ms);
+    lq_first_contact_dialed(core, connection->address, now_ms);
+    *ret_address = connection->address;
+    return connection;
 }
 
-void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
+void lq_core_lost(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms,
                   enum lq_why why, int code)
 {
     core->now_ms = now_ms;
-    lq_channel_pool_lose(core, channel, (struct lq_fault){.why = why, .code = code}, now_ms);
+    lq_router_lose(core, connection, (struct lq_fault){.why = why, .code = code}, now_ms);
 }
 
-void lq_core_out_of_descriptors(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
-                                int code)
+void lq_core_out_of_descriptors(struct lq_core *core, struct lq_connection *connection,
+                                uint64_t now_ms, int code)
 {
     const struct lq_fault fault = {.why = LQ_WHY_DIAL, .code = code, .lacks_descriptor = true};
 
     core->now_ms = now_ms;
-    lq_channel_pool_lose(core, channel, fault, now_ms);
+    lq_router_lose(core, connection, fault, now_ms);
 }
 
-struct lq_channel *lq_core_next_output(struct lq_core *core)
+struct lq_connection *lq_core_next_output(struct lq_core *core)
 {
     if (lq_list_is_empty(&core->ready)) {
         return NULL;
     }
-    return LQ_CONTAINER(core->ready.next, struct lq_channel, ready);
+    return LQ_CONTAINER(core->ready.next, struct lq_connection, ready);
 }
 
-/* Encodes as many of the channel's queued requests as fit. A request whose deadline has passed
+/* Encodes as many of the connection's queued requests as fit. A request whose deadline has passed
  * fails instead of being sent. */
-static void encode_queued(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void encode_queued(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    struct lq_list *at = channel->queued.next;
+    struct lq_list *at = connection->queued.next;
 
-    lq_channel_begin_output(channel);
-    lq_channel_put_unwatches(channel);
-    while (at != &channel->queued) {
+    lq_connection_begin_output(connection);
+    lq_connection_put_unwatches(connection);
+    while (at != &connection->queued) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
 
         at = at->next;
@@ -167,65 +169,65 @@ static void encode_queued(struct lq_core *core, struct lq_channel *channel, uint
             continue;
         }
         lq_operation_prepare(core, request, now_ms);
-        if (!lq_channel_append(channel, request, now_ms)) {
+        if (!lq_connection_append(connection, request, now_ms)) {
             break;
         }
     }
 }
 
-const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
-                              size_t *ret_len)
+const uint8_t *lq_core_output(struct lq_core *core, struct lq_connection *connection,
+                              uint64_t now_ms, size_t *ret_len)
 {
     *ret_len = 0;
-    if (!lq_channel_is_connected(channel)) {
+    if (!lq_connection_is_connected(connection)) {
         return NULL;
     }
-    lq_channel_check(channel);
-    channel->encoded_ms = now_ms;
-    encode_queued(core, channel, now_ms);
-    *ret_len = lq_earlier(channel->out_len, LQ_CHANNEL_OUT_MAX);
-    lq_channel_pool_refresh(core, channel);
-    return channel->out;
+    lq_connection_check(connection);
+    connection->encoded_ms = now_ms;
+    encode_queued(core, connection, now_ms);
+    *ret_len = lq_earlier(connection->out_len, LQ_CONNECTION_OUT_MAX);
+    lq_router_refresh(core, connection);
+    return connection->out;
 }
 
-void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len)
+void lq_core_wrote(struct lq_core *core, struct lq_connection *connection, size_t len)
 {
-    lq_channel_wrote(core, channel, len);
-    lq_channel_pool_refresh(core, channel);
+    lq_connection_wrote(core, connection, len);
+    lq_router_refresh(core, connection);
 }
 
-bool lq_core_is_full(const struct lq_channel *channel)
+bool lq_core_is_full(const struct lq_connection *connection)
 {
-    return lq_channel_is_connected(channel) && channel->is_full;
+    return lq_connection_is_connected(connection) && connection->is_full;
 }
 
-bool lq_core_is_open(const struct lq_channel *channel)
+bool lq_core_is_open(const struct lq_connection *connection)
 {
-    return lq_channel_is_connected(channel);
+    return lq_connection_is_connected(connection);
 }
 
-bool lq_core_is_closed(const struct lq_channel *channel)
+bool lq_core_is_closed(const struct lq_connection *connection)
 {
-    return channel->phase == LQ_CHANNEL_CLOSED;
+    return connection->phase == LQ_CONNECTION_CLOSED;
 }
 
-/* Closes all channels once a closing client has no work left. */
+/* Closes all connections once a closing client has no work left. */
 static void close_idle(struct lq_core *core)
 {
     while (core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open)) {
-        lq_channel_pool_drop(core, channel_at(core->open.next), 0);
+        lq_router_drop(core, connection_at(core->open.next), 0);
     }
 }
 
-struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
+struct lq_connection *lq_core_next_closed(struct lq_core *core, void **ret_io)
 {
     close_idle(core);
-    lq_channel_free(core->forgotten); /* free the channel that the previous call returned */
+    lq_connection_free(core->forgotten); /* free the connection that the previous call returned */
     core->forgotten = NULL;
     if (lq_list_is_empty(&core->closed)) {
         return NULL;
     }
-    core->forgotten = channel_at(lq_list_take(&core->closed));
+    core->forgotten = connection_at(lq_list_take(&core->closed));
     *ret_io = core->forgotten->io;
     return core->forgotten;
 }
@@ -236,20 +238,20 @@ void lq_core_drop_all(struct lq_core *core, uint64_t now_ms)
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         if (request->goal == LQ_GOAL_ACQUIRE) {
-            lq_attempts_disown(&request->attempts);
+            lq_client_claim_disown(&request->claim);
         }
     }
     while (!lq_list_is_empty(&core->open)) {
-        lq_channel_pool_drop(core, channel_at(core->open.next), now_ms);
+        lq_router_drop(core, connection_at(core->open.next), now_ms);
     }
 }
 
-void lq_core_set_io(struct lq_channel *channel, void *io)
+void lq_core_set_io(struct lq_connection *connection, void *io)
 {
-    channel->io = io;
+    connection->io = io;
 }
 
-void *lq_core_io(const struct lq_channel *channel)
+void *lq_core_io(const struct lq_connection *connection)
 {
-    return channel->io;
+    return connection->io;
 }

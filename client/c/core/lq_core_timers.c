@@ -1,8 +1,8 @@
 /* Runs the timers of all parts of the core, and tells the driver when to call again. */
 #include "lq_background_release.h"
-#include "lq_channel_pool.h"
 #include "lq_core_impl.h"
 #include "lq_lease.h"
+#include "lq_router.h"
 
 static void tick_requests(struct lq_core *core, uint64_t now_ms)
 {
@@ -17,9 +17,10 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 {
     core->now_ms = now_ms;
     tick_requests(core, now_ms);
-    while (lq_heap_first_ms(&core->channels) <= now_ms) {
-        lq_channel_pool_tick(
-            core, LQ_CONTAINER(lq_heap_first(&core->channels), struct lq_channel, timer), now_ms);
+    while (lq_heap_first_ms(&core->connections) <= now_ms) {
+        lq_router_tick(core,
+                       LQ_CONTAINER(lq_heap_first(&core->connections), struct lq_connection, timer),
+                       now_ms);
     }
     tick_requests(core, now_ms); /* a failed early check makes releases due */
     lq_lease_tick(core, now_ms);
@@ -36,9 +37,9 @@ void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 uint64_t lq_core_timer_ms(const struct lq_core *core)
 {
     const uint64_t timers[] = {
-        lq_heap_first_ms(&core->operations), lq_heap_first_ms(&core->paused_watches),
-        lq_heap_first_ms(&core->channels),   lq_lease_due_ms(core),
-        lq_background_release_due_ms(core),  core->first_contact.due_ms};
+        lq_heap_first_ms(&core->operations),  lq_heap_first_ms(&core->paused_watches),
+        lq_heap_first_ms(&core->connections), lq_lease_due_ms(core),
+        lq_background_release_due_ms(core),   core->first_contact.due_ms};
     uint64_t first_ms = LQ_NEVER;
 
     for (size_t i = 0; i < sizeof timers / sizeof *timers; i++) {
@@ -57,5 +58,5 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
         !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
         return 0;
     }
-    return lq_earlier(lq_core_timer_ms(core), lq_channel_pool_dial_ms(core));
+    return lq_earlier(lq_core_timer_ms(core), lq_router_dial_ms(core));
 }

@@ -2,79 +2,79 @@
  */
 #include "lq_dial_race.h"
 
-#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
+#include "lq_router.h"
 #include "lq_stagger.h"
 
-static void restart_stagger(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void restart_stagger(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    lq_stagger_start(core, channel, now_ms);
-    lq_channel_pool_refresh(core, channel);
+    lq_stagger_start(core, connection, now_ms);
+    lq_router_refresh(core, connection);
 }
 
-void lq_core_tls_started(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_core_tls_started(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    if (channel->phase == LQ_CHANNEL_DIALING && !channel->is_secure) {
-        lq_dial_choose_direction(&core->dial);
-        channel->is_secure = true;
-        channel->due_ms = now_ms + LQ_HANDSHAKE_MS;
-        restart_stagger(core, channel, now_ms);
+    if (connection->phase == LQ_CONNECTION_DIALING && !connection->is_secure) {
+        lq_server_selection_choose_direction(&core->selection);
+        connection->is_secure = true;
+        connection->due_ms = now_ms + LQ_HANDSHAKE_MS;
+        restart_stagger(core, connection, now_ms);
     }
 }
 
-static void park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void park(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    LQ_CHECK(lq_channel_is_dialing(channel) && !channel->is_parked);
-    core->n_dialing[channel->kind]--;
-    if (core->common == channel) {
+    LQ_CHECK(lq_connection_is_dialing(connection) && !connection->is_parked);
+    core->n_dialing[connection->kind]--;
+    if (core->common == connection) {
         core->common = NULL;
     }
-    channel->is_parked = true;
-    restart_stagger(core, channel, now_ms);
+    connection->is_parked = true;
+    restart_stagger(core, connection, now_ms);
 }
 
-static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void unpark(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    LQ_CHECK(channel->is_parked && channel->address == core->dial.at);
-    channel->is_parked = false;
-    lq_channel_pool_count_dial(core, channel);
-    restart_stagger(core, channel, now_ms);
+    LQ_CHECK(connection->is_parked && connection->address == core->selection.at);
+    connection->is_parked = false;
+    lq_router_count_dial(core, connection);
+    restart_stagger(core, connection, now_ms);
 }
 
 void lq_dial_race_switch(struct lq_core *core, size_t address, uint64_t now_ms)
 {
-    lq_dial_try(&core->dial, address);
+    lq_server_selection_try(&core->selection, address);
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (lq_channel_is_dialing(channel) && !channel->is_parked) {
-            park(core, channel, now_ms);
+        struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
+        if (lq_connection_is_dialing(connection) && !connection->is_parked) {
+            park(core, connection, now_ms);
         }
     }
 }
 
-static void give_way(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void give_way(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    park(core, channel, now_ms);
-    if (channel->attempt == core->dial.attempt) {
-        lq_dial_race_switch(core, lq_dial_next(&core->dial), now_ms);
+    park(core, connection, now_ms);
+    if (connection->attempt == core->selection.attempt) {
+        lq_dial_race_switch(core, lq_server_selection_next(&core->selection), now_ms);
     }
-    if (lq_channel_is_reached(channel)) {
-        lq_operation_note_silence(core, channel->address);
+    if (lq_connection_is_reached(connection)) {
+        lq_operation_note_silence(core, connection->address);
     }
 }
 
-void lq_dial_race_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_dial_race_tick(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
     if (now_ms >= core->lookup_from_ms) {
         core->wants_lookup = true;
         core->lookup_from_ms = now_ms + LQ_LOOKUP_GAP_MS;
     }
-    channel->lookup_ms = core->resolved_ms != 0 ? core->lookup_from_ms : LQ_NEVER;
-    if (now_ms >= channel->stagger_ms) {
-        give_way(core, channel, now_ms);
+    connection->lookup_ms = core->resolved_ms != 0 ? core->lookup_from_ms : LQ_NEVER;
+    if (now_ms >= connection->stagger_ms) {
+        give_way(core, connection, now_ms);
     } else {
-        lq_channel_pool_refresh(core, channel);
+        lq_router_refresh(core, connection);
     }
 }
 
@@ -82,9 +82,9 @@ void lq_dial_race_tick(struct lq_core *core, struct lq_channel *channel, uint64_
 static bool is_racing(const struct lq_core *core)
 {
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_parked || channel->readiness == LQ_READINESS_SUSPECT) {
-            return !core->dial.is_proven;
+        const struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
+        if (connection->is_parked || connection->readiness == LQ_READINESS_SUSPECT) {
+            return !core->selection.is_proven;
         }
     }
     return false;
@@ -95,35 +95,35 @@ size_t lq_dial_race_pick_new(struct lq_core *core, size_t n_addresses, const siz
     bool is_known[LQ_ADDRESSES_MAX] = {false};
     size_t picked = SIZE_MAX, n_new = 0;
 
-    if (moved == NULL || (moved[core->dial.at] != SIZE_MAX && !is_racing(core))) {
+    if (moved == NULL || (moved[core->selection.at] != SIZE_MAX && !is_racing(core))) {
         return SIZE_MAX;
     }
-    for (size_t i = 0; i < core->dial.n; i++) {
+    for (size_t i = 0; i < core->selection.n; i++) {
         if (moved[i] != SIZE_MAX) {
             is_known[moved[i]] = true;
         }
     }
     for (size_t i = 0; i < n_addresses; i++) {
-        if (!is_known[i] && lq_dial_random(&core->dial) % ++n_new == 0) {
+        if (!is_known[i] && lq_server_selection_random(&core->selection) % ++n_new == 0) {
             picked = i; /* each new address is equally likely, which spreads the clients */
         }
     }
     return picked;
 }
 
-void lq_dial_race_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_dial_race_progress(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    if (!channel->is_parked) {
-        restart_stagger(core, channel, now_ms);
+    if (!connection->is_parked) {
+        restart_stagger(core, connection, now_ms);
         return;
     }
-    if (!core->dial.is_proven) {
-        lq_dial_race_switch(core, channel->address, now_ms);
+    if (!core->selection.is_proven) {
+        lq_dial_race_switch(core, connection->address, now_ms);
     }
-    if (channel->address == core->dial.at) {
-        unpark(core, channel, now_ms);
+    if (connection->address == core->selection.at) {
+        unpark(core, connection, now_ms);
     } else {
-        lq_channel_pool_close_unused(core, channel);
+        lq_router_close_unused(core, connection);
     }
 }
 
@@ -132,30 +132,31 @@ void lq_dial_race_close_parked(struct lq_core *core)
     struct lq_list *at = core->open.next;
 
     while (at != &core->open) {
-        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
         at = at->next;
-        if (channel->is_parked && channel->address != core->dial.at) {
-            lq_channel_pool_close_unused(core, channel);
+        if (connection->is_parked && connection->address != core->selection.at) {
+            lq_router_close_unused(core, connection);
         }
     }
 }
 
 bool lq_dial_race_skip_dial(struct lq_core *core, uint64_t now_ms)
 {
-    const struct lq_tls_backoff_address *address = &core->addresses[core->dial.at];
+    const struct lq_tls_backoff_address *address = &core->addresses[core->selection.at];
 
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_parked && channel->address == core->dial.at) {
-            unpark(core, channel, now_ms);
+        struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
+        if (connection->is_parked && connection->address == core->selection.at) {
+            unpark(core, connection, now_ms);
             return true;
         }
     }
     if (now_ms >= address->backoff_until_ms) {
         return false;
     }
-    if (lq_dial_failed(&core->dial, now_ms)) {
-        core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->backoff_until_ms);
+    if (lq_server_selection_failed(&core->selection, now_ms)) {
+        core->selection.not_before_ms =
+            lq_earlier(core->selection.not_before_ms, address->backoff_until_ms);
         core->wants_lookup |= !lq_tls_backoff_all_refuse(core);
     }
     lq_operation_notify_queued(core, &address->refusal, now_ms);

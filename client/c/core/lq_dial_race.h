@@ -5,11 +5,12 @@
  * server loses its place in the queue.
  *
  * So if a server has not responded within the stagger (lq_stagger.h), the client "parks" the
- * channel (the connection to that server) and tries the next address. A parked channel no longer
- * counts as dialing. Its attempt continues in the background until it times out.
+ * connection and tries the next address. A parked connection no longer counts as dialing. Its
+ * attempt continues in the background until it times out.
  *
- * The client returns to a parked channel if its server is the first to respond, or if its address
- * is next to be tried again. The client closes a parked channel once another server is usable.
+ * The client returns to a parked connection if its server is the first to respond, or if its
+ * address is next to be tried again. The client closes a parked connection once another server is
+ * usable.
  *
  * A silent server may have moved. So a dial that is overdue also has the host names resolved again,
  * and a new address is dialed out of turn. */
@@ -17,12 +18,12 @@
 #ifndef LQ_DIAL_RACE_H
 #define LQ_DIAL_RACE_H
 
-#include "lq_channel.h"
+#include "lq_connection.h"
 
 /* Handles a dial that is overdue, but has not timed out. Asks for a DNS lookup, at most once per
- * LQ_LOOKUP_GAP_MS for all channels. If the channel's stagger has expired, parks the channel and
- * switches to the next address. */
-void lq_dial_race_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+ * LQ_LOOKUP_GAP_MS for all connections. If the connection's stagger has expired, parks the
+ * connection and switches to the next address. */
+void lq_dial_race_tick(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
 
 /* Returns the new address to switch to after a lookup, or SIZE_MAX if there is none or the current
  * address keeps its turn. Takes the arguments of lq_core_set_addresses, before they are applied. */
@@ -31,13 +32,13 @@ size_t lq_dial_race_pick_new(struct lq_core *core, size_t n_addresses, const siz
 /* Switches to another address, and parks all attempts in progress. */
 void lq_dial_race_switch(struct lq_core *core, size_t address, uint64_t now_ms);
 
-/* Called when the server has responded during the handshake on `channel`. Restarts the stagger.
+/* Called when the server has responded during the handshake on `connection`. Restarts the stagger.
  *
  * The client may have switched to another server in the meantime. If that other server is known to
- * work, `channel` is closed. Otherwise the client switches back to `channel`. */
-void lq_dial_race_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+ * work, `connection` is closed. Otherwise the client switches back to `connection`. */
+void lq_dial_race_progress(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
 
-/* Closes the parked channels to other addresses. Called once the current address is known to
+/* Closes the parked connections to other addresses. Called once the current address is known to
  * work. */
 void lq_dial_race_close_parked(struct lq_core *core);
 

@@ -33,7 +33,7 @@ void lq_first_contact_move(struct lq_core *core, const size_t *moved)
 {
     struct lq_fault faults[LQ_ADDRESSES_MAX] = {0};
 
-    for (size_t i = 0; moved != NULL && i < core->dial.n; i++) {
+    for (size_t i = 0; moved != NULL && i < core->selection.n; i++) {
         if (moved[i] != SIZE_MAX) {
             faults[moved[i]] = core->first_contact.faults[i];
         }

@@ -1,12 +1,12 @@
 #include "lq_lease.h"
 
-#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 #include "lq_operation.h"
+#include "lq_router.h"
 
 #include <string.h>
 
@@ -47,7 +47,7 @@ static uint32_t certain_ms(const struct lq_lease *lease)
     return lq_renewal_plan_shorter(lease->lease_ms, lease->stray_ms);
 }
 
-/* Stops automatic renewal and frees its resources, except the hint. */
+/* Stops automatic renewal and frees its resources, except the early notice. */
 static void stop(struct lq_core *core, struct lq_lease *lease)
 {
     LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
@@ -64,39 +64,39 @@ static void stop(struct lq_core *core, struct lq_lease *lease)
     lease->state = LQ_LEASE_FREE;
 }
 
-static void end_hint(struct lq_core *core, struct lq_lease *lease)
+static void end_early_notice(struct lq_core *core, struct lq_lease *lease)
 {
-    lq_client_watch_free(core, lease->hint);
-    lease->hint = NULL;
+    lq_client_watch_free(core, lease->early_notice);
+    lease->early_notice = NULL;
 }
 
 static void lose(struct lq_core *core, struct lq_lease *lease, enum loquet_loss loss)
 {
     stop(core, lease);
-    end_hint(core, lease);
+    end_early_notice(core, lease);
     lease->state = LQ_LEASE_LOST;
     lease->loss = loss;
-    lq_list_append(lease->key_set != NULL ? &core->lost_members : &core->lost, &lease->link);
+    lq_list_append(lease->lock_set != NULL ? &core->lost_members : &core->lost, &lease->link);
 }
 
 void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
                                 const struct lq_request_params *lock,
                                 const struct lq_lease_info *known)
 {
-    struct lq_client_watch *hint = lease->hint;
-    uint64_t hinted_ms = hint != NULL ? lease->hinted_ms : LQ_NEVER;
+    struct lq_client_watch *early_notice = lease->early_notice;
+    uint64_t hinted_ms = early_notice != NULL ? lease->hinted_ms : LQ_NEVER;
 
     LQ_CHECK(lease->state == LQ_LEASE_FREE && lock->lease_ms >= LQ_LEASE_MIN_MS);
     if (core->is_shut) {
         return;
     }
-    if (hint == NULL) {
-        hint = lq_client_watch_hint(core, lock, core->now_ms);
+    if (early_notice == NULL) {
+        early_notice = lq_client_watch_early_notice(core, lock, core->now_ms);
     }
-    hint->lease = lease;
+    early_notice->lease = lease;
     *lease = (struct lq_lease){.timer.place = LQ_HEAP_OUT,
                                .turn.place = LQ_HEAP_OUT,
-                               .hint = hint,
+                               .early_notice = early_notice,
                                .hinted_ms = hinted_ms,
                                .key = lq_malloc(lock->key_len),
                                .key_len = lock->key_len,
@@ -111,8 +111,8 @@ void lq_core_start_auto_renewal(struct lq_core *core, struct lq_lease *lease,
     lq_list_init(&lease->link);
     lq_renewal_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
     lq_heap_insert(&core->leases, &lease->timer, due_ms(lease));
-    lq_channel_pool_promote_any(core); /* keep a connection open for the renewals */
-    lq_channel_pool_assign(core);
+    lq_router_promote_any(core); /* keep a connection open for the renewals */
+    lq_router_assign(core);
 }
 
 void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
@@ -157,7 +157,7 @@ void lq_core_interrupt_auto_renewal(struct lq_core *core, struct lq_lease *lease
 void lq_core_stop_auto_renewal(struct lq_core *core, struct lq_lease *lease)
 {
     lq_core_interrupt_auto_renewal(core, lease);
-    end_hint(core, lease);
+    end_early_notice(core, lease);
 }
 
 static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
@@ -179,7 +179,7 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
     lease->renewal->is_capped = lease->is_capped;
     lease->began_ms = now_ms;
     lease->hinted_ms = LQ_NEVER;
-    lq_channel_pool_borrow(core, lease->renewal);
+    lq_router_borrow(core, lease->renewal);
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }
 
@@ -225,10 +225,10 @@ void lq_lease_tick(struct lq_core *core, uint64_t now_ms)
     }
 }
 
-void lq_lease_hint(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
+void lq_lease_early_notice(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 {
     LQ_CHECK(lease->state == LQ_LEASE_AUTO_RENEWED);
-    if (lease->renewal == NULL || !LQ_PLANTED(LQ_PLANT_CLIENT_ONE_HINT)) {
+    if (lease->renewal == NULL || !LQ_PLANTED(LQ_PLANT_CLIENT_ONE_EARLY_NOTICE)) {
         lease->hinted_ms = now_ms;
         lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
     }

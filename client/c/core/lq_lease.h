@@ -10,8 +10,8 @@
  * that is closest to its loss goes first. Without that bound, the renewals of many locks would delay
  * each other until a healthy server seemed slow.
  *
- * Each event of the lock's hint (lq_client_watch.h) causes a renewal at once, or after the one in
- * flight, which a server may have executed before the event. */
+ * Each event of the lock's early notice (lq_client_watch.h) causes a renewal at once, or after the
+ * one in flight, which a server may have executed before the event. */
 #ifndef LQ_LEASE_H
 #define LQ_LEASE_H
 
@@ -36,10 +36,10 @@ struct lq_lease {
     struct lq_list link;      /* in the core's `lost` list */
     struct lq_renewal_plan plan;
     struct lq_operation *renewal; /* the renewal in progress, or NULL */
-    struct lq_client_watch *hint;
-    uint64_t hinted_ms;         /* when an event asked for another renewal, or LQ_NEVER */
-    struct lq_key_set *key_set; /* if set, a loss goes to the set instead of lq_core_take_lost */
-    uint8_t *key;               /* an allocated copy, valid while the lock is being renewed */
+    struct lq_client_watch *early_notice;
+    uint64_t hinted_ms;           /* when an event asked for another renewal, or LQ_NEVER */
+    struct lq_lock_set *lock_set; /* if set, a loss goes to the set instead of lq_core_take_lost */
+    uint8_t *key;                 /* an allocated copy, valid while the lock is being renewed */
     size_t key_len;
     uint64_t token;
     uint64_t began_ms;     /* when the latest renewal began */
@@ -64,8 +64,8 @@ uint64_t lq_lease_due_ms(const struct lq_core *core);
 /* Renews the locks that are due, and declares those lost whose time is over. */
 void lq_lease_tick(struct lq_core *core, uint64_t now_ms);
 
-/* Handles an event of the lock's hint. */
-void lq_lease_hint(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
+/* Handles an event of the lock's early notice. */
+void lq_lease_early_notice(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
 
 /* Handles the outcome of an automatic renewal. */
 void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,

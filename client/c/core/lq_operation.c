@@ -1,10 +1,10 @@
 /* Manages the timer, sending and completion of one client request. */
 #include "lq_operation.h"
 
-#include "lq_channel.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
+#include "lq_connection.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
 
@@ -44,7 +44,7 @@ bool lq_why_is_refusal(enum lq_why why)
 
 static void append_done(struct lq_core *core, struct lq_operation *request, enum lq_phase phase)
 {
-    LQ_CHECK(request->channel == NULL && request->role == LQ_OPERATION_CALLER);
+    LQ_CHECK(request->connection == NULL && request->role == LQ_OPERATION_CALLER);
     request->phase = phase;
     lq_operation_set_timer(core, request);
     lq_list_append(&core->done, &request->link);
@@ -93,7 +93,7 @@ void lq_operation_resume(struct lq_core *core, struct lq_operation *request)
 
 void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 {
-    LQ_CHECK(request->channel == NULL);
+    LQ_CHECK(request->connection == NULL);
     lq_core_set_timer(&core->operations, &request->timer, LQ_NEVER);
     if (request->role != LQ_OPERATION_PLACEHOLDER) {
         lq_list_remove(&request->all);
@@ -108,18 +108,19 @@ void lq_operation_free(struct lq_core *core, struct lq_operation *request)
 
 /* ---- Sending. */
 
-bool lq_operation_is_foreign(const struct lq_operation *request, const struct lq_channel *channel)
+bool lq_operation_is_foreign(const struct lq_operation *request,
+                             const struct lq_connection *connection)
 {
     return request->is_started_release && request->outcome.instance != 0 &&
-           request->outcome.instance != channel->instance;
+           request->outcome.instance != connection->instance;
 }
 
 void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (lq_operation_is_claimed(request)) {
-        lq_attempts_draw(core, &request->attempts);
+        lq_client_claim_draw(core, &request->claim);
     } else if (request->step == LQ_OP_ACQUIRE && request->is_plain &&
-               request->channel->level < LQ_SERVER_LEVEL_2 &&
+               request->connection->level < LQ_SERVER_LEVEL_2 &&
                request->deadline_ms > now_ms + LOQUET_WAIT_MAX) {
         /* This is a campaign, which settles for the longest wait that the server supports. */
         request->step_by_ms = request->deadline_ms = now_ms + LOQUET_WAIT_MAX;
@@ -154,16 +155,16 @@ void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
                     request->step == LQ_OP_WATCH || request->step == LQ_OP_CHECK;
 
     if (lq_operation_is_attempt(request)) {
-        lq_attempts_sent(&request->attempts);
+        lq_client_claim_sent(&request->claim);
     }
     if (request->step == LQ_OP_RELEASE && outcome->instance == 0) {
-        outcome->instance = request->channel->instance; /* the best guess for a bare token */
+        outcome->instance = request->connection->instance; /* the best guess for a bare token */
     }
     request->sent_before = outcome->maybe_sent;
     outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;
     outcome->maybe_sent |= !is_query;
     outcome->n_stray += lq_operation_can_shorten(request);
-    outcome->address = request->channel->address;
+    outcome->address = request->connection->address;
     request->phase = LQ_PHASE_SENT;
     if (lq_operation_is_unlimited_attempt(request)) {
         request->deadline_ms = outcome->deadline_ms = request->encoded_ms + request->wait_ms;

@@ -3,26 +3,26 @@
  * A request consists of one or more steps, and each step is one frame and its response. For
  * example, an acquire may send ACQUIRE and then RENEW.
  *
- * A request waits first in one of the core's queues, then in a channel's queue. Once a byte of its
- * frame is written, it moves to the channel's `sent` lists until it is answered or the channel is
- * lost. After a loss, idempotent requests (releases, renewals, pings and queries) are queued again,
- * and so is a waiting acquire with a claim (lq_attempts.h).
+ * A request waits first in one of the core's queues, then in a connection's queue. Once a byte of
+ * its frame is written, it moves to the connection's `sent` lists until it is answered or the
+ * connection is lost. After a loss, idempotent requests (releases, renewals, pings and queries) are
+ * queued again, and so is a waiting acquire with a claim (lq_client_claim.h).
  *
- * If a request is given up or moved to another channel while its frame is unanswered, a
+ * If a request is given up or moved to another connection while its frame is unanswered, a
  * placeholder takes its place to match the late response. That response is ignored, except that a
  * late grant is released.
  *
- * A request is "detached" when it is in no queue and on no channel. */
+ * A request is "detached" when it is in no queue and on no connection. */
 #ifndef LQ_OPERATION_H
 #define LQ_OPERATION_H
 
-#include "lq_attempts.h"
+#include "lq_client_claim.h"
 #include "lq_core.h"
 #include "lq_frame.h"
 #include "lq_heap.h"
 #include "lq_list.h"
 
-struct lq_channel;
+struct lq_connection;
 struct lq_client_watch;
 
 /* Who receives the outcome of a request. */
@@ -35,7 +35,7 @@ enum lq_operation_role {
 };
 
 enum lq_phase {
-    LQ_PHASE_QUEUED,    /* no byte of the current frame has been sent on an open channel */
+    LQ_PHASE_QUEUED,    /* no byte of the current frame has been sent on an open connection */
     LQ_PHASE_SENT,      /* at least one byte of the current frame may have been sent */
     LQ_PHASE_CANCELING, /* a CANCEL has followed the acquire */
     LQ_PHASE_GRANTED,   /* the grant has arrived, but has not been delivered to the caller */
@@ -51,14 +51,14 @@ enum lq_list_use {
 };
 
 struct lq_operation {
-    struct lq_list link;       /* in a queue, a channel's `sent` list, or the `done` list */
+    struct lq_list link;       /* in a queue, a connection's `sent` list, or the `done` list */
     struct lq_list all;        /* in the core's list of all requests */
     struct lq_heap_node timer; /* in the core's heap while the request has a deadline */
-    /* the channel on which the request is queued or was sent, or NULL */
-    struct lq_channel *channel;
+    /* the connection on which the request is queued or was sent, or NULL */
+    struct lq_connection *connection;
     struct lq_lease *lease;        /* set for the role LQ_OPERATION_LEASE */
     struct lq_client_watch *watch; /* set for the role LQ_OPERATION_WATCH */
-    struct lq_key_set *key_set;
+    struct lq_lock_set *lock_set;
     struct lq_operation *awaited_by; /* the paused request that awaits this cleanup release */
     unsigned n_awaited;              /* number of releases that this paused request awaits */
     enum lq_operation_role role;
@@ -79,7 +79,7 @@ struct lq_operation {
     bool is_started_release; /* the request counts toward LQ_RELEASES_STARTED_MAX */
     bool is_unsupported;     /* the server that would get the queued request cannot execute it */
     bool has_paused;         /* the current attempt has been PAUSED */
-    bool owes_cancel;   /* the request's CANCEL has yet to fit in the channel's output buffer */
+    bool owes_cancel;   /* the request's CANCEL has yet to fit in the connection's output buffer */
     bool awaits_lookup; /* the request has found no server, and was given time for a DNS lookup */
     /* the renewal must set the requested lease even if the current lease ends later */
     bool must_shorten;
@@ -99,18 +99,18 @@ struct lq_operation {
     /* If nonzero, the request is QUEUED but detached, and enters its queue at this time. */
     uint64_t retry_ms;
     uint64_t retry_backoff_ms;
-    struct lq_attempts attempts; /* of an acquire, or those that an abandon ends */
+    struct lq_client_claim claim; /* of an acquire, or the one that an abandon ends */
     uint64_t redial_until_ms;
     uint64_t step_by_ms; /* deadline for the response to the current frame, or to CANCEL */
-    /* When to resend an unanswered idempotent frame on another channel, or to continue an unlimited
-     * wait with its next attempt. */
+    /* When to resend an unanswered idempotent frame on another connection, or to continue an
+     * unlimited wait with its next attempt. */
     uint64_t failover_ms;
     uint64_t encoded_ms; /* when the current frame was last encoded */
     uint64_t nonce;      /* a ping's nonce, or a watch's ID */
-    /* The value of `core->dial.failures`, the count of failed dials, when the request started to
-     * wait for a connection. Used to tell whether every address has failed since then. */
+    /* The value of `core->selection.failures`, the count of failed dials, when the request started
+     * to wait for a connection. Used to tell whether every address has failed since then. */
     uint64_t failures_seen;
-    size_t frame_end; /* offset in the channel's output at which this request's frame ends */
+    size_t frame_end; /* offset in the connection's output at which this request's frame ends */
     bool is_plain; /* needs only the basic ACQUIRE and RENEW frames, which every server supports */
     uint32_t wait_ms, lease_ms;
     uint64_t max_hold_ms;
@@ -134,7 +134,7 @@ struct lq_operation {
     uint8_t key[];
 };
 
-/* Why a channel was lost or a request was not executed. */
+/* Why a connection was lost or a request was not executed. */
 struct lq_fault {
     size_t address;
     enum lq_why why;
@@ -151,16 +151,16 @@ struct lq_fault {
 /* Sets or clears the request's timer according to its phase and deadlines. */
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request);
 
-/* Adapts a queued request to its channel's server, just before it is encoded. */
+/* Adapts a queued request to its connection's server, just before it is encoded. */
 void lq_operation_prepare(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Gives a request that will be sent again a new owner or watch ID, if its frame has one. */
 void lq_operation_renumber(struct lq_core *core, struct lq_operation *request);
 
-/* Records that the first byte of the request's frame was written to its channel. */
+/* Records that the first byte of the request's frame was written to its connection. */
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
 
-/* Returns when an unanswered release, renewal or ping should move to another channel. */
+/* Returns when an unanswered release, renewal or ping should move to another connection. */
 uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
@@ -170,7 +170,7 @@ bool lq_why_is_refusal(enum lq_why why);
 void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 
 /* Queues a request's final result for delivery to the caller. The request must not be in any queue
- * or channel. */
+ * or connection. */
 void lq_operation_deliver(struct lq_core *core, struct lq_operation *request,
                           enum loquet_result result);
 
@@ -181,11 +181,12 @@ void lq_operation_await(struct lq_operation *request, struct lq_operation *relea
 /* Ends a pause, and queues the outcome for delivery. */
 void lq_operation_resume(struct lq_core *core, struct lq_operation *request);
 
-/* Returns whether the request is a background release that must not go to the channel's server,
+/* Returns whether the request is a background release that must not go to the connection's server,
  * because that may belong to another cluster instance. */
-bool lq_operation_is_foreign(const struct lq_operation *request, const struct lq_channel *channel);
+bool lq_operation_is_foreign(const struct lq_operation *request,
+                             const struct lq_connection *connection);
 
-/* Frees a request that is not on a channel. */
+/* Frees a request that is not on a connection. */
 void lq_operation_free(struct lq_core *core, struct lq_operation *request);
 
 /* ---- Encoding (lq_operation_encode.c). */
@@ -205,7 +206,7 @@ unsigned lq_operation_required_level(const struct lq_operation *request);
  * Both could grant a lock, and only one of them knows a token. */
 bool lq_operation_needs_one_instance(const struct lq_operation *request);
 
-/* Returns whether a request that is on a channel is to be sent as CLAIM or POOL. */
+/* Returns whether a request that is on a connection is to be sent as CLAIM or POOL. */
 bool lq_operation_is_claimed(const struct lq_operation *request);
 
 /* Returns whether the request's most recently encoded frame is an attempt of a claim. */
@@ -236,13 +237,13 @@ struct lq_operation *lq_operation_begin(struct lq_core *core,
                                         const struct lq_request_params *params,
                                         enum lq_operation_role role, uint64_t now_ms);
 
-/* Starts another attempt of a finished acquire, at `core->now_ms`. Only the request for a key set may
- * change its key. */
+/* Starts another attempt of a finished acquire, at `core->now_ms`. Only the request for a lock set
+ * may change its key. */
 void lq_operation_restart(struct lq_core *core, struct lq_operation *request, const void *key,
                           size_t key_len, uint32_t wait_ms);
 
 /* Queues a request to send its next frame, of type `step`, with the deadline `by_ms`. The request
- * must not be in any queue or channel. */
+ * must not be in any queue or connection. */
 void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum lq_op step,
                         uint64_t by_ms);
 
@@ -251,17 +252,17 @@ void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
 
 /* ---- Responses and completion (lq_operation_response.c). */
 
-/* Completes a request with `result`. The request must not be in any queue or channel. It is freed,
- * unless a caller still has to take its outcome. */
+/* Completes a request with `result`. The request must not be in any queue or connection. It is
+ * freed, unless a caller still has to take its outcome. */
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms);
 
-/* Handles the response to a request, which must already be removed from its channel. */
+/* Handles the response to a request, which must already be removed from its connection. */
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
                                   const struct lq_frame *frame, uint64_t now_ms);
 
 /* Releases, in the background, a grant that must not reach the caller, and completes the acquire
- * with INDETERMINATE. The request must not be in any queue or channel. */
+ * with INDETERMINATE. The request must not be in any queue or connection. */
 void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
                                     uint64_t now_ms);
 
@@ -277,10 +278,10 @@ void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, u
 /* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
 
-/* Queues a WHO frame on the open `channel`, to learn who holds the lock that an acquire did not
- * get. The request must not be in any queue or channel. The query times out after LQ_WHO_MS. */
+/* Queues a WHO frame on the open `connection`, to learn who holds the lock that an acquire did not
+ * get. The request must not be in any queue or connection. The query times out after LQ_WHO_MS. */
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
-                               struct lq_channel *channel, uint64_t now_ms);
+                               struct lq_connection *connection, uint64_t now_ms);
 
 /* Returns whether the request is an acquire that has timed out and is now querying the holder. */
 bool lq_operation_is_querying_holder(const struct lq_operation *request);
@@ -296,7 +297,7 @@ void lq_operation_end_holder_query(struct lq_core *core, struct lq_operation *re
 struct lq_denied lq_denied_of(const uint8_t *key, uint16_t key_len);
 
 /* Completes a request that will get no response, because its deadline has passed or no connection
- * can be made. The request must not be in any queue or channel, but its `phase` must still show
+ * can be made. The request must not be in any queue or connection, but its `phase` must still show
  * whether its frame was sent. */
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
@@ -313,7 +314,7 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Retries or fails a request that was definitely not executed because of `fault`, such as a FAILED
- * response. The request must not be in any queue or channel. */
+ * response. The request must not be in any queue or connection. */
 void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                                const struct lq_fault *fault);
 
@@ -321,7 +322,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault);
 
-/* Retries or fails a sent request whose channel was lost, or whose attempt was superseded. */
+/* Retries or fails a sent request whose connection was lost, or whose attempt was superseded. */
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault);
 

@@ -1,20 +1,21 @@
 /* Handles request deadlines, slow responses and cancellation by the caller. */
-#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_operation.h"
+#include "lq_router.h"
 
 /* ---- Cancellation. */
 
-/* Removes a sent request from its channel, and leaves a placeholder to absorb its late response. */
+/* Removes a sent request from its connection, and leaves a placeholder to absorb its late
+ * response. */
 static void detach(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_channel *channel = request->channel;
+    struct lq_connection *connection = request->connection;
 
-    (void)lq_channel_leave_placeholder(request);
-    lq_channel_pool_settle(core, channel, now_ms);
+    (void)lq_connection_leave_placeholder(request);
+    lq_router_settle(core, connection, now_ms);
 }
 
 /* Sends CANCEL for an acquire that was already sent, and waits until `until_ms` for the response.
@@ -24,17 +25,17 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
 {
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
-        lq_channel_cancel(request->channel, request);
+        lq_connection_cancel(request->connection, request);
     }
     request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
     request->phase = LQ_PHASE_CANCELING;
     request->step_by_ms = until_ms;
     lq_operation_set_timer(core, request);
-    lq_channel_pool_refresh(core, request->channel);
+    lq_router_refresh(core, request->connection);
 }
 
 /* Completes a canceled acquire that has no ACQUIRE frame in flight: the frame is either unsent or
- * already answered. The request must not be in any queue or channel. */
+ * already answered. The request must not be in any queue or connection. */
 static void end_given_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (lq_operation_is_querying_holder(request)) {
@@ -49,7 +50,7 @@ static void end_given_up(struct lq_core *core, struct lq_operation *request, uin
 
 static void give_up_queued(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    lq_channel_pool_withdraw(core, request, now_ms);
+    lq_router_withdraw(core, request, now_ms);
     end_given_up(core, request, now_ms);
 }
 
@@ -81,7 +82,7 @@ void lq_core_cancel_by(struct lq_core *core, struct lq_operation *request, uint6
         lq_operation_set_timer(core, request);
         break;
     case LQ_PHASE_PAUSED:
-        if (request->is_campaign) { /* a key set still awaits its releases */
+        if (request->is_campaign) { /* a lock set still awaits its releases */
             lq_operation_resume(core, request);
         }
         break;
@@ -113,18 +114,17 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
  * - Otherwise it closes at once (the "cancel at the deadline" rule of docs/protocol.md). */
 static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_channel *channel = request->channel;
-    bool shared = channel->n_sent + channel->n_queued > 1;
+    struct lq_connection *connection = request->connection;
+    bool shared = connection->n_sent + connection->n_queued > 1;
 
     if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE) || (request->is_given_up && shared)) {
-        (void)lq_channel_leave_placeholder(request);
+        (void)lq_connection_leave_placeholder(request);
         if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE)) {
-            lq_channel_pool_drain(core, channel, now_ms);
+            lq_router_drain(core, connection, now_ms);
         }
         lq_operation_fail(core, request, now_ms);
     } else {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT},
-                             now_ms);
+        lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT}, now_ms);
     }
 }
 
@@ -134,62 +134,64 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
  * not closed so soon, because their outcomes would be unknown. The request moves to another one. */
 static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_channel *channel = request->channel;
+    struct lq_connection *connection = request->connection;
 
-    if (core->dial.n > 1 || (channel->kind == LQ_CHANNEL_WAITING && channel->n_sent_acquires > 0)) {
-        (void)lq_channel_leave_placeholder(request);
+    if (core->selection.n > 1 ||
+        (connection->kind == LQ_CONNECTION_WAITING && connection->n_sent_acquires > 0)) {
+        (void)lq_connection_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
-        request->failures_seen = core->dial.failures;
+        request->failures_seen = core->selection.failures;
         lq_operation_renumber(core, request);
         lq_operation_set_timer(core, request);
-        if (core->dial.n > 1) {
-            lq_channel_pool_avoid(core, channel);
-            lq_channel_pool_drain(core, channel, now_ms);
+        if (core->selection.n > 1) {
+            lq_router_avoid(core, connection);
+            lq_router_drain(core, connection, now_ms);
         }
-        lq_channel_pool_enqueue(core, request);
+        lq_router_enqueue(core, request);
         return;
     }
-    if (channel->received_ms <= request->encoded_ms && channel->liveness != LQ_LIVENESS_LIVE &&
-        now_ms >= channel->pinged_ms + LQ_RESPONSE_MIN_MS) {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
+    if (connection->received_ms <= request->encoded_ms &&
+        connection->liveness != LQ_LIVENESS_LIVE &&
+        now_ms >= connection->pinged_ms + LQ_RESPONSE_MIN_MS) {
+        lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
         return;
     }
-    lq_channel_ping(core, channel, now_ms);
+    lq_connection_ping(core, connection, now_ms);
     request->failover_ms = lq_operation_failover_ms(request, now_ms);
     lq_operation_set_timer(core, request);
-    lq_channel_pool_settle(core, channel, now_ms);
+    lq_router_settle(core, connection, now_ms);
 }
 
-/* Queues the next attempt of an unlimited wait. It stays on its channel, because the earlier attempt holds
- * the position in the queue only while its connection is open. If no acquire may be sent there for now,
- * the earlier attempt keeps waiting. */
+/* Queues the next attempt of an unlimited wait. It stays on its connection, because the earlier
+ * attempt holds the position in the queue only while its connection is open. If no acquire may be
+ * sent there for now, the earlier attempt keeps waiting. */
 static void continue_wait(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_channel *channel = request->channel;
+    struct lq_connection *connection = request->connection;
 
-    if (lq_channel_is_suspended(channel) || core->has_conflict) {
+    if (lq_connection_is_suspended(connection) || core->has_conflict) {
         request->failover_ms = now_ms + LQ_BACKOFF_MAX_MS;
         lq_operation_set_timer(core, request);
         return;
     }
-    lq_channel_leave_placeholder(request)->is_replaced = true;
+    lq_connection_leave_placeholder(request)->is_replaced = true;
     request->phase = LQ_PHASE_QUEUED;
-    request->failures_seen = core->dial.failures;
+    request->failures_seen = core->selection.failures;
     lq_operation_renumber(core, request);
     lq_operation_set_timer(core, request);
-    if (channel->is_expired) {
-        lq_channel_pool_enqueue(core, request);
+    if (connection->is_expired) {
+        lq_router_enqueue(core, request);
     } else {
-        lq_channel_queue(channel, request);
+        lq_connection_queue(connection, request);
     }
-    lq_channel_pool_settle(core, channel, now_ms);
+    lq_router_settle(core, connection, now_ms);
 }
 
 /* Handles a sent frame that is still unanswered at its deadline. */
 static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_channel *channel = request->channel;
+    struct lq_connection *connection = request->connection;
 
     if (request->step == LQ_OP_ACQUIRE && LQ_PLANTED(LQ_PLANT_CLIENT_SURE_TIMEOUT)) {
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
@@ -199,16 +201,15 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
         cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
     } else if (request->step == LQ_OP_ACQUIRE) {
         /* This acquire has a wait of 0, and the server did not respond in time. Disconnect. */
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT},
-                             now_ms);
+        lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT}, now_ms);
     } else {
         /* The server counts as slow only if it had enough time to respond. */
         bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         detach(core, request, now_ms);
         if (is_slow) {
-            lq_channel_pool_avoid(core, channel);
-            lq_channel_pool_drain(core, channel, now_ms);
+            lq_router_avoid(core, connection);
+            lq_router_drain(core, connection, now_ms);
         }
         lq_operation_fail(core, request, now_ms);
     }
@@ -221,10 +222,10 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
     switch (request->phase) {
     case LQ_PHASE_QUEUED:
         if (over) {
-            lq_channel_pool_withdraw(core, request, now_ms);
+            lq_router_withdraw(core, request, now_ms);
             if (request->outcome.why == LQ_WHY_NOTHING) {
                 request->outcome.why = LQ_WHY_NOT_SENT;
-                request->outcome.address = core->dial.at;
+                request->outcome.address = core->selection.at;
             }
             lq_operation_fail(core, request, now_ms);
         } else if (request->retry_ms != 0) {

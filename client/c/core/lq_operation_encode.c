@@ -1,7 +1,7 @@
 /* Encodes requests as frames. */
-#include "lq_channel.h"
 #include "lq_check.h"
 #include "lq_client_planted_faults.h"
+#include "lq_connection.h"
 #include "lq_limits.h"
 #include "lq_operation.h"
 
@@ -69,7 +69,7 @@ bool lq_operation_needs_one_instance(const struct lq_operation *request)
 bool lq_operation_is_claimed(const struct lq_operation *request)
 {
     bool has_claims =
-        request->channel->level >= LQ_SERVER_LEVEL_4 && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
+        request->connection->level >= LQ_SERVER_LEVEL_4 && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLAIM);
 
     /* A pool never becomes a semaphore, whatever the server has reported since it was queued. */
     return request->step == LQ_OP_ACQUIRE && (has_claims || request->pool != NULL);
@@ -126,7 +126,7 @@ static uint32_t lease_to_request(const struct lq_operation *request)
 static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
 {
     /* As with a pool, a level that has dropped since the request was queued changes no meaning. */
-    bool is_level_5 = request->channel->level >= LQ_SERVER_LEVEL_5 || request->is_reservation;
+    bool is_level_5 = request->connection->level >= LQ_SERVER_LEVEL_5 || request->is_reservation;
 
     if (lq_operation_is_claimed(request)) {
         return request->pool != NULL && (is_level_5 || request->count > 1) ? LQ_OP_POOL
@@ -142,7 +142,7 @@ static uint8_t op_of(const struct lq_operation *request, uint64_t now_ms)
     if (request->step != LQ_OP_RENEW) {
         return (uint8_t)request->step;
     }
-    if (request->channel->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening &&
+    if (request->connection->level >= LQ_SERVER_LEVEL_3 && !request->is_shortening &&
         !LQ_PLANTED(LQ_PLANT_CLIENT_NO_EXTEND_ONLY)) {
         return LQ_OP_EXTEND_ONLY;
     }
@@ -174,8 +174,8 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .mode = (uint8_t)request->mode,
         .value = request->value,
         .value_len = request->step == LQ_OP_ACQUIRE ? request->value_len : 0,
-        .claim = lq_operation_is_attempt(request) ? lq_attempts_next(&request->attempts)
-                                                  : request->attempts.claim,
+        .claim = lq_operation_is_attempt(request) ? lq_client_claim_next_attempt(&request->claim)
+                                                  : request->claim.latest,
         .owner = has_nonce ? request->nonce : request->outcome.owner,
         .token = request->outcome.token,
         .key = request->key,

@@ -2,7 +2,6 @@
  * returned to the caller. */
 #include "lq_abandon.h"
 #include "lq_background_release.h"
-#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
@@ -11,6 +10,7 @@
 #include "lq_lease.h"
 #include "lq_operation.h"
 #include "lq_renewal_plan.h"
+#include "lq_router.h"
 
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms)
@@ -90,7 +90,7 @@ static void renew_grant(struct lq_core *core, struct lq_operation *request, uint
 
     request->redial_until_ms = is_long(request) ? by_ms : 0;
     lq_operation_start(core, request, LQ_OP_RENEW, by_ms);
-    lq_channel_pool_borrow(core, request);
+    lq_router_borrow(core, request);
 }
 
 static void granted(struct lq_core *core, struct lq_operation *request,
@@ -113,7 +113,7 @@ static void granted(struct lq_core *core, struct lq_operation *request,
         lq_operation_reject_late_grant(core, request, now_ms);
         return;
     }
-    lq_attempts_accepted(&request->attempts);
+    lq_client_claim_accepted(&request->claim);
     if (request->lease_ms > request->requested_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
         renew_grant(core, request, LQ_REQUEST_TIMEOUT_MS, now_ms);
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
@@ -164,18 +164,18 @@ bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_opera
 {
     return request->goal == LQ_GOAL_ACQUIRE && request->role == LQ_OPERATION_CALLER &&
            request->holder != NULL && !request->is_given_up && !core->is_shut &&
-           request->attempts.n_unknown == 0;
+           request->claim.n_unknown == 0;
 }
 
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
-                               struct lq_channel *channel, uint64_t now_ms)
+                               struct lq_connection *connection, uint64_t now_ms)
 {
     request->step = LQ_OP_WHO;
     request->phase = LQ_PHASE_QUEUED;
-    request->refused_by = channel->address;
+    request->refused_by = connection->address;
     request->step_by_ms = now_ms + LQ_WHO_MS;
     lq_operation_set_timer(core, request);
-    lq_channel_queue(channel, request);
+    lq_connection_queue(connection, request);
 }
 
 bool lq_operation_is_querying_holder(const struct lq_operation *request)
@@ -346,7 +346,7 @@ void lq_operation_handle_response(struct lq_core *core, struct lq_operation *req
         break;
     case LQ_OP_VALUE:
     case LQ_OP_CLAIM:
-    case LQ_OP_MISMATCH: /* handled like FAILED (lq_channel_receive.c) */
+    case LQ_OP_MISMATCH: /* handled like FAILED (lq_connection_receive.c) */
     case LQ_OP_UNWATCH:
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:

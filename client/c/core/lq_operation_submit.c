@@ -1,6 +1,5 @@
 /* Creates requests and queues them for sending. */
 
-#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
@@ -8,6 +7,7 @@
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_operation.h"
+#include "lq_router.h"
 
 #include <string.h>
 
@@ -50,9 +50,9 @@ void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum
     request->step = step;
     request->step_by_ms = by_ms;
     request->phase = LQ_PHASE_QUEUED;
-    request->failures_seen = core->dial.failures;
+    request->failures_seen = core->selection.failures;
     lq_operation_set_timer(core, request);
-    lq_channel_pool_enqueue(core, request);
+    lq_router_enqueue(core, request);
 }
 
 static void init_pool(struct lq_operation *request, struct lq_pool_request *pool)
@@ -94,7 +94,7 @@ static void init(struct lq_core *core, struct lq_operation *request,
         .max_hold_ms = params->max_hold_ms,
         .must_shorten =
             params->goal == LQ_GOAL_RENEW && params->lease_ms > 0 && !params->extends_only,
-        .key_set = params->key_set,
+        .lock_set = params->lock_set,
         .holder = params->holder,
         .items = params->items,
         .state = params->state,
@@ -132,12 +132,12 @@ static void init(struct lq_core *core, struct lq_operation *request,
 struct lq_operation *lq_operation_new(struct lq_core *core, const struct lq_request_params *params,
                                       enum lq_operation_role role, uint64_t now_ms)
 {
-    size_t key_cap = params->key_set != NULL ? LQ_KEY_MAX : params->key_len;
+    size_t key_cap = params->lock_set != NULL ? LQ_KEY_MAX : params->key_len;
     struct lq_operation *request = lq_malloc(sizeof *request + key_cap + params->value_len);
 
     LQ_CHECK(params->key_len <= LQ_KEY_MAX && params->wait_ms <= LQ_WAIT_MAX_MS);
     LQ_CHECK(params->lease_ms <= LQ_LEASE_MAX_MS && params->value_len <= LQ_VALUE_MAX);
-    LQ_CHECK(params->pool == NULL || params->key_set == NULL);
+    LQ_CHECK(params->pool == NULL || params->lock_set == NULL);
     core->now_ms = now_ms;
     init(core, request, params, role);
     if (params->value_len > 0) {
@@ -182,7 +182,7 @@ void lq_operation_restart(struct lq_core *core, struct lq_operation *request, co
                                              .value_len = request->value_len,
                                              .is_campaign = request->is_campaign,
                                              .is_unlimited = request->is_unlimited,
-                                             .key_set = request->key_set,
+                                             .lock_set = request->lock_set,
                                              .holder = request->holder,
                                              .items = request->items,
                                              .redial_until_ms =
@@ -206,12 +206,12 @@ void lq_operation_disown(struct lq_core *core, struct lq_operation *request)
         lq_list_remove(&request->all);
         core->n_requests--;
         lq_heap_remove(&core->operations, &request->timer);
-        lq_channel_make_placeholder(request);
-        lq_channel_pool_settle(core, request->channel, request->encoded_ms);
+        lq_connection_make_placeholder(request);
+        lq_router_settle(core, request->connection, request->encoded_ms);
         return;
     }
-    if (request->channel != NULL) {
-        lq_channel_remove(request);
+    if (request->connection != NULL) {
+        lq_connection_remove(request);
     }
     lq_operation_free(core, request);
 }

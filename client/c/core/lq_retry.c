@@ -1,10 +1,10 @@
 /* Decides whether to retry a request or report its failure. The decision is needed in two cases: no
  * response will arrive, or the server definitely did not execute the request. */
-#include "lq_channel_pool.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted_faults.h"
 #include "lq_core_impl.h"
 #include "lq_operation.h"
+#include "lq_router.h"
 
 #include <string.h>
 
@@ -92,24 +92,24 @@ static uint64_t pause_ms(struct lq_core *core, struct lq_operation *request, uin
         request->retry_backoff_ms = LQ_BACKOFF_MIN_MS;
         return 0;
     }
-    return lq_dial_backoff(&core->dial, &request->retry_backoff_ms);
+    return lq_server_selection_backoff(&core->selection, &request->retry_backoff_ms);
 }
 
-/* Queues a request to be sent again after `fault`. It must not be in any queue or channel. */
+/* Queues a request to be sent again after `fault`. It must not be in any queue or connection. */
 static void queue_again(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                         const struct lq_fault *fault)
 {
     uint64_t delay_ms = pause_ms(core, request, now_ms);
 
     if (!fault->is_counted) {
-        request->failures_seen = core->dial.failures;
+        request->failures_seen = core->selection.failures;
     }
     lq_operation_renumber(core, request);
     request->phase = LQ_PHASE_QUEUED;
     request->retry_ms = delay_ms == 0 ? 0 : now_ms + delay_ms;
     lq_operation_set_timer(core, request);
     if (delay_ms == 0) {
-        lq_channel_pool_enqueue(core, request);
+        lq_router_enqueue(core, request);
     }
 }
 
@@ -132,7 +132,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
 {
     bool is_single = request->step == LQ_OP_ACQUIRE ||
                      (request->is_shortening && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORTEN_TWICE));
-    bool again = !is_single || lq_attempts_may_supersede(request) ||
+    bool again = !is_single || lq_client_claim_may_supersede(request) ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
 
@@ -175,8 +175,8 @@ static bool is_last_try(const struct lq_core *core, const struct lq_operation *r
             request->outcome.why != LQ_WHY_LIST_WANTED) ||
            lq_operation_is_querying_holder(request) || lq_why_is_refusal(request->outcome.why) ||
            request->phase == LQ_PHASE_CANCELING || now_ms >= request->step_by_ms ||
-           request->attempts.claim.attempt == UINT32_MAX ||
-           (request->n_refused >= core->dial.n && request->role != LQ_OPERATION_CLEANUP);
+           request->claim.latest.attempt == UINT32_MAX ||
+           (request->n_refused >= core->selection.n && request->role != LQ_OPERATION_CLEANUP);
 }
 
 void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -187,7 +187,7 @@ void lq_operation_not_executed(struct lq_core *core, struct lq_operation *reques
         return;
     }
     record_fault(request, fault);
-    lq_attempts_answered(request);
+    lq_client_claim_answered(request);
     request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
     request->outcome.n_stray -= lq_operation_can_shorten(request);
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
@@ -210,12 +210,12 @@ void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request
     const struct lq_fault fault = {.why = lq_operation_required_level(request) > 0
                                               ? LQ_WHY_FEATURE_LEVEL
                                               : LQ_WHY_SERVER_TOO_OLD,
-                                   .address = core->dial.at};
+                                   .address = core->selection.at};
 
-    if (request->attempts.n_unknown == 0) { /* otherwise the loss of the attempt explains more */
+    if (request->claim.n_unknown == 0) { /* otherwise the loss of the attempt explains more */
         record_fault(request, &fault);
     }
-    lq_channel_pool_withdraw(core, request, now_ms);
+    lq_router_withdraw(core, request, now_ms);
     lq_operation_fail(core, request, now_ms);
 }
 
@@ -254,7 +254,7 @@ static void await_lookup(struct lq_core *core, struct lq_operation *request, uin
 
 void lq_core_resolved(struct lq_core *core, uint64_t now_ms)
 {
-    struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON];
+    struct lq_list *queue = &core->queues[LQ_CONNECTION_COMMON];
 
     core->resolved_ms = now_ms;
     for (struct lq_list *at = queue->next; at != queue; at = at->next) {
@@ -270,7 +270,7 @@ void lq_core_resolved(struct lq_core *core, uint64_t now_ms)
 static void not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault)
 {
-    bool all_tried = lq_dial_all_failed(&core->dial, request->failures_seen);
+    bool all_tried = lq_server_selection_all_failed(&core->selection, request->failures_seen);
     bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
     bool is_awaited = request->role == LQ_OPERATION_CALLER || request->role == LQ_OPERATION_WATCH;
     bool is_hopeless = is_awaited && lq_tls_backoff_all_refuse(core);
@@ -290,14 +290,14 @@ static void not_connected(struct lq_core *core, struct lq_operation *request, ui
         await_lookup(core, request, now_ms);
     }
     if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
-        lq_channel_pool_withdraw(core, request, now_ms);
+        lq_router_withdraw(core, request, now_ms);
         lq_operation_fail(core, request, now_ms);
     }
 }
 
 void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
 {
-    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+    for (size_t kind = 0; kind < LQ_CONNECTION_N_KINDS; kind++) {
         struct lq_list *queue = &core->queues[kind], *at = queue->next;
         while (at != queue) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
@@ -311,7 +311,7 @@ void lq_operation_note_silence(struct lq_core *core, size_t address)
 {
     const struct lq_fault silence = {.why = LQ_WHY_PING_TIMEOUT, .address = address};
 
-    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+    for (size_t kind = 0; kind < LQ_CONNECTION_N_KINDS; kind++) {
         struct lq_list *queue = &core->queues[kind];
         for (struct lq_list *at = queue->next; at != queue; at = at->next) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);

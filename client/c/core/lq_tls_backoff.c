@@ -13,7 +13,7 @@ void lq_tls_backoff_reset(struct lq_core *core)
 
 void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
 {
-    LQ_CHECK(address < core->dial.n && endpoint < LQ_ADDRESSES_MAX);
+    LQ_CHECK(address < core->selection.n && endpoint < LQ_ADDRESSES_MAX);
     core->addresses[address].endpoint = endpoint;
 }
 
@@ -36,8 +36,9 @@ void lq_tls_backoff_record(struct lq_core *core, const struct lq_fault *fault, u
     *address = (struct lq_tls_backoff_address){.endpoint = address->endpoint};
     if (lq_tls_backoff_is_refusal(fault->why)) {
         address->refusal = *fault;
-        address->backoff_until_ms = now_ms + LQ_TLS_BACKOFF_MS * 3 / 4 +
-                                    lq_dial_random(&core->dial) % (LQ_TLS_BACKOFF_MS / 2);
+        address->backoff_until_ms =
+            now_ms + LQ_TLS_BACKOFF_MS * 3 / 4 +
+            lq_server_selection_random(&core->selection) % (LQ_TLS_BACKOFF_MS / 2);
     }
 }
 
@@ -46,7 +47,7 @@ bool lq_tls_backoff_all_refuse(const struct lq_core *core)
     uint64_t all = 0, refusing = 0;
 
     _Static_assert(LQ_ADDRESSES_MAX <= 64, "a bit for each endpoint");
-    for (size_t i = 0; i < core->dial.n; i++) {
+    for (size_t i = 0; i < core->selection.n; i++) {
         uint64_t bit = UINT64_C(1) << core->addresses[i].endpoint;
         all |= bit;
         refusing |= core->addresses[i].refusal.why != LQ_WHY_NOTHING ? bit : 0;
@@ -56,31 +57,34 @@ bool lq_tls_backoff_all_refuse(const struct lq_core *core)
 
 /* ---- Delaying reconnects to spread out TLS handshakes. */
 
-void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_connection *connection,
                                uint64_t now_ms)
 {
-    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_suspended(channel);
+    bool was_used =
+        connection->phase == LQ_CONNECTION_OPEN && !lq_connection_is_suspended(connection);
 
-    if (channel->is_secure && was_used && core->n_queued_waits == 0) {
-        core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
+    if (connection->is_secure && was_used && core->n_queued_waits == 0) {
+        core->waits_from_ms = now_ms + lq_server_selection_random(&core->selection) % LQ_JITTER_MS;
     }
 }
 
 void lq_tls_backoff_await_leader(struct lq_core *core, uint64_t now_ms)
 {
-    struct lq_dial *dial = &core->dial;
+    struct lq_server_selection *selection = &core->selection;
     const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
 
-    if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
+    if (selection->n == 1 ||
+        !lq_server_selection_all_failed(selection, selection->failures - selection->n)) {
         /* Another attempt may succeed, so do not lengthen the backoff. Either some address has not
          * failed yet, or there is only one address, which may be a load balancer for several
          * servers. */
         return;
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->readiness == LQ_READINESS_UNREADY && channel->is_secure) {
-            dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
+        const struct lq_connection *connection = LQ_CONTAINER(at, struct lq_connection, link);
+        if (connection->readiness == LQ_READINESS_UNREADY && connection->is_secure) {
+            selection->not_before_ms =
+                now_ms + half_ms + lq_server_selection_random(selection) % half_ms;
             return;
         }
     }
@@ -90,7 +94,7 @@ void lq_tls_backoff_limit_jitter(struct lq_core *core, const struct lq_operation
 {
     /* Until a claim's next attempt, an unseen grant may block the key, or others overtake it. */
     if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS ||
-        lq_claim_is_set(&request->attempts.claim)) {
+        lq_claim_is_set(&request->claim.latest)) {
         core->waits_from_ms = 0;
     }
 }

@@ -9,7 +9,7 @@
 #ifndef LQ_TLS_BACKOFF_H
 #define LQ_TLS_BACKOFF_H
 
-#include "lq_channel.h"
+#include "lq_connection.h"
 #include "lq_operation.h"
 
 struct lq_tls_backoff_address {
@@ -36,9 +36,9 @@ bool lq_tls_backoff_all_refuse(const struct lq_core *core);
 
 /* ---- Delaying reconnects to spread out TLS handshakes. */
 
-/* Delays redialing for waiting acquires after a channel is lost or suspended, because many other
+/* Delays redialing for waiting acquires after a connection is lost or suspended, because many other
  * clients are probably reconnecting too. */
-void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+void lq_tls_backoff_add_jitter(struct lq_core *core, const struct lq_connection *connection,
                                uint64_t now_ms);
 
 /* Lengthens the reconnect backoff during a leader election, because more TLS handshakes would only

@@ -13,7 +13,7 @@ void lq_client_base_init(struct lq_client_base *base, struct lq_client_tls *tls)
     base->closing = false;
     lq_driver_init(&base->driver);
     lq_server_set_use_tls(&base->driver.cluster, tls);
-    lq_events_init(&base->events, &base->driver.cluster);
+    lq_reporter_init(&base->reporter, &base->driver.cluster);
     lq_pool_cache_init(&base->pools);
     lq_list_init(&base->locks);
     for (size_t i = 0; i < LQ_CLIENT_BASE_BUCKETS; i++) {
@@ -24,7 +24,7 @@ void lq_client_base_init(struct lq_client_base *base, struct lq_client_tls *tls)
 void lq_client_base_done(struct lq_client_base *base)
 {
     lq_driver_done(&base->driver);
-    lq_events_done(&base->events);
+    lq_reporter_done(&base->reporter);
     lq_pool_cache_done(&base->pools);
     if (base->alarm_fd >= 0) {
         (void)close(base->alarm_fd);

@@ -3,17 +3,17 @@
 #ifndef LQ_CLIENT_BASE_H
 #define LQ_CLIENT_BASE_H
 
-#include "lq_events.h"
 #include "lq_fork.h"
 #include "lq_poll_driver.h"
 #include "lq_pool_cache.h"
+#include "lq_reporter.h"
 
 #define LQ_CLIENT_BASE_BUCKETS 256
 
 struct lq_client_base {
     unsigned process; /* lq_fork_generation() of the opening process; constant */
     struct lq_driver driver;
-    struct lq_events events;
+    struct lq_reporter reporter;
     struct lq_list locks; /* the states of all tickets, linked through `in_client` */
     /* those that this client has acquired, to recognize an acquire that fails because of them */
     struct lq_list by_key[LQ_CLIENT_BASE_BUCKETS];

@@ -2,7 +2,7 @@
 
 #include "lq_error_class.h"
 #include "lq_holder_description.h"
-#include "lq_key_set.h"
+#include "lq_lock_set.h"
 #include "lq_printable.h"
 
 #include <stdio.h>
@@ -21,13 +21,13 @@ static struct lq_list *bucket_of(struct lq_client_base *base, const void *key, s
 
 size_t lq_held_acquire_count(const struct lq_held_acquire *acquire)
 {
-    return acquire->params->key_set != NULL ? acquire->params->key_set->n_members : 1;
+    return acquire->params->lock_set != NULL ? acquire->params->lock_set->n_members : 1;
 }
 
 static struct lq_request_params key_at(const struct lq_held_acquire *acquire, size_t index)
 {
     const struct lq_request_params *params = acquire->params;
-    const struct lq_key_set *set = params->key_set;
+    const struct lq_lock_set *set = params->lock_set;
 
     return (struct lq_request_params){.goal = LQ_GOAL_ACQUIRE,
                                       .key = set != NULL ? set->members[index].key : params->key,
@@ -39,7 +39,7 @@ static struct lq_request_params key_at(const struct lq_held_acquire *acquire, si
 static const struct lq_operation_outcome *grant_at(const struct lq_held_acquire *acquire,
                                                    size_t index)
 {
-    const struct lq_key_set *set = acquire->params->key_set;
+    const struct lq_lock_set *set = acquire->params->lock_set;
 
     return set != NULL ? &set->members[index].grant : acquire->outcome;
 }
@@ -107,7 +107,7 @@ static void explain_own(struct lq_client_base *base, const struct lq_request_par
 struct lq_request_params lq_held_acquire_explain(const struct lq_held_acquire *acquire,
                                                  uint64_t now_ms, struct loquet_why *why)
 {
-    const struct lq_key_set *set = acquire->params->key_set;
+    const struct lq_lock_set *set = acquire->params->lock_set;
     const struct lq_request_params failed = key_at(acquire, set != NULL ? set->failed : 0);
 
     if (acquire->params->holder != NULL) {

@@ -1,4 +1,4 @@
-/* Turns a finished acquire, of one key or of a key set, into held locks or into an error report, for
+/* Turns a finished acquire, of one key or of a lock set, into held locks or into an error report, for
  * both the blocking and the libuv client. This module does no I/O. */
 #ifndef LQ_HELD_ACQUIRE_H
 #define LQ_HELD_ACQUIRE_H
@@ -6,7 +6,7 @@
 #include "lq_client_base.h"
 
 struct lq_held_acquire {
-    /* Only the key or key set, `lease_ms`, `pool` and `holder` are read. A request that was rejected may have
+    /* Only the key or lock set, `lease_ms`, `pool` and `holder` are read. A request that was rejected may have
      * no key. */
     const struct lq_request_params *params;
     const struct lq_operation_outcome *outcome;

@@ -57,11 +57,11 @@ void lq_held_set_lose(struct lq_client_base *base, struct lq_lock_state *lost,
                       enum loquet_loss loss)
 {
     lq_lock_state_lose(lost, loss);
-    lq_events_add_loss(&base->events, lost, loss);
+    lq_reporter_add_loss(&base->reporter, lost, loss);
     lq_held_set_stop_auto_renew(base, lost);
 }
 
-uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index)
+uint64_t lq_held_set_token(const struct lq_lock_set *set, size_t index)
 {
     return index < set->n_keys ? set->members[set->member_of[index]].grant.token : 0;
 }
@@ -80,7 +80,7 @@ static void name_key(struct loquet_why *why, const void *key, size_t key_len)
     lq_printable_copy(why->text, sizeof why->text, text, strlen(text));
 }
 
-void lq_held_set_name_failed(const struct lq_key_set *set, struct loquet_why *why,
+void lq_held_set_name_failed(const struct lq_lock_set *set, struct loquet_why *why,
                              size_t *ret_index)
 {
     name_key(why, set->members[set->failed].key, set->members[set->failed].key_len);
@@ -91,7 +91,7 @@ void lq_held_set_name_failed(const struct lq_key_set *set, struct loquet_why *wh
     }
 }
 
-void lq_held_set_add_release(struct lq_set_release *all, const struct lq_key_set_key *key,
+void lq_held_set_add_release(struct lq_set_release *all, const struct lq_lock_set_key *key,
                              enum loquet_result result, const struct loquet_why *why)
 {
     if (all->result == LOQUET_RELEASED ||

@@ -1,11 +1,11 @@
-/* The locks of a key set after they were acquired (lq_key_set.h), for both the blocking and the libuv
+/* The locks of a lock set after they were acquired (lq_lock_set.h), for both the blocking and the libuv
  * client. Their states form a ring through `in_set`, and the functions take any one of them. A single
  * lock is a set of one. */
 #ifndef LQ_HELD_SET_H
 #define LQ_HELD_SET_H
 
 #include "lq_client_base.h"
-#include "lq_key_set.h"
+#include "lq_lock_set.h"
 
 enum lq_held_scope { LQ_HELD_LOCK, LQ_HELD_SET };
 
@@ -32,11 +32,11 @@ void lq_held_set_lose(struct lq_client_base *base, struct lq_lock_state *lost,
                       enum loquet_loss loss);
 
 /* Returns the token of the caller's key at `index`, or 0 if there is no such key. */
-uint64_t lq_held_set_token(const struct lq_key_set *set, size_t index);
+uint64_t lq_held_set_token(const struct lq_lock_set *set, size_t index);
 
 /* Reports which key of a set could not be acquired: puts it in front of the message, and stores its
  * index in the caller's list unless `ret_index` is NULL. */
-void lq_held_set_name_failed(const struct lq_key_set *set, struct loquet_why *why,
+void lq_held_set_name_failed(const struct lq_lock_set *set, struct loquet_why *why,
                              size_t *ret_index);
 
 /* The combined result of a set's releases. Initialize `result` to LOQUET_RELEASED. */
@@ -46,7 +46,7 @@ struct lq_set_release {
 };
 
 /* Adds the result of releasing one key. */
-void lq_held_set_add_release(struct lq_set_release *all, const struct lq_key_set_key *key,
+void lq_held_set_add_release(struct lq_set_release *all, const struct lq_lock_set_key *key,
                              enum loquet_result result, const struct loquet_why *why);
 
 #endif

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 struct lq_driver_link {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_client_tls_session *session; /* NULL without TLS, or before the socket is connected */
     void *watcher;
     size_t endpoint; /* index of the endpoint that the socket connects to */
@@ -36,9 +36,9 @@ void lq_driver_init(struct lq_driver *driver)
     lq_server_set_init(&driver->cluster);
 }
 
-/* ---- Links: the socket of each channel. */
+/* ---- Links: the socket of each connection. */
 
-static struct lq_driver_link *add_link(struct lq_driver *driver, struct lq_channel *channel)
+static struct lq_driver_link *add_link(struct lq_driver *driver, struct lq_connection *connection)
 {
     struct lq_driver_link *link = lq_malloc(sizeof *link);
 
@@ -48,9 +48,9 @@ static struct lq_driver_link *add_link(struct lq_driver *driver, struct lq_chann
             lq_realloc(driver->links, driver->cap_links, sizeof(struct lq_driver_link *));
     }
     *link = (struct lq_driver_link){
-        .channel = channel, .place = driver->n_links, .fd = -1, .dialing = true};
+        .connection = connection, .place = driver->n_links, .fd = -1, .dialing = true};
     driver->links[driver->n_links++] = link;
-    lq_core_set_io(channel, link);
+    lq_core_set_io(connection, link);
     return link;
 }
 
@@ -183,7 +183,7 @@ uint64_t lq_driver_due_ms(const struct lq_driver *driver)
 
 static short wanted_events(const struct lq_driver *driver, const struct lq_driver_link *link)
 {
-    bool is_full = lq_core_is_full(link->channel) ||
+    bool is_full = lq_core_is_full(link->connection) ||
                    (link->session != NULL && driver->cluster.tls->calls->is_full(link->session));
 
     if (link->dialing) {
@@ -197,15 +197,15 @@ static void finish_dial(struct lq_driver *driver, struct lq_driver_link *link)
     struct lq_core *core = driver->cluster.core;
     struct lq_client_tls *tls = driver->cluster.tls;
 
-    if (!lq_socket_finish_dial(core, link->channel, link->fd)) {
+    if (!lq_socket_finish_dial(core, link->connection, link->fd)) {
         return;
     }
     link->dialing = false;
     if (tls != NULL) {
         const char *host = driver->cluster.endpoints.items[link->endpoint].host;
-        link->session = tls->calls->begin(tls, core, link->channel, link->fd, host);
+        link->session = tls->calls->begin(tls, core, link->connection, link->fd, host);
     } else {
-        lq_core_connected(core, link->channel, lq_time_now_ms());
+        lq_core_connected(core, link->connection, lq_time_now_ms());
     }
 }
 
@@ -216,18 +216,18 @@ static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
 
     link->ready = false;
     link->read_iteration = driver->iteration;
-    if (link->fd < 0 || lq_core_is_closed(link->channel)) {
+    if (link->fd < 0 || lq_core_is_closed(link->connection)) {
         return;
     }
     /* Assume that the socket is writable. If its send buffer is still full, the next write fails
      * harmlessly. */
-    lq_core_writable(core, link->channel);
+    lq_core_writable(core, link->connection);
     if (link->dialing) {
         finish_dial(driver, link);
     } else if (link->session != NULL) {
         driver->cluster.tls->calls->receive(link->session);
     } else {
-        lq_socket_receive(core, link->channel, link->fd);
+        lq_socket_receive(core, link->connection, link->fd);
     }
     driver->changes += wanted_events(driver, link) != before;
 }
@@ -237,32 +237,32 @@ static void write_link(struct lq_driver *driver, struct lq_driver_link *link)
     if (link->read_iteration != driver->iteration) {
         read_link(driver, link);
     }
-    if (!lq_core_is_open(link->channel)) {
+    if (!lq_core_is_open(link->connection)) {
         return;
     }
     if (link->session != NULL) {
         driver->cluster.tls->calls->transmit(link->session);
     } else {
-        lq_socket_transmit(driver->cluster.core, link->channel, link->fd);
+        lq_socket_transmit(driver->cluster.core, link->connection, link->fd);
     }
     driver->changes += wanted_events(driver, link) != POLLIN;
 }
 
-static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
+static void dial(struct lq_driver *driver, struct lq_connection *connection, size_t i)
 {
     const struct lq_endpoint_address *address = &driver->cluster.endpoints.addresses[i];
-    struct lq_driver_link *link = add_link(driver, channel);
+    struct lq_driver_link *link = add_link(driver, connection);
 
     link->endpoint = address->endpoint;
     if (driver->transport != NULL) {
         set_socket(driver, link, driver->transport->connect(driver->transport));
         if (link->fd < 0) {
-            lq_socket_not_opened(driver->cluster.core, channel, errno);
+            lq_socket_not_opened(driver->cluster.core, connection, errno);
         }
     } else if (address->len > 0) {
-        set_socket(driver, link, lq_socket_dial(driver->cluster.core, channel, address));
+        set_socket(driver, link, lq_socket_dial(driver->cluster.core, connection, address));
     } else if (address->is_missing) { /* the host name lookup has failed, so fail the dial now */
-        lq_core_lost(driver->cluster.core, channel, lq_time_now_ms(), LQ_WHY_DIAL, EHOSTUNREACH);
+        lq_core_lost(driver->cluster.core, connection, lq_time_now_ms(), LQ_WHY_DIAL, EHOSTUNREACH);
     }
 }
 
@@ -279,15 +279,15 @@ static bool serve_core(struct lq_driver *driver)
 {
     struct lq_core *core = driver->cluster.core;
     size_t address;
-    struct lq_channel *channel = lq_core_next_dial(core, lq_time_now_ms(), &address);
+    struct lq_connection *connection = lq_core_next_dial(core, lq_time_now_ms(), &address);
 
-    if (channel != NULL) {
-        dial(driver, channel, address);
+    if (connection != NULL) {
+        dial(driver, connection, address);
         return true;
     }
-    channel = lq_core_next_output(core);
-    if (channel != NULL) {
-        write_link(driver, lq_core_io(channel));
+    connection = lq_core_next_output(core);
+    if (connection != NULL) {
+        write_link(driver, lq_core_io(connection));
         return true;
     }
     return false;

@@ -16,7 +16,7 @@
 
 #include <poll.h>
 
-struct lq_driver_link; /* the socket of one channel */
+struct lq_driver_link; /* the socket of one connection */
 
 /* Hooks through which an external event loop watches the sockets. A caller that uses these hooks
  * does not need lq_driver_pollfds. */

@@ -43,8 +43,9 @@ static void replace_endpoints(struct lq_server_set *cluster, const struct lq_end
     }
     cluster->endpoints = *endpoints;
     if (cluster->core == NULL) {
-        cluster->core = lq_core_new(endpoints->n_addresses, random_u64(),
-                                    (struct lq_claim_source){lq_claim_pool_draw, &cluster->claims});
+        cluster->core =
+            lq_core_new(endpoints->n_addresses, random_u64(),
+                        (struct lq_claim_source){lq_claim_batch_draw, &cluster->claims});
     } else {
         lq_core_set_addresses(cluster->core, endpoints->n_addresses, moved);
     }

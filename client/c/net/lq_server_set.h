@@ -3,7 +3,7 @@
 #ifndef LQ_SERVER_SET_H
 #define LQ_SERVER_SET_H
 
-#include "lq_claim_pool.h"
+#include "lq_claim_batch.h"
 #include "lq_client_tls.h"
 #include "lq_core.h"
 #include "lq_endpoints.h"
@@ -12,13 +12,13 @@ struct lq_server_set {
     struct lq_core *core;      /* NULL until endpoints are set */
     struct lq_client_tls *tls; /* NULL for plaintext connections */
     struct lq_endpoints endpoints;
-    struct lq_claim_pool claims; /* the core points here, so the struct must not move */
+    struct lq_claim_batch claims; /* the core points here, so the struct must not move */
 };
 
 /* Initializes the struct without endpoints or a core. */
 void lq_server_set_init(struct lq_server_set *cluster);
 
-/* Frees the core and the TLS configuration. The core's channels must be closed. */
+/* Frees the core and the TLS configuration. The core's connections must be closed. */
 void lq_server_set_done(struct lq_server_set *cluster);
 
 /* Sets the resolved endpoints, and either creates the core or updates its addresses. Does nothing

@@ -28,27 +28,27 @@ static int open_socket(int family)
     return fd;
 }
 
-static void lose(struct lq_core *core, struct lq_channel *channel, enum lq_why why, int code)
+static void lose(struct lq_core *core, struct lq_connection *connection, enum lq_why why, int code)
 {
-    lq_core_lost(core, channel, lq_time_now_ms(), why, code);
+    lq_core_lost(core, connection, lq_time_now_ms(), why, code);
 }
 
-void lq_socket_not_opened(struct lq_core *core, struct lq_channel *channel, int code)
+void lq_socket_not_opened(struct lq_core *core, struct lq_connection *connection, int code)
 {
     if (code == EMFILE || code == ENFILE) {
-        lq_core_out_of_descriptors(core, channel, lq_time_now_ms(), code);
+        lq_core_out_of_descriptors(core, connection, lq_time_now_ms(), code);
     } else {
-        lose(core, channel, LQ_WHY_DIAL, code);
+        lose(core, connection, LQ_WHY_DIAL, code);
     }
 }
 
-int lq_socket_dial(struct lq_core *core, struct lq_channel *channel,
+int lq_socket_dial(struct lq_core *core, struct lq_connection *connection,
                    const struct lq_endpoint_address *address)
 {
     int code, fd = open_socket(address->socket_address.ss_family);
 
     if (fd < 0) {
-        lq_socket_not_opened(core, channel, errno);
+        lq_socket_not_opened(core, connection, errno);
         return -1;
     }
     if (connect(fd, (const struct sockaddr *)&address->socket_address, address->len) == 0 ||
@@ -57,7 +57,7 @@ int lq_socket_dial(struct lq_core *core, struct lq_channel *channel,
     }
     code = errno;
     (void)close(fd);
-    lose(core, channel, LQ_WHY_DIAL, code);
+    lose(core, connection, LQ_WHY_DIAL, code);
     return -1;
 }
 
@@ -80,7 +80,7 @@ bool lq_socket_is_writable(int fd)
     return poll(&pollfd, 1, 0) > 0;
 }
 
-bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int fd)
+bool lq_socket_finish_dial(struct lq_core *core, struct lq_connection *connection, int fd)
 {
     int code = 0;
     socklen_t len = sizeof code;
@@ -95,7 +95,7 @@ bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int
         code = ECONNREFUSED;
     }
     if (code != 0) {
-        lose(core, channel, LQ_WHY_DIAL, code);
+        lose(core, connection, LQ_WHY_DIAL, code);
     }
     return code == 0;
 }
@@ -105,34 +105,34 @@ bool lq_socket_is_temporary(int code)
     return code == EAGAIN || code == EWOULDBLOCK || code == EINTR;
 }
 
-void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
+void lq_socket_receive(struct lq_core *core, struct lq_connection *connection, int fd)
 {
     size_t cap;
     ssize_t n;
 
-    for (int i = 0; i < LQ_READS_PER_ITERATION && lq_core_is_open(channel); i++) {
-        uint8_t *space = lq_core_input_buffer(core, channel, &cap);
+    for (int i = 0; i < LQ_READS_PER_ITERATION && lq_core_is_open(connection); i++) {
+        uint8_t *space = lq_core_input_buffer(core, connection, &cap);
         n = recv(fd, space, cap, 0);
         if (n > 0) {
-            lq_core_received(core, channel, (size_t)n, lq_time_now_ms());
+            lq_core_received(core, connection, (size_t)n, lq_time_now_ms());
             if ((size_t)n < cap) {
                 return; /* a short read means that the socket is drained */
             }
         } else if (n == 0) {
-            lose(core, channel, LQ_WHY_EOF, 0);
+            lose(core, connection, LQ_WHY_EOF, 0);
         } else if (lq_socket_is_temporary(errno)) {
             return;
         } else {
-            lose(core, channel, LQ_WHY_BROKEN, errno);
+            lose(core, connection, LQ_WHY_BROKEN, errno);
         }
     }
 }
 
-void lq_socket_transmit(struct lq_core *core, struct lq_channel *channel, int fd)
+void lq_socket_transmit(struct lq_core *core, struct lq_connection *connection, int fd)
 {
-    while (lq_core_is_open(channel)) {
+    while (lq_core_is_open(connection)) {
         size_t len;
-        const uint8_t *bytes = lq_core_output(core, channel, lq_time_now_ms(), &len);
+        const uint8_t *bytes = lq_core_output(core, connection, lq_time_now_ms(), &len);
         ssize_t n;
 
         if (len == 0) {
@@ -140,12 +140,12 @@ void lq_socket_transmit(struct lq_core *core, struct lq_channel *channel, int fd
         }
         n = send(fd, bytes, len, MSG_NOSIGNAL);
         if (n > 0) {
-            lq_core_wrote(core, channel, (size_t)n);
+            lq_core_wrote(core, connection, (size_t)n);
         } else if (n == 0 || lq_socket_is_temporary(errno)) {
-            lq_core_full(core, channel);
+            lq_core_full(core, connection);
             return;
         } else {
-            lose(core, channel, LQ_WHY_BROKEN, errno);
+            lose(core, connection, LQ_WHY_BROKEN, errno);
         }
     }
 }

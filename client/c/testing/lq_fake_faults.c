@@ -3,7 +3,7 @@
  * busy, which ends a waiting call as unknown (the "supersede an unknown attempt" rule). */
 #include "lq_fake_faults.h"
 
-#include "lq_fake_pools.h"
+#include "lq_fake_pool.h"
 #include "lq_mem.h"
 
 struct failing {
@@ -73,7 +73,7 @@ bool lq_fake_faults_execute(struct lq_fake_faults *faults, struct lq_fake_table 
 {
     /* A fault awaits the attempt that has the list, because only that can be granted. */
     const enum lq_fake_fault fault =
-        lq_fake_pools_needs_list(table, request) ? LQ_FAKE_FAULT_NONE : take_fault(faults, request);
+        lq_fake_pool_needs_list(table, request) ? LQ_FAKE_FAULT_NONE : take_fault(faults, request);
     const size_t out_len = session->out_len;
     struct lq_frame executed = *request;
 

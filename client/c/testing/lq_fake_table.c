@@ -1,7 +1,7 @@
 #include "lq_fake_table.h"
 
 #include "lq_cursor.h"
-#include "lq_fake_pools.h"
+#include "lq_fake_pool.h"
 #include "lq_heap.h" /* for LQ_NEVER */
 #include "lq_mem.h"
 
@@ -28,7 +28,7 @@ void lq_fake_table_init(struct lq_fake_table *table, uint64_t instance)
 void lq_fake_table_done(struct lq_fake_table *table)
 {
     lq_fake_records_expire(&table->records, LQ_NEVER);
-    lq_fake_pools_done(table);
+    lq_fake_pool_done(table);
     while (!lq_list_is_empty(&table->entries)) {
         lq_free(entry_at(lq_list_take(&table->entries)));
     }
@@ -157,7 +157,7 @@ static void grant_waiters(struct lq_fake_table *table, const struct lq_frame *re
 {
     struct lq_fake_entry *next;
 
-    while ((next = lq_fake_pools_admit(table, request)) != NULL) {
+    while ((next = lq_fake_pool_admit(table, request)) != NULL) {
         grant(table, next);
     }
 }
@@ -373,14 +373,14 @@ void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *
         lq_fake_session_refuse(session, request, LQ_REASON_SUPERSEDED);
         return;
     }
-    if (lq_fake_pools_needs_list(table, request)) {
+    if (lq_fake_pool_needs_list(table, request)) {
         lq_fake_session_refuse(session, request, LQ_REASON_NEEDS_LIST);
         return;
     }
     entry = new_waiter(table, session, request);
     if (lq_fake_is_attempt(request) && supersede(table, request, entry)) {
         grant(table, entry);
-    } else if (lq_fake_pools_agree(table, request)) {
+    } else if (lq_fake_pool_agree(table, request)) {
         enqueue(table, request, entry);
     } else {
         refuse_pool(session, request);
@@ -392,6 +392,6 @@ void lq_fake_table_acquire(struct lq_fake_table *table, struct lq_fake_session *
     if (entry->token == 0 && entry->ends_ms == table->now_ms) {
         lq_fake_table_remove(table, entry);
     } else {
-        lq_fake_pools_learn(table, request);
+        lq_fake_pool_learn(table, request);
     }
 }

@@ -43,7 +43,7 @@ struct lq_fake_entry {
 
 struct lq_fake_table {
     struct lq_list entries; /* for each key, its holders by age, and then its queue */
-    struct lq_list lists;   /* of the keys' pools (lq_fake_pools.h) */
+    struct lq_list lists;   /* of the keys' pools (lq_fake_pool.h) */
     struct lq_fake_watches watches;
     struct lq_fake_records records;
     uint64_t now_ms, last_token, last_arrival;

@@ -76,11 +76,12 @@ SSL_CTX *lq_client_tls_context(struct lq_client_tls *tls)
 }
 
 static struct lq_client_tls_session *begin(struct lq_client_tls *tls, struct lq_core *core,
-                                           struct lq_channel *channel, int fd, const char *host)
+                                           struct lq_connection *connection, int fd,
+                                           const char *host)
 {
     const struct lq_client_tls_client *client = LQ_CONTAINER(tls, struct lq_client_tls_client, tls);
 
-    return lq_client_tls_session_begin(lq_client_tls_context(tls), core, channel, fd,
+    return lq_client_tls_session_begin(lq_client_tls_context(tls), core, connection, fd,
                                        client->server_name[0] != '\0' ? client->server_name : host);
 }
 

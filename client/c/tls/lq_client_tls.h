@@ -22,7 +22,8 @@ struct lq_client_tls_calls {
      * certificate files if they have changed. The caller must free the returned session, even if
      * the connection fails. */
     struct lq_client_tls_session *(*begin)(struct lq_client_tls *tls, struct lq_core *core,
-                                           struct lq_channel *channel, int fd, const char *host);
+                                           struct lq_connection *connection, int fd,
+                                           const char *host);
     /* Writes any buffered output and reads available input. Calls lq_core_connected when the
      * handshake completes. */
     void (*receive)(struct lq_client_tls_session *session);

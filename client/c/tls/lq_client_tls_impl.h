@@ -42,7 +42,7 @@ void lq_client_tls_context_name(const SSL_CTX *context, char *ret_name, size_t c
 /* These functions implement struct lq_client_tls_calls. The server's certificate must
  * match `host`. */
 struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, struct lq_core *core,
-                                                          struct lq_channel *channel, int fd,
+                                                          struct lq_connection *connection, int fd,
                                                           const char *host);
 void lq_client_tls_session_receive(struct lq_client_tls_session *session);
 void lq_client_tls_session_transmit(struct lq_client_tls_session *session);

@@ -17,11 +17,11 @@
 #include <openssl/err.h>
 #include <string.h>
 
-_Static_assert(LQ_CHANNEL_OUT_MAX <= SSL3_RT_MAX_PLAIN_LENGTH, "one write is one record");
+_Static_assert(LQ_CONNECTION_OUT_MAX <= SSL3_RT_MAX_PLAIN_LENGTH, "one write is one record");
 
 struct lq_client_tls_session {
     struct lq_core *core;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     SSL *ssl;
     BIO *in, *out;   /* owned by `ssl` */
     size_t out_sent; /* bytes of `out` that the kernel has accepted */
@@ -33,7 +33,7 @@ struct lq_client_tls_session {
 
 static void lose(struct lq_client_tls_session *session, enum lq_why why, int code)
 {
-    lq_core_lost(session->core, session->channel, lq_time_now_ms(), why, code);
+    lq_core_lost(session->core, session->connection, lq_time_now_ms(), why, code);
 }
 
 /* Writes as much buffered output as the kernel accepts. Returns 0, or an errno if the connection is
@@ -60,7 +60,7 @@ static int flush(struct lq_client_tls_session *session)
     return 0;
 }
 
-/* Handles the failure `result` of an OpenSSL call. Closes the channel, unless OpenSSL only needs
+/* Handles the failure `result` of an OpenSSL call. Closes the connection, unless OpenSSL only needs
  * more input. */
 static void handle_ssl_error(struct lq_client_tls_session *session, int result)
 {
@@ -91,7 +91,7 @@ static void continue_handshake(struct lq_client_tls_session *session)
     int result = SSL_connect(session->ssl);
 
     if (result == 1) {
-        lq_core_connected(session->core, session->channel, lq_time_now_ms());
+        lq_core_connected(session->core, session->connection, lq_time_now_ms());
     } else {
         handle_ssl_error(session, result);
     }
@@ -99,17 +99,17 @@ static void continue_handshake(struct lq_client_tls_session *session)
 
 static void decrypt(struct lq_client_tls_session *session)
 {
-    while (lq_core_is_open(session->channel) &&
+    while (lq_core_is_open(session->connection) &&
            (BIO_pending(session->in) > 0 || SSL_has_pending(session->ssl) == 1)) {
         size_t cap;
-        uint8_t *space = lq_core_input_buffer(session->core, session->channel, &cap);
+        uint8_t *space = lq_core_input_buffer(session->core, session->connection, &cap);
         int n = SSL_read(session->ssl, space, (int)cap);
         if (n <= 0) {
             handle_ssl_error(session, n);
             return;
         }
         session->has_content = true;
-        lq_core_received(session->core, session->channel, (size_t)n, lq_time_now_ms());
+        lq_core_received(session->core, session->connection, (size_t)n, lq_time_now_ms());
     }
 }
 
@@ -124,7 +124,7 @@ static void handle_input(struct lq_client_tls_session *session, const uint8_t *b
         lose(session, LQ_WHY_BROKEN, ENOMEM);
         return;
     }
-    if (!lq_core_is_open(session->channel)) {
+    if (!lq_core_is_open(session->connection)) {
         continue_handshake(session);
     }
     decrypt(session);
@@ -132,9 +132,9 @@ static void handle_input(struct lq_client_tls_session *session, const uint8_t *b
 
 static void read_socket(struct lq_client_tls_session *session)
 {
-    uint8_t bytes[LQ_CHANNEL_IN_MAX];
+    uint8_t bytes[LQ_CONNECTION_IN_MAX];
 
-    for (int i = 0; i < LQ_READS_PER_ITERATION && !lq_core_is_closed(session->channel); i++) {
+    for (int i = 0; i < LQ_READS_PER_ITERATION && !lq_core_is_closed(session->connection); i++) {
         ssize_t n = recv(session->fd, bytes, sizeof bytes, 0);
         if (n > 0) {
             handle_input(session, bytes, (int)n);
@@ -151,7 +151,7 @@ static void read_socket(struct lq_client_tls_session *session)
 
 /* ---- Writing. */
 
-/* Flushes the buffered output. Returns false if the channel was lost. */
+/* Flushes the buffered output. Returns false if the connection was lost. */
 static bool write_socket(struct lq_client_tls_session *session)
 {
     int code = flush(session);
@@ -167,13 +167,14 @@ static bool write_socket(struct lq_client_tls_session *session)
 static bool write_record(struct lq_client_tls_session *session)
 {
     size_t len;
-    const uint8_t *bytes = lq_core_output(session->core, session->channel, lq_time_now_ms(), &len);
+    const uint8_t *bytes =
+        lq_core_output(session->core, session->connection, lq_time_now_ms(), &len);
 
     if (len == 0) {
         return false;
     }
     if (session->is_full || !lq_socket_is_writable(session->fd)) {
-        lq_core_full(session->core, session->channel);
+        lq_core_full(session->core, session->connection);
         return false;
     }
     if (SSL_write(session->ssl, bytes, (int)len) != (int)len) {
@@ -183,7 +184,7 @@ static bool write_record(struct lq_client_tls_session *session)
     if (!write_socket(session)) {
         return false;
     }
-    lq_core_wrote(session->core, session->channel, len);
+    lq_core_wrote(session->core, session->connection, len);
     return true;
 }
 
@@ -224,13 +225,13 @@ static bool set_up(struct lq_client_tls_session *session, SSL_CTX *context, cons
 }
 
 struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, struct lq_core *core,
-                                                          struct lq_channel *channel, int fd,
+                                                          struct lq_connection *connection, int fd,
                                                           const char *host)
 {
     struct lq_client_tls_session *session = lq_malloc(sizeof *session);
 
-    *session = (struct lq_client_tls_session){.core = core, .channel = channel, .fd = fd};
-    lq_core_tls_started(core, channel, lq_time_now_ms());
+    *session = (struct lq_client_tls_session){.core = core, .connection = connection, .fd = fd};
+    lq_core_tls_started(core, connection, lq_time_now_ms());
     lq_client_tls_enter();
     if (set_up(session, context, host)) {
         continue_handshake(session);
@@ -246,7 +247,7 @@ void lq_client_tls_session_receive(struct lq_client_tls_session *session)
 {
     lq_client_tls_enter();
     read_socket(session);
-    if (!lq_core_is_closed(session->channel)) {
+    if (!lq_core_is_closed(session->connection)) {
         (void)write_socket(session);
     }
     lq_client_tls_leave();

@@ -152,8 +152,8 @@ static void deliver_refused(struct loquet_uv *client)
 
 static void deliver_events(struct loquet_uv *client)
 {
-    while (client->base.events.n_queued > 0) {
-        lq_event_deliver(lq_events_take(&client->base.events));
+    while (client->base.reporter.n_queued > 0) {
+        lq_event_deliver(lq_reporter_take(&client->base.reporter));
     }
 }
 
@@ -384,7 +384,7 @@ struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints, struct 
 
 void loquet_uv_on_event(struct loquet_uv *client, loquet_event_fn *on_event, void *context)
 {
-    lq_events_subscribe(&client->base.events, on_event, context);
+    lq_reporter_subscribe(&client->base.reporter, on_event, context);
 }
 
 void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, void *context)

@@ -71,8 +71,8 @@ struct loquet_uv_wait {
     /* The caller's output struct. If an acquire fails, the lock's current holder is written to it.
      */
     struct loquet_holder *ret_holder;
-    struct lq_key_state *state; /* where the core stores the result of loquet_uv_leader */
-    struct lq_key_set *key_set; /* the keys of loquet_uv_lock_all */
+    struct lq_key_state *state;   /* where the core stores the result of loquet_uv_leader */
+    struct lq_lock_set *lock_set; /* the keys of loquet_uv_lock_all */
     size_t *ret_failed;
     struct lq_pool_request *pool; /* from lq_api_args_read_pool, or NULL */
     bool is_campaign;
@@ -126,7 +126,7 @@ struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *
 struct lq_held_status lq_uv_ticket_status(const struct loquet_uv_ticket *ticket,
                                           enum lq_held_scope scope);
 
-/* Creates the handle for a key set that was acquired, and takes ownership of the set. */
+/* Creates the handle for a lock set that was acquired, and takes ownership of the set. */
 struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client,
                                     const struct lq_held_acquire *acquire);
 

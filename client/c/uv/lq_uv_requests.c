@@ -110,7 +110,7 @@ struct loquet_uv_wait *loquet_uv_lock_all(struct loquet_uv *client,
     if (problem == NULL) {
         problem = lq_api_args_read_keys(&known, keys, &params, &wait->ret_failed);
     }
-    wait->key_set = params.key_set;
+    wait->lock_set = params.lock_set;
     wait->on_set = on_done;
     submit(wait, &params, problem);
     return wait;
@@ -297,7 +297,7 @@ static void deliver_event(const struct loquet_uv_wait *wait,
                           const struct lq_request_params *request)
 {
     lq_event_deliver(
-        lq_events_of_call(&wait->client->base.events, request, wait->began_ms, &wait->why));
+        lq_reporter_call_event(&wait->client->base.reporter, request, wait->began_ms, &wait->why));
 }
 
 /* Delivers the event for a release or renewal. */
@@ -351,13 +351,13 @@ static void end_granted(struct loquet_uv_wait *wait, const struct lq_held_acquir
 static void end_not_granted(struct loquet_uv_wait *wait, const struct lq_request_params *failed,
                             enum loquet_result result)
 {
-    if (wait->on_set == NULL || wait->key_set != NULL) { /* an invalid set has no event */
+    if (wait->on_set == NULL || wait->lock_set != NULL) { /* an invalid set has no event */
         deliver_event(wait, failed);
     }
-    if (wait->key_set != NULL) {
-        lq_held_set_name_failed(wait->key_set, &wait->why, wait->ret_failed);
+    if (wait->lock_set != NULL) {
+        lq_held_set_name_failed(wait->lock_set, &wait->why, wait->ret_failed);
     }
-    lq_key_set_free(wait->key_set);
+    lq_lock_set_free(wait->lock_set);
     loquet_uv_ticket_free(wait->ticket);
     if (wait->on_set != NULL) {
         wait->on_set(wait->context, result, NULL, &wait->why);
@@ -370,7 +370,7 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
 {
     struct lq_request_params failed, params = {.lease_ms = wait->lease_ms,
                                                .pool = wait->pool,
-                                               .key_set = wait->key_set,
+                                               .lock_set = wait->lock_set,
                                                .holder = wait->holder};
     const struct lq_held_acquire acquire = {&params, outcome, &wait->client->base,
                                             wait->ret_holder};

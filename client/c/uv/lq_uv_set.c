@@ -5,7 +5,7 @@
 
 struct loquet_uv_set {
     size_t n_users; /* the application, and each release in progress, which needs the keys */
-    struct lq_key_set *keys;
+    struct lq_lock_set *keys;
     struct loquet_uv_ticket *tickets[LOQUET_KEYS_MAX]; /* in the order of `keys->members` */
 };
 
@@ -14,7 +14,7 @@ struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client, const struct lq_he
     struct loquet_uv_set *set = lq_calloc(1, sizeof *set);
 
     set->n_users = 1;
-    set->keys = acquire->params->key_set;
+    set->keys = acquire->params->lock_set;
     for (size_t i = 0; i < set->keys->n_members; i++) {
         const struct lq_request_params lock = lq_held_acquire_lock(acquire, i);
         set->tickets[i] = lq_uv_ticket_new(client, lock.key, lock.key_len, lock.token);
@@ -27,7 +27,7 @@ struct loquet_uv_set *lq_uv_set_new(struct loquet_uv *client, const struct lq_he
 static void unref(struct loquet_uv_set *set)
 {
     if (--set->n_users == 0) {
-        lq_key_set_free(set->keys);
+        lq_lock_set_free(set->keys);
         lq_free(set);
     }
 }
@@ -53,7 +53,7 @@ struct release;
 
 struct part {
     struct release *release;
-    struct lq_key_set_key key;
+    struct lq_lock_set_key key;
 };
 
 struct release {
@@ -93,7 +93,7 @@ void loquet_uv_set_release(struct loquet_uv_set *set, loquet_uv_done_fn *on_done
     release->on_done = on_done;
     release->context = context;
     for (size_t i = 0; i < n; i++) {
-        const struct lq_key_set_member *member = &set->keys->members[i];
+        const struct lq_lock_set_member *member = &set->keys->members[i];
         release->parts[i] = (struct part){release, {member->key, member->key_len}};
         loquet_uv_release(set->tickets[i], on_released, &release->parts[i]);
     }

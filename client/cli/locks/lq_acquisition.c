@@ -4,8 +4,8 @@
 #include "lq_campaign.h"
 #include "lq_check.h"
 #include "lq_error_exit.h"
-#include "lq_key_set.h"
 #include "lq_limits.h"
+#include "lq_lock_set.h"
 #include "lq_mem.h"
 #include "lq_output.h"
 #include "lq_pool_items.h"
@@ -53,24 +53,24 @@ static void handle_signals(struct acquisition *acquisition, struct lq_operation 
     }
 }
 
-static struct lq_key_set *new_key_set(const struct lq_cli *cli)
+static struct lq_lock_set *new_lock_set(const struct lq_cli *cli)
 {
-    struct lq_key_set_key keys[LOQUET_KEYS_MAX];
+    struct lq_lock_set_key keys[LOQUET_KEYS_MAX];
 
     for (size_t i = 0; i <= cli->n_also; i++) {
         const char *key = lq_cli_key(cli, i);
-        keys[i] = (struct lq_key_set_key){.key = key, .key_len = strlen(key)};
+        keys[i] = (struct lq_lock_set_key){.key = key, .key_len = strlen(key)};
     }
-    return lq_key_set_new(keys, cli->n_also + 1);
+    return lq_lock_set_new(keys, cli->n_also + 1);
 }
 
-static void store_locks(struct lq_held_locks *ret_locks, const struct lq_key_set *set,
+static void store_locks(struct lq_held_locks *ret_locks, const struct lq_lock_set *set,
                         uint32_t lease_ms)
 {
     ret_locks->n = set->n_members;
     memcpy(ret_locks->index_of, set->member_of, sizeof ret_locks->index_of);
     for (size_t i = 0; i < set->n_members; i++) {
-        const struct lq_key_set_member *member = &set->members[i];
+        const struct lq_lock_set_member *member = &set->members[i];
         ret_locks->items[i] = (struct lq_held_lock){.token = member->grant.token,
                                                     .sent_ms = member->grant.sent_ms,
                                                     .ends_ms = member->grant.ends_ms,
@@ -88,7 +88,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
 {
     const struct lq_cli *cli = acquisition->cli;
     struct lq_driver *driver = acquisition->driver;
-    struct lq_key_set *set = new_key_set(cli);
+    struct lq_lock_set *set = new_lock_set(cli);
     struct lq_request_params params = {.goal = LQ_GOAL_ACQUIRE,
                                        .lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms
                                                                                 : cli->lease_ms,
@@ -104,12 +104,12 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     struct lq_operation *request;
     struct loquet_why unused;
 
-    lq_key_set_prepare(set, &params);
+    lq_lock_set_prepare(set, &params);
     if (cli->is_wait_endless) {
         lq_campaign_prepare(&params, now_ms);
     }
     if (set->n_members == 1) {
-        params.key_set = NULL;
+        params.lock_set = NULL;
     }
     request = lq_driver_submit(driver, &params, &unused);
     LQ_CHECK(request != NULL); /* the arguments were validated */
@@ -127,7 +127,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
     store_locks(acquisition->locks, set, params.lease_ms);
     memcpy(acquisition->locks->slots, acquisition->pool.slots, sizeof acquisition->pool.slots);
     acquisition->failed = set->failed;
-    lq_key_set_free(set);
+    lq_lock_set_free(set);
     return outcome;
 }
 

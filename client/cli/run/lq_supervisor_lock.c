@@ -153,7 +153,7 @@ static void hold_lock(struct lq_supervisor *supervisor, size_t index, uint64_t n
     struct lq_request_params params = lq_blocking_params(LQ_GOAL_WATCH, held, 0);
     /* Any lock but the last may have been held since the program started. */
     bool is_older = index + 1 < supervisor->run->locks.n;
-    uint64_t age_ms = is_older ? lq_earlier(now_ms - cli->began_ms, LQ_HINT_AFTER_MS) : 0;
+    uint64_t age_ms = is_older ? lq_earlier(now_ms - cli->began_ms, LQ_EARLY_NOTICE_AFTER_MS) : 0;
 
     lock->sent_ms = held->sent_ms;
     lq_renewal_plan_init(&lock->plan, held->lease_ms, held->sent_ms, held->ends_ms);
@@ -164,7 +164,8 @@ static void hold_lock(struct lq_supervisor *supervisor, size_t index, uint64_t n
         lock->plan.renew_ms = LQ_NEVER;
     }
     params.limit = lq_cli_limit(cli);
-    lock->lease.hint = lq_client_watch_hint(core_of(supervisor), &params, now_ms - age_ms);
+    lock->lease.early_notice =
+        lq_client_watch_early_notice(core_of(supervisor), &params, now_ms - age_ms);
     lock->lease.hinted_ms = LQ_NEVER;
 }
 

@@ -86,7 +86,7 @@ static void join(uv_loop_t *loop, const char *endpoints, size_t i)
     clients[i] = loquet_uv_open_with(loop, OPTIONS(endpoints), &why);
     need(clients[i] != NULL, &why);
     /* Start with the first address instead of a random one. */
-    lq_dial_try(&clients[i]->base.driver.cluster.core->dial, 0);
+    lq_server_selection_try(&clients[i]->base.driver.cluster.core->selection, 0);
     (void)loquet_uv_acquire(clients[i], &request, on_acquired, &tickets[i]);
     (void)uv_run(loop, UV_RUN_DEFAULT);
 }

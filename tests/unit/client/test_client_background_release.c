@@ -12,16 +12,16 @@ static struct lq_lock_state lock;
 
 static void setup_lock(void)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     setup();
     (void)acquire(0, LEASE_MS / 1000, 0);
-    channel = connect_level_3(OLD, true, 0);
-    answer(channel, written(channel, 0), 'A', 0);
+    connection = connect_level_3(OLD, true, 0);
+    answer(connection, written(connection, 0), 'A', 0);
     expect(LOQUET_ACQUIRED, 0);
     lq_lock_state_init(&lock, "key", 3, 0);
     lq_lock_state_granted(&lock, LEASE_MS, &outcome);
-    lq_core_lost(core, channel, 0, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 0, LQ_WHY_EOF, 0);
     (void)closed();
 }
 
@@ -84,52 +84,52 @@ LQ_TEST(second_call_adds_no_second_release)
 
 LQ_TEST(refusal_is_not_continued)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     begin_release(0);
-    channel = connect_level_3(OLD, true, 0);
-    (void)written(channel, 0);
-    lq_core_lost(core, channel, 0, LQ_WHY_EOF, 0);
-    channel = connect_level_3(OLD, true, 100);
-    refuse(channel, written(channel, 100), LQ_REASON_NO_RIGHT, 100);
+    connection = connect_level_3(OLD, true, 0);
+    (void)written(connection, 0);
+    lq_core_lost(core, connection, 0, LQ_WHY_EOF, 0);
+    connection = connect_level_3(OLD, true, 100);
+    refuse(connection, written(connection, 100), LQ_REASON_NO_RIGHT, 100);
     expect(LOQUET_INDETERMINATE, 100);
     ck_assert(!outcome.is_continued && lq_core_is_idle(core));
 }
 
 LQ_TEST(is_dropped_for_another_instance)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     release_without_server(0);
-    channel = connect_level_3(NEW, true, ENDED_MS);
-    expect_silence(channel, ENDED_MS);
+    connection = connect_level_3(NEW, true, ENDED_MS);
+    expect_silence(connection, ENDED_MS);
     expect_no_dial(ENDED_MS);
     ck_assert(lq_core_is_idle(core));
 }
 
 LQ_TEST(waits_until_the_server_knows_its_instance)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     release_without_server(0);
-    channel = connect_level_3(0, true, ENDED_MS);
+    connection = connect_level_3(0, true, ENDED_MS);
     expect_no_dial(ENDED_MS);
-    expect_silence(channel, ENDED_MS);
-    answer_frame(channel, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = OLD}, ENDED_MS);
-    expect_cleanup_release(channel, ENDED_MS);
+    expect_silence(connection, ENDED_MS);
+    answer_frame(connection, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = OLD}, ENDED_MS);
+    expect_cleanup_release(connection, ENDED_MS);
 }
 
 LQ_LOOP_TEST(enters_only_the_quarantine_of_its_instance, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     release_without_server(0);
-    channel = connect_level_3(_i == 0 ? OLD : NEW, false, ENDED_MS);
-    refuse(channel, written(channel, ENDED_MS), LQ_REASON_QUARANTINE, ENDED_MS);
+    connection = connect_level_3(_i == 0 ? OLD : NEW, false, ENDED_MS);
+    refuse(connection, written(connection, ENDED_MS), LQ_REASON_QUARANTINE, ENDED_MS);
     if (_i == 0) {
-        expect_cleanup_release(channel, ENDED_MS);
+        expect_cleanup_release(connection, ENDED_MS);
     } else {
-        expect_silence(channel, ENDED_MS);
+        expect_silence(connection, ENDED_MS);
     }
 }
 
@@ -148,21 +148,21 @@ LQ_TEST(many_are_sent_a_few_at_a_time)
 {
     struct lq_request_params params = lq_lock_state_params(&lock, LQ_GOAL_RELEASE, 0);
     const uint64_t n = 3 * (uint64_t)LQ_RELEASES_STARTED_MAX;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     for (params.token = 1; params.token <= n; params.token++) {
         (void)lq_core_release_grant(core, &params, 0);
     }
-    channel = connect_level_3(OLD, true, 0);
-    ck_assert_uint_eq(channel->n_queued, LQ_RELEASES_STARTED_MAX);
+    connection = connect_level_3(OLD, true, 0);
+    ck_assert_uint_eq(connection->n_queued, LQ_RELEASES_STARTED_MAX);
     for (uint64_t token = 1; token <= n; token++) {
-        struct lq_frame release = written(channel, 0);
+        struct lq_frame release = written(connection, 0);
         ck_assert_uint_eq(release.token, token);
-        answer(channel, release, 'R', 0);
+        answer(connection, release, 'R', 0);
         if (lq_core_timer_ms(core) == 0) {
             lq_core_tick(core, 0);
         }
-        ck_assert_uint_le(channel->n_queued, LQ_RELEASES_STARTED_MAX);
+        ck_assert_uint_le(connection->n_queued, LQ_RELEASES_STARTED_MAX);
     }
     ck_assert(lq_core_is_idle(core));
 }

@@ -8,33 +8,33 @@
 
 #define INSTANCE 5
 
-static struct lq_channel *connect_4(uint64_t now_ms)
+static struct lq_connection *connect_4(uint64_t now_ms)
 {
     return connect_at_level(4, INSTANCE, true, now_ms);
 }
 
-static void cut(struct lq_channel *channel, uint64_t now_ms)
+static void cut(struct lq_connection *connection, uint64_t now_ms)
 {
-    lq_core_lost(core, channel, now_ms, LQ_WHY_BROKEN, ECONNRESET);
+    lq_core_lost(core, connection, now_ms, LQ_WHY_BROKEN, ECONNRESET);
 }
 
 /* Sends the first attempt of an acquire at time 1000, with two servers to choose from. */
-static struct lq_channel *first_attempt(uint32_t wait_ms, struct lq_frame *ret_frame)
+static struct lq_connection *first_attempt(uint32_t wait_ms, struct lq_frame *ret_frame)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     use_addresses(2);
     (void)acquire(wait_ms, 30, 1000);
-    channel = connect_4(1000);
-    *ret_frame = written(channel, 1000);
+    connection = connect_4(1000);
+    *ret_frame = written(connection, 1000);
     ck_assert(ret_frame->op == 'Q' && ret_frame->claim.attempt == 1);
-    return channel;
+    return connection;
 }
 
-static struct lq_frame next_attempt(struct lq_channel *channel, struct lq_frame earlier,
+static struct lq_frame next_attempt(struct lq_connection *connection, struct lq_frame earlier,
                                     uint64_t now_ms)
 {
-    struct lq_frame frame = written(channel, now_ms);
+    struct lq_frame frame = written(connection, now_ms);
 
     ck_assert(frame.op == 'Q' && lq_claim_matches(&frame.claim, &earlier.claim));
     ck_assert_uint_eq(frame.claim.attempt, earlier.claim.attempt + 1);
@@ -43,21 +43,21 @@ static struct lq_frame next_attempt(struct lq_channel *channel, struct lq_frame 
 }
 
 /* Breaks the first attempt of a wait that ends at 21000, and sends the second at 1100. */
-static struct lq_channel *second_attempt(struct lq_frame *ret_frame)
+static struct lq_connection *second_attempt(struct lq_frame *ret_frame)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     cut(first_attempt(20000, ret_frame), 1100);
     expect_nothing(1100);
-    channel = connect_4(1100);
-    *ret_frame = next_attempt(channel, *ret_frame, 1100);
-    return channel;
+    connection = connect_4(1100);
+    *ret_frame = next_attempt(connection, *ret_frame, 1100);
+    return connection;
 }
 
-static struct lq_frame abandon_of(struct lq_channel *channel, struct lq_frame attempt,
+static struct lq_frame abandon_of(struct lq_connection *connection, struct lq_frame attempt,
                                   uint64_t now_ms)
 {
-    struct lq_frame frame = written(channel, now_ms);
+    struct lq_frame frame = written(connection, now_ms);
 
     ck_assert(frame.op == 'Z' && lq_claim_matches(&frame.claim, &attempt.claim));
     ck_assert_uint_eq(frame.claim.attempt, attempt.claim.attempt);
@@ -67,10 +67,10 @@ static struct lq_frame abandon_of(struct lq_channel *channel, struct lq_frame at
 
 static void expect_abandon(struct lq_frame attempt, uint64_t now_ms)
 {
-    struct lq_channel *channel = connect_4(now_ms);
+    struct lq_connection *connection = connect_4(now_ms);
 
     ck_assert(outcome.is_abandoned && lq_core_has_cleanup(core));
-    answer(channel, abandon_of(channel, attempt, now_ms), 'Z', now_ms);
+    answer(connection, abandon_of(connection, attempt, now_ms), 'Z', now_ms);
     ck_assert(lq_core_is_idle(core));
 }
 
@@ -107,27 +107,27 @@ LQ_LOOP_TEST(the_level_chooses_the_frame, 0, 3)
 LQ_TEST(each_call_has_its_own_claim)
 {
     struct lq_frame first, second;
-    struct lq_channel *channel = first_attempt(0, &first);
+    struct lq_connection *connection = first_attempt(0, &first);
 
     (void)acquire(0, 30, 1000);
-    second = written(channel, 1000);
+    second = written(connection, 1000);
     ck_assert(second.claim.attempt == 1 && !lq_claim_matches(&first.claim, &second.claim));
 }
 
 LQ_LOOP_TEST(only_a_written_attempt_counts, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
 
     (void)acquire(20000, 30, 1000);
-    channel = connect_4(1000);
-    frame = shown(channel, 1000);
+    connection = connect_4(1000);
+    frame = shown(connection, 1000);
     if (_i == 1) {
-        write_some(channel, 1000, 1);
+        write_some(connection, 1000, 1);
     }
-    cut(channel, 1000);
-    channel = connect_4(1100);
-    ck_assert_uint_eq(written(channel, 1100).claim.attempt, frame.claim.attempt + (unsigned)_i);
+    cut(connection, 1000);
+    connection = connect_4(1100);
+    ck_assert_uint_eq(written(connection, 1100).claim.attempt, frame.claim.attempt + (unsigned)_i);
 }
 
 /* ---- Supersede an unknown attempt. */
@@ -135,10 +135,10 @@ LQ_LOOP_TEST(only_a_written_attempt_counts, 0, 2)
 LQ_TEST(a_wait_continues_at_once_and_counts_its_lease_anew)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = second_attempt(&frame);
+    struct lq_connection *connection = second_attempt(&frame);
 
     ck_assert_uint_eq(frame.wait_ms, 19900);
-    answer(channel, frame, 'A', 1200);
+    answer(connection, frame, 'A', 1200);
     expect(LOQUET_ACQUIRED, 1200);
     ck_assert_uint_eq(outcome.sent_ms, 1100);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
@@ -147,10 +147,10 @@ LQ_TEST(a_wait_continues_at_once_and_counts_its_lease_anew)
 LQ_TEST(tls_does_not_delay_the_next_attempt)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = first_attempt(20000, &frame);
+    struct lq_connection *connection = first_attempt(20000, &frame);
 
-    channel->is_secure = true;
-    cut(channel, 1100);
+    connection->is_secure = true;
+    cut(connection, 1100);
     (void)next_attempt(connect_4(1100), frame, 1100);
 }
 
@@ -158,13 +158,13 @@ LQ_LOOP_TEST(a_refusal_after_an_unknown_attempt_is_unknown, 0, 4)
 {
     static const uint8_t reasons[] = {LQ_REASON_MAX_KEYS, LQ_REASON_NO_RIGHT};
     struct lq_frame frame;
-    struct lq_channel *channel = second_attempt(&frame);
+    struct lq_connection *connection = second_attempt(&frame);
     char text[256];
 
     if (_i < 2) {
-        refuse(channel, frame, reasons[_i], 1200);
+        refuse(connection, frame, reasons[_i], 1200);
     } else {
-        answer(channel, frame, "TB"[_i - 2], 1200);
+        answer(connection, frame, "TB"[_i - 2], 1200);
     }
     expect(LOQUET_INDETERMINATE, 1200);
     lq_error_text(&outcome, "n1", text, sizeof text);
@@ -175,11 +175,11 @@ LQ_LOOP_TEST(a_refusal_after_an_unknown_attempt_is_unknown, 0, 4)
 LQ_LOOP_TEST(superseded_is_unknown_and_silent_is_definite, 0, 2)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = first_attempt(20000, &frame);
+    struct lq_connection *connection = first_attempt(20000, &frame);
 
-    refuse(channel, frame, _i == 0 ? LQ_REASON_SUPERSEDED : LQ_REASON_SILENT, 1100);
-    frame = next_attempt(channel, frame, 1100);
-    answer(channel, frame, 'B', 1200);
+    refuse(connection, frame, _i == 0 ? LQ_REASON_SUPERSEDED : LQ_REASON_SILENT, 1100);
+    frame = next_attempt(connection, frame, 1100);
+    answer(connection, frame, 'B', 1200);
     expect(_i == 0 ? LOQUET_INDETERMINATE : LOQUET_BUSY, 1200);
     ck_assert(lq_core_has_cleanup(core) == (_i == 0));
 }
@@ -187,14 +187,14 @@ LQ_LOOP_TEST(superseded_is_unknown_and_silent_is_definite, 0, 2)
 LQ_TEST(repeated_rejections_back_off)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = first_attempt(20000, &frame);
+    struct lq_connection *connection = first_attempt(20000, &frame);
 
-    refuse(channel, frame, LQ_REASON_SUPERSEDED, 1000);
-    frame = next_attempt(channel, frame, 1000);
-    refuse(channel, frame, LQ_REASON_SILENT, 1000);
-    expect_silence(channel, 1000);
+    refuse(connection, frame, LQ_REASON_SUPERSEDED, 1000);
+    frame = next_attempt(connection, frame, 1000);
+    refuse(connection, frame, LQ_REASON_SILENT, 1000);
+    expect_silence(connection, 1000);
     lq_core_tick(core, 1000 + LQ_BACKOFF_MIN_MS);
-    (void)next_attempt(channel, frame, 1000 + LQ_BACKOFF_MIN_MS);
+    (void)next_attempt(connection, frame, 1000 + LQ_BACKOFF_MIN_MS);
 }
 
 LQ_TEST(an_outage_until_the_deadline_is_unknown)
@@ -210,19 +210,19 @@ LQ_TEST(an_outage_until_the_deadline_is_unknown)
 LQ_LOOP_TEST(a_caller_that_cancels_is_told_so, 0, 3)
 {
     struct lq_operation *request = acquire(20000, 30, 1000);
-    struct lq_channel *channel = connect_4(1000);
-    struct lq_frame frame = written(channel, 1000);
+    struct lq_connection *connection = connect_4(1000);
+    struct lq_frame frame = written(connection, 1000);
 
-    cut(channel, 1100);
+    cut(connection, 1100);
     if (_i > 0) {
-        channel = connect_4(1200);
-        frame = next_attempt(channel, frame, 1200);
+        connection = connect_4(1200);
+        frame = next_attempt(connection, frame, 1200);
     }
     lq_core_cancel(core, request, 1200);
     if (_i == 1) {
-        answer(channel, frame, 'T', 1200);
+        answer(connection, frame, 'T', 1200);
     } else if (_i == 2) {
-        refuse(channel, frame, LQ_REASON_SILENT, 1200);
+        refuse(connection, frame, LQ_REASON_SILENT, 1200);
     }
     expect(LOQUET_TIMEOUT, 1200);
     ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
@@ -232,10 +232,10 @@ LQ_LOOP_TEST(a_caller_that_cancels_is_told_so, 0, 3)
 LQ_LOOP_TEST(no_wait_is_one_attempt, 0, 2)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = first_attempt(0, &frame);
+    struct lq_connection *connection = first_attempt(0, &frame);
 
     if (_i == 0) {
-        cut(channel, 6000);
+        cut(connection, 6000);
     } else {
         lq_core_tick(core, 6000);
     }
@@ -246,16 +246,16 @@ LQ_LOOP_TEST(no_wait_is_one_attempt, 0, 2)
 LQ_LOOP_TEST(another_instance_or_level_gets_nothing, 0, 2)
 {
     struct lq_frame frame;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     cut(first_attempt(20000, &frame), 1100);
-    channel = connect_at_level(_i == 0 ? 4 : 3, _i == 0 ? INSTANCE + 1 : INSTANCE, true, 1100);
+    connection = connect_at_level(_i == 0 ? 4 : 3, _i == 0 ? INSTANCE + 1 : INSTANCE, true, 1100);
     expect_no_dial(1100);
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_BROKEN);
-    expect_silence(channel, 1100);
-    channel = connect_at_level(_i == 0 ? 4 : 3, _i == 0 ? INSTANCE + 1 : INSTANCE, true, 1100);
-    expect_silence(channel, 1100);
+    expect_silence(connection, 1100);
+    connection = connect_at_level(_i == 0 ? 4 : 3, _i == 0 ? INSTANCE + 1 : INSTANCE, true, 1100);
+    expect_silence(connection, 1100);
     expect_no_dial(1100);
     if (_i == 0) {
         ck_assert(lq_core_is_idle(core)); /* like a background release, the abandon is dropped */
@@ -267,12 +267,12 @@ LQ_LOOP_TEST(another_instance_or_level_gets_nothing, 0, 2)
 
 LQ_TEST(an_acquire_without_a_claim_is_not_superseded)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     (void)acquire(20000, 30, 1000);
-    channel = connect_level_3(INSTANCE, true, 1000);
-    ck_assert_int_eq(written(channel, 1000).op, 'A');
-    cut(channel, 1100);
+    connection = connect_level_3(INSTANCE, true, 1000);
+    ck_assert_int_eq(written(connection, 1000).op, 'A');
+    cut(connection, 1100);
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
@@ -280,10 +280,10 @@ LQ_TEST(an_acquire_without_a_claim_is_not_superseded)
 LQ_TEST(an_accepted_grant_is_never_abandoned)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = second_attempt(&frame);
+    struct lq_connection *connection = second_attempt(&frame);
 
-    answer(channel, frame, 'A', 17000); /* after half of the lease, so a renewal follows */
-    answer(channel, written(channel, 17000), 'N', 17000);
+    answer(connection, frame, 'A', 17000); /* after half of the lease, so a renewal follows */
+    answer(connection, written(connection, 17000), 'N', 17000);
     expect(LOQUET_INDETERMINATE, 17000);
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
 }
@@ -303,16 +303,16 @@ LQ_TEST(a_fork_leaves_the_claim_to_the_other_process)
 LQ_LOOP_TEST(an_abandon_is_resent, 0, 4)
 {
     struct lq_frame attempt = unknown_attempt(), first;
-    struct lq_channel *channel = connect_4(1100);
+    struct lq_connection *connection = connect_4(1100);
     uint64_t now_ms = 1100 + LQ_REQUEST_TIMEOUT_MS / 3;
 
-    first = abandon_of(channel, attempt, 1100);
+    first = abandon_of(connection, attempt, 1100);
     if (_i == 0) {
-        cut(channel, now_ms);
+        cut(connection, now_ms);
     } else if (_i == 1) {
         lq_core_tick(core, now_ms);
     } else {
-        refuse(channel, first, _i == 2 ? LQ_REASON_NO_LEADER : 99, now_ms);
+        refuse(connection, first, _i == 2 ? LQ_REASON_NO_LEADER : 99, now_ms);
     }
     ck_assert_uint_ne(abandon_of(connect_4(now_ms + 20), attempt, now_ms + 20).owner, first.owner);
 }
@@ -320,9 +320,9 @@ LQ_LOOP_TEST(an_abandon_is_resent, 0, 4)
 LQ_LOOP_TEST(a_permanent_refusal_ends_an_abandon, LQ_REASON_NO_RIGHT, LQ_REASON_LEVEL + 1)
 {
     struct lq_frame attempt = unknown_attempt();
-    struct lq_channel *channel = connect_4(1100);
+    struct lq_connection *connection = connect_4(1100);
 
-    refuse(channel, abandon_of(channel, attempt, 1100), (uint8_t)_i, 1100);
+    refuse(connection, abandon_of(connection, attempt, 1100), (uint8_t)_i, 1100);
     ck_assert(lq_core_is_idle(core));
 }
 
@@ -354,10 +354,10 @@ LQ_TEST(closing_abandons_a_wait_within_its_bound)
 LQ_TEST(abandons_are_bounded)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = first_attempt(0, &frame);
+    struct lq_connection *connection = first_attempt(0, &frame);
 
     core->n_abandons += LQ_ABANDONS_MAX;
-    cut(channel, 1100);
+    cut(connection, 1100);
     expect(LOQUET_INDETERMINATE, 1100);
     core->n_abandons -= LQ_ABANDONS_MAX;
     ck_assert(!outcome.is_abandoned && lq_core_is_idle(core));
@@ -368,13 +368,13 @@ LQ_TEST(abandons_are_bounded)
 LQ_LOOP_TEST(a_campaign_asks_for_the_longest_wait, 0, 5)
 {
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
 
     lq_campaign_prepare(&params, 1000);
     (void)lq_core_submit(core, &params, 1000);
-    channel = _i == 0 ? connect_now(1000) : connect_at_level((uint8_t)_i, INSTANCE, true, 1000);
-    frame = written(channel, 1000);
+    connection = _i == 0 ? connect_now(1000) : connect_at_level((uint8_t)_i, INSTANCE, true, 1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, "AASSQ"[_i]);
     if (_i < 2) {
         ck_assert_uint_eq(frame.wait_s, LQ_SECONDS_MAX);
@@ -383,7 +383,7 @@ LQ_LOOP_TEST(a_campaign_asks_for_the_longest_wait, 0, 5)
         ck_assert_uint_eq(frame.wait_ms, LQ_WAIT_MAX_MS);
     }
     if (_i == 4) {
-        cut(channel, 1100);
+        cut(connection, 1100);
         (void)next_attempt(connect_4(1200), frame, 1200);
     }
 }

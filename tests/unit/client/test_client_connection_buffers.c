@@ -3,7 +3,7 @@
 
 #define RELEASE ((size_t)13) /* frame size: opcode, token, "key" and newline */
 
-static struct lq_channel *channel_with(size_t n_releases, uint64_t now_ms)
+static struct lq_connection *connection_with(size_t n_releases, uint64_t now_ms)
 {
     for (size_t i = 0; i < n_releases; i++) {
         struct lq_request_params params = params_of(LQ_GOAL_RELEASE, now_ms);
@@ -17,23 +17,23 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown);
 
 LQ_TEST(nothing_is_sent_until_a_byte_is_written)
 {
-    struct lq_channel *channel = channel_with(3, 1000);
+    struct lq_connection *connection = connection_with(3, 1000);
     size_t len;
     for (int i = 0; i < 3; i++) {
-        (void)lq_core_output(core, channel, 1000, &len);
+        (void)lq_core_output(core, connection, 1000, &len);
         ck_assert_uint_eq(len, 3 * RELEASE);
-        ck_assert_uint_eq(channel->n_sent, 0);
+        ck_assert_uint_eq(connection->n_sent, 0);
     }
-    lq_core_wrote(core, channel, RELEASE + 1); /* the first frame, and one byte of the second */
-    ck_assert_uint_eq(channel->n_sent, 2);
-    ck_assert_uint_eq(channel->n_queued, 1);
-    (void)lq_core_output(core, channel, 1000, &len);
+    lq_core_wrote(core, connection, RELEASE + 1); /* the first frame, and one byte of the second */
+    ck_assert_uint_eq(connection->n_sent, 2);
+    ck_assert_uint_eq(connection->n_queued, 1);
+    (void)lq_core_output(core, connection, 1000, &len);
     ck_assert_uint_eq(len, 2 * RELEASE - 1);
-    lq_core_wrote(core, channel, RELEASE - 1); /* exactly the rest of the second frame */
-    ck_assert_uint_eq(channel->n_sent, 2);
-    ck_assert_ptr_eq(lq_core_next_output(core), channel);
-    lq_core_wrote(core, channel, RELEASE);
-    ck_assert_uint_eq(channel->n_sent, 3);
+    lq_core_wrote(core, connection, RELEASE - 1); /* exactly the rest of the second frame */
+    ck_assert_uint_eq(connection->n_sent, 2);
+    ck_assert_ptr_eq(lq_core_next_output(core), connection);
+    lq_core_wrote(core, connection, RELEASE);
+    ck_assert_uint_eq(connection->n_sent, 3);
     ck_assert_ptr_null(lq_core_next_output(core));
 }
 
@@ -42,21 +42,21 @@ LQ_TEST(nothing_is_sent_until_a_byte_is_written)
 LQ_TEST(cancel_precedes_unstarted_frames)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);
-    struct lq_channel *channel = connect_now(1000);
+    struct lq_connection *connection = connect_now(1000);
     (void)acquire(60000, 30, 1000);
-    write_some(channel, 1000, 5);
+    write_some(connection, 1000, 5);
     lq_core_cancel(core, first, 1001);
-    write_some(channel, 1001, 11 + 4 - 5);
-    ck_assert_int_eq(written(channel, 1001).op, 'C');
-    ck_assert_int_eq(written(channel, 1001).op, 'A');
-    expect_silence(channel, 1001);
+    write_some(connection, 1001, 11 + 4 - 5);
+    ck_assert_int_eq(written(connection, 1001).op, 'C');
+    ck_assert_int_eq(written(connection, 1001).op, 'A');
+    expect_silence(connection, 1001);
 }
 
 LQ_TEST(writes_are_bounded)
 {
     static uint8_t key[LQ_KEY_MAX];
     struct lq_request_params params = params_of(LQ_GOAL_RELEASE, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     size_t len, n = 0;
 
     memset(key, 'k', sizeof key);
@@ -65,24 +65,24 @@ LQ_TEST(writes_are_bounded)
     for (int i = 0; i < 100; i++) {
         (void)lq_core_submit(core, &params, 1000);
     }
-    channel = connect_now(1000);
+    connection = connect_now(1000);
     while (lq_core_next_output(core) != NULL) {
-        (void)lq_core_output(core, channel, 1000, &len);
+        (void)lq_core_output(core, connection, 1000, &len);
         ck_assert_uint_gt(len, 0);
-        ck_assert_uint_le(len, LQ_CHANNEL_OUT_MAX);
+        ck_assert_uint_le(len, LQ_CONNECTION_OUT_MAX);
         len = len < 5000 ? len : 5000;
-        lq_core_wrote(core, channel, len);
+        lq_core_wrote(core, connection, len);
         n += len;
     }
     ck_assert_uint_eq(n, 100 * (9 + sizeof key + 1));
-    ck_assert_uint_eq(channel->n_sent, 100);
+    ck_assert_uint_eq(connection->n_sent, 100);
 }
 
 /* The output stays bounded when the server does not read, however many requests are canceled. */
 LQ_TEST(output_is_bounded_if_server_does_not_read)
 {
     struct lq_operation *requests[40];
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     for (int i = 0; i < 40; i++) {
         static uint8_t key[LQ_KEY_MAX];
         struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
@@ -92,13 +92,13 @@ LQ_TEST(output_is_bounded_if_server_does_not_read)
         last_owner++;
         requests[i] = lq_core_submit(core, &params, 1000);
     }
-    channel = connect_now(1000);
-    while (channel->n_queued > 0) {
+    connection = connect_now(1000);
+    while (connection->n_queued > 0) {
         size_t len;
-        (void)lq_core_output(core, channel, 1000, &len);
-        lq_core_wrote(core, channel, len);
+        (void)lq_core_output(core, connection, 1000, &len);
+        lq_core_wrote(core, connection, len);
     }
-    lq_core_full(core, channel);
+    lq_core_full(core, connection);
     for (int i = 0; i < 40; i++) {
         lq_core_cancel(core, requests[i], 1001);
     }
@@ -106,7 +106,7 @@ LQ_TEST(output_is_bounded_if_server_does_not_read)
     for (int i = 0; i < 40; i++) {
         expect(LOQUET_INDETERMINATE, 1501);
     }
-    ck_assert(!lq_core_is_open(channel));
+    ck_assert(!lq_core_is_open(connection));
 }
 
 /* Receives a stream of maximum-size responses in chunks that do not align with the frames. */
@@ -116,7 +116,7 @@ LQ_TEST(large_responses_arrive_in_unaligned_chunks)
     struct lq_request_params params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_frame frame = {
         .op = LQ_OP_ACQUIRE, .token = TOKEN, .key = key, .key_len = LQ_KEY_MAX};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     size_t len = 0, at = 0;
 
     memset(key, 'k', sizeof key);
@@ -127,19 +127,19 @@ LQ_TEST(large_responses_arrive_in_unaligned_chunks)
         (void)lq_core_submit(core, &params, 1000);
         len += lq_response_encode(&frame, stream + len, sizeof stream - len);
     }
-    channel = connect_now(1000);
+    connection = connect_now(1000);
     for (int i = 0; i < 8; i++) {
-        (void)written(channel, 1000);
+        (void)written(connection, 1000);
     }
     while (at < len) {
         size_t cap, n;
-        uint8_t *space = lq_core_input_buffer(core, channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, connection, &cap);
         ck_assert_uint_gt(cap, 0);
         n = cap < 700 ? cap : 700;
         n = n < len - at ? n : len - at;
         memcpy(space, stream + at, n);
         at += n;
-        lq_core_received(core, channel, n, 1001);
+        lq_core_received(core, connection, n, 1001);
     }
     for (uint64_t i = 0; i < 8; i++) {
         expect(LOQUET_ACQUIRED, 1001);
@@ -150,14 +150,14 @@ LQ_TEST(large_responses_arrive_in_unaligned_chunks)
 LQ_TEST(many_responses_may_arrive_in_any_order)
 {
     enum { N = 5000 };
-    struct lq_channel *channel = channel_with(N, 1000);
+    struct lq_connection *connection = connection_with(N, 1000);
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     static uint64_t params[N];
 
-    while (channel->n_queued > 0) {
+    while (connection->n_queued > 0) {
         size_t len;
-        (void)lq_core_output(core, channel, 1000, &len);
-        lq_core_wrote(core, channel, len);
+        (void)lq_core_output(core, connection, 1000, &len);
+        lq_core_wrote(core, connection, len);
     }
     for (uint64_t i = 0; i < N; i++) {
         uint64_t other = lq_rand_below(&rand, i + 1);
@@ -169,9 +169,9 @@ LQ_TEST(many_responses_may_arrive_in_any_order)
                                  .token = TOKEN + params[i],
                                  .key = (const uint8_t *)"key",
                                  .key_len = 3};
-        answer_frame(channel, &frame, 1001);
+        answer_frame(connection, &frame, 1001);
         expect(LOQUET_RELEASED, 1001);
         ck_assert_uint_eq(outcome.token, frame.token);
     }
-    ck_assert(lq_core_is_idle(core) && lq_core_is_open(channel));
+    ck_assert(lq_core_is_idle(core) && lq_core_is_open(connection));
 }

@@ -4,20 +4,20 @@
 
 #include <errno.h>
 
-static struct lq_channel *waiting;
+static struct lq_connection *waiting;
 static struct lq_frame attempt;
 
-static struct lq_channel *connect_4(uint64_t now_ms)
+static struct lq_connection *connect_4(uint64_t now_ms)
 {
     return connect_at_level(4, 5, true, now_ms);
 }
 
-static void announce(struct lq_channel *channel, bool ready, uint64_t now_ms)
+static void announce(struct lq_connection *connection, bool ready, uint64_t now_ms)
 {
     const struct lq_frame info = {
         .op = LQ_OP_INFO, .level = 4, .ready = ready, .key = (const uint8_t *)""};
 
-    answer_frame(channel, &info, now_ms);
+    answer_frame(connection, &info, now_ms);
 }
 
 static void send_claim(uint64_t now_ms)
@@ -40,7 +40,7 @@ static struct lq_frame ping_at(uint64_t now_ms)
 /* Sends a waiting claim, and ends its early check. The last frame is written at time 1000. */
 static void start_waiting(void)
 {
-    if (core->dial.n == 1) {
+    if (core->selection.n == 1) {
         send_claim(1000);
     } else {
         send_claim(1000 - LQ_EARLY_PING_MS);
@@ -48,8 +48,8 @@ static void start_waiting(void)
     }
 }
 
-/* Checks that `winner` has replaced the first channel. */
-static void expect_moved(struct lq_channel *winner, uint64_t now_ms)
+/* Checks that `winner` has replaced the first connection. */
+static void expect_moved(struct lq_connection *winner, uint64_t now_ms)
 {
     struct lq_frame frame = written(winner, now_ms);
 
@@ -76,12 +76,12 @@ LQ_TEST(a_waiting_claim_pings_each_second_until_it_is_granted)
     }
     answer(waiting, attempt, 'A', 4100);
     expect(LOQUET_ACQUIRED, 4100);
-    ck_assert_uint_eq(lq_core_due_ms(core), 4100 + LQ_CHANNEL_IDLE_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), 4100 + LQ_IDLE_TIMEOUT_MS);
 }
 
 LQ_LOOP_TEST(a_silent_server_loses_the_race, 1, 3)
 {
-    struct lq_channel *winner;
+    struct lq_connection *winner;
 
     use_addresses((size_t)_i);
     start_waiting();
@@ -97,7 +97,7 @@ LQ_LOOP_TEST(a_silent_server_loses_the_race, 1, 3)
 
 LQ_TEST(only_releases_leave_after_the_early_ping)
 {
-    struct lq_channel *other;
+    struct lq_connection *other;
 
     use_addresses(2);
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -121,7 +121,7 @@ LQ_TEST(only_releases_leave_after_the_early_ping)
 LQ_LOOP_TEST(a_release_stays_unless_another_server_wins, 0, 2)
 {
     struct lq_frame release;
-    struct lq_channel *rival;
+    struct lq_connection *rival;
 
     use_addresses(2);
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -145,7 +145,7 @@ LQ_LOOP_TEST(a_release_stays_unless_another_server_wins, 0, 2)
 LQ_TEST(a_server_that_recovers_first_keeps_the_wait)
 {
     struct lq_frame first, second;
-    struct lq_channel *rival;
+    struct lq_connection *rival;
 
     use_addresses(2);
     start_waiting();
@@ -179,7 +179,7 @@ LQ_LOOP_TEST(a_server_that_is_not_ready_has_one_second, 0, 2)
 
 LQ_TEST(other_connections_to_a_doubted_server_await_a_pong)
 {
-    struct lq_channel *common;
+    struct lq_connection *common;
     struct lq_frame ping;
 
     use_addresses(2);

@@ -15,43 +15,43 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown);
 
 LQ_TEST(renewal_is_resent_as_extend_only)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
 
     (void)submit(LQ_GOAL_RENEW, 0);
-    channel = connect_level_3(1, true, 0);
-    ck_assert_int_eq(written(channel, 0).op, 'X');
-    lq_core_lost(core, channel, 10, LQ_WHY_EOF, 0);
-    channel = connect_level_3(1, true, 100);
-    frame = written(channel, 100);
+    connection = connect_level_3(1, true, 0);
+    ck_assert_int_eq(written(connection, 0).op, 'X');
+    lq_core_lost(core, connection, 10, LQ_WHY_EOF, 0);
+    connection = connect_level_3(1, true, 100);
+    frame = written(connection, 100);
     ck_assert(frame.op == 'X' && frame.lease_ms == 30000);
-    answer(channel, frame, 'K', 110);
+    answer(connection, frame, 'K', 110);
     expect(LOQUET_RENEWED, 110);
     ck_assert_uint_eq(outcome.n_stray, 0);
 }
 
 /* Starts a renewal that shortens the lease. The client first sends EXTEND_ONLY, which the server
  * answers with "unchanged". `ret_frame` receives the plain renewal that the client sends next. */
-static struct lq_channel *shortening(struct lq_frame *ret_frame)
+static struct lq_connection *shortening(struct lq_frame *ret_frame)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     use_addresses(2);
     (void)submit(LQ_GOAL_RENEW, 0);
-    channel = connect_level_3(1, true, 0);
-    answer(channel, written(channel, 0), 'X', 10);
+    connection = connect_level_3(1, true, 0);
+    answer(connection, written(connection, 0), 'X', 10);
     expect_nothing(10);
-    *ret_frame = written(channel, 10);
+    *ret_frame = written(connection, 10);
     ck_assert(ret_frame->op == 'K' && ret_frame->lease_s == 30);
-    return channel;
+    return connection;
 }
 
 LQ_TEST(unchanged_response_is_followed_by_a_shortening_renewal)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = shortening(&frame);
+    struct lq_connection *connection = shortening(&frame);
 
-    answer(channel, frame, 'K', 20);
+    answer(connection, frame, 'K', 20);
     expect(LOQUET_RENEWED, 20);
     ck_assert(outcome.n_stray == 0 && outcome.ends_ms == 10 + 29400);
 }
@@ -59,9 +59,9 @@ LQ_TEST(unchanged_response_is_followed_by_a_shortening_renewal)
 LQ_TEST(shortening_is_not_resent_after_a_loss)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = shortening(&frame);
+    struct lq_connection *connection = shortening(&frame);
 
-    lq_core_lost(core, channel, 20, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 20, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 20);
     ck_assert_uint_eq(outcome.n_stray, 1);
 }
@@ -81,29 +81,29 @@ LQ_TEST(shortening_does_not_fail_over)
 LQ_TEST(refused_shortening_changed_nothing)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = shortening(&frame);
+    struct lq_connection *connection = shortening(&frame);
 
-    refuse(channel, frame, LQ_REASON_NO_LEADER, 20);
+    refuse(connection, frame, LQ_REASON_NO_LEADER, 20);
     lq_core_tick(core, 3000);
     expect_why(LOQUET_CLOSED, LQ_WHY_NO_LEADER, 3000);
     ck_assert_uint_eq(outcome.n_stray, 0);
 }
 
-LQ_TEST(unchanged_response_to_a_plain_renewal_closes_the_channel)
+LQ_TEST(unchanged_response_to_a_plain_renewal_closes_the_connection)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     (void)submit(LQ_GOAL_RENEW, 0);
-    channel = connect_now(0);
-    answer(channel, written(channel, 0), 'X', 10);
-    ck_assert(lq_core_is_closed(channel));
+    connection = connect_now(0);
+    answer(connection, written(connection, 0), 'X', 10);
+    ck_assert(lq_core_is_closed(connection));
 }
 
 /* ---- Connections to two different cluster instances. */
 
-/* Connects the channel for non-waiting requests to a cluster with instance ID 1, and the channel of
- * a waiting acquire to a cluster with instance ID 2. */
-static void connect_both(struct lq_channel **ret_old, struct lq_channel **ret_new)
+/* Connects the connection for non-waiting requests to a cluster with instance ID 1, and the
+ * connection of a waiting acquire to a cluster with instance ID 2. */
+static void connect_both(struct lq_connection **ret_old, struct lq_connection **ret_new)
 {
     (void)submit(LQ_GOAL_RELEASE, 0);
     *ret_old = connect_level_3(1, true, 0);
@@ -114,19 +114,19 @@ static void connect_both(struct lq_channel **ret_old, struct lq_channel **ret_ne
     expect_no_dial(100);
 }
 
-static void answer_ping(struct lq_channel *channel, uint64_t now_ms)
+static void answer_ping(struct lq_connection *connection, uint64_t now_ms)
 {
-    struct lq_frame ping = written(channel, now_ms);
+    struct lq_frame ping = written(connection, now_ms);
 
     ck_assert_int_eq(ping.op, 'P');
-    expect_silence(channel, now_ms);
-    answer(channel, ping, 'P', now_ms);
+    expect_silence(connection, now_ms);
+    answer(connection, ping, 'P', now_ms);
     expect_no_dial(now_ms);
 }
 
 LQ_TEST(two_live_instances_refuse_acquires)
 {
-    struct lq_channel *old, *new;
+    struct lq_connection *old, *new;
 
     connect_both(&old, &new);
     answer_ping(new, 110);
@@ -142,7 +142,7 @@ LQ_TEST(two_live_instances_refuse_acquires)
 
 LQ_TEST(silent_instance_is_dropped)
 {
-    struct lq_channel *old, *new;
+    struct lq_connection *old, *new;
 
     connect_both(&old, &new);
     answer_ping(new, 110);
@@ -151,13 +151,13 @@ LQ_TEST(silent_instance_is_dropped)
     lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_MS);
     ck_assert(lq_core_is_closed(old));
     expect_no_dial(2100);
-    answer_ping(new, 2100); /* the channel was quiet */
+    answer_ping(new, 2100); /* the connection was quiet */
     ck_assert_int_eq(written(new, 2100).op, 'A');
 }
 
 LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
 {
-    struct lq_channel *common, *waiting;
+    struct lq_connection *common, *waiting;
 
     (void)submit(LQ_GOAL_PING, 0);
     common = connect_level_3(1, true, 0);
@@ -172,15 +172,15 @@ LQ_TEST(unsent_acquire_is_requeued_on_an_instance_conflict)
 
 /* ---- Servers that are not ready, because of a quarantine or an outage. */
 
-static struct lq_channel *connect_unready(uint8_t reason, uint64_t now_ms)
+static struct lq_connection *connect_unready(uint8_t reason, uint64_t now_ms)
 {
-    struct lq_channel *channel = connect_level_3(1, false, now_ms);
-    struct lq_frame inquiry = written(channel, now_ms);
+    struct lq_connection *connection = connect_level_3(1, false, now_ms);
+    struct lq_frame inquiry = written(connection, now_ms);
 
     ck_assert(inquiry.op == 'X' && inquiry.token == 0);
-    expect_silence(channel, now_ms);
-    refuse(channel, inquiry, reason, now_ms);
-    return channel;
+    expect_silence(connection, now_ms);
+    refuse(connection, inquiry, reason, now_ms);
+    return connection;
 }
 
 LQ_TEST(acquire_fails_in_quarantine_without_being_sent)
@@ -195,38 +195,38 @@ LQ_TEST(acquire_fails_in_quarantine_without_being_sent)
  * not permitted to learn why the server is not ready. It must send the release in that case too. */
 LQ_LOOP_TEST(release_is_sent_during_quarantine, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     (void)submit(LQ_GOAL_RENEW, 0);
     (void)submit(LQ_GOAL_RELEASE, 0);
-    channel = connect_unready(_i == 0 ? LQ_REASON_QUARANTINE : LQ_REASON_NO_RIGHT, 0);
-    answer(channel, written(channel, 0), 'R', 10);
+    connection = connect_unready(_i == 0 ? LQ_REASON_QUARANTINE : LQ_REASON_NO_RIGHT, 0);
+    answer(connection, written(connection, 0), 'R', 10);
     expect(LOQUET_RELEASED, 10);
-    expect_silence(channel, 10);
+    expect_silence(connection, 10);
 }
 
 LQ_TEST(release_waits_for_a_leader)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     (void)submit(LQ_GOAL_RELEASE, 0);
-    channel = connect_unready(LQ_REASON_NO_LEADER, 0);
-    expect_silence(channel, 0);
-    inform(channel, true, 10);
-    ck_assert_int_eq(written(channel, 10).op, 'R');
+    connection = connect_unready(LQ_REASON_NO_LEADER, 0);
+    expect_silence(connection, 0);
+    inform(connection, true, 10);
+    ck_assert_int_eq(written(connection, 10).op, 'R');
 }
 
 LQ_TEST(server_becomes_ready_while_asked_why_it_is_not)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame inquiry;
 
     (void)acquire(0, 30, 0);
-    channel = connect_level_3(1, false, 0);
-    inquiry = written(channel, 0);
-    inform(channel, true, 10);
-    answer(channel, inquiry, 'N', 10);
-    ck_assert_int_eq(written(channel, 10).op, 'A');
+    connection = connect_level_3(1, false, 0);
+    inquiry = written(connection, 0);
+    inform(connection, true, 10);
+    answer(connection, inquiry, 'N', 10);
+    ck_assert_int_eq(written(connection, 10).op, 'A');
 }
 
 /* A FAILED response arrives after the client has sent CANCEL. Bit 0 of the loop index `_i` selects
@@ -236,15 +236,15 @@ LQ_LOOP_TEST(failed_response_after_cancel_is_not_reported_as_lock_held, 0, 4)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;
     struct lq_operation *request = acquire(1000, 30, 0);
-    struct lq_channel *channel = connect_level_3(1, true, 0);
-    struct lq_frame frame = written(channel, 0);
+    struct lq_connection *connection = connect_level_3(1, true, 0);
+    struct lq_frame frame = written(connection, 0);
 
     if (is_given_up) {
         lq_core_cancel(core, request, 999);
     }
     lq_core_tick(core, 1000);
-    ck_assert_int_eq(written(channel, 1000).op, 'C');
-    refuse(channel, frame, is_quarantine ? LQ_REASON_QUARANTINE : LQ_REASON_NO_LEADER, 1010);
+    ck_assert_int_eq(written(connection, 1000).op, 'C');
+    refuse(connection, frame, is_quarantine ? LQ_REASON_QUARANTINE : LQ_REASON_NO_LEADER, 1010);
     expect_why(LOQUET_TIMEOUT,
                is_given_up     ? LQ_WHY_CANCELED
                : is_quarantine ? LQ_WHY_QUARANTINE

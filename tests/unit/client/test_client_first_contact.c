@@ -1,5 +1,5 @@
 /* The warning of a client that has never reached a ready server (lq_first_contact.h). */
-#include "lq_events.h"
+#include "lq_reporter.h"
 #include "support/client_rig.h"
 
 #include <errno.h>
@@ -7,7 +7,7 @@
 #include <syslog.h>
 
 static struct lq_server_set cluster;
-static struct lq_events events;
+static struct lq_reporter events;
 static char message[1024];
 static int n_warnings;
 
@@ -31,9 +31,9 @@ static void use_endpoints(const char *text)
     (void)lq_endpoints_resolve_numeric(&endpoints);
     lq_server_set_endpoints(&cluster, &endpoints);
     core = cluster.core;
-    core->dial.at = 0;
-    lq_events_init(&events, &cluster);
-    lq_events_subscribe(&events, on_event, NULL);
+    core->selection.at = 0;
+    lq_reporter_init(&events, &cluster);
+    lq_reporter_subscribe(&events, on_event, NULL);
     n_warnings = 0;
     (void)acquire(60000, 30, 0);
 }
@@ -41,7 +41,7 @@ static void use_endpoints(const char *text)
 static void teardown_cluster(void)
 {
     teardown();
-    lq_events_done(&events);
+    lq_reporter_done(&events);
     lq_server_set_init(&cluster);
 }
 
@@ -51,7 +51,7 @@ static int warnings_at(uint64_t now_ms)
 {
     lq_core_tick(core, now_ms);
     while (events.n_queued > 0) {
-        lq_event_deliver(lq_events_take(&events));
+        lq_event_deliver(lq_reporter_take(&events));
     }
     return n_warnings;
 }
@@ -78,14 +78,14 @@ LQ_TEST(names_each_endpoint_and_its_cause_once)
 
 LQ_LOOP_TEST(silent_once_a_server_was_ready, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     use_endpoints("127.0.0.1:1");
-    channel = connect_at_level(2, 0, _i == 0, 0);
+    connection = connect_at_level(2, 0, _i == 0, 0);
     if (_i == 1) {
-        inform(channel, true, 0);
+        inform(connection, true, 0);
     }
-    lq_core_lost(core, channel, 0, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 0, LQ_WHY_EOF, 0);
     lq_core_lost(core, dial(100), 100, LQ_WHY_DIAL, ECONNREFUSED);
     ck_assert_int_eq(warnings_at(9000), 0);
 }

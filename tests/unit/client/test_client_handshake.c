@@ -5,24 +5,24 @@
 
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 
-/* Returns a connected channel whose handshake PINGs (probes) have not been answered yet. */
-static struct lq_channel *connect_probing(uint64_t now_ms)
+/* Returns a connected connection whose handshake PINGs (probes) have not been answered yet. */
+static struct lq_connection *connect_probing(uint64_t now_ms)
 {
-    struct lq_channel *channel = dial(now_ms);
-    lq_core_connected(core, channel, now_ms);
-    return channel;
+    struct lq_connection *connection = dial(now_ms);
+    lq_core_connected(core, connection, now_ms);
+    return connection;
 }
 
-/* Checks that the channel's entire output is one PING, or the two handshake PINGs on a new
+/* Checks that the connection's entire output is one PING, or the two handshake PINGs on a new
  * connection. */
-static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
+static struct lq_frame expect_ping(struct lq_connection *connection, uint64_t now_ms)
 {
     struct lq_frame ping;
-    ck_assert_ptr_eq(lq_core_next_output(core), channel);
-    ping = channel->handshake != LQ_HANDSHAKE_PROBING ? written(channel, now_ms)
-                                                      : probes_written(channel, now_ms);
+    ck_assert_ptr_eq(lq_core_next_output(core), connection);
+    ping = connection->handshake != LQ_HANDSHAKE_PROBING ? written(connection, now_ms)
+                                                         : probes_written(connection, now_ms);
     ck_assert_int_eq(ping.op, 'P');
-    expect_silence(channel, now_ms);
+    expect_silence(connection, now_ms);
     ck_assert_ptr_null(lq_core_next_output(core));
     return ping;
 }
@@ -30,27 +30,27 @@ static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
 LQ_LOOP_TEST(requests_wait_for_the_handshake_response, 0, 2)
 {
     static const uint32_t waits_ms[] = {0, 60000};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame ping, frame;
     (void)acquire(waits_ms[_i], 30, 1000);
-    channel = connect_probing(1000);
-    ping = expect_ping(channel, 1000);
-    ck_assert(lq_core_is_open(channel) && lq_core_is_waiting(core));
+    connection = connect_probing(1000);
+    ping = expect_ping(connection, 1000);
+    ck_assert(lq_core_is_open(connection) && lq_core_is_waiting(core));
     ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_STAGGER_MS);
     expect_no_dial(1249);
-    answer(channel, ping, 'P', 1500);
-    frame = written(channel, 1500);
+    answer(connection, ping, 'P', 1500);
+    frame = written(connection, 1500);
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
     /* the PING was answered, so its timeout has no effect */
     lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS);
-    answer(channel, frame, 'A', 2001);
+    answer(connection, frame, 'A', 2001);
     expect(LOQUET_ACQUIRED, 2001);
 }
 
 LQ_TEST(silent_server_is_abandoned)
 {
-    struct lq_channel *silent, *other;
+    struct lq_connection *silent, *other;
     struct lq_frame frame;
     size_t address;
     (void)acquire(0, 30, 1000);
@@ -82,10 +82,10 @@ LQ_TEST(acquire_fails_if_no_server_answers_the_handshake)
     bool seen[3] = {false};
     (void)acquire(0, 30, now_ms);
     for (int i = 0; i < 3; i++) {
-        struct lq_channel *channel = connect_probing(now_ms);
-        ck_assert(!seen[channel->address]);
-        seen[channel->address] = true;
-        (void)expect_ping(channel, now_ms);
+        struct lq_connection *connection = connect_probing(now_ms);
+        ck_assert(!seen[connection->address]);
+        seen[connection->address] = true;
+        (void)expect_ping(connection, now_ms);
         expect_nothing(now_ms);
         now_ms += LQ_PROBE_TIMEOUT_MS;
         lq_core_tick(core, now_ms);
@@ -94,30 +94,30 @@ LQ_TEST(acquire_fails_if_no_server_answers_the_handshake)
     ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
     ck_assert(!outcome.maybe_sent);
     ck_assert(lq_core_wants_lookup(core));
-    ck_assert_uint_gt(core->dial.not_before_ms, now_ms);
+    ck_assert_uint_gt(core->selection.not_before_ms, now_ms);
 }
 
 /* The handshake fails if the server is shutting down, closes the connection, or sends a wrong
  * response. */
 LQ_LOOP_TEST(probe_fails, 0, 3)
 {
-    struct lq_channel *channel, *other;
+    struct lq_connection *connection, *other;
     struct lq_frame ping;
     (void)acquire(0, 30, 1000);
-    channel = connect_probing(1000);
-    ping = expect_ping(channel, 1000);
+    connection = connect_probing(1000);
+    ping = expect_ping(connection, 1000);
     if (_i == 0) {
-        answer(channel, ping, 'E', 1001);
+        answer(connection, ping, 'E', 1001);
     } else if (_i == 1) {
-        lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+        lq_core_lost(core, connection, 1001, LQ_WHY_EOF, 0);
     } else {
         ping.owner--; /* matches neither probe's nonce */
-        answer(channel, ping, 'P', 1001);
+        answer(connection, ping, 'P', 1001);
     }
-    ck_assert(!lq_core_is_open(channel));
-    ck_assert_uint_eq(core->dial.failures, 1);
+    ck_assert(!lq_core_is_open(connection));
+    ck_assert_uint_eq(core->selection.failures, 1);
     other = connect_now(1001);
-    ck_assert_uint_ne(other->address, channel->address);
+    ck_assert_uint_ne(other->address, connection->address);
     ck_assert_uint_eq(written(other, 1001).owner, last_owner);
 }
 
@@ -129,30 +129,30 @@ LQ_TEST(probe_response_does_not_reset_backoff)
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
-        struct lq_channel *channel = connect_now(1000);
+        struct lq_connection *connection = connect_now(1000);
         expect_nothing(1000);
-        ck_assert_int_eq(written(channel, 1000).op, 'R');
-        lq_core_lost(core, channel, 1000, LQ_WHY_EOF, 0);
+        ck_assert_int_eq(written(connection, 1000).op, 'R');
+        lq_core_lost(core, connection, 1000, LQ_WHY_EOF, 0);
     }
     expect(LOQUET_INDETERMINATE, 1000);
-    ck_assert_uint_gt(core->dial.not_before_ms, 1000);
+    ck_assert_uint_gt(core->selection.not_before_ms, 1000);
 }
 
 LQ_TEST(canceled_while_probing)
 {
     struct lq_operation *request = acquire(60000, 30, 1000);
-    struct lq_channel *channel = connect_probing(1000);
-    struct lq_frame ping = expect_ping(channel, 1000);
+    struct lq_connection *connection = connect_probing(1000);
+    struct lq_frame ping = expect_ping(connection, 1000);
     lq_core_cancel(core, request, 1100);
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_CANCELED);
     ck_assert(!outcome.maybe_sent);
-    answer(channel, ping, 'P', 1200); /* the channel is idle from now on */
-    expect_silence(channel, 1200);
-    ck_assert_uint_eq(lq_core_due_ms(core), 1200 + LQ_CHANNEL_IDLE_MS);
+    answer(connection, ping, 'P', 1200); /* the connection is idle from now on */
+    expect_silence(connection, 1200);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1200 + LQ_IDLE_TIMEOUT_MS);
     (void)acquire(60000, 30, 1300);
     expect_no_dial(1300);
-    ck_assert_int_eq(written(channel, 1300).op, 'A');
+    ck_assert_int_eq(written(connection, 1300).op, 'A');
 }
 
 LQ_TEST(deadline_while_probing)
@@ -177,59 +177,59 @@ LQ_TEST(closed_while_probing)
 
 LQ_TEST(new_addresses_while_probing)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)acquire(0, 30, 1000);
     (void)expect_ping(connect_probing(1000), 1000);
     lq_core_set_addresses(core, 1, NULL);
     ck_assert_uint_eq(closed(), 1);
-    channel = connect_now(1001);
-    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    connection = connect_now(1001);
+    ck_assert_int_eq(written(connection, 1001).op, 'A');
 }
 
 LQ_TEST(waiting_acquires_open_only_the_connections_needed)
 {
-    struct lq_channel *channels[3];
+    struct lq_connection *connections[3];
     struct lq_frame pings[3];
     for (int i = 0; i < 20; i++) {
         (void)acquire(60000, 30, 1000);
     }
-    channels[0] = connect_probing(1000);
+    connections[0] = connect_probing(1000);
     expect_no_dial(1000); /* connected, but the probe is unanswered */
-    answer(channels[0], expect_ping(channels[0], 1001), 'P', 1001);
-    for (int i = 0; i < LQ_CHANNEL_WAITS; i++) {
-        ck_assert_int_eq(written(channels[0], 1001).op, 'A');
+    answer(connections[0], expect_ping(connections[0], 1001), 'P', 1001);
+    for (int i = 0; i < LQ_WAITS_PER_CONNECTION; i++) {
+        ck_assert_int_eq(written(connections[0], 1001).op, 'A');
     }
-    for (int i = 1; i < 3; i++) { /* the 12 acquires that did not fit need two more channels */
-        channels[i] = connect_probing(1002);
-        pings[i] = expect_ping(channels[i], 1002);
+    for (int i = 1; i < 3; i++) { /* the 12 acquires that did not fit need two more connections */
+        connections[i] = connect_probing(1002);
+        pings[i] = expect_ping(connections[i], 1002);
     }
     expect_no_dial(1002);
-    answer(channels[1], pings[1], 'P', 1003);
+    answer(connections[1], pings[1], 'P', 1003);
     expect_no_dial(1003);
-    answer(channels[2], pings[2], 'P', 1003);
-    ck_assert_uint_eq(channels[1]->n_queued + channels[2]->n_queued, 12);
+    answer(connections[2], pings[2], 'P', 1003);
+    ck_assert_uint_eq(connections[1]->n_queued + connections[2]->n_queued, 12);
 }
 
 /* With no other address to try, the handshake may take the full LQ_REQUEST_TIMEOUT_MS. */
 LQ_LOOP_TEST(the_only_address_has_more_time, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame ping, frame;
     use_addresses(1);
     (void)acquire(60000, 30, 1000);
-    channel = connect_probing(1000);
-    ping = expect_ping(channel, 1000);
+    connection = connect_probing(1000);
+    ping = expect_ping(connection, 1000);
     lq_core_tick(core, 999 + LQ_REQUEST_TIMEOUT_MS);
-    ck_assert(lq_core_is_open(channel));
+    ck_assert(lq_core_is_open(connection));
     if (_i == 0) {
-        answer(channel, ping, 'P', 5999);
-        frame = written(channel, 5999);
+        answer(connection, ping, 'P', 5999);
+        frame = written(connection, 5999);
         ck_assert_int_eq(frame.op, 'A');
-        answer(channel, ping, 'P', 6000); /* the repeated response is a protocol error */
+        answer(connection, ping, 'P', 6000); /* the repeated response is a protocol error */
     } else {
         lq_core_tick(core, 1000 + LQ_REQUEST_TIMEOUT_MS);
     }
-    ck_assert(!lq_core_is_open(channel));
+    ck_assert(!lq_core_is_open(connection));
 }
 
 /* The server never answers the handshake. The request was therefore never sent, and it fails
@@ -249,40 +249,40 @@ LQ_LOOP_TEST(the_only_server_is_frozen, 0, 2)
 /* The name precedes all requests, but is sent only to a server that supports it. */
 LQ_LOOP_TEST(name_is_sent_once, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame ping, frame;
     lq_core_set_name(core, "web-3/4711 deploy");
     (void)acquire(0, 30, 1000);
-    channel = connect_probing(1000);
-    ping = expect_ping(channel, 1000);
+    connection = connect_probing(1000);
+    ping = expect_ping(connection, 1000);
     if (_i == 0) {
-        inform(channel, true, 1001);
-        frame = written(channel, 1001);
+        inform(connection, true, 1001);
+        frame = written(connection, 1001);
         ck_assert_int_eq(frame.op, 'I');
         ck_assert_uint_eq(frame.key_len, 17);
         ck_assert_mem_eq(frame.key, "web-3/4711 deploy", 17);
-        expect_silence(channel, 1001);
+        expect_silence(connection, 1001);
     }
-    answer(channel, ping, 'P', 1001);
-    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    answer(connection, ping, 'P', 1001);
+    ck_assert_int_eq(written(connection, 1001).op, 'A');
     (void)submit(LQ_GOAL_RELEASE, 1002);
-    ck_assert_int_eq(written(channel, 1002).op, 'R');
+    ck_assert_int_eq(written(connection, 1002).op, 'R');
 }
 
 /* The name is also sent to a server that is not ready, because the connection may be used later. */
 LQ_TEST(name_is_sent_to_unready_server)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame ping;
     lq_core_set_name(core, "me");
     (void)acquire(60000, 30, 1000);
-    channel = connect_probing(1000);
-    ping = expect_ping(channel, 1000);
-    inform(channel, false, 1001);
-    answer(channel, ping, 'P', 1001);
-    ck_assert_int_eq(written(channel, 1001).op, 'I');
-    inform(channel, true, 1002);
-    ck_assert_int_eq(written(channel, 1002).op, 'A');
+    connection = connect_probing(1000);
+    ping = expect_ping(connection, 1000);
+    inform(connection, false, 1001);
+    answer(connection, ping, 'P', 1001);
+    ck_assert_int_eq(written(connection, 1001).op, 'I');
+    inform(connection, true, 1002);
+    ck_assert_int_eq(written(connection, 1002).op, 'A');
 }
 
 LQ_TEST(long_names_are_cut_between_characters)

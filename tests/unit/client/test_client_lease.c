@@ -23,34 +23,34 @@ LQ_FIXTURE(.setup = setup_lease, .teardown = teardown_lease);
 
 LQ_TEST(release_is_resent)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
-    ck_assert_int_eq(written(channel, 1000).op, 'R');
-    lq_core_lost(core, channel, 1000, LQ_WHY_EOF, 0);
-    channel = connect_now(1100);
-    frame = written(channel, 1100);
+    connection = connect_now(1000);
+    ck_assert_int_eq(written(connection, 1000).op, 'R');
+    lq_core_lost(core, connection, 1000, LQ_WHY_EOF, 0);
+    connection = connect_now(1100);
+    frame = written(connection, 1100);
     ck_assert_uint_eq(frame.token, TOKEN);
-    answer(channel, frame, 'N', 1101);
+    answer(connection, frame, 'N', 1101);
     expect(LOQUET_NOT_HELD, 1101);
     ck_assert(outcome.repeated);
     (void)submit(LQ_GOAL_RELEASE, 2000);
-    answer(channel, written(channel, 2000), 'R', 2001);
+    answer(connection, written(connection, 2000), 'R', 2001);
     expect(LOQUET_RELEASED, 2001);
     ck_assert(!outcome.repeated);
 }
 
 LQ_TEST(renewed_lease_starts_when_the_renewal_is_sent)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     (void)submit(LQ_GOAL_RENEW, 1000);
-    channel = connect_now(1000);
-    frame = written(channel, 1010);
+    connection = connect_now(1000);
+    frame = written(connection, 1010);
     ck_assert_int_eq(frame.op, 'K');
     ck_assert_int_eq(frame.lease_s, 30);
-    answer(channel, frame, 'K', 1500);
+    answer(connection, frame, 'K', 1500);
     expect(LOQUET_RENEWED, 1500);
     ck_assert_uint_eq(outcome.sent_ms, 1010);
     ck_assert_uint_eq(outcome.ends_ms, 1010 + 29400);
@@ -59,50 +59,50 @@ LQ_TEST(renewed_lease_starts_when_the_renewal_is_sent)
 LQ_LOOP_TEST(unanswered_release_or_renewal_is_indeterminate, 0, 3)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)submit(goals[_i], 1000);
     lq_core_tick(core, 4000);
     expect(LOQUET_CLOSED, 4000); /* the request was never sent */
     (void)submit(goals[_i], 5000);
-    channel = connect_now(5000);
-    (void)written(channel, 5000);
+    connection = connect_now(5000);
+    (void)written(connection, 5000);
     lq_core_tick(core, 8000);
     expect(goals[_i] == LQ_GOAL_PING ? LOQUET_CLOSED : LOQUET_INDETERMINATE, 8000);
     ck_assert_int_eq(outcome.why, LQ_WHY_RESPONSE_TIMEOUT);
     ck_assert(lq_core_is_idle(core));
-    ck_assert(!lq_core_is_open(channel)); /* the slow connection is closed */
+    ck_assert(!lq_core_is_open(connection)); /* the slow connection is closed */
 }
 
 LQ_TEST(server_without_renewals)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)submit(LQ_GOAL_RENEW, 1000);
-    channel = connect_now(1000);
-    answer(channel, written(channel, 1000), 'E', 1001);
+    connection = connect_now(1000);
+    answer(connection, written(connection, 1000), 'E', 1001);
     expect(LOQUET_INVALID, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_ERROR_FRAME);
     ck_assert_int_eq(outcome.error_code, LQ_WIRE_UNKNOWN_OP);
-    ck_assert(!lq_core_is_open(channel));
+    ck_assert(!lq_core_is_open(connection));
 }
 
 LQ_TEST(error_with_several_pending_requests)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     (void)submit(LQ_GOAL_RENEW, 1000);
     (void)acquire(0, 30, 1000);
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
+    connection = connect_now(1000);
     for (int i = 0; i < 3; i++) {
-        frame = written(channel, 1000);
+        frame = written(connection, 1000);
     }
-    answer(channel, frame, 'E', 1001);
+    answer(connection, frame, 'E', 1001);
     expect(LOQUET_INDETERMINATE, 1001); /* the acquire is not resent */
     expect_nothing(1001);
-    channel = connect_now(1100);
-    frame = written(channel, 1100); /* the idempotent requests are resent */
+    connection = connect_now(1100);
+    frame = written(connection, 1100); /* the idempotent requests are resent */
     ck_assert(frame.op == 'R' || frame.op == 'K');
-    ck_assert_int_eq(written(channel, 1100).op, frame.op == 'R' ? 'K' : 'R');
+    ck_assert_int_eq(written(connection, 1100).op, frame.op == 'R' ? 'K' : 'R');
 }
 
 /* ---- A grant that arrives after a long wait is confirmed by a renewal, which restarts the lease.
@@ -111,14 +111,14 @@ LQ_TEST(error_with_several_pending_requests)
 /* Starts an acquire that may wait for one minute, and grants it after `waited_ms`. Returns the
  * renewal frame that the client then sends to confirm the grant. */
 static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
-                                  struct lq_channel **ret_channel)
+                                  struct lq_connection **ret_connection)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, lease_s, 1000, &frame);
-    answer(channel, frame, 'A', 1000 + waited_ms);
+    struct lq_connection *connection = acquire_sent(60000, lease_s, 1000, &frame);
+    answer(connection, frame, 'A', 1000 + waited_ms);
     expect_nothing(1000 + waited_ms);
-    *ret_channel = channel; /* the renewal does not wait for another connection */
-    frame = written(*ret_channel, 1002 + waited_ms);
+    *ret_connection = connection; /* the renewal does not wait for another connection */
+    frame = written(*ret_connection, 1002 + waited_ms);
     ck_assert_int_eq(frame.op, 'K');
     ck_assert_uint_eq(frame.token, TOKEN);
     return frame;
@@ -126,7 +126,7 @@ static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
 
 LQ_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
 {
-    struct lq_channel *common;
+    struct lq_connection *common;
     struct lq_frame frame = confirming(30, 15001, &common);
     answer(common, frame, 'K', 16010);
     expect(LOQUET_ACQUIRED, 16010);
@@ -136,14 +136,14 @@ LQ_TEST(grant_after_a_long_wait_is_confirmed_by_a_renewal)
 LQ_TEST(grant_within_half_a_lease_needs_no_renewal)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
-    answer(channel, frame, 'A', 16000);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
+    answer(connection, frame, 'A', 16000);
     expect(LOQUET_ACQUIRED, 16000);
 }
 
 LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
 {
-    struct lq_channel *common;
+    struct lq_connection *common;
     (void)confirming(30, 16000, &common);
     lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
     expect(LOQUET_ACQUIRED, 18250);
@@ -152,7 +152,7 @@ LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
 
 LQ_TEST(unconfirmed_expired_grant_is_released)
 {
-    struct lq_channel *common;
+    struct lq_connection *common;
     (void)confirming(1, 16000, &common);
     lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
     expect_late(18250);
@@ -160,7 +160,7 @@ LQ_TEST(unconfirmed_expired_grant_is_released)
 
 LQ_TEST(grant_is_not_delivered_if_its_renewal_is_refused)
 {
-    struct lq_channel *common;
+    struct lq_connection *common;
     struct lq_frame frame = confirming(1, 16000, &common);
     answer(common, frame, 'N', 17003);
     expect(LOQUET_INDETERMINATE, 17003);
@@ -172,13 +172,13 @@ LQ_TEST(cancel_during_confirmation_releases_the_grant)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(60000, 30, 1000);
-    struct lq_channel *channel = connect_now(1000);
-    frame = written(channel, 1000);
-    answer(channel, frame, 'A', 17000);
-    frame = written(channel, 17000);
+    struct lq_connection *connection = connect_now(1000);
+    frame = written(connection, 1000);
+    answer(connection, frame, 'A', 17000);
+    frame = written(connection, 17000);
     lq_core_cancel(core, request, 17001);
     expect(LOQUET_INDETERMINATE, 17001);
-    answer(channel, frame, 'K', 17001);
+    answer(connection, frame, 'K', 17001);
     expect_cleanup_release(NULL, 17002);
 }
 
@@ -203,7 +203,7 @@ static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
 
 LQ_TEST(auto_renewal_repeats)
 {
-    struct lq_channel *channel = NULL;
+    struct lq_connection *connection = NULL;
     uint64_t now_ms = 1000;
     keep(30, now_ms);
     for (int i = 0; i < 5; i++) {
@@ -214,12 +214,12 @@ LQ_TEST(auto_renewal_repeats)
         ck_assert(!lq_core_is_waiting(core));
         lq_core_tick(core, now_ms);
         ck_assert(lq_core_is_waiting(core));
-        channel = channel == NULL ? connect_now(now_ms) : channel;
-        frame = written(channel, now_ms);
+        connection = connection == NULL ? connect_now(now_ms) : connection;
+        frame = written(connection, now_ms);
         ck_assert_int_eq(frame.op, 'K');
         ck_assert_uint_eq(frame.token, TOKEN);
         ck_assert_int_eq(frame.lease_s, 30);
-        answer(channel, frame, 'K', now_ms + 7);
+        answer(connection, frame, 'K', now_ms + 7);
         ck_assert_uint_eq(lease.plan.ends_ms, now_ms + 29400);
     }
     expect_no_loss(now_ms);
@@ -231,11 +231,11 @@ LQ_TEST(auto_renewal_repeats)
 
 LQ_TEST(refused_renewal_is_a_certain_loss)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     keep(30, 1000);
     lq_core_tick(core, 11000);
-    channel = connect_now(11000);
-    answer(channel, written(channel, 11000), 'N', 11001);
+    connection = connect_now(11000);
+    answer(connection, written(connection, 11000), 'N', 11001);
     expect_loss(LOQUET_LOSS_CERTAIN, 11001);
     ck_assert(lq_core_is_idle(core));
 }
@@ -243,21 +243,21 @@ LQ_TEST(refused_renewal_is_a_certain_loss)
 LQ_TEST(lock_is_lost_when_renewals_go_unanswered)
 {
     uint64_t now_ms;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     keep(30, 1000);
     lq_core_tick(core, 11000);
-    channel = connect_now(11000);
-    (void)written(channel, 11000);
+    connection = connect_now(11000);
+    (void)written(connection, 11000);
     for (now_ms = 11001; now_ms < 1000 + 29400 - 1000; now_ms++) { /* the server never responds */
         size_t address;
         lq_core_tick(core, now_ms);
-        channel = lq_core_next_dial(core, now_ms, &address);
-        if (channel != NULL) {
-            lq_core_connected(core, channel, now_ms);
+        connection = lq_core_next_dial(core, now_ms, &address);
+        if (connection != NULL) {
+            lq_core_connected(core, connection, now_ms);
         }
-        channel = lq_core_next_output(core);
-        if (channel != NULL) {
-            (void)written(channel, now_ms);
+        connection = lq_core_next_output(core);
+        if (connection != NULL) {
+            (void)written(connection, now_ms);
         }
         expect_no_loss(now_ms);
         (void)closed();
@@ -275,7 +275,7 @@ LQ_TEST(lease_expiry_is_reported_without_a_timer_tick)
 
 LQ_TEST(auto_renewal_stopped_during_renewal)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame renewal, release;
     keep(30, 1000);
     lq_core_tick(core, 11000); /* the renewal is queued */
@@ -283,18 +283,18 @@ LQ_TEST(auto_renewal_stopped_during_renewal)
     ck_assert(lq_core_is_idle(core));
     keep(30, 1000);
     lq_core_tick(core, 11000);
-    channel = connect_now(11000);
-    renewal = written(channel, 11000); /* the renewal is sent */
+    connection = connect_now(11000);
+    renewal = written(connection, 11000); /* the renewal is sent */
     lq_core_stop_auto_renewal(core, &lease);
     lq_core_stop_auto_renewal(core, &lease);
     ck_assert(lq_core_is_idle(core));
     (void)submit(LQ_GOAL_RELEASE, 11001);
-    release = written(channel, 11001);
-    answer(channel, renewal, 'K', 11002);
-    answer(channel, release, 'R', 11003);
+    release = written(connection, 11001);
+    answer(connection, renewal, 'K', 11002);
+    answer(connection, release, 'R', 11003);
     expect(LOQUET_RELEASED, 11003);
     expect_no_loss(11003);
-    ck_assert(lq_core_is_open(channel));
+    ck_assert(lq_core_is_open(connection));
 }
 
 LQ_TEST(auto_renewal_stopped_before_loss_is_reported)
@@ -311,7 +311,7 @@ LQ_TEST(auto_renewal_stopped_before_loss_is_reported)
 LQ_TEST(shutdown_completes_all_requests)
 {
     struct lq_frame waiting, zero, release;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &waiting), *common;
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &waiting), *common;
     (void)acquire(0, 30, 1000);
     (void)submit(LQ_GOAL_RELEASE, 1000);
     common = connect_now(1000);
@@ -327,8 +327,8 @@ LQ_TEST(shutdown_completes_all_requests)
     (void)submit(LQ_GOAL_RELEASE, 2001);
     expect(LOQUET_CLOSED, 2001);
     ck_assert_int_eq(outcome.why, LQ_WHY_CLIENT_CLOSING);
-    ck_assert_int_eq(written(channel, 2002).op, 'C');
-    answer(channel, waiting, 'A', 2003);
+    ck_assert_int_eq(written(connection, 2002).op, 'C');
+    answer(connection, waiting, 'A', 2003);
     expect(LOQUET_INDETERMINATE, 2003);
     answer(common, release, 'R', 2004);
     answer(common, zero, 'T', 2004);
@@ -337,7 +337,7 @@ LQ_TEST(shutdown_completes_all_requests)
     lq_core_tick(core, 2000 + LQ_CANCEL_MARGIN_MS);
     expect(LOQUET_CLOSED, 2500);       /* the result of the renewal */
     ck_assert(!lq_core_is_idle(core)); /* the release of the unwanted grant is still pending */
-    ck_assert(!closed() || !lq_core_is_open(channel));
+    ck_assert(!closed() || !lq_core_is_open(connection));
     lq_core_tick(core, 2003 + LQ_CLEANUP_RELEASE_MS);
     ck_assert(lq_core_is_idle(core));
     ck_assert_uint_eq(lq_core_due_ms(core), 0);
@@ -345,17 +345,17 @@ LQ_TEST(shutdown_completes_all_requests)
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
 }
 
-LQ_TEST(all_channels_are_dropped)
+LQ_TEST(all_connections_are_dropped)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame), *common;
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame), *common;
     (void)submit(LQ_GOAL_RELEASE, 1000);
     common = connect_now(1000);
     (void)written(common, 1000);
     lq_core_drop_all(core, 1001);
     expect(LOQUET_INDETERMINATE, 1001);
     expect_nothing(1001);
-    ck_assert(!lq_core_is_open(channel) && !lq_core_is_open(common));
+    ck_assert(!lq_core_is_open(connection) && !lq_core_is_open(common));
     ck_assert_uint_eq(closed(), 2);
     common = connect_now(1001); /* the release is resent */
     ck_assert_int_eq(written(common, 1001).op, 'R');

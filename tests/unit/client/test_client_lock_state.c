@@ -45,11 +45,11 @@ static void end(enum loquet_result result, uint32_t lease_s, uint64_t began_ms, 
 /* Renews the lock manually with a 100 s lease, and answers the renewal immediately. Checks that the
  * result is LOQUET_RENEWED if the client can rely on that lease, and LOQUET_INDETERMINATE
  * otherwise. Returns the time until which the lock is certainly held. */
-static uint64_t end_after_a_long_one(struct lq_channel *channel, uint64_t now_ms)
+static uint64_t end_after_a_long_one(struct lq_connection *connection, uint64_t now_ms)
 {
     begin(100, now_ms);
-    channel = channel == NULL ? connect_now(now_ms) : channel;
-    answer(channel, written(channel, now_ms), 'K', now_ms + 1);
+    connection = connection == NULL ? connect_now(now_ms) : connection;
+    answer(connection, written(connection, now_ms), 'K', now_ms + 1);
     end(LOQUET_RENEWED, 100, now_ms, now_ms + 1);
     ck_assert_int_eq(outcome.result, lq_lock_state_ends_ms(&state) == now_ms + 98000
                                          ? LOQUET_RENEWED
@@ -70,11 +70,11 @@ static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
 
 LQ_TEST(lease_counts_from_when_renewal_was_sent)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     begin(100, 2000);
-    channel = connect_now(2000);
-    answer(channel, written(channel, 2010), 'K', 2500);
+    connection = connect_now(2000);
+    answer(connection, written(connection, 2010), 'K', 2500);
     end(LOQUET_RENEWED, 100, 2000, 2500);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2010 + 98000);
     ck_assert_uint_eq(state.lease_ms, 100000);
@@ -83,12 +83,12 @@ LQ_TEST(lease_counts_from_when_renewal_was_sent)
 /* A shorter renewal may already have been executed while its response is still in transit. */
 LQ_TEST(shorter_renewal_applies_while_in_flight)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     begin(2, 2000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2000 + 1960);
-    channel = connect_now(2000);
-    (void)written(channel, 2000);
+    connection = connect_now(2000);
+    (void)written(connection, 2000);
     ck_assert(lq_lock_state_is_certain(&state, 3959));
     ck_assert(!lq_lock_state_is_certain(&state, 3960));
     lq_core_tick(core, 7000);
@@ -107,11 +107,11 @@ LQ_TEST(unsent_renewal_changes_nothing)
 /* An unanswered short renewal may be executed after a later, long one. */
 LQ_TEST(unanswered_renewal_limits_later_leases)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     begin(5, 2000);
-    channel = connect_now(2000);
-    (void)written(channel, 2000);
+    connection = connect_now(2000);
+    (void)written(connection, 2000);
     lq_core_tick(core, 7000);
     end(LOQUET_INDETERMINATE, 5, 2000, 7000);
     (void)closed();
@@ -122,31 +122,31 @@ LQ_TEST(unanswered_renewal_limits_later_leases)
  * the server may still execute the first copy. */
 LQ_TEST(first_copy_of_resent_renewal_may_still_execute)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     begin(5, 2000);
-    channel = connect_now(2000);
-    (void)written(channel, 2000);
-    lq_core_lost(core, channel, 2100, LQ_WHY_EOF, 0);
-    channel = connect_now(2200);
-    answer(channel, written(channel, 2200), 'K', 2300);
+    connection = connect_now(2000);
+    (void)written(connection, 2000);
+    lq_core_lost(core, connection, 2100, LQ_WHY_EOF, 0);
+    connection = connect_now(2200);
+    answer(connection, written(connection, 2200), 'K', 2300);
     end(LOQUET_RENEWED, 5, 2000, 2300);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
-    ck_assert_uint_eq(end_after_a_long_one(channel, 3000), 3000 + 4900);
+    ck_assert_uint_eq(end_after_a_long_one(connection, 3000), 3000 + 4900);
 }
 
 LQ_TEST(resent_renewal_of_unknown_lease_is_indeterminate)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     lq_lock_state_done(&state);
     lq_lock_state_init(&state, "key", 3, TOKEN);
     begin(5, 2000);
-    channel = connect_now(2000);
-    (void)written(channel, 2000);
-    lq_core_lost(core, channel, 2100, LQ_WHY_EOF, 0);
-    channel = connect_now(2200);
-    answer(channel, written(channel, 2200), 'K', 2300);
+    connection = connect_now(2000);
+    (void)written(connection, 2000);
+    lq_core_lost(core, connection, 2100, LQ_WHY_EOF, 0);
+    connection = connect_now(2200);
+    answer(connection, written(connection, 2200), 'K', 2300);
     end(LOQUET_RENEWED, 5, 2000, 2300);
     ck_assert_int_eq(outcome.result, LOQUET_INDETERMINATE);
     ck_assert_int_eq(outcome.why, LQ_WHY_STRAY_RENEWAL);
@@ -155,11 +155,11 @@ LQ_TEST(resent_renewal_of_unknown_lease_is_indeterminate)
 
 LQ_TEST(unanswered_extension_is_harmless)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     begin(5, 2000);
-    channel = connect_level_3(1, true, 2000);
-    ck_assert_int_eq(written(channel, 2000).op, 'X');
+    connection = connect_level_3(1, true, 2000);
+    ck_assert_int_eq(written(connection, 2000).op, 'X');
     lq_core_tick(core, 7000);
     end(LOQUET_INDETERMINATE, 5, 2000, 7000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
@@ -169,17 +169,17 @@ LQ_TEST(unanswered_extension_is_harmless)
 
 LQ_TEST(concurrent_renewals)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame first, second;
 
     begin(100, 2000);
     begin(5, 2001);
-    channel = connect_now(2001);
-    first = written(channel, 2001);
-    second = written(channel, 2002);
+    connection = connect_now(2001);
+    first = written(connection, 2001);
+    second = written(connection, 2002);
     /* the server may have run the two renewals in either order */
-    answer(channel, second, 'K', 2100);
-    answer(channel, first, 'K', 2100);
+    answer(connection, second, 'K', 2100);
+    answer(connection, first, 'K', 2100);
     expect(LOQUET_RENEWED, 2100);
     lq_lock_state_end_renewal(&state, core, 5000, 2001, &outcome);
     ck_assert_uint_le(lq_lock_state_ends_ms(&state), 2002 + 4900);
@@ -192,16 +192,16 @@ LQ_TEST(concurrent_renewals)
 
 LQ_TEST(not_held_is_final)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame first, second;
 
     begin(30, 2000);
     begin(30, 2000);
-    channel = connect_now(2000);
-    first = written(channel, 2000);
-    second = written(channel, 2000);
-    answer(channel, first, 'K', 2100);
-    answer(channel, second, 'N', 2100);
+    connection = connect_now(2000);
+    first = written(connection, 2000);
+    second = written(connection, 2000);
+    answer(connection, first, 'K', 2100);
+    answer(connection, second, 'N', 2100);
     expect(LOQUET_RENEWED, 2100);
     struct lq_operation_outcome renewed = outcome;
     expect(LOQUET_NOT_HELD, 2100);
@@ -217,30 +217,30 @@ LQ_TEST(not_held_is_final)
 
 LQ_TEST(manual_renewal_pauses_auto_renewal)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
 
     ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     begin(60, 10900);
-    channel = connect_now(10900);
-    frame = written(channel, 10900);
+    connection = connect_now(10900);
+    frame = written(connection, 10900);
     lq_core_tick(core, 11000); /* automatic renewal would be due now, after a third of the lease */
     ck_assert_ptr_null(lq_core_next_output(core));
-    answer(channel, frame, 'K', 11100);
+    answer(connection, frame, 'K', 11100);
     end(LOQUET_RENEWED, 60, 10900, 11100);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 10900 + 58800);
     lq_core_tick(core, 10900 + 19999);
     ck_assert_ptr_null(lq_core_next_output(core));
     lq_core_tick(core, 10900 + 20000);
-    frame = written(channel, 10900 + 20000);
+    frame = written(connection, 10900 + 20000);
     ck_assert_int_eq(frame.lease_s, 60);
-    answer(channel, frame, 'K', 31000);
+    answer(connection, frame, 'K', 31000);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 30900 + 58800);
 }
 
 LQ_TEST(auto_renewal_resumes_after_failed_manual_one)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     uint64_t now_ms;
 
     ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
@@ -249,23 +249,23 @@ LQ_TEST(auto_renewal_resumes_after_failed_manual_one)
     end(LOQUET_CLOSED, 60, 10000, 15000);
     now_ms = 15000;
     lq_core_tick(core, now_ms);
-    channel = connect_now(now_ms);
-    answer(channel, written(channel, now_ms), 'K', now_ms);
+    connection = connect_now(now_ms);
+    answer(connection, written(connection, now_ms), 'K', now_ms);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), now_ms + 29400);
 }
 
 LQ_TEST(answered_auto_renewal_is_harmless)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame own;
 
     ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     lq_core_tick(core, 11000);
-    channel = connect_now(11000);
-    own = written(channel, 11000);
+    connection = connect_now(11000);
+    own = written(connection, 11000);
     begin(100, 11001);
-    answer(channel, own, 'K', 11002);
-    answer(channel, written(channel, 11002), 'K', 11003);
+    answer(connection, own, 'K', 11002);
+    answer(connection, written(connection, 11002), 'K', 11003);
     end(LOQUET_RENEWED, 100, 11001, 11003);
     ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 11002 + 98000);
 }
@@ -286,16 +286,16 @@ LQ_TEST(lost_when_shorter_renewal_may_expire)
  * is guaranteed. */
 LQ_TEST(unanswered_auto_renewal_limits_later_leases)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     ck_assert(lq_lock_state_start_auto_renew(&state, core, 1000));
     lq_core_tick(core, 11000);
-    channel = connect_now(11000);
-    (void)written(channel, 11000);
-    lq_core_lost(core, channel, 11100, LQ_WHY_EOF, 0);
-    channel = connect_now(11200);
-    answer(channel, written(channel, 11200), 'K', 11201);
-    ck_assert_uint_eq(end_after_a_long_one(channel, 12000), 12000 + 29400);
+    connection = connect_now(11000);
+    (void)written(connection, 11000);
+    lq_core_lost(core, connection, 11100, LQ_WHY_EOF, 0);
+    connection = connect_now(11200);
+    answer(connection, written(connection, 11200), 'K', 11201);
+    ck_assert_uint_eq(end_after_a_long_one(connection, 12000), 12000 + 29400);
 }
 
 /* A grant arrives after a long wait, so the client sends a renewal to confirm that it still holds
@@ -304,11 +304,11 @@ LQ_TEST(unanswered_auto_renewal_limits_later_leases)
 LQ_TEST(unanswered_grant_confirmation_may_still_execute)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
 
-    answer(channel, frame, 'A', 17000);
-    (void)written(channel, 17000);
-    lq_core_lost(core, channel, 17001, LQ_WHY_EOF, 0);
+    answer(connection, frame, 'A', 17000);
+    (void)written(connection, 17000);
+    lq_core_lost(core, connection, 17001, LQ_WHY_EOF, 0);
     lq_core_lost(core, dial(17001), 17001, LQ_WHY_DIAL, 111);
     expect(LOQUET_ACQUIRED, 17001);
     ck_assert_uint_eq(outcome.n_stray, 1);
@@ -321,16 +321,16 @@ LQ_TEST(unanswered_grant_confirmation_may_still_execute)
 LQ_TEST(grant_is_released_during_shutdown)
 {
     struct lq_request_params acquire_params = params_of(LQ_GOAL_ACQUIRE, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
 
     lq_core_shutdown(core, 1000);
     lq_core_release_grant(core, &acquire_params, 1000);
     ck_assert(!lq_core_is_idle(core));
-    channel = connect_now(1000);
-    frame = written(channel, 1000);
+    connection = connect_now(1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, 'R');
     ck_assert_uint_eq(frame.token, TOKEN);
-    answer(channel, frame, 'R', 1001);
+    answer(connection, frame, 'R', 1001);
     ck_assert(lq_core_is_idle(core));
 }

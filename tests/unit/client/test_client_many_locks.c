@@ -6,7 +6,7 @@
 #define N_LEASES (2 * LQ_RENEWALS_MAX + 10)
 
 static struct lq_lease leases[N_LEASES];
-static struct lq_channel *live;
+static struct lq_connection *live;
 
 /* At feature level 2, locks are not watched. */
 static void connect_to(uint8_t level)
@@ -95,12 +95,12 @@ LQ_TEST(manual_renewal_pauses_a_waiting_one)
 
 /* ---- Watches. */
 
-static size_t hints_in(enum lq_client_watch_phase phase)
+static size_t early_notices_in(enum lq_client_watch_phase phase)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < N_LEASES; i++) {
-        n += leases[i].hint != NULL && leases[i].hint->phase == phase;
+        n += leases[i].early_notice != NULL && leases[i].early_notice->phase == phase;
     }
     return n;
 }
@@ -122,29 +122,29 @@ LQ_TEST(freed_watch_goes_to_a_lock_without_one)
     size_t watched = 0;
 
     connect_to(3);
-    keep(0, LQ_HINTS_MAX + 2, 255000);
+    keep(0, LQ_EARLY_NOTICES_MAX + 2, 255000);
     lq_core_tick(core, 1000);
-    ck_assert_uint_eq(live->n_queued, LQ_HINTS_MAX);
-    while (leases[watched].hint->phase != LQ_CLIENT_WATCH_STARTING) {
+    ck_assert_uint_eq(live->n_queued, LQ_EARLY_NOTICES_MAX);
+    while (leases[watched].early_notice->phase != LQ_CLIENT_WATCH_STARTING) {
         watched++;
     }
     lq_core_stop_auto_renewal(core, &leases[watched]);
     lq_core_tick(core, 2000);
-    ck_assert_uint_eq(live->n_queued, LQ_HINTS_MAX);
-    ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 1);
+    ck_assert_uint_eq(live->n_queued, LQ_EARLY_NOTICES_MAX);
+    ck_assert_uint_eq(early_notices_in(LQ_CLIENT_WATCH_WAITING), 1);
 }
 
-LQ_TEST(refused_hint_is_not_replaced_by_the_next)
+LQ_TEST(refused_early_notice_is_not_replaced_by_the_next)
 {
     connect_to(3);
-    keep(0, LQ_HINTS_MAX + 2, 255000);
+    keep(0, LQ_EARLY_NOTICES_MAX + 2, 255000);
     lq_core_tick(core, 1000);
     refuse(live, expect_frames('O', 1, 1000), LQ_REASON_MAX_WATCHES, 1000);
     lq_core_tick(core, 2000);
-    ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 2);
+    ck_assert_uint_eq(early_notices_in(LQ_CLIENT_WATCH_WAITING), 2);
 }
 
-LQ_TEST(hints_make_room_once_for_observers_that_are_refused_together)
+LQ_TEST(early_notices_make_room_once_for_observers_that_are_refused_together)
 {
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
     struct lq_client_watch *observers[5];
@@ -162,13 +162,13 @@ LQ_TEST(hints_make_room_once_for_observers_that_are_refused_together)
         refuse(live, frames[i], LQ_REASON_MAX_WATCHES, 1000);
         ck_assert_int_eq(observers[i]->phase, LQ_CLIENT_WATCH_PAUSED);
     }
-    ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 2);
+    ck_assert_uint_eq(early_notices_in(LQ_CLIENT_WATCH_WAITING), 2);
     lq_core_tick(core, 1100);
     (void)expect_frames('U', 2, 1100);
     (void)expect_frames('O', 5, 1100);
 }
 
-LQ_TEST(observer_fails_when_no_hint_is_left_and_hints_return_later)
+LQ_TEST(observer_fails_when_no_early_notice_is_left_and_early_notices_return_later)
 {
     const struct lq_request_params key = params_of(LQ_GOAL_WATCH, 0);
     struct lq_client_watch *observer;
@@ -183,8 +183,8 @@ LQ_TEST(observer_fails_when_no_hint_is_left_and_hints_return_later)
     refuse(live, expect_frames('O', 1, 1100), LQ_REASON_MAX_WATCHES, 1100);
     ck_assert(observer->phase == LQ_CLIENT_WATCH_ENDED &&
               observer->outcome.why == LQ_WHY_MAX_WATCHES);
-    lq_core_tick(core, 1000 + LQ_HINTS_LOWERED_MS - 1);
-    ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_WAITING), 1);
-    lq_core_tick(core, 1000 + LQ_HINTS_LOWERED_MS);
-    ck_assert_uint_eq(hints_in(LQ_CLIENT_WATCH_PAUSED), 1);
+    lq_core_tick(core, 1000 + LQ_EARLY_NOTICES_LOWERED_MS - 1);
+    ck_assert_uint_eq(early_notices_in(LQ_CLIENT_WATCH_WAITING), 1);
+    lq_core_tick(core, 1000 + LQ_EARLY_NOTICES_LOWERED_MS);
+    ck_assert_uint_eq(early_notices_in(LQ_CLIENT_WATCH_PAUSED), 1);
 }

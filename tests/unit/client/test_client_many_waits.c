@@ -3,13 +3,13 @@
 
 #include <errno.h>
 
-/* Writes all of the channel's output, and returns the number of frames with the opcode `op`. */
-static size_t count_written(struct lq_channel *channel, uint8_t op, uint64_t now_ms)
+/* Writes all of the connection's output, and returns the number of frames with the opcode `op`. */
+static size_t count_written(struct lq_connection *connection, uint8_t op, uint64_t now_ms)
 {
     size_t n = 0, len;
 
-    while ((void)lq_core_output(core, channel, now_ms, &len), len > 0) {
-        n += written(channel, now_ms).op == op;
+    while ((void)lq_core_output(core, connection, now_ms, &len), len > 0) {
+        n += written(connection, now_ms).op == op;
     }
     return n;
 }
@@ -23,12 +23,12 @@ static void acquire_many(size_t n)
 
 static void refuse_connection(bool is_quota)
 {
-    struct lq_channel *channel = dial(1000);
+    struct lq_connection *connection = dial(1000);
 
     if (is_quota) {
-        lq_core_lost(core, channel, 1000, LQ_WHY_CONNECTION_QUOTA, 0);
+        lq_core_lost(core, connection, 1000, LQ_WHY_CONNECTION_QUOTA, 0);
     } else {
-        lq_core_out_of_descriptors(core, channel, 1000, EMFILE);
+        lq_core_out_of_descriptors(core, connection, 1000, EMFILE);
     }
     expect_no_dial(1000);
     expect_nothing(1000);
@@ -38,15 +38,15 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown, .timeout_s = 60);
 
 LQ_TEST(waits_are_spread_over_the_maximum)
 {
-    struct lq_channel *channels[LQ_CHANNEL_WAITING_MAX];
+    struct lq_connection *connections[LQ_WAIT_CONNECTIONS_MAX];
 
-    acquire_many((size_t)20 * LQ_CHANNEL_WAITING_MAX);
-    for (size_t i = 0; i < LQ_CHANNEL_WAITING_MAX; i++) {
-        channels[i] = connect_now(1000);
+    acquire_many((size_t)20 * LQ_WAIT_CONNECTIONS_MAX);
+    for (size_t i = 0; i < LQ_WAIT_CONNECTIONS_MAX; i++) {
+        connections[i] = connect_now(1000);
     }
     expect_no_dial(1000);
-    for (size_t i = 0; i < LQ_CHANNEL_WAITING_MAX; i++) {
-        ck_assert_uint_eq(count_written(channels[i], 'A', 1000), 20);
+    for (size_t i = 0; i < LQ_WAIT_CONNECTIONS_MAX; i++) {
+        ck_assert_uint_eq(count_written(connections[i], 'A', 1000), 20);
     }
     (void)submit(LQ_GOAL_RELEASE, 1000); /* a release still gets a connection of its own */
     ck_assert_int_eq(written(connect_now(1000), 1000).op, 'R');
@@ -56,16 +56,16 @@ LQ_TEST(waits_are_spread_over_the_maximum)
 LQ_LOOP_TEST(all_requests_share_the_only_connection, 0, 4)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent((_i & 1) != 0 ? 60000 : 0, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent((_i & 1) != 0 ? 60000 : 0, 30, 1000, &frame);
 
     acquire_many(30);
     refuse_connection((_i & 2) != 0);
-    ck_assert_uint_eq(count_written(channel, 'A', 1000), 30);
+    ck_assert_uint_eq(count_written(connection, 'A', 1000), 30);
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    ck_assert_int_eq(written(channel, 1000).op, 'R');
-    ck_assert_uint_eq(core->dial.failures, 0);
-    (void)acquire(60000, 30, 1000 + LQ_CHANNEL_SCARCE_MS); /* the limit may be gone by now */
-    (void)dial(1000 + LQ_CHANNEL_SCARCE_MS);
+    ck_assert_int_eq(written(connection, 1000).op, 'R');
+    ck_assert_uint_eq(core->selection.failures, 0);
+    (void)acquire(60000, 30, 1000 + LQ_SHORTAGE_PAUSE_MS); /* the limit may be gone by now */
+    (void)dial(1000 + LQ_SHORTAGE_PAUSE_MS);
 }
 
 LQ_TEST(without_any_connection_the_limit_is_an_error)
@@ -78,15 +78,15 @@ LQ_TEST(without_any_connection_the_limit_is_an_error)
 
 LQ_TEST(cancels_may_exceed_the_output_buffer)
 {
-    const size_t n = LQ_CHANNEL_OUT_MAX / 8;
-    struct lq_channel *channel;
+    const size_t n = LQ_CONNECTION_OUT_MAX / 8;
+    struct lq_connection *connection;
 
     acquire_many(n);
-    channel = connect_now(1000);
+    connection = connect_now(1000);
     refuse_connection(false);
-    ck_assert_uint_eq(count_written(channel, 'A', 1000), n);
+    ck_assert_uint_eq(count_written(connection, 'A', 1000), n);
     lq_core_shutdown(core, 1001);
-    ck_assert_uint_eq(count_written(channel, 'C', 1001), n);
+    ck_assert_uint_eq(count_written(connection, 'C', 1001), n);
     ck_assert_ptr_null(lq_core_next_output(core));
 }
 
@@ -94,15 +94,15 @@ LQ_TEST(cancels_may_exceed_the_output_buffer)
 LQ_TEST(requeued_waits_are_appended_but_sent_in_order)
 {
     struct lq_frame first, second;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
-    const struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING];
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &first);
+    const struct lq_list *queue = &core->queues[LQ_CONNECTION_WAITING];
 
     (void)acquire(60000, 31, 1000);
-    second = written(channel, 1000);
-    refuse(channel, second, LQ_REASON_STOPPING, 1001);
-    refuse(channel, first, LQ_REASON_STOPPING, 1001);
+    second = written(connection, 1000);
+    refuse(connection, second, LQ_REASON_STOPPING, 1001);
+    refuse(connection, first, LQ_REASON_STOPPING, 1001);
     ck_assert_uint_eq(LQ_CONTAINER(queue->prev, struct lq_operation, link)->lease_ms, 30000);
-    channel = connect_now(1500);
-    ck_assert_uint_eq(written(channel, 1500).lease_s, 30);
-    ck_assert_uint_eq(written(channel, 1500).lease_s, 31);
+    connection = connect_now(1500);
+    ck_assert_uint_eq(written(connection, 1500).lease_s, 30);
+    ck_assert_uint_eq(written(connection, 1500).lease_s, 31);
 }

@@ -372,7 +372,7 @@ LQ_TEST(only_one_connection_is_opened_after_a_dns_lookup)
 LQ_TEST(self_connection)
 {
     struct sockaddr_in address;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_operation_outcome outcome;
     size_t unused;
     void *io;
@@ -385,11 +385,11 @@ LQ_TEST(self_connection)
     ck_assert_int_eq(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
 
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
-    channel = lq_core_next_dial(driver.cluster.core, lq_time_now_ms(), &unused);
-    ck_assert_ptr_nonnull(channel);
-    ck_assert(!lq_socket_finish_dial(driver.cluster.core, channel, fd) &&
-              lq_core_is_closed(channel));
-    ck_assert_ptr_eq(lq_core_next_closed(driver.cluster.core, &io), channel);
+    connection = lq_core_next_dial(driver.cluster.core, lq_time_now_ms(), &unused);
+    ck_assert_ptr_nonnull(connection);
+    ck_assert(!lq_socket_finish_dial(driver.cluster.core, connection, fd) &&
+              lq_core_is_closed(connection));
+    ck_assert_ptr_eq(lq_core_next_closed(driver.cluster.core, &io), connection);
     ck_assert(lq_driver_take(&driver, &outcome));
     ck_assert_int_eq(outcome.result, LOQUET_CLOSED);
     ck_assert_int_eq(outcome.code, ECONNREFUSED);

@@ -8,22 +8,22 @@ LQ_FIXTURE(.setup = setup, .teardown = teardown);
 
 LQ_TEST(retries_keep_deadline_and_owner)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)acquire(5000, 30, 1000);
-    channel = connect_now(1001);
-    ck_assert_int_eq(shown(channel, 1001).wait_s, 5); /* encoded, but not written */
-    lq_core_lost(core, channel, 3001, LQ_WHY_BROKEN, 0);
+    connection = connect_now(1001);
+    ck_assert_int_eq(shown(connection, 1001).wait_s, 5); /* encoded, but not written */
+    lq_core_lost(core, connection, 3001, LQ_WHY_BROKEN, 0);
     ck_assert_uint_eq(closed(), 1);
-    channel = connect_now(4500);
-    ck_assert_uint_eq(shown(channel, 4500).owner, last_owner);
+    connection = connect_now(4500);
+    ck_assert_uint_eq(shown(connection, 4500).owner, last_owner);
     ck_assert_uint_eq(lq_core_due_ms(core), 0); /* output is pending */
-    lq_core_full(core, channel);
-    ck_assert_uint_le(lq_core_due_ms(core), 4500); /* another channel may take the request */
-    channel = connect_now(4500);
-    ck_assert_uint_eq(written(channel, 4500).owner, last_owner);
+    lq_core_full(core, connection);
+    ck_assert_uint_le(lq_core_due_ms(core), 4500); /* another connection may take the request */
+    connection = connect_now(4500);
+    ck_assert_uint_eq(written(connection, 4500).owner, last_owner);
     ck_assert_uint_eq(lq_core_due_ms(core), 6000);
     lq_core_tick(core, 6000);
-    ck_assert_int_eq(written(channel, 6000).op, 'C');
+    ck_assert_int_eq(written(connection, 6000).op, 'C');
 }
 
 LQ_TEST(queued_until_the_one_deadline)
@@ -31,9 +31,9 @@ LQ_TEST(queued_until_the_one_deadline)
     (void)acquire(100, 30, 1000);
     for (uint64_t now_ms = 1000; now_ms < 1100; now_ms++) {
         size_t address;
-        struct lq_channel *channel = lq_core_next_dial(core, now_ms, &address);
-        if (channel != NULL) {
-            lq_core_lost(core, channel, now_ms, LQ_WHY_DIAL, 0);
+        struct lq_connection *connection = lq_core_next_dial(core, now_ms, &address);
+        if (connection != NULL) {
+            lq_core_lost(core, connection, now_ms, LQ_WHY_DIAL, 0);
         }
         lq_core_tick(core, now_ms);
         expect_nothing(now_ms);
@@ -48,16 +48,16 @@ LQ_TEST(queued_until_the_one_deadline)
 
 LQ_TEST(wire_wait_shrinks_and_is_rounded_up)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)acquire(5000, 30, 1000);
-    channel = connect_now(1001);
-    ck_assert_int_eq(shown(channel, 1001).wait_s, 5);
-    ck_assert_int_eq(shown(channel, 3000).wait_s, 3);
-    lq_core_lost(core, channel, 3001, LQ_WHY_BROKEN, 0);
-    channel = connect_now(4500);
-    ck_assert_int_eq(shown(channel, 4500).wait_s, 2);
-    ck_assert_int_eq(shown(channel, 5000).wait_s, 1);
-    ck_assert_int_eq(written(channel, 5999).wait_s, 1);
+    connection = connect_now(1001);
+    ck_assert_int_eq(shown(connection, 1001).wait_s, 5);
+    ck_assert_int_eq(shown(connection, 3000).wait_s, 3);
+    lq_core_lost(core, connection, 3001, LQ_WHY_BROKEN, 0);
+    connection = connect_now(4500);
+    ck_assert_int_eq(shown(connection, 4500).wait_s, 2);
+    ck_assert_int_eq(shown(connection, 5000).wait_s, 1);
+    ck_assert_int_eq(written(connection, 5999).wait_s, 1);
 }
 
 LQ_TEST(longest_wait_fits)
@@ -71,12 +71,12 @@ LQ_TEST(longest_wait_fits)
 LQ_TEST(partly_written_frame_is_not_reencoded)
 {
     const uint8_t begin[] = {'A', 5, 30};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     size_t n;
     (void)acquire(5000, 30, 1000);
-    channel = connect_now(1000);
-    write_some(channel, 1000, 2);
-    ck_assert_mem_eq(lq_core_output(core, channel, 3000, &n), begin + 2, 1);
+    connection = connect_now(1000);
+    write_some(connection, 1000, 2);
+    ck_assert_mem_eq(lq_core_output(core, connection, 3000, &n), begin + 2, 1);
     ck_assert_uint_eq(n, 11 + 4 - 2);
 }
 
@@ -84,14 +84,14 @@ LQ_TEST(partly_written_frame_is_not_reencoded)
 
 LQ_TEST(queued_at_the_deadline_is_a_timeout)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)acquire(2000, 30, 1000);
-    channel = connect_now(2999);
-    expect_silence(channel, 3000);
+    connection = connect_now(2999);
+    expect_silence(connection, 3000);
     expect(LOQUET_TIMEOUT, 3000);
     ck_assert(!outcome.maybe_sent);
     ck_assert_int_eq(outcome.why, LQ_WHY_NOT_SENT);
-    lq_core_lost(core, channel, 3500, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 3500, LQ_WHY_EOF, 0);
     (void)acquire(2000, 30, 4000);
     (void)dial(4000);
     lq_core_tick(core, 5999);
@@ -102,11 +102,11 @@ LQ_TEST(queued_at_the_deadline_is_a_timeout)
 
 LQ_TEST(outcome_is_unknown_after_one_byte_was_written)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)acquire(5000, 30, 1000);
-    channel = connect_now(1000);
-    write_some(channel, 1000, 1);
-    lq_core_lost(core, channel, 1100, LQ_WHY_BROKEN, 32);
+    connection = connect_now(1000);
+    write_some(connection, 1000, 1);
+    lq_core_lost(core, connection, 1100, LQ_WHY_BROKEN, 32);
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert(outcome.maybe_sent);
     ck_assert_int_eq(outcome.why, LQ_WHY_BROKEN);
@@ -117,8 +117,8 @@ LQ_TEST(outcome_is_unknown_after_one_byte_was_written)
 LQ_TEST(outcome_is_unknown_if_disconnected_after_sending)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
-    lq_core_lost(core, channel, 1100, LQ_WHY_EOF, 0);
+    struct lq_connection *connection = acquire_sent(5000, 30, 1000, &frame);
+    lq_core_lost(core, connection, 1100, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_EOF);
 }
@@ -128,48 +128,48 @@ LQ_LOOP_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited, 0, 2)
     static const char answers[] = {'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
     struct lq_frame frame, cancel;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 2999);
-    expect_silence(channel, 2999);
+    expect_silence(connection, 2999);
     lq_core_tick(core, 3000);
-    cancel = written(channel, 3000);
+    cancel = written(connection, 3000);
     ck_assert_int_eq(cancel.op, 'C');
     ck_assert_uint_eq(cancel.owner, frame.owner);
-    answer(channel, frame, answers[_i], 3000 + LQ_RESPONSE_MARGIN_MS);
+    answer(connection, frame, answers[_i], 3000 + LQ_RESPONSE_MARGIN_MS);
     expect(results[_i], 4300);
-    ck_assert(lq_core_is_open(channel));
+    ck_assert(lq_core_is_open(connection));
 }
 
 LQ_TEST(grant_after_cancel_is_released)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 3000);
-    ck_assert_int_eq(written(channel, 3000).op, 'C');
-    answer(channel, frame, 'A', 3100);
+    ck_assert_int_eq(written(connection, 3000).op, 'C');
+    answer(connection, frame, 'A', 3100);
     expect_late(3100);
 }
 
 LQ_TEST(unanswered_cancel_closes_the_connection)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 3000);
     lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS - 1);
     expect_nothing(4249);
     lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS);
     expect(LOQUET_INDETERMINATE, 4250);
     ck_assert_int_eq(outcome.why, LQ_WHY_RESPONSE_TIMEOUT);
-    ck_assert(!lq_core_is_open(channel));
+    ck_assert(!lq_core_is_open(connection));
     ck_assert_uint_eq(closed(), 1);
 }
 
 LQ_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 3000);
-    lq_core_lost(core, channel, 3001, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 3001, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 3001);
 }
 
@@ -178,15 +178,15 @@ LQ_TEST(outcome_is_unknown_if_disconnected_after_the_deadline)
 LQ_TEST(acquire_is_never_resent)
 {
     struct lq_frame frame;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     use_addresses(3);
-    channel = acquire_sent(60000, 30, 1000, &frame);
-    lq_core_lost(core, channel, 1001, LQ_WHY_BROKEN, 0);
+    connection = acquire_sent(60000, 30, 1000, &frame);
+    lq_core_lost(core, connection, 1001, LQ_WHY_BROKEN, 0);
     expect(LOQUET_INDETERMINATE, 1001);
     (void)acquire(60000, 30, 2000);
-    channel = connect_now(2000);
-    ck_assert_uint_eq(written(channel, 2000).owner, last_owner);
-    expect_silence(channel, 2000);
+    connection = connect_now(2000);
+    ck_assert_uint_eq(written(connection, 2000).owner, last_owner);
+    expect_silence(connection, 2000);
 }
 
 /* ---- The "release a late grant" rule, including responses exactly at the deadline. */
@@ -194,17 +194,17 @@ LQ_TEST(acquire_is_never_resent)
 LQ_TEST(grant_is_late_at_delivery)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
-    answer(channel, frame, 'A', 2999);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
+    answer(connection, frame, 'A', 2999);
     expect_late(3000);
-    ck_assert(lq_core_is_open(channel)); /* the connection can stay open */
+    ck_assert(lq_core_is_open(connection)); /* the connection can stay open */
 }
 
 LQ_TEST(grant_is_in_time_at_delivery)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
-    answer(channel, frame, 'A', 2998);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
+    answer(connection, frame, 'A', 2998);
     ck_assert_uint_eq(lq_core_due_ms(core), 0);
     expect(LOQUET_ACQUIRED, 2999);
     ck_assert_uint_eq(outcome.token, TOKEN);
@@ -220,9 +220,9 @@ LQ_LOOP_TEST(answer_in_the_instant_of_the_deadline, 0, 3)
     static const char answers[] = {'A', 'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_INDETERMINATE, LOQUET_TIMEOUT, LOQUET_BUSY};
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     /* The response is read before the core notices the deadline. */
-    answer(channel, frame, answers[_i], 3000);
+    answer(connection, frame, answers[_i], 3000);
     lq_core_tick(core, 3000);
     if (answers[_i] == 'A') {
         expect_late(3000);
@@ -234,8 +234,8 @@ LQ_LOOP_TEST(answer_in_the_instant_of_the_deadline, 0, 3)
 LQ_TEST(expired_grant_is_not_delivered)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(100000, 1, 1000, &frame);
-    answer(channel, frame, 'A', 1500);
+    struct lq_connection *connection = acquire_sent(100000, 1, 1000, &frame);
+    answer(connection, frame, 'A', 1500);
     expect_late(1980);
 }
 
@@ -244,15 +244,15 @@ LQ_TEST(expired_grant_is_not_delivered)
 LQ_TEST(cleanup_release_is_retried)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 4, 1000, &frame);
-    answer(channel, frame, 'A', 2999);
+    struct lq_connection *connection = acquire_sent(2000, 4, 1000, &frame);
+    answer(connection, frame, 'A', 2999);
     expect(LOQUET_INDETERMINATE, 3000);
-    channel = connect_now(3000);
-    ck_assert_int_eq(written(channel, 3000).op, 'R');
-    lq_core_lost(core, channel, 3001, LQ_WHY_EOF, 0);
+    connection = connect_now(3000);
+    ck_assert_int_eq(written(connection, 3000).op, 'R');
+    lq_core_lost(core, connection, 3001, LQ_WHY_EOF, 0);
     lq_core_lost(core, dial(3100), 3100, LQ_WHY_DIAL, 0);
-    channel = connect_now(3200);
-    ck_assert_int_eq(written(channel, 3200).op, 'R');
+    connection = connect_now(3200);
+    ck_assert_int_eq(written(connection, 3200).op, 'R');
     ck_assert(!lq_core_is_idle(core));
     lq_core_tick(core, 7000); /* without a leader, the 4 s lease may still be running */
     ck_assert(!lq_core_is_idle(core));
@@ -269,9 +269,9 @@ LQ_LOOP_TEST(timeout_and_busy_are_definitive, 0, 2)
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
     static const enum lq_why whys[] = {LQ_WHY_HELD, LQ_WHY_FULL};
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
-    answer(channel, frame, answers[_i], 1500);
-    lq_core_lost(core, channel, 1500, LQ_WHY_EOF, 0);
+    struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
+    answer(connection, frame, answers[_i], 1500);
+    lq_core_lost(core, connection, 1500, LQ_WHY_EOF, 0);
     expect(results[_i], 9000); /* the result stands even if it is collected after the deadline */
     ck_assert_int_eq(outcome.why, whys[_i]);
 }
@@ -281,15 +281,15 @@ LQ_LOOP_TEST(timeout_and_busy_are_definitive, 0, 2)
 LQ_TEST(non_waiting_acquire_times_out_after_five_seconds)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(0, 30, 1000, &frame);
     ck_assert_int_eq(frame.wait_s, 0);
     lq_core_tick(core, 3000); /* sends a PING */
-    answer(channel, written(channel, 3000), 'P', 3000);
+    answer(connection, written(connection, 3000), 'P', 3000);
     lq_core_tick(core, 5999);
     expect_nothing(5999);
     lq_core_tick(core, 6000);
     expect(LOQUET_INDETERMINATE, 6000);
-    ck_assert(!lq_core_is_open(channel));
+    ck_assert(!lq_core_is_open(connection));
     (void)acquire(0, 30, 7000);
     (void)dial(11000);
     lq_core_tick(core, 12000);
@@ -300,21 +300,21 @@ LQ_TEST(non_waiting_acquire_times_out_after_five_seconds)
 LQ_TEST(unsent_acquire_goes_to_another_address)
 {
     size_t first, second;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     use_addresses(2);
     (void)acquire(0, 30, 1000);
-    channel = lq_core_next_dial(core, 1000, &first);
-    lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 0);
-    channel = lq_core_next_dial(core, 1001, &second);
-    ck_assert_ptr_nonnull(channel);
+    connection = lq_core_next_dial(core, 1000, &first);
+    lq_core_lost(core, connection, 1001, LQ_WHY_DIAL, 0);
+    connection = lq_core_next_dial(core, 1001, &second);
+    ck_assert_ptr_nonnull(connection);
     ck_assert_uint_ne(first, second);
-    lq_core_connected(core, channel, 1002);
-    answer_probes(channel, 1002);
-    frame = written(channel, 1002);
+    lq_core_connected(core, connection, 1002);
+    answer_probes(connection, 1002);
+    frame = written(connection, 1002);
     ck_assert_uint_eq(frame.owner, last_owner);
     ck_assert_int_eq(frame.wait_s, 0);
-    answer(channel, frame, 'T', 1003);
+    answer(connection, frame, 'T', 1003);
     expect(LOQUET_TIMEOUT, 1003);
     ck_assert(outcome.maybe_sent);
 }

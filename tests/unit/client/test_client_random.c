@@ -10,7 +10,7 @@
  * - Each request has exactly one outcome, delivered on time.
  * - A grant that reached the client but was not delivered to the caller is released.
  * - No acquire is sent twice or after its deadline, and each carries its remaining wait. CANCEL
- *   follows at the deadline. A connection carries at most LQ_CHANNEL_WAITS waiting acquires.
+ *   follows at the deadline. A connection carries at most LQ_WAITS_PER_CONNECTION waiting acquires.
  * - With several addresses, no acquire is sent on a connection that has received nothing.
  * - No acquire is sent to a server that reported it is not ready, and a ready server is found.
  * - An acquire is retried only if it was definitely not executed or has a claim, and then with a new owner.
@@ -114,7 +114,7 @@ static void turn(void)
     size_t drained = 0;
 
     for (int i = 0; i < model.n_conns; i++) {
-        if (channel_of(i) != NULL) {
+        if (connection_of(i) != NULL) {
             notice(i);
         }
     }
@@ -320,7 +320,7 @@ static void reset(uint64_t round)
     struct lq_rand rand = lq_rand_of(lq_test_seed(), round);
 
     for (int i = 0; i < model.n_conns; i++) {
-        model.conns[i].channel = NULL;
+        model.conns[i].connection = NULL;
     }
     memset(model.calls, 0, sizeof model.calls);
     memset(model.observed, 0, sizeof model.observed);

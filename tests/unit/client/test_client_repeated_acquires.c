@@ -1,15 +1,15 @@
-/* Campaigns (lq_campaign.h) and sets of keys (lq_key_set.h) in the client core. */
+/* Campaigns (lq_campaign.h) and sets of keys (lq_lock_set.h) in the client core. */
 #include "lq_campaign.h"
-#include "lq_key_set.h"
+#include "lq_lock_set.h"
 #include "support/client_rig.h"
 
-static struct lq_channel *live;
-static struct lq_key_set *set;
+static struct lq_connection *live;
+static struct lq_lock_set *set;
 
 static void free_set(void)
 {
     teardown();
-    lq_key_set_free(set);
+    lq_lock_set_free(set);
     set = NULL;
 }
 
@@ -140,12 +140,12 @@ static struct lq_frame expect_acquire(const char *key, uint64_t now_ms)
 /* Starts to acquire "a" and "ab", and grants "a" at time 100. */
 static void hold_first(uint32_t wait_ms)
 {
-    static const struct lq_key_set_key keys[] = {{"ab", 2}, {"a", 1}, {"ab", 2}};
+    static const struct lq_lock_set_key keys[] = {{"ab", 2}, {"a", 1}, {"ab", 2}};
     struct lq_request_params params = {
         .goal = LQ_GOAL_ACQUIRE, .lease_ms = 3000, .wait_ms = wait_ms};
 
-    set = lq_key_set_new(keys, 3);
-    lq_key_set_prepare(set, &params);
+    set = lq_lock_set_new(keys, 3);
+    lq_lock_set_prepare(set, &params);
     (void)lq_core_submit(core, &params, 0);
     live = connect_now(0);
     answer(live, expect_acquire("a", 0), 'A', 100);
@@ -188,7 +188,7 @@ LQ_LOOP_TEST(failure_awaits_the_releases_briefly, 0, 2)
 
 LQ_TEST(loss_of_a_member_cancels_the_wait)
 {
-    struct lq_channel *common;
+    struct lq_connection *common;
     struct lq_frame waiting;
     enum loquet_loss loss;
 

@@ -7,17 +7,17 @@
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 
 /* Opens a connection to a server that reports that it is not ready. */
-static struct lq_channel *connect_unready_server(uint64_t now_ms)
+static struct lq_connection *connect_unready_server(uint64_t now_ms)
 {
-    struct lq_channel *channel = dial(now_ms);
+    struct lq_connection *connection = dial(now_ms);
     struct lq_frame ping;
-    lq_core_connected(core, channel, now_ms);
-    ping = probes_written(channel, now_ms);
-    expect_silence(channel, now_ms); /* only the handshake is sent */
-    inform(channel, false, now_ms);
-    answer(channel, ping, 'P', now_ms);
-    expect_silence(channel, now_ms);
-    return channel;
+    lq_core_connected(core, connection, now_ms);
+    ping = probes_written(connection, now_ms);
+    expect_silence(connection, now_ms); /* only the handshake is sent */
+    inform(connection, false, now_ms);
+    answer(connection, ping, 'P', now_ms);
+    expect_silence(connection, now_ms);
+    return connection;
 }
 
 /* ---- Before a request is sent. */
@@ -25,7 +25,7 @@ static struct lq_channel *connect_unready_server(uint64_t now_ms)
 LQ_LOOP_TEST(ready_server_is_preferred, 0, 2)
 {
     static const uint32_t waits_ms[] = {0, 60000};
-    struct lq_channel *first, *second, *third;
+    struct lq_connection *first, *second, *third;
     struct lq_frame frame;
     (void)acquire(waits_ms[_i], 30, 1000);
     first = connect_unready_server(1000);
@@ -61,11 +61,11 @@ LQ_TEST(no_ready_server_during_wait)
     (void)acquire(10000, 30, now_ms);
     while (now_ms < 11000) {
         size_t address;
-        struct lq_channel *channel = lq_core_next_dial(core, now_ms, &address);
-        if (channel != NULL) {
-            lq_core_connected(core, channel, now_ms);
-            (void)probes_written(channel, now_ms);
-            inform(channel, false, now_ms);
+        struct lq_connection *connection = lq_core_next_dial(core, now_ms, &address);
+        if (connection != NULL) {
+            lq_core_connected(core, connection, now_ms);
+            (void)probes_written(connection, now_ms);
+            inform(connection, false, now_ms);
             n++;
         } else {
             (void)closed();
@@ -100,17 +100,17 @@ LQ_LOOP_TEST(releases_and_renewals_wait_for_a_leader, 0, 4)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
     struct lq_request_params params = params_of(goals[_i % 2], 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
-        channel = connect_unready_server(1000);
+        connection = connect_unready_server(1000);
     }
     expect_nothing(1000);
     expect_no_dial(1000);
     if (_i < 2) {
-        inform(channel, true, 1005);
-        ck_assert_uint_eq(written(channel, 1005).token, TOKEN);
+        inform(connection, true, 1005);
+        ck_assert_uint_eq(written(connection, 1005).token, TOKEN);
     } else {
         lq_core_tick(core, 4000);
         expect(LOQUET_CLOSED, 4000);
@@ -120,20 +120,20 @@ LQ_LOOP_TEST(releases_and_renewals_wait_for_a_leader, 0, 4)
 
 LQ_TEST(ping_needs_no_leader)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame ping;
     (void)acquire(60000, 30, 1000);
     (void)submit(LQ_GOAL_PING, 1000);
-    channel = dial(1000);
-    lq_core_connected(core, channel, 1000);
-    ping = probes_written(channel, 1000);
-    inform(channel, false, 1001);
-    answer(channel, ping, 'P', 1001);
-    ping = written(channel, 1001);
+    connection = dial(1000);
+    lq_core_connected(core, connection, 1000);
+    ping = probes_written(connection, 1000);
+    inform(connection, false, 1001);
+    answer(connection, ping, 'P', 1001);
+    ping = written(connection, 1001);
     ck_assert_int_eq(ping.op, 'P');
-    answer(channel, ping, 'P', 1002);
+    answer(connection, ping, 'P', 1002);
     expect(LOQUET_ALIVE, 1002);
-    expect_silence(channel, 1002);
+    expect_silence(connection, 1002);
 }
 
 /* ---- Readiness notifications. */
@@ -141,19 +141,19 @@ LQ_TEST(ping_needs_no_leader)
 LQ_TEST(unsent_requests_move_to_a_ready_server)
 {
     struct lq_frame sent;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &sent), *other;
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &sent), *other;
     (void)acquire(60000, 30, 1001);
-    ck_assert_uint_eq(channel->n_queued, 1);
-    inform(channel, false, 1002);
-    expect_silence(channel, 1002);
+    ck_assert_uint_eq(connection->n_queued, 1);
+    inform(connection, false, 1002);
+    expect_silence(connection, 1002);
     other = connect_now(1002);
-    ck_assert_uint_ne(other->address, channel->address);
+    ck_assert_uint_ne(other->address, connection->address);
     ck_assert_uint_eq(written(other, 1002).owner, last_owner);
-    answer(channel, sent, 'T', 1100); /* a request that was already sent can still be answered */
+    answer(connection, sent, 'T', 1100); /* a request that was already sent can still be answered */
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
     /* the client ignores this "ready", because it now uses another working server */
-    inform(channel, true, 1200);
+    inform(connection, true, 1200);
     (void)acquire(60000, 30, 1201);
     ck_assert_uint_eq(written(other, 1201).owner, last_owner);
 }
@@ -163,7 +163,7 @@ LQ_TEST(unsent_requests_move_to_a_ready_server)
 LQ_TEST(not_ready_applies_to_whole_address)
 {
     struct lq_frame frame;
-    struct lq_channel *waiting = acquire_sent(60000, 30, 1000, &frame), *common, *other;
+    struct lq_connection *waiting = acquire_sent(60000, 30, 1000, &frame), *common, *other;
     (void)submit(LQ_GOAL_RENEW, 1000);
     common = connect_now(1000);
     (void)written(common, 1000);
@@ -178,15 +178,15 @@ LQ_TEST(not_ready_applies_to_whole_address)
 /* The first server to become ready gets the request, on the connection that reported it. */
 LQ_LOOP_TEST(first_to_recover_is_used, 0, 2)
 {
-    struct lq_channel *channels[2];
+    struct lq_connection *connections[2];
     (void)acquire(60000, 30, 1000);
     for (int i = 0; i < 2; i++) {
-        channels[i] = connect_unready_server(1000);
+        connections[i] = connect_unready_server(1000);
     }
     (void)connect_unready_server(1000);
     expect_no_dial(1000);
-    inform(channels[_i], true, 1003);
-    ck_assert_uint_eq(written(channels[_i], 1003).owner, last_owner);
+    inform(connections[_i], true, 1003);
+    ck_assert_uint_eq(written(connections[_i], 1003).owner, last_owner);
     expect_no_dial(5000);
 }
 
@@ -196,11 +196,11 @@ LQ_LOOP_TEST(waiting_acquire_is_retried, 0, 3)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
     struct lq_frame first, second;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first), *other;
-    refuse(channel, first, reasons[_i], 21000);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &first), *other;
+    refuse(connection, first, reasons[_i], 21000);
     expect_nothing(21000);
     other = connect_now(21000);
-    ck_assert_uint_ne(other->address, channel->address);
+    ck_assert_uint_ne(other->address, connection->address);
     second = written(other, 21000);
     ck_assert_int_eq(second.op, 'A');
     ck_assert_uint_ne(second.owner, first.owner);
@@ -215,12 +215,12 @@ LQ_LOOP_TEST(refused_non_waiting_acquire_is_not_retried, 0, 3)
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
     static const enum lq_why whys[] = {LQ_WHY_NO_LEADER, LQ_WHY_STOPPING, LQ_WHY_REFUSED};
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
-    refuse(channel, frame, reasons[_i], 1001);
+    struct lq_connection *connection = acquire_sent(0, 30, 1000, &frame);
+    refuse(connection, frame, reasons[_i], 1001);
     expect(LOQUET_BUSY, 1001);
     ck_assert_int_eq(outcome.why, whys[_i]);
     ck_assert(!outcome.maybe_sent);
-    lq_core_lost(core, channel, 1002, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 1002, LQ_WHY_EOF, 0);
     expect_nothing(1002);
 }
 
@@ -230,14 +230,14 @@ LQ_LOOP_TEST(refused_after_the_deadline, 0, 2)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(2000, 30, 1000);
-    struct lq_channel *channel = connect_now(1000);
-    frame = written(channel, 1000);
+    struct lq_connection *connection = connect_now(1000);
+    frame = written(connection, 1000);
     if (_i == 0) {
         lq_core_tick(core, 3000);
     } else {
         lq_core_cancel(core, request, 2900);
     }
-    refuse(channel, frame, LQ_REASON_STOPPING, 3001);
+    refuse(connection, frame, LQ_REASON_STOPPING, 3001);
     expect(LOQUET_TIMEOUT, 3001);
     ck_assert_int_eq(outcome.why, _i == 0 ? LQ_WHY_STOPPING : LQ_WHY_CANCELED);
 }
@@ -247,17 +247,17 @@ LQ_LOOP_TEST(refused_after_the_deadline, 0, 2)
 LQ_LOOP_TEST(refused_releases_and_renewals_try_another_server, 0, 2)
 {
     struct lq_frame renewal, release;
-    struct lq_channel *channel, *other;
+    struct lq_connection *connection, *other;
     (void)submit(LQ_GOAL_RENEW, 1000);
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
-    renewal = written(channel, 1000);
+    connection = connect_now(1000);
+    renewal = written(connection, 1000);
     if (_i == 0) { /* with _i == 1, the release is still unwritten when FAILED arrives */
-        release = written(channel, 1000);
+        release = written(connection, 1000);
     }
-    refuse(channel, renewal, LQ_REASON_STOPPING, 1001);
+    refuse(connection, renewal, LQ_REASON_STOPPING, 1001);
     if (_i == 0) {
-        refuse(channel, release, LQ_REASON_STOPPING, 1001);
+        refuse(connection, release, LQ_REASON_STOPPING, 1001);
     }
     other = connect_now(1002);
     renewal = written(other, 1002);
@@ -276,13 +276,13 @@ LQ_LOOP_TEST(refused_releases_and_renewals_try_another_server, 0, 2)
  * definitely was not. */
 LQ_TEST(earlier_unknown_outcome_is_remembered)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
-    (void)written(channel, 1000);
-    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
-    channel = connect_now(1001);
-    refuse(channel, written(channel, 1001), LQ_REASON_NO_LEADER, 1002);
+    connection = connect_now(1000);
+    (void)written(connection, 1000);
+    lq_core_lost(core, connection, 1001, LQ_WHY_EOF, 0);
+    connection = connect_now(1001);
+    refuse(connection, written(connection, 1001), LQ_REASON_NO_LEADER, 1002);
     lq_core_tick(core, 4000);
     expect(LOQUET_INDETERMINATE, 4000);
 }
@@ -294,9 +294,9 @@ LQ_LOOP_TEST(unknown_reason_tries_each_server_once, 0, 2)
     bool waits = _i == 0;
     (void)(waits ? acquire(60000, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
     for (int i = 0; i < 3; i++) {
-        struct lq_channel *channel = connect_now(1000);
+        struct lq_connection *connection = connect_now(1000);
         expect_nothing(1000);
-        refuse(channel, written(channel, 1000), UNKNOWN_REASON, 1000);
+        refuse(connection, written(connection, 1000), UNKNOWN_REASON, 1000);
     }
     expect(waits ? LOQUET_BUSY : LOQUET_CLOSED, 1000);
     ck_assert_int_eq(outcome.why, LQ_WHY_REFUSED);
@@ -311,26 +311,26 @@ LQ_LOOP_TEST(unknown_reason_tries_each_server_once, 0, 2)
 LQ_LOOP_TEST(a_single_server_is_waited_for, 0, 2)
 {
     struct lq_frame frame;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     uint64_t owner, pause_ms;
     use_addresses(1);
     (void)acquire(60000, 30, 1000);
-    channel = connect_now(1000);
-    frame = written(channel, 1000);
+    connection = connect_now(1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, 'A');
     owner = frame.owner;
-    inform(channel, false, 1001);
-    refuse(channel, frame, LQ_REASON_NO_LEADER, 1001);
-    expect_silence(channel, 1001);
+    inform(connection, false, 1001);
+    refuse(connection, frame, LQ_REASON_NO_LEADER, 1001);
+    expect_silence(connection, 1001);
     expect_no_dial(1001);
     pause_ms = lq_core_due_ms(core) - 1001;
     ck_assert(pause_ms >= 10 && pause_ms <= 20);
     if (_i == 0) {
-        inform(channel, true, 1005);
-        frame = written(channel, 1005);
+        inform(connection, true, 1005);
+        frame = written(connection, 1005);
     } else {
-        channel = connect_now(1001 + pause_ms);
-        frame = written(channel, 1001 + pause_ms);
+        connection = connect_now(1001 + pause_ms);
+        frame = written(connection, 1001 + pause_ms);
     }
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_ne(frame.owner, owner);
@@ -339,10 +339,10 @@ LQ_LOOP_TEST(a_single_server_is_waited_for, 0, 2)
 LQ_TEST(a_single_server_that_refuses)
 {
     struct lq_frame frame;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     use_addresses(1);
-    channel = acquire_sent(60000, 30, 1000, &frame);
-    refuse(channel, frame, UNKNOWN_REASON, 1001);
+    connection = acquire_sent(60000, 30, 1000, &frame);
+    refuse(connection, frame, UNKNOWN_REASON, 1001);
     expect(LOQUET_BUSY, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_REFUSED);
 }
@@ -353,12 +353,12 @@ LQ_TEST(error_without_a_leader)
 {
     struct lq_frame frame,
         error = {.op = 'E', .code = LQ_WIRE_NO_LEADER, .key = (const uint8_t *)""};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
-    (void)written(channel, 1000);
-    answer_frame(channel, &error, 1001);
-    ck_assert(!lq_core_is_open(channel));
+    connection = connect_now(1000);
+    (void)written(connection, 1000);
+    answer_frame(connection, &error, 1001);
+    ck_assert(!lq_core_is_open(connection));
     expect_nothing(1001);
     frame = written(connect_now(1001), 1001);
     ck_assert_int_eq(frame.op, 'R');
@@ -369,13 +369,13 @@ LQ_TEST(error_without_a_leader)
 LQ_LOOP_TEST(unanswered_requests_when_a_server_shuts_down, 0, 2)
 {
     struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &first);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &first);
     error.code = LQ_WIRE_SHUTTING_DOWN;
     if (_i == 0) {
-        inform(channel, true, 1000);
+        inform(connection, true, 1000);
     }
-    answer_frame(channel, &error, 2000);
-    ck_assert(!lq_core_is_open(channel));
+    answer_frame(connection, &error, 2000);
+    ck_assert(!lq_core_is_open(connection));
     if (_i == 1) { /* an older server, which may have granted the acquire before it sent ERROR */
         expect(LOQUET_INDETERMINATE, 2000);
         ck_assert_int_eq(outcome.why, LQ_WHY_STOPPING);
@@ -392,18 +392,18 @@ LQ_LOOP_TEST(unanswered_requests_when_a_server_shuts_down, 0, 2)
 LQ_TEST(refused_single_attempt_does_not_affect_others)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
-    refuse(channel, frame, LQ_REASON_NO_LEADER, 2000);
+    struct lq_connection *connection = acquire_sent(0, 30, 1000, &frame);
+    refuse(connection, frame, LQ_REASON_NO_LEADER, 2000);
     expect(LOQUET_BUSY, 2000);
     (void)acquire(0, 30, 2001);
-    ck_assert_uint_eq(written(channel, 2001).owner, last_owner);
+    ck_assert_uint_eq(written(connection, 2001).owner, last_owner);
 }
 
 /* A FAILED frame with the wrong opcode, ID or key matches no request. */
 LQ_LOOP_TEST(unsolicited_failed_frames, 0, 3)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
     if (_i == 0) {
         frame.op = 'T';
     } else if (_i == 1) {
@@ -411,7 +411,7 @@ LQ_LOOP_TEST(unsolicited_failed_frames, 0, 3)
     } else {
         frame.key_len--;
     }
-    refuse(channel, frame, LQ_REASON_NO_LEADER, 1001);
-    ck_assert(!lq_core_is_open(channel));
+    refuse(connection, frame, LQ_REASON_NO_LEADER, 1001);
+    ck_assert(!lq_core_is_open(connection));
     expect(LOQUET_INDETERMINATE, 1001);
 }

@@ -8,15 +8,15 @@
 static struct lq_holder holder;
 
 /* Opens a connection to a server that supports the protocol extensions. */
-static struct lq_channel *connect_extended(uint64_t now_ms)
+static struct lq_connection *connect_extended(uint64_t now_ms)
 {
-    struct lq_channel *channel = dial(now_ms);
+    struct lq_connection *connection = dial(now_ms);
     struct lq_frame ping;
-    lq_core_connected(core, channel, now_ms);
-    ping = probes_written(channel, now_ms);
-    inform(channel, true, now_ms);
-    answer(channel, ping, 'P', now_ms);
-    return channel;
+    lq_core_connected(core, connection, now_ms);
+    ping = probes_written(connection, now_ms);
+    inform(connection, true, now_ms);
+    answer(connection, ping, 'P', now_ms);
+    return connection;
 }
 
 static struct lq_request_params lock_params(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
@@ -52,17 +52,17 @@ LQ_LOOP_TEST(acquires_use_the_most_compatible_frame, 0, 8)
         {0, 30000, 2, 'S'}, {0, 1500, 1, 'S'},  {255001, 30000, 1, 'S'},  {0, 30000, 65535, 'S'},
     };
     struct lq_frame frame;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)want(cases[_i].wait_ms, cases[_i].lease_ms, cases[_i].limit, 1000);
-    channel = connect_extended(1000);
-    frame = written(channel, 1100);
+    connection = connect_extended(1000);
+    frame = written(connection, 1100);
     ck_assert_int_eq(frame.op, cases[_i].op);
     if (frame.op == 'S') {
         ck_assert_uint_eq(frame.wait_ms, cases[_i].wait_ms == 0 ? 0 : cases[_i].wait_ms - 100);
         ck_assert_uint_eq(frame.lease_ms, cases[_i].lease_ms);
         ck_assert_uint_eq(frame.limit, cases[_i].limit);
     }
-    answer(channel, frame, 'A', 1200);
+    answer(connection, frame, 'A', 1200);
     expect(LOQUET_ACQUIRED, 1200);
     ck_assert_uint_eq(outcome.ends_ms, 1100 + cases[_i].lease_ms * 98 / 100);
 }
@@ -72,17 +72,17 @@ LQ_LOOP_TEST(renewals_use_the_most_compatible_frame, 0, 5)
     static const uint32_t leases_ms[] = {30000, 255000, 1500, 256000, 0};
     static const char ops[] = "KKLLL";
     struct lq_request_params params = params_of(LQ_GOAL_RENEW, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     params.lease_ms = leases_ms[_i];
     (void)lq_core_submit(core, &params, 1000);
-    channel = connect_extended(1000);
-    frame = written(channel, 1000);
+    connection = connect_extended(1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, ops[_i]);
     if (frame.op == 'L') {
         ck_assert_uint_eq(frame.lease_ms, leases_ms[_i]);
     }
-    answer(channel, frame, 'K', 1001);
+    answer(connection, frame, 'K', 1001);
     expect(LOQUET_RENEWED, 1001);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + leases_ms[_i] / 100 * 98);
 }
@@ -91,16 +91,16 @@ LQ_LOOP_TEST(renewals_use_the_most_compatible_frame, 0, 5)
  * waits a little longer for the response. */
 LQ_LOOP_TEST(deadline_of_shared_acquire, 0, 2)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame, cancel;
     (void)want(400000, 30000, 3, 1000);
-    channel = connect_extended(1000);
-    frame = written(channel, 1000);
+    connection = connect_extended(1000);
+    frame = written(connection, 1000);
     lq_core_tick(core, 401000);
-    cancel = written(channel, 401000);
+    cancel = written(connection, 401000);
     ck_assert_int_eq(cancel.op, 'C');
     ck_assert_uint_eq(cancel.owner, frame.owner);
-    answer(channel, frame, _i == 0 ? 'T' : 'A', 401001);
+    answer(connection, frame, _i == 0 ? 'T' : 'A', 401001);
     if (_i == 0) {
         expect(LOQUET_TIMEOUT, 401001);
     } else {
@@ -114,17 +114,17 @@ LQ_LOOP_TEST(refused_permanently, 0, 4)
 {
     static const uint8_t reasons[] = {LQ_REASON_RANGE, LQ_REASON_LEVEL};
     static const enum lq_why whys[] = {LQ_WHY_RANGE, LQ_WHY_FEATURE_LEVEL};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     use_addresses(3);
     (void)want(_i < 2 ? 0 : 60000, 30000, 3, 1000);
-    channel = connect_extended(1000);
-    refuse(channel, written(channel, 1000), reasons[_i % 2], 1001);
+    connection = connect_extended(1000);
+    refuse(connection, written(connection, 1000), reasons[_i % 2], 1001);
     expect(LOQUET_INVALID, 1001);
     ck_assert_int_eq(outcome.why, whys[_i % 2]);
     ck_assert(!outcome.maybe_sent);
     (void)acquire(60000, 30, 1002); /* the server is still used after the refusal */
-    channel = _i < 2 ? connect_extended(1002) : channel;
-    ck_assert_int_eq(written(channel, 1002).op, 'A');
+    connection = _i < 2 ? connect_extended(1002) : connection;
+    ck_assert_int_eq(written(connection, 1002).op, 'A');
 }
 
 /* ---- Old servers, which send no INFO and would close the session on a SHARE frame. */
@@ -151,18 +151,18 @@ LQ_LOOP_TEST(an_old_server_stands_for_its_cluster, 0, 4)
 /* An old server that is already connected gets only the requests that it supports. */
 LQ_TEST(old_server_in_use)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     use_addresses(2);
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
-    answer(channel, written(channel, 1000), 'R', 1000);
+    connection = connect_now(1000);
+    answer(connection, written(connection, 1000), 'R', 1000);
     expect(LOQUET_RELEASED, 1000);
     (void)want(0, 30000, 3, 1001);
     (void)acquire(0, 30, 1001);
-    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    ck_assert_int_eq(written(connection, 1001).op, 'A');
     expect_no_dial(1001);
     expect(LOQUET_INVALID, 1001);
-    ck_assert(lq_core_is_open(channel));
+    ck_assert(lq_core_is_open(connection));
 }
 
 LQ_TEST(the_only_server_is_old)
@@ -181,34 +181,36 @@ LQ_TEST(the_only_server_is_old)
 /* ---- Long leases. */
 
 /* Runs an acquire with a long lease up to its initial one-minute grant. */
-static struct lq_channel *long_until_granted(uint32_t wait_ms, struct lq_channel **ret_waiting)
+static struct lq_connection *long_until_granted(uint32_t wait_ms,
+                                                struct lq_connection **ret_waiting)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     (void)want(wait_ms, 2 * HOUR_MS, 1, 1000);
-    channel = connect_extended(1000);
-    frame = written(channel, 1000);
+    connection = connect_extended(1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, 'L');
     ck_assert_uint_eq(frame.token, 0);
     ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
-    answer(channel, frame, 'N', 1010);
-    *ret_waiting = wait_ms == 0 ? channel : connect_extended(1010);
+    answer(connection, frame, 'N', 1010);
+    *ret_waiting = wait_ms == 0 ? connection : connect_extended(1010);
     frame = written(*ret_waiting, 1010);
     ck_assert_int_eq(frame.op, 'S');
     ck_assert_uint_eq(frame.lease_ms, LQ_LEASE_FIRST_MS);
     answer(*ret_waiting, frame, 'A', 1020);
     expect_nothing(1020);
-    return channel;
+    return connection;
 }
 
 LQ_LOOP_TEST(long_lease_in_two_steps, 0, 2)
 {
-    struct lq_channel *waiting, *channel = long_until_granted(_i == 0 ? 0 : HOUR_MS, &waiting);
-    struct lq_frame frame = written(channel, 1020);
+    struct lq_connection *waiting,
+        *connection = long_until_granted(_i == 0 ? 0 : HOUR_MS, &waiting);
+    struct lq_frame frame = written(connection, 1020);
     ck_assert_int_eq(frame.op, 'L');
     ck_assert_uint_eq(frame.token, TOKEN);
     ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
-    answer(channel, frame, 'K', 1030);
+    answer(connection, frame, 'K', 1030);
     expect(LOQUET_ACQUIRED, 1030);
     ck_assert_uint_eq(outcome.token, TOKEN);
     ck_assert_uint_eq(outcome.ends_ms, 1020 + 2 * HOUR_MS / 100 * 98);
@@ -218,10 +220,10 @@ LQ_LOOP_TEST(long_lease_in_two_steps, 0, 2)
  * waited an hour for the lock. */
 LQ_TEST(excessive_lease_is_rejected_without_waiting)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
-    channel = connect_extended(1000);
-    refuse(channel, written(channel, 1000), LQ_REASON_RANGE, 1001);
+    connection = connect_extended(1000);
+    refuse(connection, written(connection, 1000), LQ_REASON_RANGE, 1001);
     expect(LOQUET_INVALID, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
     ck_assert(!outcome.maybe_sent);
@@ -232,15 +234,15 @@ LQ_TEST(excessive_lease_is_rejected_without_waiting)
  * caller must not be given the one-minute grant. */
 LQ_LOOP_TEST(long_lease_not_confirmed, 0, 2)
 {
-    struct lq_channel *channel, *waiting;
+    struct lq_connection *connection, *waiting;
     struct lq_frame frame;
-    channel = long_until_granted(0, &waiting);
-    frame = written(channel, 1020);
+    connection = long_until_granted(0, &waiting);
+    frame = written(connection, 1020);
     if (_i == 0) { /* the server's max_lease was lowered between the grant and the extension */
-        refuse(channel, frame, LQ_REASON_RANGE, 1030);
+        refuse(connection, frame, LQ_REASON_RANGE, 1030);
         expect(LOQUET_INDETERMINATE, 1030);
         ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
-        expect_cleanup_release(channel, 1030);
+        expect_cleanup_release(connection, 1030);
         return;
     }
     lq_core_tick(core, 6020);
@@ -255,12 +257,12 @@ LQ_LOOP_TEST(long_lease_not_confirmed, 0, 2)
  * the caller cancels while that question is unanswered, the lock is definitely not acquired. */
 LQ_LOOP_TEST(long_lease_acquire_is_canceled, 0, 3)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_operation *request = want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
     if (_i > 0) {
-        channel = connect_extended(1000);
+        connection = connect_extended(1000);
         if (_i > 1) {
-            (void)written(channel, 1000);
+            (void)written(connection, 1000);
         }
     }
     lq_core_cancel(core, request, 1100);
@@ -271,34 +273,34 @@ LQ_LOOP_TEST(long_lease_acquire_is_canceled, 0, 3)
 
 LQ_TEST(long_lease_acquire_is_canceled_during_extension)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     struct lq_operation *request = want(0, 2 * HOUR_MS, 1, 1000);
-    channel = connect_extended(1000);
-    answer(channel, written(channel, 1000), 'N', 1000);
-    answer(channel, written(channel, 1000), 'A', 1000);
-    frame = written(channel, 1000);
+    connection = connect_extended(1000);
+    answer(connection, written(connection, 1000), 'N', 1000);
+    answer(connection, written(connection, 1000), 'A', 1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, 'L');
     lq_core_cancel(core, request, 1100);
     expect(LOQUET_INDETERMINATE, 1100);
-    answer(channel, frame, 'K', 1101);
-    expect_cleanup_release(channel, 1101);
+    answer(connection, frame, 'K', 1101);
+    expect_cleanup_release(connection, 1101);
 }
 
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. The
  * question is idempotent, so it is resent if the connection is lost. */
 LQ_TEST(lease_check_is_resent_after_connection_loss)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)want(60000, 2 * HOUR_MS, 1, 1000);
-    channel = connect_extended(1000);
-    (void)written(channel, 1000);
-    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
-    channel = connect_extended(1100);
-    answer(channel, written(channel, 1100), 'N', 1101);
-    channel = connect_extended(1101);
-    ck_assert_int_eq(written(channel, 1101).op, 'S');
-    lq_core_lost(core, channel, 1102, LQ_WHY_EOF, 0);
+    connection = connect_extended(1000);
+    (void)written(connection, 1000);
+    lq_core_lost(core, connection, 1001, LQ_WHY_EOF, 0);
+    connection = connect_extended(1100);
+    answer(connection, written(connection, 1100), 'N', 1101);
+    connection = connect_extended(1101);
+    ck_assert_int_eq(written(connection, 1101).op, 'S');
+    lq_core_lost(core, connection, 1102, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 1102);
 }
 
@@ -307,7 +309,7 @@ LQ_LOOP_TEST(long_lease_is_renewed_every_minute, 0, 2)
 {
     struct lq_lease lease = {0};
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     enum loquet_loss loss;
     lock.lease_ms = 2 * HOUR_MS;
@@ -315,29 +317,29 @@ LQ_LOOP_TEST(long_lease_is_renewed_every_minute, 0, 2)
                                &(struct lq_lease_info){1000, 1000 + HOUR_MS, UINT32_MAX});
     ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_MAX_MS);
     lq_core_tick(core, 61000);
-    channel = connect_extended(61000);
-    frame = written(channel, 61000);
+    connection = connect_extended(61000);
+    frame = written(connection, 61000);
     ck_assert_int_eq(frame.op, 'L');
     ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
     if (_i == 0) {
-        answer(channel, frame, 'N', 61001);
+        answer(connection, frame, 'N', 61001);
         ck_assert_ptr_eq(lq_core_take_lost(core, 61001, &loss), &lease);
         ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
         return;
     }
-    refuse(channel, frame, LQ_REASON_RANGE, 61001); /* max_lease was lowered */
+    refuse(connection, frame, LQ_REASON_RANGE, 61001); /* max_lease was lowered */
     lq_core_tick(core, 61001);
-    frame = written(channel, 61001);
+    frame = written(connection, 61001);
     ck_assert_int_eq(frame.op, 'L');
     ck_assert_uint_eq(frame.lease_ms, 0);
-    answer(channel, frame, 'K', 61002);
+    answer(connection, frame, 'K', 61002);
     ck_assert_uint_eq(lease.plan.ends_ms, 61001 + 2 * HOUR_MS / 100 * 98);
     lq_core_stop_auto_renewal(core, &lease);
 }
 
 /* ---- Holder queries. */
 
-static void send_holder(struct lq_channel *channel, struct lq_frame request, uint64_t now_ms)
+static void send_holder(struct lq_connection *connection, struct lq_frame request, uint64_t now_ms)
 {
     struct lq_frame frame = {.op = 'W',
                              .index = request.index,
@@ -350,7 +352,7 @@ static void send_holder(struct lq_channel *channel, struct lq_frame request, uin
                              .name_len = 26,
                              .key = request.key,
                              .key_len = request.key_len};
-    answer_frame(channel, &frame, now_ms);
+    answer_frame(connection, &frame, now_ms);
 }
 
 static void check_holder(void)
@@ -367,21 +369,21 @@ static void check_holder(void)
 LQ_LOOP_TEST(holder_query, 0, 2)
 {
     struct lq_request_params params = params_of(LQ_GOAL_WHO, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     params.index = 5;
     params.holder = &holder;
     (void)lq_core_submit(core, &params, 1000);
-    channel = connect_extended(1000);
-    frame = written(channel, 1000);
+    connection = connect_extended(1000);
+    frame = written(connection, 1000);
     ck_assert_int_eq(frame.op, 'W');
     ck_assert_uint_eq(frame.index, 5);
     if (_i == 0) { /* the query is idempotent, so it is resent */
-        lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
-        channel = connect_extended(1100);
-        frame = written(channel, 1100);
+        lq_core_lost(core, connection, 1001, LQ_WHY_EOF, 0);
+        connection = connect_extended(1100);
+        frame = written(connection, 1100);
     }
-    send_holder(channel, frame, 1101);
+    send_holder(connection, frame, 1101);
     expect(LOQUET_ALIVE, 1101);
     check_holder();
 }
@@ -389,37 +391,37 @@ LQ_LOOP_TEST(holder_query, 0, 2)
 LQ_TEST(holder_query_is_unanswered)
 {
     struct lq_request_params params = params_of(LQ_GOAL_WHO, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     params.holder = &holder;
     (void)lq_core_submit(core, &params, 1000);
-    channel = connect_extended(1000);
-    (void)written(channel, 1000);
+    connection = connect_extended(1000);
+    (void)written(connection, 1000);
     lq_core_tick(core, 4000);
     expect(LOQUET_CLOSED, 4000);
     ck_assert(!holder.is_known);
 }
 
 /* Starts an acquire that wants to know the holder, and answers it with TIMEOUT at time 1010. */
-static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_request)
+static struct lq_connection *refused(uint32_t wait_ms, struct lq_operation **ret_request)
 {
     struct lq_request_params params = lock_params(wait_ms, 30000, 1, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     params.holder = &holder;
     *ret_request = lq_core_submit(core, &params, 1000);
-    channel = connect_extended(1000);
-    answer(channel, written(channel, 1000), 'T', 1010);
+    connection = connect_extended(1000);
+    answer(connection, written(connection, 1000), 'T', 1010);
     expect_nothing(1010);
-    ck_assert_uint_eq(shown(channel, 1010).index, 0);
-    return channel;
+    ck_assert_uint_eq(shown(connection, 1010).index, 0);
+    return connection;
 }
 
 LQ_LOOP_TEST(refused_acquire_reports_holder, 0, 2)
 {
     struct lq_operation *request;
-    struct lq_channel *channel = refused(_i == 0 ? 0 : 60000, &request);
-    struct lq_frame frame = written(channel, 1010);
+    struct lq_connection *connection = refused(_i == 0 ? 0 : 60000, &request);
+    struct lq_frame frame = written(connection, 1010);
     ck_assert_int_eq(frame.op, 'W');
-    send_holder(channel, frame, 1020);
+    send_holder(connection, frame, 1020);
     expect(LOQUET_TIMEOUT, 1020);
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
     check_holder();
@@ -429,14 +431,14 @@ LQ_LOOP_TEST(refused_acquire_reports_holder, 0, 2)
 LQ_LOOP_TEST(refused_acquire_with_failed_holder_query, 0, 6)
 {
     struct lq_operation *request;
-    struct lq_channel *channel = refused(0, &request);
+    struct lq_connection *connection = refused(0, &request);
     uint64_t now_ms = 1020;
     if (_i > 0) {
-        struct lq_frame frame = written(channel, 1010);
+        struct lq_frame frame = written(connection, 1010);
         if (_i == 1) {
-            lq_core_lost(core, channel, now_ms, LQ_WHY_EOF, 0);
+            lq_core_lost(core, connection, now_ms, LQ_WHY_EOF, 0);
         } else if (_i == 2) {
-            refuse(channel, frame, LQ_REASON_LEVEL, now_ms);
+            refuse(connection, frame, LQ_REASON_LEVEL, now_ms);
         } else if (_i == 3) {
             lq_core_cancel(core, request, now_ms);
         } else if (_i == 4) {
@@ -446,7 +448,7 @@ LQ_LOOP_TEST(refused_acquire_with_failed_holder_query, 0, 6)
     if (_i == 0 || _i == 5) {
         now_ms = 1010 + LQ_WHO_MS;
         lq_core_tick(core, now_ms);
-        ck_assert(lq_core_is_open(channel));
+        ck_assert(lq_core_is_open(connection));
     }
     expect(LOQUET_TIMEOUT, now_ms);
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
@@ -459,17 +461,17 @@ LQ_LOOP_TEST(refused_acquire_with_failed_holder_query, 0, 6)
 LQ_LOOP_TEST(holder_query_is_skipped, 0, 2)
 {
     struct lq_request_params params = lock_params(60000, 30000, 1, 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     struct lq_operation *request;
     params.holder = &holder;
     request = lq_core_submit(core, &params, 1000);
-    channel = _i == 0 ? connect_now(1000) : connect_extended(1000);
-    frame = written(channel, 1000);
+    connection = _i == 0 ? connect_now(1000) : connect_extended(1000);
+    frame = written(connection, 1000);
     if (_i == 1) {
         lq_core_cancel(core, request, 1005);
-        (void)written(channel, 1005);
+        (void)written(connection, 1005);
     }
-    answer(channel, frame, 'T', 1010);
+    answer(connection, frame, 'T', 1010);
     expect(LOQUET_TIMEOUT, 1010);
 }

@@ -14,24 +14,25 @@ static void setup_two(void)
 
 LQ_FIXTURE(.setup = setup_two, .teardown = teardown);
 
-static struct lq_channel *start_handshake(uint64_t now_ms)
+static struct lq_connection *start_handshake(uint64_t now_ms)
 {
-    struct lq_channel *channel = dial(now_ms);
-    lq_core_tls_started(core, channel, now_ms);
-    return channel;
+    struct lq_connection *connection = dial(now_ms);
+    lq_core_tls_started(core, connection, now_ms);
+    return connection;
 }
 
 /* Completes the TLS and protocol handshakes, and checks that no request is sent before that. */
-static struct lq_channel *finish_handshake(struct lq_channel *channel, bool ready, uint64_t now_ms)
+static struct lq_connection *finish_handshake(struct lq_connection *connection, bool ready,
+                                              uint64_t now_ms)
 {
     struct lq_frame probe;
-    lq_core_connected(core, channel, now_ms);
-    probe = probes_written(channel, now_ms);
+    lq_core_connected(core, connection, now_ms);
+    probe = probes_written(connection, now_ms);
     ck_assert_int_eq(probe.op, 'P');
-    inform(channel, ready, now_ms);
-    expect_silence(channel, now_ms);
-    answer(channel, probe, 'P', now_ms);
-    return channel;
+    inform(connection, ready, now_ms);
+    expect_silence(connection, now_ms);
+    answer(connection, probe, 'P', now_ms);
+    return connection;
 }
 
 static void reject(uint64_t now_ms)
@@ -39,43 +40,43 @@ static void reject(uint64_t now_ms)
     lq_core_lost(core, start_handshake(now_ms), now_ms, LQ_WHY_TLS_ALERT, EXPIRED);
 }
 
-static void end_with(struct lq_channel *channel, uint8_t code, uint64_t now_ms)
+static void end_with(struct lq_connection *connection, uint8_t code, uint64_t now_ms)
 {
-    receive_bytes(channel, (const uint8_t[]){'E', code, 'x', '\n'}, 4, now_ms);
+    receive_bytes(connection, (const uint8_t[]){'E', code, 'x', '\n'}, 4, now_ms);
 }
 
 /* ---- Slow handshakes. */
 
 LQ_LOOP_TEST(first_to_answer_is_used, 0, 2)
 {
-    struct lq_channel *channels[2];
+    struct lq_connection *connections[2];
     (void)acquire(60000, 30, 1000);
-    channels[0] = start_handshake(1000);
+    connections[0] = start_handshake(1000);
     ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_PROBE_TIMEOUT_MS);
     lq_core_tick(core, 2000);
-    channels[1] = start_handshake(2000);
-    ck_assert_uint_ne(channels[0]->address, channels[1]->address);
+    connections[1] = start_handshake(2000);
+    ck_assert_uint_ne(connections[0]->address, connections[1]->address);
     for (uint64_t now_ms = 2000; now_ms < 10900; now_ms += 100) {
         lq_core_tick(core, now_ms);
         expect_no_dial(now_ms);
         ck_assert_uint_eq(closed(), 0);
     }
-    ck_assert_int_eq(written(finish_handshake(channels[_i], true, 10900), 10900).op, 'A');
-    ck_assert(lq_core_is_closed(channels[1 - _i]));
+    ck_assert_int_eq(written(finish_handshake(connections[_i], true, 10900), 10900).op, 'A');
+    ck_assert(lq_core_is_closed(connections[1 - _i]));
 }
 
 LQ_TEST(handshake_outlives_its_request)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     use_addresses(1);
     (void)acquire(0, 30, 1000);
-    channel = start_handshake(1000);
+    connection = start_handshake(1000);
     lq_core_tick(core, 6000);
     expect(LOQUET_CLOSED, 6000);
     (void)acquire(0, 30, 7000);
     expect_no_dial(7000);
     lq_core_tick(core, 999 + LQ_HANDSHAKE_MS);
-    ck_assert(!lq_core_is_closed(channel));
+    ck_assert(!lq_core_is_closed(connection));
     lq_core_tick(core, 1000 + LQ_HANDSHAKE_MS);
     expect(LOQUET_CLOSED, 11000);
     ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
@@ -83,7 +84,7 @@ LQ_TEST(handshake_outlives_its_request)
 
 LQ_TEST(slow_server_beside_a_dead_one)
 {
-    struct lq_channel *slow;
+    struct lq_connection *slow;
     (void)acquire(0, 30, 1000);
     slow = start_handshake(1000);
     lq_core_tick(core, 2000);
@@ -107,18 +108,18 @@ LQ_TEST(clients_of_a_dead_server_spread_over_the_others)
 {
     size_t counts[3] = {0};
     for (uint64_t i = 1; i <= 100; i++) {
-        lq_dial_init(&core->dial, 3, i * UINT64_C(0x9E3779B97F4A7C15));
-        lq_dial_try(&core->dial, 0);
+        lq_server_selection_init(&core->selection, 3, i * UINT64_C(0x9E3779B97F4A7C15));
+        lq_server_selection_try(&core->selection, 0);
         (void)acquire(60000, 30, 1000);
         lq_core_lost(core, start_handshake(1000), 1000, LQ_WHY_EOF, 0);
-        counts[core->dial.at]++;
+        counts[core->selection.at]++;
     }
     ck_assert(counts[1] > 30 && counts[2] > 30);
 }
 
 LQ_TEST(election_costs_one_handshake_each)
 {
-    struct lq_channel *first;
+    struct lq_connection *first;
     (void)submit(LQ_GOAL_RENEW, 1000);
     first = finish_handshake(start_handshake(1000), false, 1000);
     (void)finish_handshake(start_handshake(1000), false, 1000);
@@ -148,7 +149,7 @@ LQ_TEST(all_servers_reject_the_handshake)
 /* Servers delay their alerts when they are flooded with invalid certificates. */
 LQ_TEST(all_servers_reject_the_handshake_after_a_delay)
 {
-    struct lq_channel *first, *second;
+    struct lq_connection *first, *second;
     (void)acquire(60000, 30, 1000);
     first = start_handshake(1000);
     lq_core_tick(core, 2000);
@@ -182,7 +183,7 @@ LQ_LOOP_TEST(renewal_is_retried_until_lease_expires, 0, 2)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     enum loquet_loss loss;
     uint64_t now_ms = 1000;
     size_t address, tries = 0;
@@ -191,14 +192,14 @@ LQ_LOOP_TEST(renewal_is_retried_until_lease_expires, 0, 2)
                                &(struct lq_lease_info){1000, 30000, UINT32_MAX});
     for (; lq_core_take_lost(core, now_ms, &loss) == NULL; now_ms += 10) {
         lq_core_tick(core, now_ms);
-        channel = lq_core_next_dial(core, now_ms, &address);
-        if (channel != NULL && _i == 0) {
-            lq_core_lost(core, channel, now_ms, LQ_WHY_TLS_ALERT, EXPIRED);
+        connection = lq_core_next_dial(core, now_ms, &address);
+        if (connection != NULL && _i == 0) {
+            lq_core_lost(core, connection, now_ms, LQ_WHY_TLS_ALERT, EXPIRED);
             tries++;
-        } else if (channel != NULL) {
-            (void)finish_handshake(channel, true, now_ms);
-        } else if ((channel = lq_core_next_output(core)) != NULL) {
-            refuse(channel, written(channel, now_ms), LQ_REASON_NO_RIGHT, now_ms);
+        } else if (connection != NULL) {
+            (void)finish_handshake(connection, true, now_ms);
+        } else if ((connection = lq_core_next_output(core)) != NULL) {
+            refuse(connection, written(connection, now_ms), LQ_REASON_NO_RIGHT, now_ms);
             tries++;
         }
     }
@@ -211,18 +212,18 @@ LQ_LOOP_TEST(permission_denied_is_final, 0, 4)
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW, LQ_GOAL_WHO,
                                          LQ_GOAL_RELEASE};
     struct lq_request_params params = params_of(goals[_i], 1000);
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame frame;
     char text[256];
     params.key = "a\033b";
     params.wait_ms = 9000;
     (void)lq_core_submit(core, &params, 1000);
-    channel = finish_handshake(start_handshake(1000), true, 1000);
-    frame = written(channel, 1000);
+    connection = finish_handshake(start_handshake(1000), true, 1000);
+    frame = written(connection, 1000);
     if (params.goal == LQ_GOAL_RELEASE) {
-        end_with(channel, LQ_WIRE_NO_RIGHT, 1000);
+        end_with(connection, LQ_WIRE_NO_RIGHT, 1000);
     } else {
-        refuse(channel, frame, LQ_REASON_NO_RIGHT, 1000);
+        refuse(connection, frame, LQ_REASON_NO_RIGHT, 1000);
     }
     expect(LOQUET_INVALID, 1000);
     lq_error_text(&outcome, "there", text, sizeof text);
@@ -233,14 +234,14 @@ LQ_LOOP_TEST(permission_denied_is_final, 0, 4)
 
 LQ_TEST(close_after_refusal_is_not_an_attempt)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     use_addresses(1);
     (void)acquire(0, 30, 1000);
-    channel = finish_handshake(dial(1000), true, 1000);
-    refuse(channel, written(channel, 1000), LQ_REASON_STOPPING, 1000);
+    connection = finish_handshake(dial(1000), true, 1000);
+    refuse(connection, written(connection, 1000), LQ_REASON_STOPPING, 1000);
     expect(LOQUET_BUSY, 1000);
     (void)acquire(0, 30, 1001);
-    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+    lq_core_lost(core, connection, 1001, LQ_WHY_EOF, 0);
     expect_nothing(1001);
     ck_assert_int_eq(written(connect_now(1001), 1001).op, 'A');
 }
@@ -249,11 +250,11 @@ LQ_TEST(close_after_refusal_is_not_an_attempt)
 
 LQ_LOOP_TEST(only_long_waits_get_jitter, 0, 3)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)(_i == 2 ? submit(LQ_GOAL_RENEW, 1000) : acquire(_i == 0 ? 60000 : 500, 30, 1000));
-    channel = finish_handshake(start_handshake(1000), true, 1000);
-    (void)written(channel, 1000);
-    end_with(channel, LQ_WIRE_CERTIFICATE, 1000);
+    connection = finish_handshake(start_handshake(1000), true, 1000);
+    (void)written(connection, 1000);
+    end_with(connection, LQ_WIRE_CERTIFICATE, 1000);
     expect_nothing(1000); /* the request was definitely not executed, so it is retried */
     if (_i == 0) {
         expect_no_dial(1000);

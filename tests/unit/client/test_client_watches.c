@@ -9,12 +9,12 @@
 static struct lq_key_state state;
 static struct lq_lease lease;
 
-static void send_event(struct lq_channel *channel, struct lq_frame watch, uint64_t revision,
+static void send_event(struct lq_connection *connection, struct lq_frame watch, uint64_t revision,
                        const char *value, uint64_t now_ms)
 {
     const struct lq_frame event = {.op = LQ_OP_WATCH,
                                    .owner = watch.owner,
-                                   .instance = channel->instance,
+                                   .instance = connection->instance,
                                    .revision = revision,
                                    .holders = 1,
                                    .value = (const uint8_t *)value,
@@ -22,12 +22,12 @@ static void send_event(struct lq_channel *channel, struct lq_frame watch, uint64
                                    .key = watch.key,
                                    .key_len = watch.key_len};
 
-    answer_frame(channel, &event, now_ms);
+    answer_frame(connection, &event, now_ms);
 }
 
-static struct lq_frame expect_frame(struct lq_channel *channel, char op, uint64_t now_ms)
+static struct lq_frame expect_frame(struct lq_connection *connection, char op, uint64_t now_ms)
 {
-    struct lq_frame frame = written(channel, now_ms);
+    struct lq_frame frame = written(connection, now_ms);
 
     ck_assert_int_eq(frame.op, op);
     return frame;
@@ -42,19 +42,19 @@ static void expect_state(struct lq_client_watch *watch, uint64_t revision, bool 
     ck_assert_int_eq(lq_client_watch_read(core, watch, &state), LQ_NEWS_NONE);
 }
 
-static void announce_level(struct lq_channel *channel, uint8_t level, uint8_t ready,
+static void announce_level(struct lq_connection *connection, uint8_t level, uint8_t ready,
                            uint64_t now_ms)
 {
     const struct lq_frame info = {
         .op = LQ_OP_INFO, .level = level, .ready = ready, .key = (const uint8_t *)""};
 
-    answer_frame(channel, &info, now_ms);
+    answer_frame(connection, &info, now_ms);
 }
 
 /* ---- Observers. */
 
 static struct lq_client_watch *observer;
-static struct lq_channel *live;
+static struct lq_connection *live;
 static struct lq_frame started;
 
 /* Starts an observer, and delivers the value "a" at revision 10. */
@@ -120,7 +120,7 @@ LQ_TEST(slow_reader_gets_the_latest_state_and_a_skipped_reset)
 
 LQ_TEST(second_instance_is_withheld_until_the_first_is_gone)
 {
-    struct lq_channel *other;
+    struct lq_connection *other;
 
     use_addresses(2);
     observe();
@@ -243,7 +243,7 @@ LQ_LOOP_TEST(every_event_causes_a_renewal, 0, 2)
     enum loquet_loss loss;
 
     keep((uint16_t)(1 + _i), 3);
-    ck_assert_uint_eq(lq_core_due_ms(core), LQ_HINT_AFTER_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), LQ_EARLY_NOTICE_AFTER_MS);
     lq_core_tick(core, 1000);
     started = expect_frame(live, 'O', 1000);
     ck_assert_int_eq(started.mode, _i == 0 ? LQ_WATCH_CHANGES : LQ_WATCH_FORCED);
@@ -261,7 +261,7 @@ LQ_LOOP_TEST(every_event_causes_a_renewal, 0, 2)
     ck_assert(lq_core_is_idle(core) && lq_core_take_news(core) == NULL);
 }
 
-LQ_TEST(hint_waits_for_level_3)
+LQ_TEST(early_notice_waits_for_level_3)
 {
     keep(1, 2);
     ck_assert_uint_eq(lq_core_due_ms(core), 10000);
@@ -273,12 +273,12 @@ LQ_TEST(hint_waits_for_level_3)
 }
 
 /* Each retry would replace the connection, and the cause is likely to persist. */
-LQ_TEST(hint_ends_after_an_unknown_reason)
+LQ_TEST(early_notice_ends_after_an_unknown_reason)
 {
     keep(1, 3);
     lq_core_tick(core, 1000);
     refuse(live, expect_frame(live, 'O', 1000), 99, 1000);
-    ck_assert_int_eq(lease.hint->phase, LQ_CLIENT_WATCH_ENDED);
+    ck_assert_int_eq(lease.early_notice->phase, LQ_CLIENT_WATCH_ENDED);
     ck_assert_int_eq(lease.state, LQ_LEASE_AUTO_RENEWED);
 }
 

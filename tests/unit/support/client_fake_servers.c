@@ -141,7 +141,7 @@ static void respond_to_call(struct call *call, uint8_t op)
 {
     struct lq_frame frame = about(call);
     struct conn *conn = call->conn == NO_CONN ? NULL : &model.conns[call->conn];
-    if (conn != NULL && conn->channel != NULL && !conn->broken) {
+    if (conn != NULL && conn->connection != NULL && !conn->broken) {
         set_slots(&frame, call->slots);
         respond(conn, op, &frame, call->token);
     }
@@ -452,7 +452,7 @@ void end_conn(int index)
 static void break_conn(int index)
 {
     struct conn *conn = &model.conns[index];
-    if (conn->channel == NULL || conn->broken) {
+    if (conn->connection == NULL || conn->broken) {
         return;
     }
     fault(6000);
@@ -472,7 +472,7 @@ static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
-        if (conn->channel != NULL && !conn->broken && conn->probed && conn->address == address) {
+        if (conn->connection != NULL && !conn->broken && conn->probed && conn->address == address) {
             send_info(conn);
         }
     }
@@ -491,7 +491,8 @@ void stop_server(size_t address)
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
         uint64_t last_ms = model.now_ms;
-        if (conn->channel == NULL || !conn->probed || conn->stopped || conn->address != address) {
+        if (conn->connection == NULL || !conn->probed || conn->stopped ||
+            conn->address != address) {
             continue;
         }
         conn->stopped = true;
@@ -538,7 +539,7 @@ void serve_all(void)
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
         bool awake = model.now_ms >= model.frozen_ms[conn->address];
-        if (conn->channel != NULL && !conn->broken && conn->pipe_len > 0 &&
+        if (conn->connection != NULL && !conn->broken && conn->pipe_len > 0 &&
             model.now_ms >= conn->read_ms && awake) {
             serve_pipe(i);
         }

@@ -124,8 +124,8 @@ struct observed {
 };
 
 struct conn {
-    uint64_t number;            /* unique ID, since slots are reused */
-    struct lq_channel *channel; /* NULL if closed by the client or never used */
+    uint64_t number;                  /* unique ID, since slots are reused */
+    struct lq_connection *connection; /* NULL if closed by the client or never used */
     size_t address;
     bool open;              /* the connection is established */
     bool broken;            /* closed by the server; the client notices in its next iteration */

@@ -71,7 +71,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     call->wire_conn = index;
     call->wire_number = conn->number;
     if (call->params.wait_ms > 0) {
-        MUST(++conn->open_waits <= LQ_CHANNEL_WAITS ||
+        MUST(++conn->open_waits <= LQ_WAITS_PER_CONNECTION ||
                  (call->params.is_unlimited && call->was_unknown),
              "too many waiting acquires share a connection");
     }

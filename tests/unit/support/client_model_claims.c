@@ -99,7 +99,7 @@ static const struct conn *awaited_on(const struct call *call)
 {
     const struct conn *conn = call->begun && !call->answered ? &model.conns[call->wire_conn] : NULL;
 
-    return conn != NULL && conn->number == call->wire_number && lq_core_is_open(conn->channel)
+    return conn != NULL && conn->number == call->wire_number && lq_core_is_open(conn->connection)
                ? conn
                : NULL;
 }
@@ -141,7 +141,7 @@ void note_continued_waits(void)
             continue;
         }
         if (call->request->outcome.owner == call->owner) {
-            call->is_postponed |= is_due && lq_channel_is_suspended(conn->channel);
+            call->is_postponed |= is_due && lq_connection_is_suspended(conn->connection);
             MUST(!is_due || call->is_postponed || call->given_up || shut,
                  "an unlimited wait was not continued");
             continue;
@@ -188,7 +188,7 @@ static void check_moved(const struct call *call, const struct conn *conn)
 {
     uint64_t doubted_ms = lq_later(conn->unready_ms, call->attempted_ms) + LQ_DOUBT_MS;
 
-    MUST(conn->channel->is_doubted || model.now_ms < doubted_ms + LATE_MS,
+    MUST(conn->connection->is_doubted || model.now_ms < doubted_ms + LATE_MS,
          "a server that is not ready is not in doubt");
     for (size_t i = 0; i < model.n_addresses; i++) {
         MUST(model.ready_from_ms[i] == UINT64_MAX ||
@@ -198,13 +198,13 @@ static void check_moved(const struct call *call, const struct conn *conn)
     }
 }
 
-/* Checks a channel on which nothing has arrived since the call's attempt was written. */
-static void check_early_doubt(const struct call *call, const struct lq_channel *channel)
+/* Checks a connection on which nothing has arrived since the call's attempt was written. */
+static void check_early_doubt(const struct call *call, const struct lq_connection *connection)
 {
-    uint64_t trip_ms = lq_later(channel->probe_ms, channel->latest_ms);
+    uint64_t trip_ms = lq_later(connection->probe_ms, connection->latest_ms);
     uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * trip_ms);
 
-    MUST(channel->is_doubted ||
+    MUST(connection->is_doubted ||
              model.now_ms < call->attempted_ms + LQ_EARLY_PING_MS + patience_ms + 2 * LATE_MS,
          "a server that ignores the early ping is not in doubt");
 }
@@ -221,8 +221,8 @@ void check_waiting_claims(void)
         MUST(model.now_ms <=
                  lq_later(conn->wrote_ms + LQ_CLAIM_PING_MS, conn->full_until_ms) + LATE_MS,
              "a waiting claim was silent");
-        if (model.n_addresses > 1 && conn->channel->heard_ms < call->attempted_ms) {
-            check_early_doubt(call, conn->channel);
+        if (model.n_addresses > 1 && conn->connection->heard_ms < call->attempted_ms) {
+            check_early_doubt(call, conn->connection);
         }
         if (model.fault_free && conn->unready) {
             check_moved(call, conn);

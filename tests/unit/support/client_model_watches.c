@@ -76,7 +76,7 @@ void notify_watches(void)
     }
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
-        for (size_t j = 0; j < conn->n_watches && conn->channel != NULL && !conn->stopped; j++) {
+        for (size_t j = 0; j < conn->n_watches && conn->connection != NULL && !conn->stopped; j++) {
             if (conn->watches[j].is_due && conn->n_answers < MODEL_ANSWERS / 4) {
                 send_event(conn, &conn->watches[j]);
             }
@@ -171,7 +171,7 @@ void check_watches(void)
         /* After a refusal for an unknown reason, a lease may continue without its watch. */
         MUST(call->forced_ms == 0 || call->lease.state != LQ_LEASE_AUTO_RENEWED ||
                  model.observed[call->key].refused_ms >= call->kept_ms ||
-                 !is_settled(lq_later(call->forced_ms, call->kept_ms + LQ_HINT_AFTER_MS)),
+                 !is_settled(lq_later(call->forced_ms, call->kept_ms + LQ_EARLY_NOTICE_AFTER_MS)),
              "a forced release was not noticed early");
     }
 }

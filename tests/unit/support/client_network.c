@@ -3,9 +3,9 @@
 
 struct lq_core *core;
 
-struct lq_channel *channel_of(int i)
+struct lq_connection *connection_of(int i)
 {
-    return model.conns[i].channel;
+    return model.conns[i].connection;
 }
 
 /* ---- Data that the client sends to the servers. */
@@ -51,13 +51,13 @@ void write_out(int index)
 {
     struct conn *conn = &model.conns[index];
     size_t len, n;
-    const uint8_t *bytes = lq_core_output(core, conn->channel, model.now_ms, &len);
+    const uint8_t *bytes = lq_core_output(core, conn->connection, model.now_ms, &len);
 
     if (len == 0) {
         return;
     }
     if (model.now_ms < conn->full_until_ms) {
-        lq_core_full(core, conn->channel);
+        lq_core_full(core, conn->connection);
         return;
     }
     n = chance(3) ? 1 + below(len) : len;
@@ -69,10 +69,10 @@ void write_out(int index)
     memcpy(conn->pipe + conn->pipe_len, bytes, n);
     conn->pipe_len += n;
     conn->wrote_ms = model.now_ms;
-    lq_core_wrote(core, conn->channel, n);
+    lq_core_wrote(core, conn->connection, n);
     if (n < len && chance(2)) {
         conn->full_until_ms = model.now_ms + below(20);
-        lq_core_full(core, conn->channel);
+        lq_core_full(core, conn->connection);
     }
 }
 
@@ -144,7 +144,7 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
  * in that input. */
 static void note_unread(const struct conn *conn, int index)
 {
-    size_t undecoded = conn->channel->in_len - conn->channel->in_used;
+    size_t undecoded = conn->connection->in_len - conn->connection->in_used;
     uint64_t read = conn->in_total - conn->in_len - undecoded;
 
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -187,17 +187,17 @@ void arrive(struct conn *conn)
 static void read_in(struct conn *conn, int index)
 {
     arrive(conn);
-    while (conn->in_len > 0 && lq_core_is_open(conn->channel)) {
+    while (conn->in_len > 0 && lq_core_is_open(conn->connection)) {
         size_t cap, n;
-        uint8_t *space = lq_core_input_buffer(core, conn->channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, conn->connection, &cap);
         n = chance(2) ? 1 + below(conn->in_len) : conn->in_len;
         n = n < cap ? n : cap;
         memcpy(space, conn->in, n);
         memmove(conn->in, conn->in + n, conn->in_len - n);
         conn->in_len -= n;
-        lq_core_received(core, conn->channel, n, model.now_ms);
+        lq_core_received(core, conn->connection, n, model.now_ms);
     }
-    if (!lq_core_is_open(conn->channel)) {
+    if (!lq_core_is_open(conn->connection)) {
         note_unread(conn, index);
     }
 }
@@ -227,40 +227,40 @@ void notice(int index)
 
     if (!conn->open) {
         if (model.now_ms >= conn->ready_ms && down) {
-            lq_core_lost(core, conn->channel, model.now_ms, LQ_WHY_DIAL, 111);
+            lq_core_lost(core, conn->connection, model.now_ms, LQ_WHY_DIAL, 111);
         } else if (model.now_ms >= conn->ready_ms) {
             conn->open = true;
             if (model.is_secure) {
-                lq_core_tls_started(core, conn->channel, model.now_ms);
+                lq_core_tls_started(core, conn->connection, model.now_ms);
             }
-            lq_core_connected(core, conn->channel, model.now_ms);
+            lq_core_connected(core, conn->connection, model.now_ms);
         }
         return;
     }
     read_in(conn, index);
-    if (conn->broken && lq_core_is_open(conn->channel)) {
-        lq_core_lost(core, conn->channel, model.now_ms, chance(2) ? LQ_WHY_EOF : LQ_WHY_BROKEN,
+    if (conn->broken && lq_core_is_open(conn->connection)) {
+        lq_core_lost(core, conn->connection, model.now_ms, chance(2) ? LQ_WHY_EOF : LQ_WHY_BROKEN,
                      104);
-    } else if (!model.fault_free && chance(2000) && lq_core_is_open(conn->channel)) {
+    } else if (!model.fault_free && chance(2000) && lq_core_is_open(conn->connection)) {
         send_garbage(conn, index);
     }
-    if (lq_core_is_full(conn->channel) && model.now_ms >= conn->full_until_ms) {
-        lq_core_writable(core, conn->channel);
+    if (lq_core_is_full(conn->connection) && model.now_ms >= conn->full_until_ms) {
+        lq_core_writable(core, conn->connection);
     }
 }
 
 /* ---- Connections. */
 
-static void open_conn(struct lq_channel *channel, size_t address)
+static void open_conn(struct lq_connection *connection, size_t address)
 {
     int i = 0;
-    while (i < model.n_conns && channel_of(i) != NULL) {
+    while (i < model.n_conns && connection_of(i) != NULL) {
         i++;
     }
     LQ_FAST_ASSERT(i < MODEL_CONNS);
     model.n_conns = i < model.n_conns ? model.n_conns : i + 1;
     model.conns[i] = (struct conn){.number = ++model.numbers,
-                                   .channel = channel,
+                                   .connection = connection,
                                    .address = address,
                                    .ready_ms = model.now_ms + below(10)};
     if (!model.fault_free && chance(20)) {
@@ -273,25 +273,25 @@ void drain(void)
 {
     size_t address;
     void *io;
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
-    while ((channel = lq_core_next_dial(core, model.now_ms, &address)) != NULL) {
-        open_conn(channel, address);
+    while ((connection = lq_core_next_dial(core, model.now_ms, &address)) != NULL) {
+        open_conn(connection, address);
     }
-    while ((channel = lq_core_next_output(core)) != NULL) {
+    while ((connection = lq_core_next_output(core)) != NULL) {
         for (int i = 0; i < model.n_conns; i++) {
-            if (channel_of(i) == channel) {
+            if (connection_of(i) == connection) {
                 write_out(i);
             }
         }
     }
-    while ((channel = lq_core_next_closed(core, &io)) != NULL) {
+    while ((connection = lq_core_next_closed(core, &io)) != NULL) {
         for (int i = 0; i < model.n_conns; i++) {
-            if (channel_of(i) == channel) {
+            if (connection_of(i) == connection) {
                 if (!model.conns[i].broken && chance(2)) {
                     serve_pipe(i);
                 }
-                model.conns[i].channel = NULL;
+                model.conns[i].connection = NULL;
                 model.conns[i].number = 0;
                 end_conn(i);
             }

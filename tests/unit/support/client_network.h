@@ -7,7 +7,7 @@
 
 extern struct lq_core *core;
 
-struct lq_channel *channel_of(int i);
+struct lq_connection *connection_of(int i);
 
 /* ---- Data that the client sends to the servers. */
 

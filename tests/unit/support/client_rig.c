@@ -91,13 +91,13 @@ void run_at(uint64_t now_ms)
     lq_core_tick(core, now_ms);
 }
 
-struct lq_channel *dial(uint64_t now_ms)
+struct lq_connection *dial(uint64_t now_ms)
 {
     size_t address = SIZE_MAX;
-    struct lq_channel *channel = lq_core_next_dial(core, now_ms, &address);
-    ck_assert_ptr_nonnull(channel);
+    struct lq_connection *connection = lq_core_next_dial(core, now_ms, &address);
+    ck_assert_ptr_nonnull(connection);
     ck_assert_uint_ne(address, SIZE_MAX);
-    return channel;
+    return connection;
 }
 
 void expect_no_dial(uint64_t now_ms)
@@ -106,24 +106,25 @@ void expect_no_dial(uint64_t now_ms)
     ck_assert_ptr_null(lq_core_next_dial(core, now_ms, &address));
 }
 
-void write_some(struct lq_channel *channel, uint64_t now_ms, size_t len)
+void write_some(struct lq_connection *connection, uint64_t now_ms, size_t len)
 {
     size_t n;
-    (void)lq_core_output(core, channel, now_ms, &n);
+    (void)lq_core_output(core, connection, now_ms, &n);
     ck_assert_uint_le(len, n);
-    lq_core_wrote(core, channel, len);
+    lq_core_wrote(core, connection, len);
 }
 
-/* Decodes the first frame of the channel's output without writing it. The frame's key stays valid
- * for the next 63 calls. */
-static struct lq_frame first_frame(struct lq_channel *channel, uint64_t now_ms, size_t *ret_len)
+/* Decodes the first frame of the connection's output without writing it. The frame's key stays
+ * valid for the next 63 calls. */
+static struct lq_frame first_frame(struct lq_connection *connection, uint64_t now_ms,
+                                   size_t *ret_len)
 {
     static uint8_t bytes[64][LQ_FRAME_MAX];
     static size_t turn;
     uint8_t *copy = bytes[turn++ % 64];
     struct lq_frame frame;
     size_t n;
-    const uint8_t *output = lq_core_output(core, channel, now_ms, &n);
+    const uint8_t *output = lq_core_output(core, connection, now_ms, &n);
 
     ck_assert_uint_gt(n, 0);
     n = n < LQ_FRAME_MAX ? n : LQ_FRAME_MAX;
@@ -132,24 +133,24 @@ static struct lq_frame first_frame(struct lq_channel *channel, uint64_t now_ms, 
     return frame;
 }
 
-struct lq_frame shown(struct lq_channel *channel, uint64_t now_ms)
+struct lq_frame shown(struct lq_connection *connection, uint64_t now_ms)
 {
     size_t len;
-    return first_frame(channel, now_ms, &len);
+    return first_frame(connection, now_ms, &len);
 }
 
-struct lq_frame written(struct lq_channel *channel, uint64_t now_ms)
+struct lq_frame written(struct lq_connection *connection, uint64_t now_ms)
 {
     size_t len;
-    struct lq_frame frame = first_frame(channel, now_ms, &len);
-    lq_core_wrote(core, channel, len);
+    struct lq_frame frame = first_frame(connection, now_ms, &len);
+    lq_core_wrote(core, connection, len);
     return frame;
 }
 
-void expect_silence(struct lq_channel *channel, uint64_t now_ms)
+void expect_silence(struct lq_connection *connection, uint64_t now_ms)
 {
     size_t n;
-    (void)lq_core_output(core, channel, now_ms, &n);
+    (void)lq_core_output(core, connection, now_ms, &n);
     ck_assert_uint_eq(n, 0);
 }
 
@@ -165,24 +166,25 @@ size_t closed(void)
 
 /* ---- Helpers that act as the server. */
 
-void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len, uint64_t now_ms)
+void receive_bytes(struct lq_connection *connection, const uint8_t *bytes, size_t len,
+                   uint64_t now_ms)
 {
-    for (size_t i = 0; i < len && lq_core_is_open(channel); i++) { /* one byte at a time */
+    for (size_t i = 0; i < len && lq_core_is_open(connection); i++) { /* one byte at a time */
         size_t cap;
-        uint8_t *space = lq_core_input_buffer(core, channel, &cap);
+        uint8_t *space = lq_core_input_buffer(core, connection, &cap);
         ck_assert_uint_gt(cap, 0);
         *space = bytes[i];
-        lq_core_received(core, channel, 1, now_ms);
+        lq_core_received(core, connection, 1, now_ms);
     }
 }
 
-void answer_frame(struct lq_channel *channel, const struct lq_frame *frame, uint64_t now_ms)
+void answer_frame(struct lq_connection *connection, const struct lq_frame *frame, uint64_t now_ms)
 {
     uint8_t bytes[LQ_FRAME_MAX];
-    receive_bytes(channel, bytes, lq_response_encode(frame, bytes, sizeof bytes), now_ms);
+    receive_bytes(connection, bytes, lq_response_encode(frame, bytes, sizeof bytes), now_ms);
 }
 
-void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64_t now_ms)
+void answer(struct lq_connection *connection, struct lq_frame request, char op, uint64_t now_ms)
 {
     struct lq_frame frame = {.op = (uint8_t)op,
                              .owner = request.owner,
@@ -190,17 +192,18 @@ void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64
                              .code = op == 'E' ? LQ_WIRE_UNKNOWN_OP : 0,
                              .key = request.key,
                              .key_len = request.key_len};
-    answer_frame(channel, &frame, now_ms);
+    answer_frame(connection, &frame, now_ms);
 }
 
-void inform(struct lq_channel *channel, bool ready, uint64_t now_ms)
+void inform(struct lq_connection *connection, bool ready, uint64_t now_ms)
 {
     struct lq_frame frame = {
         .op = LQ_OP_INFO, .level = 1, .ready = ready, .key = (const uint8_t *)"node", .key_len = 4};
-    answer_frame(channel, &frame, now_ms);
+    answer_frame(connection, &frame, now_ms);
 }
 
-void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason, uint64_t now_ms)
+void refuse(struct lq_connection *connection, struct lq_frame request, uint8_t reason,
+            uint64_t now_ms)
 {
     bool by_token =
         request.op == 'R' || request.op == 'K' || request.op == 'L' || request.op == 'X';
@@ -212,74 +215,76 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
                                                           : request.owner,
                              .key = request.key,
                              .key_len = request.key_len};
-    answer_frame(channel, &frame, now_ms);
+    answer_frame(connection, &frame, now_ms);
 }
 
 /* ---- Common setups and checks. */
 
-struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms)
+struct lq_frame probes_written(struct lq_connection *connection, uint64_t now_ms)
 {
-    struct lq_frame first = written(channel, now_ms), second = written(channel, now_ms);
+    struct lq_frame first = written(connection, now_ms), second = written(connection, now_ms);
 
     ck_assert(first.op == 'P' && first.owner == LQ_PROBE_3_NONCE);
     ck_assert(second.op == 'P' && second.owner == LQ_PROBE_NONCE);
     return second;
 }
 
-struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms)
+struct lq_connection *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms)
 {
     return connect_at_level(3, instance, ready, now_ms);
 }
 
-struct lq_channel *connect_at_level(uint8_t level, uint64_t instance, bool ready, uint64_t now_ms)
+struct lq_connection *connect_at_level(uint8_t level, uint64_t instance, bool ready,
+                                       uint64_t now_ms)
 {
-    struct lq_channel *channel = dial(now_ms);
+    struct lq_connection *connection = dial(now_ms);
     struct lq_frame info = {
         .op = LQ_OP_INFO, .level = level, .ready = ready, .key = (const uint8_t *)""};
     struct lq_frame probe;
 
-    lq_core_connected(core, channel, now_ms);
-    probe = probes_written(channel, now_ms);
-    answer_frame(channel, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = instance}, now_ms);
-    answer_frame(channel, &info, now_ms);
-    answer_frame(channel, &(struct lq_frame){.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE}, now_ms);
-    answer_frame(channel, &info, now_ms);
-    answer(channel, probe, 'P', now_ms);
-    return channel;
+    lq_core_connected(core, connection, now_ms);
+    probe = probes_written(connection, now_ms);
+    answer_frame(connection, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = instance}, now_ms);
+    answer_frame(connection, &info, now_ms);
+    answer_frame(connection, &(struct lq_frame){.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE},
+                 now_ms);
+    answer_frame(connection, &info, now_ms);
+    answer(connection, probe, 'P', now_ms);
+    return connection;
 }
 
-void answer_probes(struct lq_channel *channel, uint64_t now_ms)
+void answer_probes(struct lq_connection *connection, uint64_t now_ms)
 {
-    answer(channel, probes_written(channel, now_ms), 'P', now_ms);
+    answer(connection, probes_written(connection, now_ms), 'P', now_ms);
 }
 
-struct lq_channel *connect_now(uint64_t now_ms)
+struct lq_connection *connect_now(uint64_t now_ms)
 {
-    struct lq_channel *channel = dial(now_ms);
-    lq_core_connected(core, channel, now_ms);
-    answer_probes(channel, now_ms);
-    return channel;
+    struct lq_connection *connection = dial(now_ms);
+    lq_core_connected(core, connection, now_ms);
+    answer_probes(connection, now_ms);
+    return connection;
 }
 
-struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
-                                struct lq_frame *ret_frame)
+struct lq_connection *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
+                                   struct lq_frame *ret_frame)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     (void)acquire(wait_ms, lease_s, now_ms);
-    channel = connect_now(now_ms);
-    *ret_frame = written(channel, now_ms);
+    connection = connect_now(now_ms);
+    *ret_frame = written(connection, now_ms);
     ck_assert_int_eq(ret_frame->op, 'A');
-    return channel;
+    return connection;
 }
 
-void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms)
+void expect_cleanup_release(struct lq_connection *connection, uint64_t now_ms)
 {
     struct lq_frame frame;
-    channel = channel == NULL ? connect_now(now_ms) : channel;
-    frame = written(channel, now_ms);
+    connection = connection == NULL ? connect_now(now_ms) : connection;
+    frame = written(connection, now_ms);
     ck_assert_int_eq(frame.op, 'R');
     ck_assert_uint_eq(frame.token, TOKEN);
-    answer(channel, frame, 'R', now_ms);
+    answer(connection, frame, 'R', now_ms);
     ck_assert(lq_core_is_idle(core));
 }
 

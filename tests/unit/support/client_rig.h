@@ -4,8 +4,8 @@
 #ifndef CLIENT_RIG_H
 #define CLIENT_RIG_H
 
-#include "lq_channel.h"
 #include "lq_client_limits.h"
+#include "lq_connection.h"
 #include "lq_core.h"
 #include "lq_core_impl.h"
 #include "lq_limits.h"
@@ -50,59 +50,62 @@ void expect_nothing(uint64_t now_ms);
 /* Runs the core at `now_ms`, as the I/O layer does when its timer fires. */
 void run_at(uint64_t now_ms);
 
-struct lq_channel *dial(uint64_t now_ms);
+struct lq_connection *dial(uint64_t now_ms);
 
 void expect_no_dial(uint64_t now_ms);
 
-/* Writes `len` bytes of the channel's output. */
-void write_some(struct lq_channel *channel, uint64_t now_ms, size_t len);
+/* Writes `len` bytes of the connection's output. */
+void write_some(struct lq_connection *connection, uint64_t now_ms, size_t len);
 
-struct lq_frame shown(struct lq_channel *channel, uint64_t now_ms);
+struct lq_frame shown(struct lq_connection *connection, uint64_t now_ms);
 
-struct lq_frame written(struct lq_channel *channel, uint64_t now_ms);
+struct lq_frame written(struct lq_connection *connection, uint64_t now_ms);
 
-void expect_silence(struct lq_channel *channel, uint64_t now_ms);
+void expect_silence(struct lq_connection *connection, uint64_t now_ms);
 
-/* Collects the channels that the core has closed, and returns their number. */
+/* Collects the connections that the core has closed, and returns their number. */
 size_t closed(void);
 
 /* ---- Helpers that act as the server. */
 
-void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len, uint64_t now_ms);
+void receive_bytes(struct lq_connection *connection, const uint8_t *bytes, size_t len,
+                   uint64_t now_ms);
 
-void answer_frame(struct lq_channel *channel, const struct lq_frame *frame, uint64_t now_ms);
+void answer_frame(struct lq_connection *connection, const struct lq_frame *frame, uint64_t now_ms);
 
 /* Sends a response with opcode `op` to `request`. A grant carries TOKEN, and an ERROR frame carries
  * LQ_WIRE_UNKNOWN_OP. */
-void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64_t now_ms);
+void answer(struct lq_connection *connection, struct lq_frame request, char op, uint64_t now_ms);
 
 /* Sends an INFO frame that reports whether the server is ready. */
-void inform(struct lq_channel *channel, bool ready, uint64_t now_ms);
+void inform(struct lq_connection *connection, bool ready, uint64_t now_ms);
 
 /* Sends a FAILED frame, which reports that the request was not executed. */
-void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason, uint64_t now_ms);
+void refuse(struct lq_connection *connection, struct lq_frame request, uint8_t reason,
+            uint64_t now_ms);
 
 /* ---- Common setups and checks. */
 
 /* Writes the two handshake PINGs (probes) of a new connection, and returns the second PING. */
-struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
+struct lq_frame probes_written(struct lq_connection *connection, uint64_t now_ms);
 
 /* Dials, and completes the handshake like a server at feature level 3, or at `level`. */
-struct lq_channel *connect_at_level(uint8_t level, uint64_t instance, bool ready, uint64_t now_ms);
-struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
+struct lq_connection *connect_at_level(uint8_t level, uint64_t instance, bool ready,
+                                       uint64_t now_ms);
+struct lq_connection *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
 
 /* Completes the handshake of a new connection like an old server that sends no INFO. */
-void answer_probes(struct lq_channel *channel, uint64_t now_ms);
+void answer_probes(struct lq_connection *connection, uint64_t now_ms);
 
-struct lq_channel *connect_now(uint64_t now_ms);
+struct lq_connection *connect_now(uint64_t now_ms);
 
 /* Starts an acquire and sends it at `now_ms` on a new connection, which is returned. */
-struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
-                                struct lq_frame *ret_frame);
+struct lq_connection *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
+                                   struct lq_frame *ret_frame);
 
 /* Expects the client to send a release of TOKEN without being asked. The release must use
- * `channel`, or a new connection if `channel` is NULL. */
-void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms);
+ * `connection`, or a new connection if `connection` is NULL. */
+void expect_cleanup_release(struct lq_connection *connection, uint64_t now_ms);
 
 /* Checks how a grant that arrived too late is handled: the caller must get INDETERMINATE, and the
  * client must release the lock. */

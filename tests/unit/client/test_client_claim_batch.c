@@ -1,19 +1,19 @@
 /* Tests that claims never repeat, within a process or across a fork. */
-#include "lq_claim_pool.h"
+#include "lq_claim_batch.h"
 #include "lq_test.h"
 
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define N_CLAIMS (3 * (size_t)LQ_CLAIM_POOL_SIZE)
+#define N_CLAIMS (3 * (size_t)LQ_CLAIMS_PER_DRAW)
 
 LQ_TEST(claims_differ_across_batches)
 {
-    struct lq_claim_pool pool = {0};
+    struct lq_claim_batch batch = {0};
     struct lq_claim claims[N_CLAIMS];
 
     for (size_t i = 0; i < N_CLAIMS; i++) {
-        lq_claim_pool_draw(&pool, claims[i].id);
+        lq_claim_batch_draw(&batch, claims[i].id);
         for (size_t j = 0; j < i; j++) {
             ck_assert(!lq_claim_matches(&claims[i], &claims[j]));
         }
@@ -22,16 +22,16 @@ LQ_TEST(claims_differ_across_batches)
 
 LQ_TEST(a_child_does_not_continue_the_batch)
 {
-    struct lq_claim_pool pool = {0};
+    struct lq_claim_batch batch = {0};
     struct lq_claim own, childs;
     int fds[2], status;
     pid_t child;
 
-    lq_claim_pool_draw(&pool, own.id);
+    lq_claim_batch_draw(&batch, own.id);
     ck_assert_int_eq(pipe(fds), 0);
     child = fork();
     ck_assert_int_ge(child, 0);
-    lq_claim_pool_draw(&pool, own.id);
+    lq_claim_batch_draw(&batch, own.id);
     if (child == 0) {
         _exit(write(fds[1], own.id, sizeof own.id) == sizeof own.id ? 0 : 1);
     }

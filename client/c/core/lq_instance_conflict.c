@@ -1,50 +1,51 @@
-#include "lq_split_brain_guard.h"
+#include "lq_instance_conflict.h"
 
-#include "lq_channel_pool.h"
 #include "lq_core_impl.h"
+#include "lq_router.h"
 
-static struct lq_channel *channel_at(struct lq_list *link)
+static struct lq_connection *connection_at(struct lq_list *link)
 {
-    return LQ_CONTAINER(link, struct lq_channel, link);
+    return LQ_CONTAINER(link, struct lq_connection, link);
 }
 
-/* Looks for two channels that lead to different cluster instances, such as a cluster and its
+/* Looks for two connections that lead to different cluster instances, such as a cluster and its
  * restored backup. Returns true if it finds them.
  *
- * Skips each channel whose `check_by_ms` is later than `until_ms`. That field is the deadline for
- * the channel's response to a ping, and becomes 0 once the response has arrived. */
+ * Skips each connection whose `check_by_ms` is later than `until_ms`. That field is the deadline
+ * for the connection's response to a ping, and becomes 0 once the response has arrived. */
 static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_conflict *ret_conflict)
 {
-    const struct lq_channel *first = NULL;
+    const struct lq_connection *first = NULL;
 
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        const struct lq_channel *channel = channel_at(at);
-        if (channel->instance == 0 || channel->check_by_ms > until_ms) {
+        const struct lq_connection *connection = connection_at(at);
+        if (connection->instance == 0 || connection->check_by_ms > until_ms) {
             continue;
         }
         if (first == NULL) {
-            first = channel;
-        } else if (channel->instance != first->instance) {
-            *ret_conflict = (struct lq_conflict){.addresses = {first->address, channel->address},
-                                                 .instances = {first->instance, channel->instance}};
+            first = connection;
+        } else if (connection->instance != first->instance) {
+            *ret_conflict =
+                (struct lq_conflict){.addresses = {first->address, connection->address},
+                                     .instances = {first->instance, connection->instance}};
             return true;
         }
     }
     return false;
 }
 
-void lq_split_brain_guard_record(struct lq_core *core, struct lq_channel *channel,
+void lq_instance_conflict_record(struct lq_core *core, struct lq_connection *connection,
                                  uint64_t instance)
 {
     struct lq_conflict unused;
 
-    channel->instance = instance;
+    connection->instance = instance;
     core->has_conflict |= find_conflict(core, LQ_NEVER, &unused);
 }
 
 static struct lq_operation *first_barred(struct lq_core *core)
 {
-    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+    for (size_t kind = 0; kind < LQ_CONNECTION_N_KINDS; kind++) {
         struct lq_list *queue = &core->queues[kind];
         for (struct lq_list *at = queue->next; at != queue; at = at->next) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
@@ -56,16 +57,16 @@ static struct lq_operation *first_barred(struct lq_core *core)
     return NULL;
 }
 
-/* Puts unsent acquires and checks back in the queue. They were assigned to a channel before the
+/* Puts unsent acquires and checks back in the queue. They were assigned to a connection before the
  * client noticed that it is connected to two different clusters. */
 static void recall_barred(struct lq_core *core, uint64_t now_ms)
 {
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         if (lq_operation_needs_one_instance(request) && request->phase == LQ_PHASE_QUEUED &&
-            request->channel != NULL) {
-            lq_channel_pool_withdraw(core, request, now_ms);
-            lq_channel_pool_enqueue(core, request);
+            request->connection != NULL) {
+            lq_router_withdraw(core, request, now_ms);
+            lq_router_enqueue(core, request);
         }
     }
 }
@@ -73,12 +74,12 @@ static void recall_barred(struct lq_core *core, uint64_t now_ms)
 static void ping_all(struct lq_core *core, uint64_t now_ms)
 {
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
-        struct lq_channel *channel = channel_at(at);
-        if (channel->phase == LQ_CHANNEL_OPEN && channel->instance != 0 &&
-            channel->check_by_ms == 0) {
-            channel->check_by_ms = now_ms + LQ_INSTANCE_CHECK_MS;
-            lq_channel_ping(core, channel, now_ms);
-            lq_channel_pool_refresh(core, channel);
+        struct lq_connection *connection = connection_at(at);
+        if (connection->phase == LQ_CONNECTION_OPEN && connection->instance != 0 &&
+            connection->check_by_ms == 0) {
+            connection->check_by_ms = now_ms + LQ_INSTANCE_CHECK_MS;
+            lq_connection_ping(core, connection, now_ms);
+            lq_router_refresh(core, connection);
         }
     }
 }
@@ -91,12 +92,12 @@ static void refuse_barred(struct lq_core *core, const struct lq_conflict *confli
         request->outcome.why = LQ_WHY_TWO_INSTANCES;
         request->outcome.address = conflict->addresses[0];
         request->outcome.conflict = *conflict;
-        lq_channel_pool_withdraw(core, request, now_ms);
+        lq_router_withdraw(core, request, now_ms);
         lq_operation_finish(core, request, LOQUET_CLOSED, now_ms);
     }
 }
 
-void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms)
+void lq_instance_conflict_check(struct lq_core *core, uint64_t now_ms)
 {
     bool wants_check = core->wants_instance_check;
     struct lq_conflict conflict;
@@ -109,7 +110,7 @@ void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms)
     if (!find_conflict(core, LQ_NEVER, &conflict)) {
         core->has_conflict = core->is_checking = false;
         lq_list_splice(&core->news, &core->withheld);
-        lq_channel_pool_assign(core);
+        lq_router_assign(core);
     } else if (first_barred(core) == NULL) {
         core->is_checking = false;
         if (wants_check) {

@@ -1,68 +1,69 @@
 /* Runs the protocol handshake on a new connection, and dispatches the frames that the
  * server sends. */
-#include "lq_channel_pool.h"
-#include "lq_channel_watches.h"
 #include "lq_client_planted_faults.h"
+#include "lq_connection_watches.h"
 #include "lq_core_impl.h"
 #include "lq_dial_race.h"
+#include "lq_instance_conflict.h"
 #include "lq_key_state.h"
 #include "lq_lease.h"
-#include "lq_split_brain_guard.h"
+#include "lq_router.h"
 
-/* Opens the channel for requests. */
-static void open_channel(struct lq_core *core, struct lq_channel *channel)
+/* Opens the connection for requests. */
+static void open_connection(struct lq_core *core, struct lq_connection *connection)
 {
-    core->n_dialing[channel->kind]--;
-    channel->phase = LQ_CHANNEL_OPEN;
-    channel->stagger_ms = LQ_NEVER;
+    core->n_dialing[connection->kind]--;
+    connection->phase = LQ_CONNECTION_OPEN;
+    connection->stagger_ms = LQ_NEVER;
     lq_first_contact_end(core);
-    if (channel->attempt == core->dial.attempt) {
-        lq_dial_connected(&core->dial);
+    if (connection->attempt == core->selection.attempt) {
+        lq_server_selection_connected(&core->selection);
     }
 }
 
-void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_core_connected(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
-    if (channel->phase != LQ_CHANNEL_DIALING) {
+    if (connection->phase != LQ_CONNECTION_DIALING) {
         return;
     }
-    core->now_ms = channel->received_ms = channel->heard_ms = channel->pinged_ms = now_ms;
-    lq_channel_send_probes(channel);
-    if (channel->is_secure) {
-        channel->phase = LQ_CHANNEL_PROBING;
-        lq_dial_race_progress(core, channel, now_ms);
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING) || channel->is_parked) {
-        channel->phase = LQ_CHANNEL_PROBING;
-        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
+    core->now_ms = connection->received_ms = connection->heard_ms = connection->pinged_ms = now_ms;
+    lq_connection_send_probes(connection);
+    if (connection->is_secure) {
+        connection->phase = LQ_CONNECTION_PROBING;
+        lq_dial_race_progress(core, connection, now_ms);
+    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING) || connection->is_parked) {
+        connection->phase = LQ_CONNECTION_PROBING;
+        connection->due_ms =
+            now_ms + (core->selection.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_REQUEST_TIMEOUT_MS);
     } else {
-        open_channel(core, channel);
+        open_connection(core, connection);
     }
-    lq_channel_pool_settle(core, channel, now_ms);
-    lq_channel_pool_assign(core);
-    lq_channel_check(channel);
+    lq_router_settle(core, connection, now_ms);
+    lq_router_assign(core);
+    lq_connection_check(connection);
 }
 
-/* Opens the channel for requests, because the server has answered the handshake PING. */
-static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+/* Opens the connection for requests, because the server has answered the handshake PING. */
+static void mark_probed(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
 {
     const struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE,
-                                                 .address = channel->address};
+                                                 .address = connection->address};
 
-    channel->handshake = LQ_HANDSHAKE_DONE;
-    channel->probe_ms = now_ms - channel->pinged_ms;
+    connection->handshake = LQ_HANDSHAKE_DONE;
+    connection->probe_ms = now_ms - connection->pinged_ms;
     /* A longer time is more likely a pause of the client or the server than a round trip. */
-    channel->rtt_ms = lq_earlier(channel->probe_ms, LQ_STAGGER_MS);
+    connection->rtt_ms = lq_earlier(connection->probe_ms, LQ_STAGGER_MS);
     lq_core_notify(core, &(struct lq_notice){.kind = LOQUET_EVENT_CONNECTED,
                                              .outcome = &outcome,
-                                             .duration_ms = now_ms - channel->dialed_ms});
-    lq_tls_backoff_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
-    if (channel->level == LQ_SERVER_NO_INFO) {
+                                             .duration_ms = now_ms - connection->dialed_ms});
+    lq_tls_backoff_record(core, &(struct lq_fault){.address = connection->address}, now_ms);
+    if (connection->level == LQ_SERVER_NO_INFO) {
         lq_client_watch_set_level(core, false);
     }
-    if (channel->phase == LQ_CHANNEL_PROBING) {
+    if (connection->phase == LQ_CONNECTION_PROBING) {
         /* the server is alive, but may not be ready to execute requests */
-        open_channel(core, channel);
-        if (core->dial.is_proven) {
+        open_connection(core, connection);
+        if (core->selection.is_proven) {
             lq_dial_race_close_parked(core);
         }
     }
@@ -89,24 +90,25 @@ static enum lq_why why_of(uint8_t error_code)
 /* Handles an ERROR frame, after which the server closes the connection. If a release or renewal
  * caused the error, that request was definitely not executed. The client can tell which request
  * caused the error only if exactly one frame was awaiting a response. */
-static void handle_error(struct lq_core *core, struct lq_channel *channel,
+static void handle_error(struct lq_core *core, struct lq_connection *connection,
                          const struct lq_frame *frame, uint64_t now_ms)
 {
-    struct lq_operation *only = lq_channel_sole_request(channel);
+    struct lq_operation *only = lq_connection_sole_request(connection);
     struct lq_fault fault = {
-        .why = why_of(frame->code), .error_code = frame->code, .address = channel->address};
+        .why = why_of(frame->code), .error_code = frame->code, .address = connection->address};
 
     /* Servers that support the protocol extensions respond to all executed requests before they
      * close the connection, so requests without a response were not executed. */
-    fault.is_not_executed = channel->level != LQ_SERVER_NO_INFO && fault.why != LQ_WHY_ERROR_FRAME;
+    fault.is_not_executed =
+        connection->level != LQ_SERVER_NO_INFO && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
         struct lq_fault own = fault;
         own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_PERMISSION : fault.why;
-        lq_channel_remove(only);
+        lq_connection_remove(only);
         lq_operation_refused(core, only, now_ms, &own);
     }
-    lq_channel_pool_lose(core, channel, fault, now_ms);
+    lq_router_lose(core, connection, fault, now_ms);
 }
 
 static enum lq_why why_not_done(uint8_t reason)
@@ -153,29 +155,29 @@ static enum lq_why why_failed(const struct lq_operation *request, uint8_t reason
 /* Handles a FAILED frame, which means that the request was definitely not executed.
  * - A superseded attempt is unknown nevertheless, because a copy of it may hold the key.
  * - An acquire whose list is wanted is sent again with it.
- * - Any other non-waiting acquire fails. The channel stays in use, because an election may be about to
- *   finish.
+ * - Any other non-waiting acquire fails. The connection stays in use, because an election may be
+ *   about to finish.
  * - A request that every server would reject also fails.
- * - Any other request moves to another server. If this server is not ready, its channel is
- *   suspended. If this client does not know the frame's reason code, the channel gets no more
+ * - Any other request moves to another server. If this server is not ready, its connection is
+ *   suspended. If this client does not know the frame's reason code, the connection gets no more
  *   requests, because another server may accept them. */
-static void handle_failed(struct lq_core *core, struct lq_channel *channel,
+static void handle_failed(struct lq_core *core, struct lq_connection *connection,
                           struct lq_operation *request, uint8_t reason, uint64_t now_ms)
 {
     bool once = lq_operation_is_single_attempt(request);
     struct lq_fault fault = {
-        .why = why_failed(request, reason), .code = reason, .address = channel->address};
+        .why = why_failed(request, reason), .code = reason, .address = connection->address};
 
     if (!once && lq_operation_tries_each_once(request, fault.why)) {
-        lq_channel_pool_avoid(core, channel);
-        lq_channel_pool_drain(core, channel, now_ms);
+        lq_router_avoid(core, connection);
+        lq_router_drain(core, connection, now_ms);
     } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
                          fault.why == LQ_WHY_QUARANTINE)) {
-        lq_channel_pool_suspend(core, channel, fault.why, now_ms);
-    } else if (channel->history == LQ_HISTORY_UNPROVEN) {
-        /* The server did respond, so if the channel closes now, that must not count as a failure of
-         * its address. */
-        channel->history = LQ_HISTORY_PROVEN;
+        lq_router_suspend(core, connection, fault.why, now_ms);
+    } else if (connection->history == LQ_HISTORY_UNPROVEN) {
+        /* The server did respond, so if the connection closes now, that must not count as a failure
+         * of its address. */
+        connection->history = LQ_HISTORY_PROVEN;
     }
     if (fault.why == LQ_WHY_SUPERSEDED && request->role != LQ_OPERATION_PLACEHOLDER &&
         !LQ_PLANTED(LQ_PLANT_CLIENT_SURE_SUPERSEDED)) {
@@ -186,14 +188,14 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
 }
 
 /* Handles a MISMATCH frame, which is a FAILED frame with a text. */
-static void handle_mismatch(struct lq_core *core, struct lq_channel *channel,
+static void handle_mismatch(struct lq_core *core, struct lq_connection *connection,
                             struct lq_operation *request, const struct lq_frame *frame,
                             uint64_t now_ms)
 {
     if (request->role != LQ_OPERATION_PLACEHOLDER) {
         lq_key_state_read_text(request->pool->mismatch, frame->text, frame->text_len);
     }
-    handle_failed(core, channel, request, LQ_REASON_OTHER_POOL, now_ms);
+    handle_failed(core, connection, request, LQ_REASON_OTHER_POOL, now_ms);
 }
 
 /* Returns whether a FAILED frame has the meaning of BUSY. */
@@ -212,10 +214,10 @@ static bool is_timeout(const struct lq_operation *request, const struct lq_frame
 
 /* ---- Watches. */
 
-static void pass_hint(struct lq_core *core, struct lq_client_watch *watch, uint64_t now_ms)
+static void pass_early_notice(struct lq_core *core, struct lq_client_watch *watch, uint64_t now_ms)
 {
     if (watch->lease != NULL) {
-        lq_lease_hint(core, watch->lease, now_ms);
+        lq_lease_early_notice(core, watch->lease, now_ms);
     }
 }
 
@@ -223,26 +225,26 @@ static void pass_hint(struct lq_core *core, struct lq_client_watch *watch, uint6
 static void handle_watch_failed(struct lq_core *core, struct lq_client_watch *watch, uint8_t reason,
                                 uint64_t now_ms)
 {
-    struct lq_channel *channel = watch->channel;
+    struct lq_connection *connection = watch->connection;
     struct lq_operation_outcome outcome = {.why = why_not_done(reason),
                                            .code = reason,
-                                           .address = channel->address,
+                                           .address = connection->address,
                                            .denied = lq_denied_of(watch->key, watch->key_len)};
 
     outcome.result = lq_why_is_refusal(outcome.why) ? LOQUET_INVALID : LOQUET_CLOSED;
     outcome.denied.is_read = true;
     lq_client_watch_failed(core, watch, &outcome);
     if (outcome.why == LQ_WHY_NO_LEADER || outcome.why == LQ_WHY_STOPPING) {
-        lq_channel_pool_suspend(core, channel, outcome.why, now_ms);
+        lq_router_suspend(core, connection, outcome.why, now_ms);
     } else if (outcome.why == LQ_WHY_QUARANTINE) {
-        lq_channel_pool_avoid(core, channel);
-        lq_channel_pool_drain(core, channel, now_ms);
+        lq_router_avoid(core, connection);
+        lq_router_drain(core, connection, now_ms);
     }
 }
 
 /* Handles a frame that responds to no request. Returns false unless it belongs to a watch. That watch
  * may be unknown, because frames can follow an UNWATCH. */
-static bool handle_watch_frame(struct lq_core *core, struct lq_channel *channel,
+static bool handle_watch_frame(struct lq_core *core, struct lq_connection *connection,
                                const struct lq_frame *frame, uint64_t now_ms)
 {
     struct lq_client_watch *watch;
@@ -250,12 +252,12 @@ static bool handle_watch_frame(struct lq_core *core, struct lq_channel *channel,
     if ((frame->op == LQ_OP_FAILED ? frame->failed_op : frame->op) != LQ_OP_WATCH) {
         return false;
     }
-    watch = lq_channel_find_watch(channel, frame);
+    watch = lq_connection_find_watch(connection, frame);
     if (watch != NULL && frame->op == LQ_OP_FAILED) {
         handle_watch_failed(core, watch, frame->code, now_ms);
     } else if (watch != NULL) {
         lq_client_watch_event(core, watch, frame);
-        pass_hint(core, watch, now_ms);
+        pass_early_notice(core, watch, now_ms);
     }
     return true;
 }
@@ -263,43 +265,43 @@ static bool handle_watch_frame(struct lq_core *core, struct lq_channel *channel,
 /* ---- Dispatch. */
 
 /* Handles a response to a request. Returns false if it matches no request. */
-static bool handle_response(struct lq_core *core, struct lq_channel *channel,
+static bool handle_response(struct lq_core *core, struct lq_connection *connection,
                             const struct lq_frame *frame, uint64_t now_ms)
 {
     static const struct lq_frame timeout = {.op = LQ_OP_TIMEOUT};
-    struct lq_operation *request = lq_channel_match(channel, frame);
+    struct lq_operation *request = lq_connection_match(connection, frame);
 
     if (request == NULL) {
-        return handle_watch_frame(core, channel, frame, now_ms);
+        return handle_watch_frame(core, connection, frame, now_ms);
     }
-    lq_channel_remove(request);
+    lq_connection_remove(request);
     if (frame->op == LQ_OP_MISMATCH) {
-        handle_mismatch(core, channel, request, frame, now_ms);
+        handle_mismatch(core, connection, request, frame, now_ms);
         return true;
     }
     if (frame->op == LQ_OP_FAILED && is_timeout(request, frame, now_ms)) {
         request->outcome.maybe_sent = request->sent_before; /* as after any FAILED frame */
         frame = &timeout;
     } else if (frame->op == LQ_OP_FAILED && !is_busy(request, frame)) {
-        handle_failed(core, channel, request, frame->code, now_ms);
+        handle_failed(core, connection, request, frame->code, now_ms);
         return true;
     }
-    lq_attempts_answered(request);
+    lq_client_claim_answered(request);
     if (lq_op_is_grant(frame->op) || request->goal == LQ_GOAL_RENEW) {
-        request->outcome.instance = channel->instance;
+        request->outcome.instance = connection->instance;
     }
-    request->outcome.may_lack_leader = channel->level == LQ_SERVER_NO_INFO;
-    if (frame->op == LQ_OP_TIMEOUT && channel->level != LQ_SERVER_NO_INFO && !channel->is_expired &&
-        lq_operation_wants_holder(core, request)) {
-        lq_operation_query_holder(core, request, channel, now_ms);
+    request->outcome.may_lack_leader = connection->level == LQ_SERVER_NO_INFO;
+    if (frame->op == LQ_OP_TIMEOUT && connection->level != LQ_SERVER_NO_INFO &&
+        !connection->is_expired && lq_operation_wants_holder(core, request)) {
+        lq_operation_query_holder(core, request, connection, now_ms);
     } else if (request->role == LQ_OPERATION_WATCH) {
         struct lq_client_watch *watch = request->watch;
-        lq_client_watch_started(core, watch, channel, frame);
-        pass_hint(core, watch, now_ms);
+        lq_client_watch_started(core, watch, connection, frame);
+        pass_early_notice(core, watch, now_ms);
     } else {
         lq_operation_handle_response(core, request, frame, now_ms);
     }
-    lq_channel_pool_record_response(core, channel);
+    lq_router_record_response(core, connection);
     return true;
 }
 
@@ -309,134 +311,138 @@ static enum lq_server_level level_of(const struct lq_frame *info)
                                             LQ_SERVER_LEVEL_5);
 }
 
-static void handle_info(struct lq_core *core, struct lq_channel *channel,
+static void handle_info(struct lq_core *core, struct lq_connection *connection,
                         const struct lq_frame *frame, uint64_t now_ms)
 {
-    if (channel->level == LQ_SERVER_NO_INFO && core->name[0] != '\0') {
-        lq_channel_send_name(channel, core->name);
+    if (connection->level == LQ_SERVER_NO_INFO && core->name[0] != '\0') {
+        lq_connection_send_name(connection, core->name);
     }
-    channel->level = level_of(frame);
-    channel->unready_ms = frame->ready != 0 ? LQ_NEVER : lq_earlier(channel->unready_ms, now_ms);
-    if (channel->readiness == LQ_READINESS_UNEXPLAINED) {
-        channel->readiness = LQ_READINESS_READY; /* this frame replaces the earlier one */
+    connection->level = level_of(frame);
+    connection->unready_ms =
+        frame->ready != 0 ? LQ_NEVER : lq_earlier(connection->unready_ms, now_ms);
+    if (connection->readiness == LQ_READINESS_UNEXPLAINED) {
+        connection->readiness = LQ_READINESS_READY; /* this frame replaces the earlier one */
     }
     if (frame->ready != 0) {
-        lq_client_watch_set_level(core, channel->level >= LQ_SERVER_LEVEL_3);
-        lq_channel_pool_resume(core, channel, now_ms);
-    } else if (channel->phase == LQ_CHANNEL_PROBING && channel->level >= LQ_SERVER_LEVEL_3) {
-        channel->readiness = LQ_READINESS_UNEXPLAINED;
+        lq_client_watch_set_level(core, connection->level >= LQ_SERVER_LEVEL_3);
+        lq_router_resume(core, connection, now_ms);
+    } else if (connection->phase == LQ_CONNECTION_PROBING &&
+               connection->level >= LQ_SERVER_LEVEL_3) {
+        connection->readiness = LQ_READINESS_UNEXPLAINED;
     } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
-        lq_channel_pool_suspend(core, channel, LQ_WHY_NO_LEADER, now_ms);
+        lq_router_suspend(core, connection, LQ_WHY_NO_LEADER, now_ms);
     }
-    if (frame->ready == LQ_READY_EXPIRED && channel->phase == LQ_CHANNEL_OPEN) {
-        channel->is_expired = true;
-        lq_channel_drop_unwatches(channel);
-        lq_channel_pool_drain(core, channel, now_ms);
+    if (frame->ready == LQ_READY_EXPIRED && connection->phase == LQ_CONNECTION_OPEN) {
+        connection->is_expired = true;
+        lq_connection_drop_unwatches(connection);
+        lq_router_drain(core, connection, now_ms);
     }
 }
 
-/* Completes the protocol handshake. If the server is still not ready, suspends the channel with the
- * reason `why`. */
-static void finish_probing(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
+/* Completes the protocol handshake. If the server is still not ready, suspends the connection with
+ * the reason `why`. */
+static void finish_probing(struct lq_core *core, struct lq_connection *connection, enum lq_why why,
                            uint64_t now_ms)
 {
-    if (channel->readiness == LQ_READINESS_UNEXPLAINED ||
-        channel->readiness == LQ_READINESS_RELEASES_ONLY) {
-        lq_channel_pool_suspend(core, channel, why, now_ms);
+    if (connection->readiness == LQ_READINESS_UNEXPLAINED ||
+        connection->readiness == LQ_READINESS_RELEASES_ONLY) {
+        lq_router_suspend(core, connection, why, now_ms);
     }
-    if (lq_channel_is_connected(channel)) {
-        mark_probed(core, channel, now_ms);
+    if (lq_connection_is_connected(connection)) {
+        mark_probed(core, connection, now_ms);
     }
 }
 
 /* Handles the response to the handshake PING. This completes the handshake, unless the server must
  * still be asked why it is not ready. */
-static void handle_probe_response(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void handle_probe_response(struct lq_core *core, struct lq_connection *connection,
+                                  uint64_t now_ms)
 {
     const struct lq_operation *keyed =
-        channel->readiness == LQ_READINESS_UNEXPLAINED ? lq_channel_pool_first_keyed(core) : NULL;
+        connection->readiness == LQ_READINESS_UNEXPLAINED ? lq_router_first_keyed(core) : NULL;
 
     if (keyed != NULL) {
-        lq_channel_inquire(channel, keyed);
+        lq_connection_inquire(connection, keyed);
     } else {
-        finish_probing(core, channel, LQ_WHY_NO_LEADER, now_ms);
+        finish_probing(core, connection, LQ_WHY_NO_LEADER, now_ms);
     }
 }
 
-/* Handles the response to lq_channel_inquire, which asked why the server is not ready. If the
+/* Handles the response to lq_connection_inquire, which asked why the server is not ready. If the
  * reason is neither a missing leader nor a shutdown, the server can still execute releases. */
-static void handle_inquiry_response(struct lq_core *core, struct lq_channel *channel,
+static void handle_inquiry_response(struct lq_core *core, struct lq_connection *connection,
                                     const struct lq_frame *frame, uint64_t now_ms)
 {
     enum lq_why why = why_not_done(frame->code);
 
-    if (channel->readiness == LQ_READINESS_UNEXPLAINED && why != LQ_WHY_NO_LEADER &&
+    if (connection->readiness == LQ_READINESS_UNEXPLAINED && why != LQ_WHY_NO_LEADER &&
         why != LQ_WHY_STOPPING) {
-        channel->readiness = LQ_READINESS_RELEASES_ONLY;
+        connection->readiness = LQ_READINESS_RELEASES_ONLY;
     }
-    finish_probing(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
+    finish_probing(core, connection, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
 }
 
 /* Handles any frame except ERROR. Returns false if the frame is unexpected. */
-static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
+static bool handle_frame(struct lq_core *core, struct lq_connection *connection,
                          const struct lq_frame *frame, uint64_t now_ms)
 {
     if (frame->op == LQ_OP_INFO) {
-        handle_info(core, channel, frame, now_ms);
+        handle_info(core, connection, frame, now_ms);
         return true;
     }
     if (frame->op == LQ_OP_INSTANCE) {
-        lq_split_brain_guard_record(core, channel, frame->owner);
+        lq_instance_conflict_record(core, connection, frame->owner);
         return true;
     }
     if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE &&
-        channel->handshake == LQ_HANDSHAKE_PROBING) {
+        connection->handshake == LQ_HANDSHAKE_PROBING) {
         return true;
     }
     if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE &&
-        channel->handshake == LQ_HANDSHAKE_PROBING) {
-        handle_probe_response(core, channel, now_ms);
+        connection->handshake == LQ_HANDSHAKE_PROBING) {
+        handle_probe_response(core, connection, now_ms);
         return true;
     }
-    if (channel->handshake == LQ_HANDSHAKE_INQUIRING &&
+    if (connection->handshake == LQ_HANDSHAKE_INQUIRING &&
         (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
-        handle_inquiry_response(core, channel, frame, now_ms);
+        handle_inquiry_response(core, connection, frame, now_ms);
         return true;
     }
-    if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {
-        if (channel->readiness == LQ_READINESS_SUSPECT && channel->liveness == LQ_LIVENESS_LIVE) {
-            lq_channel_pool_resume(core, channel, now_ms);
+    if (frame->op == LQ_OP_PING && lq_connection_pong(connection, frame->owner)) {
+        if (connection->readiness == LQ_READINESS_SUSPECT &&
+            connection->liveness == LQ_LIVENESS_LIVE) {
+            lq_router_resume(core, connection, now_ms);
         }
-        lq_channel_pool_record_response(core, channel);
+        lq_router_record_response(core, connection);
         return true;
     }
-    return handle_response(core, channel, frame, now_ms);
+    return handle_response(core, connection, frame, now_ms);
 }
 
-void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t len, uint64_t now_ms)
+void lq_core_received(struct lq_core *core, struct lq_connection *connection, size_t len,
+                      uint64_t now_ms)
 {
     enum lq_decoded decoded = LQ_DECODED_MORE;
     struct lq_frame frame;
 
     core->now_ms = now_ms;
-    lq_channel_received(channel, len, now_ms);
-    if (channel->is_parked) {
-        lq_dial_race_progress(core, channel, now_ms);
+    lq_connection_received(connection, len, now_ms);
+    if (connection->is_parked) {
+        lq_dial_race_progress(core, connection, now_ms);
     }
-    while (lq_channel_is_connected(channel) &&
-           (decoded = lq_channel_next(channel, &frame)) == LQ_DECODED_FRAME) {
+    while (lq_connection_is_connected(connection) &&
+           (decoded = lq_connection_next(connection, &frame)) == LQ_DECODED_FRAME) {
         if (frame.op == LQ_OP_ERROR) {
-            handle_error(core, channel, &frame, now_ms);
-        } else if (!handle_frame(core, channel, &frame, now_ms)) {
-            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_UNSOLICITED},
-                                 now_ms);
+            handle_error(core, connection, &frame, now_ms);
+        } else if (!handle_frame(core, connection, &frame, now_ms)) {
+            lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_UNSOLICITED}, now_ms);
         }
     }
     if (decoded == LQ_DECODED_BAD) {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_GARBAGE}, now_ms);
+        lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_GARBAGE}, now_ms);
     }
-    lq_channel_pool_leave_doubted(core, channel, now_ms);
-    lq_channel_pool_settle(core, channel, now_ms);
-    lq_channel_pool_assign(core);
-    lq_channel_check(channel);
+    lq_router_leave_doubted(core, connection, now_ms);
+    lq_router_settle(core, connection, now_ms);
+    lq_router_assign(core);
+    lq_connection_check(connection);
 }

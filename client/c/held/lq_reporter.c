@@ -1,4 +1,4 @@
-#include "lq_events.h"
+#include "lq_reporter.h"
 
 #include "lq_error_class.h"
 #include "lq_error_text.h"
@@ -68,22 +68,22 @@ static void write_message(const struct loquet_event *fields, const struct loquet
 }
 
 /* Copies `fields`, and completes them from `why`. */
-static struct lq_event *record(const struct lq_events *events, const struct loquet_event *fields,
-                               const struct loquet_why *why)
+static struct lq_event *record(const struct lq_reporter *reporter,
+                               const struct loquet_event *fields, const struct loquet_why *why)
 {
     char message[MESSAGE_MAX];
     struct lq_event *event;
     size_t message_cap;
 
     if (fields->kind == LOQUET_EVENT_NEVER_CONNECTED) {
-        lq_server_set_explain_unreached(events->cluster, message, sizeof message);
+        lq_server_set_explain_unreached(reporter->cluster, message, sizeof message);
     } else {
         write_message(fields, why, message);
     }
     message_cap = strlen(message) + 1;
     event = lq_malloc(sizeof *event + fields->key_len + 1 + message_cap);
-    event->on_event = events->on_event;
-    event->context = events->context;
+    event->on_event = reporter->on_event;
+    event->context = reporter->context;
     if (fields->key_len > 0) {
         memcpy(event->key, fields->key, fields->key_len);
     }
@@ -99,26 +99,26 @@ static struct lq_event *record(const struct lq_events *events, const struct loqu
     return event;
 }
 
-static void add(struct lq_events *events, const struct loquet_event *fields,
+static void add(struct lq_reporter *reporter, const struct loquet_event *fields,
                 const struct loquet_why *why)
 {
-    if (events->n_queued < QUEUE_MAX) {
-        lq_list_append(&events->queue, &record(events, fields, why)->link);
-        events->n_queued++;
+    if (reporter->n_queued < QUEUE_MAX) {
+        lq_list_append(&reporter->queue, &record(reporter, fields, why)->link);
+        reporter->n_queued++;
     }
 }
 
-static int priority_of(struct lq_events *events, const struct lq_notice *notice)
+static int priority_of(struct lq_reporter *reporter, const struct lq_notice *notice)
 {
     uint64_t now_ms = lq_time_now_ms();
 
-    if (notice->kind == LOQUET_EVENT_DISCONNECTED && now_ms >= events->quiet_until_ms) {
-        events->quiet_until_ms = now_ms + QUIET_MS;
-        events->awaits_reconnect = true;
+    if (notice->kind == LOQUET_EVENT_DISCONNECTED && now_ms >= reporter->quiet_until_ms) {
+        reporter->quiet_until_ms = now_ms + QUIET_MS;
+        reporter->awaits_reconnect = true;
         return LOG_INFO;
     }
-    if (notice->kind == LOQUET_EVENT_CONNECTED && events->awaits_reconnect) {
-        events->awaits_reconnect = false;
+    if (notice->kind == LOQUET_EVENT_CONNECTED && reporter->awaits_reconnect) {
+        reporter->awaits_reconnect = false;
         return LOG_INFO;
     }
     if (notice->kind == LOQUET_EVENT_NEVER_CONNECTED) {
@@ -129,9 +129,9 @@ static int priority_of(struct lq_events *events, const struct lq_notice *notice)
 
 static void add_notice(void *context, const struct lq_notice *notice)
 {
-    struct lq_events *events = context;
+    struct lq_reporter *reporter = context;
     struct loquet_event fields = {.kind = notice->kind,
-                                  .priority = priority_of(events, notice),
+                                  .priority = priority_of(reporter, notice),
                                   .key = (const char *)notice->key,
                                   .key_len = notice->key_len,
                                   .duration_ms = notice->duration_ms};
@@ -143,19 +143,19 @@ static void add_notice(void *context, const struct lq_notice *notice)
     if (notice->kind == LOQUET_EVENT_NEVER_CONNECTED) {
         lq_error_class_report(&why, LOQUET_ERROR_UNAVAILABLE, "no server is ready");
     } else {
-        lq_server_set_explain(events->cluster, notice->outcome, &why);
+        lq_server_set_explain(reporter->cluster, notice->outcome, &why);
     }
-    add(events, &fields, &why);
+    add(reporter, &fields, &why);
 }
 
-struct lq_event *lq_events_of_call(const struct lq_events *events,
-                                   const struct lq_request_params *request, uint64_t began_ms,
-                                   const struct loquet_why *why)
+struct lq_event *lq_reporter_call_event(const struct lq_reporter *reporter,
+                                        const struct lq_request_params *request, uint64_t began_ms,
+                                        const struct loquet_why *why)
 {
     bool has_failed = why->text[0] != '\0';
     struct loquet_event fields;
 
-    if (events->on_event == NULL) {
+    if (reporter->on_event == NULL) {
         return NULL;
     }
     fields = (struct loquet_event){.kind = LOQUET_EVENT_RELEASED,
@@ -171,11 +171,11 @@ struct lq_event *lq_events_of_call(const struct lq_events *events,
     } else if (request->goal == LQ_GOAL_RENEW) {
         fields.kind = has_failed ? LOQUET_EVENT_RENEW_FAILED : LOQUET_EVENT_RENEWED;
     }
-    return record(events, &fields, why);
+    return record(reporter, &fields, why);
 }
 
-void lq_events_add_loss(struct lq_events *events, const struct lq_lock_state *state,
-                        enum loquet_loss loss)
+void lq_reporter_add_loss(struct lq_reporter *reporter, const struct lq_lock_state *state,
+                          enum loquet_loss loss)
 {
     static const char reasons[][40] = {
         [LOQUET_LOSS_CERTAIN] = "the server reports that it is not held",
@@ -190,47 +190,47 @@ void lq_events_add_loss(struct lq_events *events, const struct lq_lock_state *st
                                         .loss = loss};
     struct loquet_why why;
 
-    if (events->on_event == NULL) {
+    if (reporter->on_event == NULL) {
         return;
     }
     lq_error_class_report(&why, LOQUET_ERROR_LOST, reasons[loss]);
     if (loss != LOQUET_LOSS_MAX_HOLD) {
         (void)lq_error_text_stall(
-            lq_core_stall_ms(events->cluster->core, state->lease.confirmed_ms), state->lease_ms,
+            lq_core_stall_ms(reporter->cluster->core, state->lease.confirmed_ms), state->lease_ms,
             why.text, sizeof why.text);
     }
-    add(events, &fields, &why);
+    add(reporter, &fields, &why);
 }
 
 /* ---- Delivering. */
 
-void lq_events_init(struct lq_events *events, const struct lq_server_set *cluster)
+void lq_reporter_init(struct lq_reporter *reporter, const struct lq_server_set *cluster)
 {
-    *events = (struct lq_events){.cluster = cluster};
-    lq_list_init(&events->queue);
+    *reporter = (struct lq_reporter){.cluster = cluster};
+    lq_list_init(&reporter->queue);
 }
 
-void lq_events_done(struct lq_events *events)
+void lq_reporter_done(struct lq_reporter *reporter)
 {
-    while (events->n_queued > 0) {
-        lq_free(lq_events_take(events));
+    while (reporter->n_queued > 0) {
+        lq_free(lq_reporter_take(reporter));
     }
 }
 
-void lq_events_subscribe(struct lq_events *events, loquet_event_fn *on_event, void *context)
+void lq_reporter_subscribe(struct lq_reporter *reporter, loquet_event_fn *on_event, void *context)
 {
-    events->on_event = on_event;
-    events->context = context;
-    lq_core_on_notice(events->cluster->core, on_event == NULL ? NULL : add_notice, events);
+    reporter->on_event = on_event;
+    reporter->context = context;
+    lq_core_on_notice(reporter->cluster->core, on_event == NULL ? NULL : add_notice, reporter);
 }
 
-struct lq_event *lq_events_take(struct lq_events *events)
+struct lq_event *lq_reporter_take(struct lq_reporter *reporter)
 {
-    if (events->n_queued == 0) {
+    if (reporter->n_queued == 0) {
         return NULL;
     }
-    events->n_queued--;
-    return LQ_CONTAINER(lq_list_take(&events->queue), struct lq_event, link);
+    reporter->n_queued--;
+    return LQ_CONTAINER(lq_list_take(&reporter->queue), struct lq_event, link);
 }
 
 void lq_event_deliver(struct lq_event *event)

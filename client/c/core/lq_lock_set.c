@@ -1,4 +1,4 @@
-#include "lq_key_set.h"
+#include "lq_lock_set.h"
 
 #include "lq_check.h"
 #include "lq_core_impl.h"
@@ -10,14 +10,14 @@
 /* ---- Ordering the keys. */
 
 struct entry {
-    struct lq_key_set_key key;
+    struct lq_lock_set_key key;
     size_t index; /* in the caller's list */
 };
 
 static int by_bytes(const void *a, const void *b)
 {
-    const struct lq_key_set_key *first = &((const struct entry *)a)->key;
-    const struct lq_key_set_key *second = &((const struct entry *)b)->key;
+    const struct lq_lock_set_key *first = &((const struct entry *)a)->key;
+    const struct lq_lock_set_key *second = &((const struct entry *)b)->key;
     int order = memcmp(first->key, second->key,
                        first->key_len < second->key_len ? first->key_len : second->key_len);
 
@@ -25,10 +25,10 @@ static int by_bytes(const void *a, const void *b)
                       : (first->key_len > second->key_len) - (first->key_len < second->key_len);
 }
 
-struct lq_key_set *lq_key_set_new(const struct lq_key_set_key *keys, size_t n_keys)
+struct lq_lock_set *lq_lock_set_new(const struct lq_lock_set_key *keys, size_t n_keys)
 {
     struct entry entries[LOQUET_KEYS_MAX];
-    struct lq_key_set *set;
+    struct lq_lock_set *set;
 
     LQ_CHECK(n_keys >= 1 && n_keys <= LOQUET_KEYS_MAX);
     for (size_t i = 0; i < n_keys; i++) {
@@ -39,7 +39,7 @@ struct lq_key_set *lq_key_set_new(const struct lq_key_set_key *keys, size_t n_ke
     set->n_keys = n_keys;
     for (size_t i = 0; i < n_keys; i++) {
         if (i == 0 || by_bytes(&entries[i - 1], &entries[i]) != 0) {
-            struct lq_key_set_member *member = &set->members[set->n_members++];
+            struct lq_lock_set_member *member = &set->members[set->n_members++];
             member->key_len = entries[i].key.key_len;
             member->key = lq_calloc(1, member->key_len + 1);
             memcpy(member->key, entries[i].key.key, member->key_len);
@@ -49,7 +49,7 @@ struct lq_key_set *lq_key_set_new(const struct lq_key_set_key *keys, size_t n_ke
     return set;
 }
 
-void lq_key_set_free(struct lq_key_set *set)
+void lq_lock_set_free(struct lq_lock_set *set)
 {
     for (size_t i = 0; set != NULL && i < set->n_members; i++) {
         lq_free(set->members[i].key);
@@ -57,18 +57,18 @@ void lq_key_set_free(struct lq_key_set *set)
     lq_free(set);
 }
 
-void lq_key_set_prepare(struct lq_key_set *set, struct lq_request_params *acquire)
+void lq_lock_set_prepare(struct lq_lock_set *set, struct lq_request_params *acquire)
 {
     LQ_CHECK(acquire->goal == LQ_GOAL_ACQUIRE && set->n_held == 0);
     acquire->key = set->members[0].key;
     acquire->key_len = set->members[0].key_len;
-    acquire->key_set = set;
+    acquire->lock_set = set;
 }
 
 /* ---- Held members. */
 
 static struct lq_request_params lock_of(const struct lq_operation *request,
-                                        const struct lq_key_set_member *member)
+                                        const struct lq_lock_set_member *member)
 {
     return (struct lq_request_params){.key = member->key,
                                       .key_len = member->key_len,
@@ -80,8 +80,8 @@ static struct lq_request_params lock_of(const struct lq_operation *request,
 
 static void hold(struct lq_core *core, struct lq_operation *request)
 {
-    struct lq_key_set *set = request->key_set;
-    struct lq_key_set_member *member = &set->members[set->n_held++];
+    struct lq_lock_set *set = request->lock_set;
+    struct lq_lock_set_member *member = &set->members[set->n_held++];
     const struct lq_lease_info known = {.sent_ms = request->outcome.sent_ms,
                                         .ends_ms = request->outcome.ends_ms,
                                         .stray_ms = UINT32_MAX};
@@ -95,11 +95,11 @@ static void hold(struct lq_core *core, struct lq_operation *request)
     lock = lock_of(request, member);
     if (set->n_held < set->n_members) {
         lq_core_start_auto_renewal(core, &member->lease, &lock, &known);
-        member->lease.key_set = set;
+        member->lease.lock_set = set;
     }
 }
 
-static void record_loss(struct lq_key_set *set, size_t index, enum loquet_loss loss)
+static void record_loss(struct lq_lock_set *set, size_t index, enum loquet_loss loss)
 {
     if (set->loss == 0) {
         set->loss = loss;
@@ -107,14 +107,14 @@ static void record_loss(struct lq_key_set *set, size_t index, enum loquet_loss l
     }
 }
 
-void lq_key_set_check_losses(struct lq_core *core, uint64_t now_ms)
+void lq_lock_set_check_losses(struct lq_core *core, uint64_t now_ms)
 {
     while (!lq_list_is_empty(&core->lost_members)) {
         struct lq_lease *lease = LQ_CONTAINER(core->lost_members.next, struct lq_lease, link);
-        struct lq_key_set *set = lease->key_set;
+        struct lq_lock_set *set = lease->lock_set;
 
         record_loss(set,
-                    (size_t)(LQ_CONTAINER(lease, struct lq_key_set_member, lease) - set->members),
+                    (size_t)(LQ_CONTAINER(lease, struct lq_lock_set_member, lease) - set->members),
                     lease->loss);
         lq_core_stop_auto_renewal(core, lease);
         lq_core_cancel(core, set->request, now_ms);
@@ -124,10 +124,10 @@ void lq_key_set_check_losses(struct lq_core *core, uint64_t now_ms)
 /* Stops renewing the members, and updates their grants and the request's outcome. */
 static void stop_renewing(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_key_set *set = request->key_set;
+    struct lq_lock_set *set = request->lock_set;
 
     for (size_t i = 0; i < set->n_held; i++) {
-        struct lq_key_set_member *member = &set->members[i];
+        struct lq_lock_set_member *member = &set->members[i];
         struct lq_lease *lease = &member->lease;
         if (lease->state == LQ_LEASE_FREE) {
             continue;
@@ -160,7 +160,7 @@ static void report_loss(struct lq_operation *request, enum loquet_loss loss)
  * the keys to be free. */
 static bool release_all(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_key_set *set = request->key_set;
+    struct lq_lock_set *set = request->lock_set;
     bool waits = set->n_held > 0 && !core->is_shut;
 
     if (waits) {
@@ -176,9 +176,9 @@ static bool release_all(struct lq_core *core, struct lq_operation *request, uint
     return waits;
 }
 
-bool lq_key_set_continues(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+bool lq_lock_set_continues(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    struct lq_key_set *set = request->key_set;
+    struct lq_lock_set *set = request->lock_set;
     bool is_granted = request->outcome.result == LOQUET_ACQUIRED;
 
     if (request->has_paused) {
@@ -190,9 +190,9 @@ bool lq_key_set_continues(struct lq_core *core, struct lq_operation *request, ui
         set->failed = set->n_held;
     }
     if (is_granted && set->n_held < set->n_members) {
-        const struct lq_key_set_member *next = &set->members[set->n_held];
+        const struct lq_lock_set_member *next = &set->members[set->n_held];
         uint64_t left_ms = set->deadline_ms > now_ms ? set->deadline_ms - now_ms : 0;
-        bool is_unlimited = request->is_unlimited && request->attempts.is_drawn;
+        bool is_unlimited = request->is_unlimited && request->claim.is_drawn;
         lq_operation_restart(core, request, next->key, next->key_len,
                              is_unlimited ? request->wait_ms : (uint32_t)left_ms);
         return true;

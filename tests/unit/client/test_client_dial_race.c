@@ -8,33 +8,33 @@
 
 LQ_FIXTURE(.setup = setup_three, .teardown = teardown);
 
-/* Returns a channel whose server has accepted the connection, but does not respond. */
-static struct lq_channel *connect_frozen(uint64_t now_ms, struct lq_frame *ret_probe)
+/* Returns a connection whose server has accepted the connection, but does not respond. */
+static struct lq_connection *connect_frozen(uint64_t now_ms, struct lq_frame *ret_probe)
 {
-    struct lq_channel *channel = dial(now_ms);
+    struct lq_connection *connection = dial(now_ms);
 
-    lq_core_connected(core, channel, now_ms);
-    *ret_probe = probes_written(channel, now_ms);
-    return channel;
+    lq_core_connected(core, connection, now_ms);
+    *ret_probe = probes_written(connection, now_ms);
+    return connection;
 }
 
-/* Returns a channel that carried an acquire at the time 1000, and has been idle since. */
-static struct lq_channel *used_channel(uint32_t wait_ms)
+/* Returns a connection that carried an acquire at the time 1000, and has been idle since. */
+static struct lq_connection *used_connection(uint32_t wait_ms)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(wait_ms, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(wait_ms, 30, 1000, &frame);
 
-    answer(channel, frame, 'T', 1000);
+    answer(connection, frame, 'T', 1000);
     expect(LOQUET_TIMEOUT, 1000);
-    return channel;
+    return connection;
 }
 
-static struct lq_frame only_ping(struct lq_channel *channel, uint64_t now_ms)
+static struct lq_frame only_ping(struct lq_connection *connection, uint64_t now_ms)
 {
-    struct lq_frame ping = written(channel, now_ms);
+    struct lq_frame ping = written(connection, now_ms);
 
     ck_assert_int_eq(ping.op, 'P');
-    expect_silence(channel, now_ms);
+    expect_silence(connection, now_ms);
     expect_no_dial(now_ms);
     return ping;
 }
@@ -45,7 +45,7 @@ LQ_LOOP_TEST(stagger_follows_the_wait, 0, 4)
 {
     static const uint32_t waits_ms[] = {0, 60000, 600, 12}, staggers_ms[] = {250, 250, 100, 5};
     uint64_t now_ms = 1000 + staggers_ms[_i];
-    struct lq_channel *frozen, *live;
+    struct lq_connection *frozen, *live;
     struct lq_frame probe;
 
     (void)acquire(waits_ms[_i], 30, 1000);
@@ -56,23 +56,23 @@ LQ_LOOP_TEST(stagger_follows_the_wait, 0, 4)
     live = connect_now(now_ms);
     ck_assert_int_eq(written(live, now_ms).op, 'A');
     ck_assert(lq_core_is_closed(frozen));
-    ck_assert_uint_eq(core->dial.at, live->address);
+    ck_assert_uint_eq(core->selection.at, live->address);
 }
 
 LQ_LOOP_TEST(any_attempt_may_win, 0, 3)
 {
-    struct lq_channel *channels[3];
+    struct lq_connection *connections[3];
     struct lq_frame probes[3];
 
     (void)acquire(0, 30, 1000);
     for (uint64_t i = 0; i < 3; i++) {
         lq_core_tick(core, 1000 + 250 * i);
-        channels[i] = connect_frozen(1000 + 250 * i, &probes[i]);
+        connections[i] = connect_frozen(1000 + 250 * i, &probes[i]);
     }
     lq_core_tick(core, 1750);
     expect_no_dial(1750); /* every address has an attempt already */
-    answer(channels[_i], probes[_i], 'P', 1760);
-    ck_assert_int_eq(written(channels[_i], 1760).op, 'A');
+    answer(connections[_i], probes[_i], 'P', 1760);
+    ck_assert_int_eq(written(connections[_i], 1760).op, 'A');
     ck_assert_uint_eq(closed(), 2);
 }
 
@@ -86,7 +86,7 @@ LQ_TEST(short_wait_hurries_a_race)
 
 LQ_TEST(unready_server_does_not_win)
 {
-    struct lq_channel *slow, *unready;
+    struct lq_connection *slow, *unready;
     struct lq_frame slow_probe, probe;
 
     (void)acquire(60000, 30, 1000);
@@ -105,68 +105,68 @@ LQ_TEST(unready_server_does_not_win)
 LQ_LOOP_TEST(one_ping_precedes_all_acquires, 0, 2)
 {
     uint32_t wait_ms = _i == 0 ? 0 : 9000;
-    struct lq_channel *channel = used_channel(wait_ms);
+    struct lq_connection *connection = used_connection(wait_ms);
 
     (void)acquire(wait_ms, 30, 2000);
     (void)acquire(wait_ms, 30, 2000);
-    answer(channel, only_ping(channel, 2000), 'P', 2001);
-    ck_assert_int_eq(written(channel, 2001).op, 'A');
-    ck_assert_int_eq(written(channel, 2001).op, 'A');
+    answer(connection, only_ping(connection, 2000), 'P', 2001);
+    ck_assert_int_eq(written(connection, 2001).op, 'A');
+    ck_assert_int_eq(written(connection, 2001).op, 'A');
 }
 
 LQ_TEST(busy_connection_is_not_pinged)
 {
-    struct lq_channel *channel = used_channel(0);
+    struct lq_connection *connection = used_connection(0);
 
     (void)acquire(0, 30, 1999);
-    ck_assert_int_eq(written(channel, 1999).op, 'A');
+    ck_assert_int_eq(written(connection, 1999).op, 'A');
 }
 
 LQ_TEST(release_overtakes_a_held_back_acquire)
 {
-    struct lq_channel *channel = used_channel(0);
+    struct lq_connection *connection = used_connection(0);
 
     (void)acquire(0, 30, 2000);
-    (void)only_ping(channel, 2000);
+    (void)only_ping(connection, 2000);
     (void)submit(LQ_GOAL_RELEASE, 2000);
-    ck_assert_int_eq(written(channel, 2000).op, 'R');
-    expect_silence(channel, 2000);
+    ck_assert_int_eq(written(connection, 2000).op, 'R');
+    expect_silence(connection, 2000);
 }
 
 LQ_LOOP_TEST(ping_is_skipped_without_time_for_it, 0, 2)
 {
-    struct lq_channel *channel = used_channel(9000);
+    struct lq_connection *connection = used_connection(9000);
 
-    channel->rtt_ms = 40;
+    connection->rtt_ms = 40;
     (void)acquire(_i == 0 ? 119 : 120, 30, 2000);
-    ck_assert_int_eq(written(channel, 2000).op, _i == 0 ? 'A' : 'P');
+    ck_assert_int_eq(written(connection, 2000).op, _i == 0 ? 'A' : 'P');
 }
 
 /* The client or the server was paused for two seconds, which is not a round trip. */
 LQ_TEST(slow_handshake_does_not_disable_the_ping)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame probe;
 
     use_addresses(1);
     (void)acquire(0, 30, 1000);
-    channel = connect_frozen(1000, &probe);
-    answer(channel, probe, 'P', 3000);
-    answer(channel, written(channel, 3000), 'T', 3000);
+    connection = connect_frozen(1000, &probe);
+    answer(connection, probe, 'P', 3000);
+    answer(connection, written(connection, 3000), 'T', 3000);
     expect(LOQUET_TIMEOUT, 3000);
     (void)acquire(0, 30, 9000);
-    (void)only_ping(channel, 9000);
+    (void)only_ping(connection, 9000);
 }
 
 LQ_TEST(reset_leaves_the_acquire_unsent)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     use_addresses(1);
-    channel = used_channel(0);
+    connection = used_connection(0);
     (void)acquire(0, 30, 2000);
-    (void)only_ping(channel, 2000);
-    lq_core_lost(core, channel, 2001, LQ_WHY_BROKEN, ECONNRESET);
+    (void)only_ping(connection, 2000);
+    lq_core_lost(core, connection, 2001, LQ_WHY_BROKEN, ECONNRESET);
     ck_assert(lq_core_wants_lookup(core));
     ck_assert_int_eq(written(connect_now(2001), 2001).op, 'A');
 }
@@ -175,28 +175,28 @@ LQ_TEST(reset_leaves_the_acquire_unsent)
 LQ_LOOP_TEST(missing_pong_starts_a_race, 0, 8)
 {
     uint32_t wait_ms = (_i & 1) != 0 ? 9000 : 0;
-    struct lq_channel *channels[2];
+    struct lq_connection *connections[2];
     struct lq_frame pings[2];
     int winner = _i >> 2;
 
     use_addresses((_i & 2) != 0 ? 3 : 1);
-    channels[0] = used_channel(wait_ms);
+    connections[0] = used_connection(wait_ms);
     (void)acquire(wait_ms, 30, 2000);
-    pings[0] = only_ping(channels[0], 2000);
+    pings[0] = only_ping(connections[0], 2000);
     lq_core_tick(core, 2250);
-    channels[1] = connect_frozen(2250, &pings[1]);
-    ck_assert((channels[0]->address != channels[1]->address) == ((_i & 2) != 0));
-    answer(channels[winner], pings[winner], 'P', 2260);
-    ck_assert_int_eq(written(channels[winner], 2260).op, 'A');
-    expect_silence(channels[1 - winner], 2260);
+    connections[1] = connect_frozen(2250, &pings[1]);
+    ck_assert((connections[0]->address != connections[1]->address) == ((_i & 2) != 0));
+    answer(connections[winner], pings[winner], 'P', 2260);
+    ck_assert_int_eq(written(connections[winner], 2260).op, 'A');
+    expect_silence(connections[1 - winner], 2260);
 }
 
 LQ_TEST(held_back_acquire_fails_definitely)
 {
-    struct lq_channel *channel = used_channel(9000);
+    struct lq_connection *connection = used_connection(9000);
 
     (void)acquire(300, 30, 2000);
-    (void)only_ping(channel, 2000);
+    (void)only_ping(connection, 2000);
     lq_core_tick(core, 2300);
     expect(LOQUET_TIMEOUT, 2300);
     ck_assert(!outcome.maybe_sent);
@@ -207,64 +207,64 @@ LQ_TEST(held_back_acquire_fails_definitely)
 LQ_LOOP_TEST(silence_is_excused_once, 0, 2)
 {
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
 
     run_at(3000);
-    ck_assert_int_eq(written(channel, 3000).op, 'P');
+    ck_assert_int_eq(written(connection, 3000).op, 'P');
     ck_assert_uint_eq(lq_core_stall_ms(core, 0), 0);
     run_at(10000);
-    ck_assert(lq_core_is_open(channel));
+    ck_assert(lq_core_is_open(connection));
     ck_assert_uint_eq(lq_core_stall_ms(core, 9999), 2000);
     ck_assert_uint_eq(lq_core_stall_ms(core, 10000), 0);
     run_at(_i == 0 ? 10000 + LQ_STALL_CREDIT_MS : 20000);
-    ck_assert(lq_core_is_closed(channel));
+    ck_assert(lq_core_is_closed(connection));
 }
 
 LQ_TEST(stall_moves_the_failover_but_not_the_deadline)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
 
     (void)submit(LQ_GOAL_RELEASE, 1000);
-    channel = connect_now(1000);
-    (void)written(channel, 1000);
+    connection = connect_now(1000);
+    (void)written(connection, 1000);
     run_at(3900);
     expect_no_dial(3900);
     run_at(4000);
     expect(LOQUET_INDETERMINATE, 4000);
 }
 
-/* The second case has another acquire still waiting on the channel. */
-LQ_LOOP_TEST(renewal_uses_the_channel_of_the_grant, 0, 2)
+/* The second case has another acquire still waiting on the connection. */
+LQ_LOOP_TEST(renewal_uses_the_connection_of_the_grant, 0, 2)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
     struct lq_frame frame;
-    struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
+    struct lq_connection *connection = acquire_sent(60000, 30, 1000, &frame);
 
     if (_i == 1) {
         (void)acquire(60000, 30, 1000);
-        (void)written(channel, 1000);
+        (void)written(connection, 1000);
     }
-    answer(channel, frame, 'A', 1000);
+    answer(connection, frame, 'A', 1000);
     expect(LOQUET_ACQUIRED, 1000);
     lq_core_start_auto_renewal(core, &lease, &lock,
                                &(struct lq_lease_info){1000, 30000, UINT32_MAX});
     run_at(12000);
     expect_no_dial(12000);
     if (_i == 1) {
-        ck_assert_int_eq(written(channel, 12000).op, 'P');
+        ck_assert_int_eq(written(connection, 12000).op, 'P');
     }
-    ck_assert_int_eq(written(channel, 12000).op, 'K');
+    ck_assert_int_eq(written(connection, 12000).op, 'K');
     lq_core_stop_auto_renewal(core, &lease);
 }
 
 /* A sole server pauses for three seconds, which a waiting acquire must survive. */
-LQ_TEST(slow_renewal_spares_the_waits_on_its_channel)
+LQ_TEST(slow_renewal_spares_the_waits_on_its_connection)
 {
     struct lq_request_params lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
     struct lq_frame frame;
-    struct lq_channel *waiting, *common;
+    struct lq_connection *waiting, *common;
 
     use_addresses(1);
     waiting = acquire_sent(60000, 30, 10500, &frame);
@@ -277,7 +277,7 @@ LQ_TEST(slow_renewal_spares_the_waits_on_its_channel)
     }
     ck_assert(lq_core_is_open(waiting));
     expect_nothing(14000);
-    common = connect_now(14000); /* the channel may be dead, so the renewal tries another */
+    common = connect_now(14000); /* the connection may be dead, so the renewal tries another */
     answer(common, written(common, 14000), 'K', 14000);
     ck_assert_uint_eq(lease.confirmed_ms, 14000);
     lq_core_stop_auto_renewal(core, &lease);
@@ -308,15 +308,15 @@ LQ_LOOP_TEST(failure_waits_for_one_lookup, 0, 3)
 
 LQ_TEST(late_name_does_not_abort_a_dial)
 {
-    struct lq_channel *channel;
+    struct lq_connection *connection;
     struct lq_frame probe;
 
     (void)acquire(0, 30, 1000);
-    channel = connect_frozen(1000, &probe);
+    connection = connect_frozen(1000, &probe);
     lq_core_set_addresses(core, 4, (const size_t[]){1, 2, 3});
-    answer(channel, probe, 'P', 1001);
-    ck_assert_int_eq(written(channel, 1001).op, 'A');
-    ck_assert_uint_eq(core->dial.at, channel->address);
+    answer(connection, probe, 'P', 1001);
+    ck_assert_int_eq(written(connection, 1001).op, 'A');
+    ck_assert_uint_eq(core->selection.at, connection->address);
 }
 
 /* Makes a lookup of the only endpoint return the address `text`. */
@@ -334,7 +334,7 @@ static void resolve_to(struct lq_server_set *cluster, const char *text)
 LQ_TEST(rotating_name_does_not_abort_a_handshake)
 {
     static struct lq_server_set cluster;
-    struct lq_channel *slow, *silent;
+    struct lq_connection *slow, *silent;
     struct lq_frame probe;
 
     teardown();
@@ -373,7 +373,7 @@ LQ_LOOP_TEST(silent_addresses_are_resolved_again, 0, 2)
                               1000 + LQ_STAGGER_MS + LQ_LOOKUP_GAP_MS * (uint64_t)n_lookups++);
         }
     }
-    replaced = (core->dial.at + 2) % n; /* the address whose turn is last */
+    replaced = (core->selection.at + 2) % n; /* the address whose turn is last */
     moved[replaced] = SIZE_MAX;
     lq_core_set_addresses(core, n, moved);
     ck_assert_uint_eq(dial(now_ms)->address, replaced);

@@ -12,17 +12,17 @@
  *
  * Observers withhold the states of a new instance for as long as the IDs differ. Token checks are
  * treated like acquires. Other requests are not affected. */
-#ifndef LQ_SPLIT_BRAIN_GUARD_H
-#define LQ_SPLIT_BRAIN_GUARD_H
+#ifndef LQ_INSTANCE_CONFLICT_H
+#define LQ_INSTANCE_CONFLICT_H
 
-#include "lq_channel.h"
+#include "lq_connection.h"
 
 /* Records the instance ID from an INSTANCE frame. 0 means that the server has none. */
-void lq_split_brain_guard_record(struct lq_core *core, struct lq_channel *channel,
+void lq_instance_conflict_record(struct lq_core *core, struct lq_connection *connection,
                                  uint64_t instance);
 
 /* Starts, continues or ends the check for live connections to two cluster instances. Called once
  * per event loop iteration, before any write. */
-void lq_split_brain_guard_check(struct lq_core *core, uint64_t now_ms);
+void lq_instance_conflict_check(struct lq_core *core, uint64_t now_ms);
 
 #endif

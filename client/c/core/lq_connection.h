@@ -1,13 +1,12 @@
-/* A channel is the client's state for one connection: its input and output buffers, the requests
- * that await a response, and how long the server has been silent. It does no I/O, and its buffers
- * are bounded.
+/* The client's state for one connection: its input and output buffers, the requests that await a
+ * response, and how long the server has been silent. It does no I/O, and its buffers are bounded.
  *
  * The output buffer has two parts. The first, fixed part must be written as is. It holds the rest
  * of any partially written frame, and control frames such as CANCEL and PING. The second part holds
  * the frames of queued requests, which are encoded again before every write. Once the first byte of
  * such a frame has been written, the frame joins the fixed part and its request counts as sent. */
-#ifndef LQ_CHANNEL_H
-#define LQ_CHANNEL_H
+#ifndef LQ_CONNECTION_H
+#define LQ_CONNECTION_H
 
 #include "lq_client_limits.h"
 #include "lq_core.h"
@@ -17,11 +16,11 @@
 
 struct lq_operation;
 
-enum lq_channel_kind {
-    LQ_CHANNEL_COMMON,  /* for releases, renewals, pings, queries and acquires without a wait */
-    LQ_CHANNEL_WAITING, /* for acquires that wait */
+enum lq_connection_kind {
+    LQ_CONNECTION_COMMON,  /* for releases, renewals, pings, queries and acquires without a wait */
+    LQ_CONNECTION_WAITING, /* for acquires that wait */
 };
-#define LQ_CHANNEL_N_KINDS 2
+#define LQ_CONNECTION_N_KINDS 2
 
 /* DIALING ---> PROBING ---> OPEN ---> CLOSED. Every phase can also go directly to CLOSED.
  *
@@ -37,24 +36,25 @@ enum lq_channel_kind {
  * server responds as not ready, the handshake has a second step, the inquiry. The inquiry is a
  * renewal of token 0, and its FAILED response says why the server is not ready.
  *
- * A channel whose server is not ready is suspended (lq_channel_failure.c). Requests already sent on
- * it may still be answered, but it accepts only pings until the server becomes ready. */
-enum lq_channel_phase {
-    LQ_CHANNEL_DIALING,
-    /* connected, but the handshake PING is unanswered; lq_channel_is_dialing still returns true */
-    LQ_CHANNEL_PROBING,
-    LQ_CHANNEL_OPEN,
-    LQ_CHANNEL_CLOSED,
+ * A connection whose server is not ready is suspended (lq_router_failure.c). Requests already sent
+ * on it may still be answered, but it accepts only pings until the server becomes ready. */
+enum lq_connection_phase {
+    LQ_CONNECTION_DIALING,
+    /* connected, but the handshake PING is unanswered; lq_connection_is_dialing still returns
+     * true */
+    LQ_CONNECTION_PROBING,
+    LQ_CONNECTION_OPEN,
+    LQ_CONNECTION_CLOSED,
 };
 
-/* The handshake may outlast the phase PROBING, because an INFO frame can suspend the channel. */
-enum lq_channel_handshake {
+/* The handshake may outlast the phase PROBING, because an INFO frame can suspend the connection. */
+enum lq_connection_handshake {
     LQ_HANDSHAKE_PROBING,
     LQ_HANDSHAKE_INQUIRING,
     LQ_HANDSHAKE_DONE,
 };
 
-/* Whether the server takes requests. The channel is suspended while it is SUSPECT or UNREADY.
+/* Whether the server takes requests. The connection is suspended while it is SUSPECT or UNREADY.
  *
  *                 INFO 0 in a handshake                inquiry: the server has a leader
  *     .-> READY ------------------------> UNEXPLAINED ----------------------------> RELEASES_ONLY
@@ -65,7 +65,7 @@ enum lq_channel_handshake {
  *     +-- SUSPECT -----------------------------^ |
  *     |   pong                                   |
  *     '------------------------------------------'  INFO 1 or 2, from any state */
-enum lq_channel_readiness {
+enum lq_connection_readiness {
     LQ_READINESS_READY,
     LQ_READINESS_UNEXPLAINED,   /* not ready, and the inquiry has yet to show why */
     LQ_READINESS_RELEASES_ONLY, /* not ready, but about to get the queued releases */
@@ -74,14 +74,14 @@ enum lq_channel_readiness {
 };
 
 /* LIVE ---> PINGED ---> QUIET, and back to LIVE with the pong. */
-enum lq_channel_liveness {
+enum lq_connection_liveness {
     LQ_LIVENESS_LIVE,
     LQ_LIVENESS_PINGED, /* a PING awaits its response */
-    LQ_LIVENESS_QUIET,  /* like PINGED, and the channel takes no acquires until then */
+    LQ_LIVENESS_QUIET,  /* like PINGED, and the connection takes no acquires until then */
 };
 
 /* UNPROVEN ---> PROVEN <---> REUSED. It decides whether a loss counts against the address. */
-enum lq_channel_history {
+enum lq_connection_history {
     LQ_HISTORY_UNPROVEN,
     LQ_HISTORY_PROVEN, /* the server has answered a request, or a PING after the handshake */
     LQ_HISTORY_REUSED, /* no response since it was last without requests, so it may be dead */
@@ -99,22 +99,22 @@ enum lq_server_level {
 
 /* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are
  * looked up by their owner, token or nonce. */
-#define LQ_CHANNEL_BUCKETS 64
+#define LQ_CONNECTION_BUCKETS 64
 
-struct lq_channel {
+struct lq_connection {
     struct lq_list link;       /* link in the core's `open` or `closed` list */
-    struct lq_list ready;      /* link in the core's list of channels with bytes to write */
-    struct lq_list with_room;  /* link in the core's list of channels with room for an acquire */
-    struct lq_heap_node timer; /* in the core's `channels` heap */
-    enum lq_channel_kind kind;
-    enum lq_channel_phase phase;
-    enum lq_channel_handshake handshake;
-    enum lq_channel_readiness readiness;
-    enum lq_channel_liveness liveness;
-    enum lq_channel_history history;
+    struct lq_list ready;      /* link in the core's list of connections with bytes to write */
+    struct lq_list with_room;  /* link in the core's list of connections with room for an acquire */
+    struct lq_heap_node timer; /* in the core's `connections` heap */
+    enum lq_connection_kind kind;
+    enum lq_connection_phase phase;
+    enum lq_connection_handshake handshake;
+    enum lq_connection_readiness readiness;
+    enum lq_connection_liveness liveness;
+    enum lq_connection_history history;
     enum lq_server_level level;
     size_t address;   /* address index; SIZE_MAX if the address list has since been replaced */
-    uint64_t attempt; /* the dial attempt that created this channel (lq_dial.h) */
+    uint64_t attempt; /* the dial attempt that created this connection (lq_server_selection.h) */
     bool is_full;     /* the socket's send buffer is full */
     bool is_draining; /* accepts no new requests, and closes when the current ones finish */
     bool is_expired;  /* its certificate has expired, so any new request would end its waits */
@@ -122,11 +122,11 @@ struct lq_channel {
     /* The attempt to connect is slow. It continues while other addresses are
      * tried (lq_dial_race.h). */
     bool is_parked;
-    /* Its waiting claims and releases race against new connections (lq_channel_doubt_ms). */
+    /* Its waiting claims and releases race against new connections (lq_connection_doubt_ms). */
     bool is_doubted;
     bool has_failed_early_check; /* and nothing has arrived since */
     bool owes_cancels;           /* a CANCEL did not fit in the output buffer */
-    bool is_idle; /* the connection has no requests but is kept open (lq_channel_pool_set_idle) */
+    bool is_idle; /* the connection has no requests but is kept open (lq_router_set_idle) */
     void *io;     /* opaque pointer for use by the I/O layer */
 
     uint64_t received_ms; /* when the last byte arrived, or when the wait for a response started */
@@ -143,11 +143,12 @@ struct lq_channel {
     uint64_t ping_nonce;
     size_t n_extra_pings; /* unanswered PINGs that followed a pending one */
     uint64_t instance;    /* the server's cluster instance ID; 0 if none or unknown */
-    /* If nonzero, the server must send something by this time, or the channel is closed. This
+    /* If nonzero, the server must send something by this time, or the connection is closed. This
      * deadline is set when the client's connections seem to lead to two different clusters
-     * (lq_split_brain_guard.h). */
+     * (lq_instance_conflict.h). */
     uint64_t check_by_ms;
-    /* when the connection attempt or handshake times out; for an idle channel, when to close it */
+    /* when the connection attempt or handshake times out; for an idle connection, when to close
+     * it */
     uint64_t due_ms;
     uint64_t stagger_from_ms, stagger_ms; /* when the stagger began, and its end or LQ_NEVER */
     uint64_t lookup_ms; /* when a dial without a stagger asks for a DNS lookup, or LQ_NEVER */
@@ -155,152 +156,158 @@ struct lq_channel {
      * there was no stall since the last byte arrived. */
     uint64_t excused_until_ms;
 
-    struct lq_list queued; /* this channel's requests whose frames are still entirely unwritten */
+    struct lq_list
+        queued; /* this connection's requests whose frames are still entirely unwritten */
     size_t n_queued;
     size_t n_sent;           /* number of requests in `sent`, excluding placeholders */
     size_t n_placeholders;   /* number of abandoned requests in `sent` that await a late response */
     size_t n_sent_acquires;  /* number of acquires in `sent`, including placeholders */
     size_t n_waiting_claims; /* number of waiting CLAIMs in `sent`, excluding placeholders */
     size_t n_releases;       /* number of releases in `sent`, excluding placeholders */
-    struct lq_list sent[LQ_CHANNEL_BUCKETS];
+    struct lq_list sent[LQ_CONNECTION_BUCKETS];
 
-    struct lq_list watches[LQ_CHANNEL_BUCKETS]; /* the live watches (lq_channel_watches.h) */
+    struct lq_list watches[LQ_CONNECTION_BUCKETS]; /* the live watches (lq_connection_watches.h) */
     size_t n_watches;
     struct lq_list unwatches; /* UNWATCH frames that are not in the output buffer yet */
 
-    uint8_t *in, *out; /* each grows to LQ_CHANNEL_LARGE_MAX when a frame first needs that */
+    uint8_t *in, *out; /* each grows to LQ_CONNECTION_LARGE_MAX when a frame first needs that */
     size_t in_cap, in_len, in_used;
     size_t out_cap, out_len, out_sent, out_fixed;
 };
 
-/* Allocates a channel in the DIALING phase. */
-struct lq_channel *lq_channel_new(size_t address);
+/* Allocates a connection in the DIALING phase. */
+struct lq_connection *lq_connection_new(size_t address);
 
-/* `channel` may be NULL. */
-void lq_channel_free(struct lq_channel *channel);
+/* `connection` may be NULL. */
+void lq_connection_free(struct lq_connection *connection);
 
-/* Returns whether the channel can send and receive bytes. */
-bool lq_channel_is_connected(const struct lq_channel *channel);
+/* Returns whether the connection can send and receive bytes. */
+bool lq_connection_is_connected(const struct lq_connection *connection);
 
-/* Returns whether the channel is still connecting or in its handshake, and so accepts
+/* Returns whether the connection is still connecting or in its handshake, and so accepts
  * no requests. */
-bool lq_channel_is_dialing(const struct lq_channel *channel);
+bool lq_connection_is_dialing(const struct lq_connection *connection);
 
-/* Returns whether the TCP connection of a dialing channel is established. */
-bool lq_channel_is_reached(const struct lq_channel *channel);
+/* Returns whether a dialing connection has completed the TCP handshake. */
+bool lq_connection_is_reached(const struct lq_connection *connection);
 
-/* Returns whether the channel is set aside, because its server is silent or not ready. */
-bool lq_channel_is_suspended(const struct lq_channel *channel);
+/* Returns whether the connection is set aside, because its server is silent or not ready. */
+bool lq_connection_is_suspended(const struct lq_connection *connection);
 
-/* Aborts if the channel's states contradict each other. It holds between the driver's calls. */
-void lq_channel_check(const struct lq_channel *channel);
+/* Aborts if the connection's states contradict each other. It holds between the driver's calls. */
+void lq_connection_check(const struct lq_connection *connection);
 
-/* Returns whether the channel is open and accepts new requests. */
-bool lq_channel_is_usable(const struct lq_channel *channel);
+/* Returns whether the connection is open and accepts new requests. */
+bool lq_connection_is_usable(const struct lq_connection *connection);
 
 /* ---- Tracking queued and sent requests. */
 
 /* Returns the hash bucket for an owner, token, nonce or watch ID. */
-size_t lq_channel_bucket(uint64_t number);
+size_t lq_connection_bucket(uint64_t number);
 
-/* Appends a request to the channel's queue. */
-void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
+/* Appends a request to the connection's queue. */
+void lq_connection_queue(struct lq_connection *connection, struct lq_operation *request);
 
-/* Removes a queued request, sent request or placeholder from its channel. */
-void lq_channel_remove(struct lq_operation *request);
+/* Removes a queued request, sent request or placeholder from its connection. */
+void lq_connection_remove(struct lq_operation *request);
 
-/* Removes a sent request from its channel. A placeholder takes the request's place, so that a
- * response that arrives later is still recognized. Returns the placeholder, which the channel owns. */
-struct lq_operation *lq_channel_leave_placeholder(struct lq_operation *request);
+/* Removes a sent request from its connection. A placeholder takes the request's place, so that a
+ * response that arrives later is still recognized. Returns the placeholder, which the connection
+ * owns. */
+struct lq_operation *lq_connection_leave_placeholder(struct lq_operation *request);
 
 /* Turns a sent request into a placeholder, which only absorbs the request's late response. */
-void lq_channel_make_placeholder(struct lq_operation *request);
+void lq_connection_make_placeholder(struct lq_operation *request);
 
 /* Returns the request that a response belongs to, or NULL. Do not call this for ERROR frames or for
- * responses to the channel's own pings. */
-struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
+ * responses to the connection's own pings. */
+struct lq_operation *lq_connection_match(struct lq_connection *connection,
+                                         const struct lq_frame *frame);
 
 /* If exactly one request awaits a response, returns that request. Returns NULL if there are none or
  * several, or if a PING or an abandoned request also awaits a response. */
-struct lq_operation *lq_channel_sole_request(struct lq_channel *channel);
+struct lq_operation *lq_connection_sole_request(struct lq_connection *connection);
 
-/* Returns whether the channel has queued or sent requests, not counting placeholders. */
-bool lq_channel_is_busy(const struct lq_channel *channel);
+/* Returns whether the connection has queued or sent requests, not counting placeholders. */
+bool lq_connection_is_busy(const struct lq_connection *connection);
 
-/* Returns how many more acquires the channel may carry. */
-size_t lq_channel_room(const struct lq_channel *channel);
+/* Returns how many more acquires the connection may carry. */
+size_t lq_connection_room(const struct lq_connection *connection);
 
 /* ---- Output. */
 
 /* Appends a control frame, such as CANCEL, PING or INFO, to the output. It precedes the frames of
  * queued requests. Returns false if it does not fit. */
-bool lq_channel_put_control(struct lq_channel *channel, const struct lq_frame *frame);
+bool lq_connection_put_control(struct lq_connection *connection, const struct lq_frame *frame);
 
 /* Appends the CANCEL for a sent acquire to the output, now or as soon as it fits. */
-void lq_channel_cancel(struct lq_channel *channel, struct lq_operation *request);
+void lq_connection_cancel(struct lq_connection *connection, struct lq_operation *request);
 
 /* Discards the encoded frames of queued requests, so that they can be encoded again. */
-void lq_channel_begin_output(struct lq_channel *channel);
+void lq_connection_begin_output(struct lq_connection *connection);
 
 /* Encodes a queued request and appends its frame to the output. Call this in queue order, after
- * lq_channel_begin_output. Returns false if the frame does not fit. */
-bool lq_channel_append(struct lq_channel *channel, struct lq_operation *request, uint64_t now_ms);
+ * lq_connection_begin_output. Returns false if the frame does not fit. */
+bool lq_connection_append(struct lq_connection *connection, struct lq_operation *request,
+                          uint64_t now_ms);
 
 /* Records that `len` bytes of output were written. A request counts as sent from its first byte. */
-void lq_channel_wrote(struct lq_core *core, struct lq_channel *channel, size_t len);
+void lq_connection_wrote(struct lq_core *core, struct lq_connection *connection, size_t len);
 
-/* Returns whether the channel has anything to write. */
-bool lq_channel_has_output(const struct lq_channel *channel);
+/* Returns whether the connection has anything to write. */
+bool lq_connection_has_output(const struct lq_connection *connection);
 
 /* ---- Input. */
 
 /* Records that `len` bytes were received into the buffer from lq_core_input_buffer. */
-void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms);
+void lq_connection_received(struct lq_connection *connection, size_t len, uint64_t now_ms);
 
-/* Decodes the next response. The frame's key points into the channel's buffer until the
+/* Decodes the next response. The frame's key points into the connection's buffer until the
  * next call. */
-enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame);
+enum lq_decoded lq_connection_next(struct lq_connection *connection, struct lq_frame *ret_frame);
 
-/* ---- Handshake and liveness (lq_channel_liveness.c). */
+/* ---- Handshake and liveness (lq_connection_liveness.c). */
 
 /* Queues the two handshake PINGs (probes) that ask which protocol features the server supports. */
-void lq_channel_send_probes(struct lq_channel *channel);
+void lq_connection_send_probes(struct lq_connection *connection);
 
 /* Asks a server why it is not ready. The question is a dummy renewal (of token 0), which the server
  * rejects with a FAILED frame that carries the reason. The renewal uses the key of `request`,
  * because the client is likely to have permission for that key. */
-void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request);
+void lq_connection_inquire(struct lq_connection *connection, const struct lq_operation *request);
 
 /* Queues the INFO frame that sets the client's name for all later requests. */
-void lq_channel_send_name(struct lq_channel *channel, const char *name);
+void lq_connection_send_name(struct lq_connection *connection, const char *name);
 
 /* Returns whether the connection has been quiet for so long that it may be dead. */
-bool lq_channel_is_stale(const struct lq_channel *channel, uint64_t now_ms);
+bool lq_connection_is_stale(const struct lq_connection *connection, uint64_t now_ms);
 
 /* Queues a PING, unless one is already pending. */
-void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+void lq_connection_ping(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms);
 
 /* Handles the response to a PING. Returns false if no PING with this nonce is pending. */
-bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce);
+bool lq_connection_pong(struct lq_connection *connection, uint64_t nonce);
 
 /* Returns when to ping a silent server or, if a PING is pending, when to declare the server dead.
  * Returns LQ_NEVER if no response or event is expected. */
-uint64_t lq_channel_silence_ms(const struct lq_channel *channel);
+uint64_t lq_connection_silence_ms(const struct lq_connection *connection);
 
 /* The rest implements the "ping while you wait" rule of docs/protocol.md.
  *
  * If the client has another address, writing a waiting CLAIM or a release begins an early check, which
  * any received byte ends. Returns when that check sends its PING or, if one is pending, fails. */
-uint64_t lq_channel_early_check_ms(const struct lq_channel *channel);
+uint64_t lq_connection_early_check_ms(const struct lq_connection *connection);
 
-/* Returns when the channel must next call lq_channel_keep_alive, or LQ_NEVER if no CLAIM waits. */
-uint64_t lq_channel_keep_alive_ms(const struct lq_channel *channel);
+/* Returns when the connection must next call lq_connection_keep_alive, or LQ_NEVER if no CLAIM
+ * waits. */
+uint64_t lq_connection_keep_alive_ms(const struct lq_connection *connection);
 
 /* Queues a PING even if one is pending, so that the server does not take the client for frozen. */
-void lq_channel_keep_alive(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+void lq_connection_keep_alive(struct lq_core *core, struct lq_connection *connection,
+                              uint64_t now_ms);
 
-/* Returns from when the channel is in doubt, unless its server recovers. That takes a waiting
+/* Returns from when the connection is in doubt, unless its server recovers. That takes a waiting
  * CLAIM, or a release and a failed early check. */
-uint64_t lq_channel_doubt_ms(const struct lq_channel *channel);
+uint64_t lq_connection_doubt_ms(const struct lq_connection *connection);
 
 #endif

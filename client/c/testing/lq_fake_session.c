@@ -1,6 +1,6 @@
 /* Executes the requests of the test double's clients on its lock table. */
 #include "lq_cursor.h"
-#include "lq_fake_pools.h"
+#include "lq_fake_pool.h"
 #include "lq_fake_table.h"
 
 #include <stdio.h>
@@ -91,7 +91,7 @@ static uint16_t write_items(uint8_t ret_items[LQ_ITEMS_BYTES_MAX],
     struct lq_writer writer = lq_writer_of(ret_items, (size_t)LQ_ITEMS_BYTES_MAX);
 
     for (size_t i = 0; i < holder->count; i++) {
-        const struct lq_pool_item item = lq_fake_pools_item(table, request, holder, i);
+        const struct lq_pool_item item = lq_fake_pool_item(table, request, holder, i);
         lq_write_u16(&writer, holder->slots[i]);
         lq_write_u8(&writer, (uint8_t)item.len);
         lq_write_bytes(&writer, item.text, item.len);

@@ -1,4 +1,4 @@
-#include "lq_fake_pools.h"
+#include "lq_fake_pool.h"
 
 #include "lq_heap.h" /* for lq_later */
 #include "lq_mem.h"
@@ -55,12 +55,12 @@ static bool starts_with(struct list list, uint16_t size, uint64_t digest)
     return list.bytes != NULL && lq_pool_list_digest(list.bytes, list.len, size) == digest;
 }
 
-bool lq_fake_pools_needs_list(const struct lq_fake_table *table, const struct lq_frame *request)
+bool lq_fake_pool_needs_list(const struct lq_fake_table *table, const struct lq_frame *request)
 {
     return request->has_list == 1 && list_of(table, request).bytes == NULL;
 }
 
-bool lq_fake_pools_agree(const struct lq_fake_table *table, const struct lq_frame *request)
+bool lq_fake_pool_agree(const struct lq_fake_table *table, const struct lq_frame *request)
 {
     const struct lq_fake_entry *largest = NULL;
 
@@ -85,7 +85,7 @@ bool lq_fake_pools_agree(const struct lq_fake_table *table, const struct lq_fram
                        request->pool);
 }
 
-void lq_fake_pools_learn(struct lq_fake_table *table, const struct lq_frame *request)
+void lq_fake_pool_learn(struct lq_fake_table *table, const struct lq_frame *request)
 {
     struct stored_list *stored;
 
@@ -107,16 +107,16 @@ void lq_fake_pools_learn(struct lq_fake_table *table, const struct lq_frame *req
     lq_list_append(&table->lists, &stored->link);
 }
 
-struct lq_pool_item lq_fake_pools_item(const struct lq_fake_table *table,
-                                       const struct lq_frame *request,
-                                       const struct lq_fake_entry *holder, size_t index)
+struct lq_pool_item lq_fake_pool_item(const struct lq_fake_table *table,
+                                      const struct lq_frame *request,
+                                      const struct lq_fake_entry *holder, size_t index)
 {
     const struct list list = known(table, request, holder->limit, holder->pool);
 
     return lq_pool_list_item(list.bytes, list.len, holder->slots[index]);
 }
 
-void lq_fake_pools_done(struct lq_fake_table *table)
+void lq_fake_pool_done(struct lq_fake_table *table)
 {
     while (!lq_list_is_empty(&table->lists)) {
         lq_free(LQ_CONTAINER(lq_list_take(&table->lists), struct stored_list, link));
@@ -167,8 +167,8 @@ static bool pick_slots(struct lq_fake_entry *waiter, const uint8_t *held_bits, u
     return n == waiter->count;
 }
 
-struct lq_fake_entry *lq_fake_pools_admit(const struct lq_fake_table *table,
-                                          const struct lq_frame *request)
+struct lq_fake_entry *lq_fake_pool_admit(const struct lq_fake_table *table,
+                                         const struct lq_frame *request)
 {
     uint8_t held_bits[LQ_POOL_SIZE_MAX / 8 + 1] = {0};
     struct load held = {0}, ahead = {0};
