@@ -558,7 +558,7 @@ static void play_event(struct input *input)
  * bounded time. */
 static void finish(void)
 {
-    uint64_t by_ms = now_ms + LQ_CLOSE_MS + LQ_RESPONSE_MARGIN_MS + LATE_MS;
+    uint64_t by_ms = now_ms + LQ_CLOSE_TIMEOUT_MS + LQ_DEADLINE_MARGIN_MS + LATE_MS;
     for (size_t i = 0; i < n_calls; i++) {
         if (calls[i].is_auto_renewed) {
             lq_core_stop_auto_renewal(core, &leases[i]);

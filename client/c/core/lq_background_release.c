@@ -5,7 +5,7 @@
 
 static bool may_start(const struct lq_core *core)
 {
-    return core->n_started_releases < LQ_RELEASES_STARTED_MAX &&
+    return core->n_started_releases < LQ_RELEASES_MAX &&
            !lq_list_is_empty(&core->deferred_releases);
 }
 
@@ -55,7 +55,7 @@ static struct lq_operation *begin(struct lq_core *core, const struct lq_request_
 {
     struct lq_operation *release;
 
-    if (core->n_cleanups - core->n_abandons >= LQ_RELEASES_PENDING_MAX) {
+    if (core->n_cleanups - core->n_abandons >= LQ_PENDING_RELEASES_MAX) {
         return NULL;
     }
     release = lq_background_release_defer(core, lock, LQ_OP_RELEASE, now_ms);

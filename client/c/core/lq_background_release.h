@@ -6,7 +6,7 @@
  * plus LQ_RELEASE_GRACE_MS, and only with the instance that granted the lock. It is dropped when the
  * client finds itself using another instance.
  *
- * At most LQ_RELEASES_STARTED_MAX are queued or in flight. The others wait in `deferred_releases`,
+ * At most LQ_RELEASES_MAX are queued or in flight. The others wait in `deferred_releases`,
  * so that they neither flood a server that returns nor delay renewals. */
 #ifndef LQ_BACKGROUND_RELEASE_H
 #define LQ_BACKGROUND_RELEASE_H

@@ -4,6 +4,7 @@
 #define LQ_CLIENT_LIMITS_H
 
 #include "lq_heap.h" /* for LQ_NEVER */
+#include "lq_limits.h"
 
 /* Timeout for releases, renewals, pings and acquires without a wait (the "one attempt without a
  * wait" rule in docs/protocol.md). */
@@ -11,7 +12,7 @@
 
 /* When a waiting acquire reaches its deadline, the client sends CANCEL and waits this long for the
  * response (the "cancel at the deadline" rule in docs/protocol.md). */
-#define LQ_RESPONSE_MARGIN_MS 1250
+#define LQ_DEADLINE_MARGIN_MS 1250
 
 /* How long to wait for a response after the caller cancels. It is short because a person may be
  * waiting, and a live server responds in milliseconds. */
@@ -19,7 +20,7 @@
 
 /* How long closing a client may spend on remaining work, such as releasing unwanted grants. Calls
  * in progress have their own, shorter timeouts. */
-#define LQ_CLOSE_MS 2000
+#define LQ_CLOSE_TIMEOUT_MS 2000
 
 /* Timeout for a release or an abandon while the client is closing. It is short because the
  * application is waiting for the close to finish. */
@@ -33,19 +34,21 @@
 
 /* While a CLAIM waits, its connection sends something at least this often. A server removes a
  * waiter after 3 s of silence at the earliest. */
-#define LQ_CLAIM_PING_MS 1000
+#define LQ_WAIT_PING_AFTER_MS 1000
 
-/* Such a connection is in doubt once its server has not been ready for LQ_DOUBT_MS, or a PING has
- * been unanswered for that time and for LQ_DOUBT_RTTS round trips. An election takes less. Leaving
- * a server by mistake is cheap, because the next attempt keeps the position in the queue. */
-#define LQ_DOUBT_MS   1000
-#define LQ_DOUBT_RTTS 4
+/* Such a connection is in doubt once its server has not been ready for LQ_DOUBT_AFTER_MS, or a PING
+ * has been unanswered for that time and for LQ_DOUBT_ROUND_TRIPS round trips. An election takes
+ * less. Leaving a server by mistake is cheap, because the next attempt keeps the position in the
+ * queue. */
+#define LQ_DOUBT_AFTER_MS    1000
+#define LQ_DOUBT_ROUND_TRIPS 4
 
-/* If nothing arrives for LQ_EARLY_PING_MS after a waiting CLAIM or a release, its connection sends
- * a PING, and is in doubt after LQ_EARLY_DOUBT_MS instead of LQ_DOUBT_MS. That allows for one lost
- * packet, and keeps a frozen server from pausing a busy key for a whole second. */
-#define LQ_EARLY_PING_MS  250
-#define LQ_EARLY_DOUBT_MS 500
+/* If nothing arrives for LQ_EARLY_PING_AFTER_MS after a waiting CLAIM or a release, its connection
+ * sends a PING, and is in doubt after LQ_EARLY_DOUBT_AFTER_MS instead of LQ_DOUBT_AFTER_MS. That
+ * allows for one lost packet, and keeps a frozen server from pausing a busy key for a whole
+ * second. */
+#define LQ_EARLY_PING_AFTER_MS  250
+#define LQ_EARLY_DOUBT_AFTER_MS 500
 
 /* The maximum number of pending abandons, which is how many records a server keeps per identity.
  * Beyond it, an unseen grant blocks its key until its lease ends. */
@@ -58,8 +61,8 @@
 
 /* How many background releases and abandons may be queued or in flight, so that a renewal waits behind
  * few, and how many releases may be pending in all. The latter take about 150 MB. */
-#define LQ_RELEASES_STARTED_MAX 256
-#define LQ_RELEASES_PENDING_MAX 262144
+#define LQ_RELEASES_MAX         256
+#define LQ_PENDING_RELEASES_MAX 262144
 
 /* How many automatic renewals may be in progress. That is enough for 100,000 leases of 30 s over a
  * round trip of 0.2 s, and a server executes them long before any counts as slow. Leases with less
@@ -69,12 +72,12 @@
 
 /* A client that has reached no ready server this long after its first dial says why. Attempts have
  * timed out by then, and an election is over. */
-#define LQ_NEVER_CONNECTED_MS 3000
+#define LQ_FIRST_CONTACT_TIMEOUT_MS 3000
 
 /* If two connections report different cluster instance IDs, the client pings both servers, and each
  * must respond within this time. This allows for several lost packets, and is well within
  * LQ_REQUEST_TIMEOUT_MS. */
-#define LQ_INSTANCE_CHECK_MS 2000
+#define LQ_INSTANCE_CHECK_TIMEOUT_MS 2000
 
 /* The usual maximum of waiting acquires per connection. It is small, because aborting an acquire
  * may require closing its connection, which makes the other acquires on it fail. */
@@ -89,16 +92,16 @@
 #define LQ_SHORTAGE_PAUSE_MS 1000
 
 /* A connection that has been quiet for this long is pinged before it carries an acquire, unless the
- * acquire has fewer than LQ_QUIET_RTTS round trips left. An acquire that is written to a dead
- * connection cannot be resent. */
-#define LQ_QUIET_MS   1000
-#define LQ_QUIET_RTTS 3
+ * acquire has fewer than LQ_PROBE_ROUND_TRIPS round trips left. An acquire that is written to a
+ * dead connection cannot be resent. */
+#define LQ_PROBE_AFTER_MS    1000
+#define LQ_PROBE_ROUND_TRIPS 3
 
 /* The bounds of the stagger (lq_stagger.h). The upper bound is the one that RFC 8305 recommends. A
  * TLS handshake gets longer, so that a storm of reconnects does not multiply the servers' work. */
-#define LQ_STAGGER_MIN_MS 5
-#define LQ_STAGGER_MS     250
-#define LQ_TLS_STAGGER_MS 1000
+#define LQ_STAGGER_MIN_MS     5
+#define LQ_STAGGER_MAX_MS     250
+#define LQ_TLS_STAGGER_MAX_MS 1000
 
 /* A timer that is late by LQ_STALL_MIN_MS shows that the client was not running. Its servers then
  * get up to LQ_STALL_CREDIT_MS more to respond, which allows for one lost packet. */
@@ -139,7 +142,7 @@
 #define LQ_POOL_CACHE_LISTS 8
 
 /* TCP connect timeout. It allows for one lost SYN, which the kernel retransmits after 1 s. */
-#define LQ_DIAL_MS 2000
+#define LQ_DIAL_TIMEOUT_MS 2000
 
 /* Timeout for the handshake PING on a new connection, if there are other addresses to try. A live
  * server responds in milliseconds. The timeout allows for two TCP retransmissions, after 200 ms and
@@ -149,7 +152,7 @@
 /* If a release or renewal gets no response within a third of its timeout, it is resent on another
  * connection. The client waits at least this long before resending, because one lost packet delays
  * a response by at least 200 ms. */
-#define LQ_RESPONSE_MIN_MS 500
+#define LQ_RESPONSE_TIMEOUT_MIN_MS 500
 
 /* Bounds of the exponential backoff after all addresses have failed. The minimum is short enough to
  * reconnect within a one-second lease. */
@@ -189,11 +192,14 @@
 /* How many bytes of a key are shown in a message. This is enough to recognize the key. */
 #define LQ_KEY_SHOWN_MAX 60
 
+/* The maximum number of queued events, which take about 1 kB each. Further events are dropped. The
+ * queue fills up only if the callback blocks. */
+#define LQ_EVENTS_MAX 65536
+
 /* ---- TLS (lq_tls_handshake.h, lq_tls_backoff.h). */
 
-/* Timeout for the TLS handshake and the protocol handshake together. Servers allow the same time.
- */
-#define LQ_HANDSHAKE_MS 10000
+/* Timeout for the TLS handshake and the protocol handshake together, as on the servers. */
+#define LQ_HANDSHAKE_TIMEOUT_MS LQ_HANDSHAKE_MS
 
 /* How long the client waits for a server to verify the client certificate. After this time, the
  * client tries another address. A server that has reached this stage of the handshake is busy
@@ -207,7 +213,7 @@
 /* After a connection is lost, waiting acquires reconnect with a random delay of at most this
  * length. The delay gives priority to clients that need to renew a lease. In this time, a server
  * can complete the TLS handshakes of a few hundred such clients. */
-#define LQ_JITTER_MS 250
+#define LQ_RECONNECT_JITTER_MS 250
 
 /* The maximum size of a certificate file. A bundle of all public CAs is about 220 kB. */
 #define LQ_TLS_FILE_MAX (4 << 20)
@@ -216,18 +222,18 @@
 
 /* The longest lease that an acquire requests directly. If a grant is lost in transit, the lock
  * stays blocked until its lease expires. A longer lease is therefore first acquired for
- * LQ_LEASE_FIRST_MS, and extended once the grant has arrived. */
+ * LQ_FIRST_LEASE_MS, and extended once the grant has arrived. */
 #define LQ_LEASE_DIRECT_MAX_MS 255000
-#define LQ_LEASE_FIRST_MS      60000
+#define LQ_FIRST_LEASE_MS      60000
 
 /* The longest interval between automatic renewals, and the longest backoff after a failed renewal.
  * The interval bounds how long a holder can be unaware that it has lost its lock. */
-#define LQ_RENEW_MAX_MS       60000
-#define LQ_RENEW_RETRY_MAX_MS 10000
+#define LQ_RENEW_INTERVAL_MAX_MS 60000
+#define LQ_RENEW_RETRY_MAX_MS    10000
 
 /* Timeout for asking who holds the lock after an acquire has failed. A live server responds in
  * milliseconds. Callers that did not request this information are not delayed. */
-#define LQ_WHO_MS 250
+#define LQ_HOLDER_QUERY_TIMEOUT_MS 250
 
 /* ---- Watches (lq_client_watch.h). */
 

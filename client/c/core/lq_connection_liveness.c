@@ -47,7 +47,7 @@ void lq_connection_send_name(struct lq_connection *connection, const char *name)
 bool lq_connection_is_stale(const struct lq_connection *connection, uint64_t now_ms)
 {
     return connection->liveness == LQ_LIVENESS_QUIET ||
-           now_ms >= connection->heard_ms + LQ_QUIET_MS;
+           now_ms >= connection->heard_ms + LQ_PROBE_AFTER_MS;
 }
 
 void lq_connection_ping(struct lq_core *core, struct lq_connection *connection, uint64_t now_ms)
@@ -100,19 +100,20 @@ uint64_t lq_connection_silence_ms(const struct lq_connection *connection)
 static uint64_t overdue_ms(const struct lq_connection *connection, uint64_t patience_ms)
 {
     return lq_later(connection->pinged_ms, connection->heard_ms) +
-           lq_later(patience_ms, LQ_DOUBT_RTTS * connection->probe_ms);
+           lq_later(patience_ms, LQ_DOUBT_ROUND_TRIPS * connection->probe_ms);
 }
 
 uint64_t lq_connection_early_check_ms(const struct lq_connection *connection)
 {
     /* The link may have become slow since the handshake. */
-    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * connection->latest_ms);
+    uint64_t patience_ms =
+        lq_later(LQ_EARLY_DOUBT_AFTER_MS, LQ_DOUBT_ROUND_TRIPS * connection->latest_ms);
     uint64_t ping_ms;
 
     if (connection->asked_ms == LQ_NEVER || connection->n_sent == 0) {
         return LQ_NEVER;
     }
-    ping_ms = connection->asked_ms + LQ_EARLY_PING_MS;
+    ping_ms = connection->asked_ms + LQ_EARLY_PING_AFTER_MS;
     if (connection->liveness == LQ_LIVENESS_LIVE) {
         return ping_ms;
     }
@@ -125,7 +126,7 @@ uint64_t lq_connection_keep_alive_ms(const struct lq_connection *connection)
     if (connection->n_waiting_claims == 0 || LQ_PLANTED(LQ_PLANT_CLIENT_SILENT_WAITER)) {
         return LQ_NEVER;
     }
-    return connection->spoke_ms + LQ_CLAIM_PING_MS;
+    return connection->spoke_ms + LQ_WAIT_PING_AFTER_MS;
 }
 
 void lq_connection_keep_alive(struct lq_core *core, struct lq_connection *connection,
@@ -154,10 +155,10 @@ uint64_t lq_connection_doubt_ms(const struct lq_connection *connection)
     }
     if (connection->liveness != LQ_LIVENESS_LIVE) {
         at_ms = connection->has_failed_early_check ? connection->pinged_ms
-                                                   : overdue_ms(connection, LQ_DOUBT_MS);
+                                                   : overdue_ms(connection, LQ_DOUBT_AFTER_MS);
     }
     if (connection->unready_ms != LQ_NEVER) {
-        at_ms = lq_earlier(at_ms, connection->unready_ms + LQ_DOUBT_MS);
+        at_ms = lq_earlier(at_ms, connection->unready_ms + LQ_DOUBT_AFTER_MS);
     }
     return lq_later(at_ms, connection->excused_until_ms);
 }

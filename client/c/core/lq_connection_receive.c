@@ -52,7 +52,7 @@ static void mark_probed(struct lq_core *core, struct lq_connection *connection, 
     connection->handshake = LQ_HANDSHAKE_DONE;
     connection->probe_ms = now_ms - connection->pinged_ms;
     /* A longer time is more likely a pause of the client or the server than a round trip. */
-    connection->rtt_ms = lq_earlier(connection->probe_ms, LQ_STAGGER_MS);
+    connection->rtt_ms = lq_earlier(connection->probe_ms, LQ_STAGGER_MAX_MS);
     lq_core_notify(core, &(struct lq_notice){.kind = LOQUET_EVENT_CONNECTED,
                                              .outcome = &outcome,
                                              .duration_ms = now_ms - connection->dialed_ms});

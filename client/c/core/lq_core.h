@@ -216,7 +216,7 @@ struct lq_request_params {
      * until the outcome is taken or the core is freed.
      * - WHO: the core stores the response here.
      * - ACQUIRE: may be NULL. Otherwise, if another client holds the lock, the core asks the server
-     *   who the holder is. That query may delay the outcome by LQ_WHO_MS. */
+     *   who the holder is. That query may delay the outcome by LQ_HOLDER_QUERY_TIMEOUT_MS. */
     struct lq_holder *holder;
     struct loquet_items *items; /* like `holder`, for the names of its slots; may be NULL */
     uint64_t deadline_ms;       /* the request's deadline; unused for ACQUIRE */

@@ -9,7 +9,7 @@ void lq_first_contact_dialed(struct lq_core *core, size_t address, uint64_t now_
     struct lq_first_contact *contact = &core->first_contact;
 
     if (!contact->is_over && core->on_notice != NULL) {
-        contact->due_ms = lq_earlier(contact->due_ms, now_ms + LQ_NEVER_CONNECTED_MS);
+        contact->due_ms = lq_earlier(contact->due_ms, now_ms + LQ_FIRST_CONTACT_TIMEOUT_MS);
     }
     if (contact->faults[address].why == LQ_WHY_NOTHING) {
         contact->faults[address].why = LQ_WHY_NOT_SENT;

@@ -77,7 +77,7 @@ static void ping_all(struct lq_core *core, uint64_t now_ms)
         struct lq_connection *connection = connection_at(at);
         if (connection->phase == LQ_CONNECTION_OPEN && connection->instance != 0 &&
             connection->check_by_ms == 0) {
-            connection->check_by_ms = now_ms + LQ_INSTANCE_CHECK_MS;
+            connection->check_by_ms = now_ms + LQ_INSTANCE_CHECK_TIMEOUT_MS;
             lq_connection_ping(core, connection, now_ms);
             lq_router_refresh(core, connection);
         }

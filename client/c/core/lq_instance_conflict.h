@@ -7,8 +7,8 @@
  * was replaced. Acquires therefore stay queued while every connection is pinged:
  *
  *     two instances respond         the queued acquires fail, definitely not acquired
- *     a connection stays silent     it is closed after LQ_INSTANCE_CHECK_MS; if the remaining IDs
- *                                   agree, the acquires are sent
+ *     a connection stays silent     it is closed after LQ_INSTANCE_CHECK_TIMEOUT_MS; if the
+ *                                   remaining IDs agree, the acquires are sent
  *
  * Observers withhold the states of a new instance for as long as the IDs differ. Token checks are
  * treated like acquires. Other requests are not affected. */

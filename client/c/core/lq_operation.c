@@ -145,7 +145,7 @@ uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t n
     uint64_t max_ms = request->role == LQ_OPERATION_CLEANUP ? LQ_REQUEST_TIMEOUT_MS : LQ_NEVER;
     uint64_t third_ms = lq_earlier(request->step_by_ms - now_ms, max_ms) / 3;
 
-    return now_ms + (third_ms < LQ_RESPONSE_MIN_MS ? LQ_RESPONSE_MIN_MS : third_ms);
+    return now_ms + (third_ms < LQ_RESPONSE_TIMEOUT_MIN_MS ? LQ_RESPONSE_TIMEOUT_MIN_MS : third_ms);
 }
 
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request)

@@ -76,7 +76,7 @@ struct lq_operation {
     bool is_unlimited;
     bool is_replaced; /* a placeholder whose grant is not released: the next attempt replaces it */
     bool is_persistent;
-    bool is_started_release; /* the request counts toward LQ_RELEASES_STARTED_MAX */
+    bool is_started_release; /* the request counts toward LQ_RELEASES_MAX */
     bool is_unsupported;     /* the server that would get the queued request cannot execute it */
     bool has_paused;         /* the current attempt has been PAUSED */
     bool owes_cancel;   /* the request's CANCEL has yet to fit in the connection's output buffer */
@@ -279,7 +279,8 @@ void lq_operation_conclude(struct lq_core *core, struct lq_operation *request, u
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
 
 /* Queues a WHO frame on the open `connection`, to learn who holds the lock that an acquire did not
- * get. The request must not be in any queue or connection. The query times out after LQ_WHO_MS. */
+ * get. The request must not be in any queue or connection. The query times out after
+ * LQ_HOLDER_QUERY_TIMEOUT_MS. */
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
                                struct lq_connection *connection, uint64_t now_ms);
 

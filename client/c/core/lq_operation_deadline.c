@@ -153,7 +153,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     }
     if (connection->received_ms <= request->encoded_ms &&
         connection->liveness != LQ_LIVENESS_LIVE &&
-        now_ms >= connection->pinged_ms + LQ_RESPONSE_MIN_MS) {
+        now_ms >= connection->pinged_ms + LQ_RESPONSE_TIMEOUT_MIN_MS) {
         lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_PING_TIMEOUT}, now_ms);
         return;
     }
@@ -198,13 +198,13 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
         detach(core, request, now_ms);
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
-        cancel(core, request, now_ms + LQ_RESPONSE_MARGIN_MS);
+        cancel(core, request, now_ms + LQ_DEADLINE_MARGIN_MS);
     } else if (request->step == LQ_OP_ACQUIRE) {
         /* This acquire has a wait of 0, and the server did not respond in time. Disconnect. */
         lq_router_lose(core, connection, (struct lq_fault){.why = LQ_WHY_RESPONSE_TIMEOUT}, now_ms);
     } else {
         /* The server counts as slow only if it had enough time to respond. */
-        bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS;
+        bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_TIMEOUT_MIN_MS;
         request->outcome.why = LQ_WHY_RESPONSE_TIMEOUT;
         detach(core, request, now_ms);
         if (is_slow) {

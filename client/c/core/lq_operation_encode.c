@@ -119,7 +119,7 @@ static uint32_t lease_to_request(const struct lq_operation *request)
          * accept 0 regardless of max_lease. */
         return 0;
     }
-    return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS
+    return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_FIRST_LEASE_MS
                                                               : request->lease_ms;
 }
 

@@ -119,7 +119,7 @@ static void granted(struct lq_core *core, struct lq_operation *request,
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* The lease may have started at any time since the request was sent. After a long wait,
          * that is too imprecise, so restart the lease at a known time by renewing it. */
-        renew_grant(core, request, LQ_RESPONSE_MARGIN_MS, now_ms);
+        renew_grant(core, request, LQ_DEADLINE_MARGIN_MS, now_ms);
     } else {
         lq_operation_grant(core, request);
     }
@@ -173,7 +173,7 @@ void lq_operation_query_holder(struct lq_core *core, struct lq_operation *reques
     request->step = LQ_OP_WHO;
     request->phase = LQ_PHASE_QUEUED;
     request->refused_by = connection->address;
-    request->step_by_ms = now_ms + LQ_WHO_MS;
+    request->step_by_ms = now_ms + LQ_HOLDER_QUERY_TIMEOUT_MS;
     lq_operation_set_timer(core, request);
     lq_connection_queue(connection, request);
 }

@@ -31,7 +31,7 @@ void lq_renewal_plan_renewed(struct lq_renewal_plan *plan, uint32_t lease_ms, ui
     uint64_t grace_ms = clamp(lease_ms / 5, LQ_GRACE_MIN_MS, LQ_GRACE_MAX_MS);
 
     plan->ends_ms = ends_ms;
-    plan->renew_ms = sent_ms + lq_earlier(lease_ms / 3, LQ_RENEW_MAX_MS);
+    plan->renew_ms = sent_ms + lq_earlier(lease_ms / 3, LQ_RENEW_INTERVAL_MAX_MS);
     plan->lease_kill_ms = lq_renewal_plan_kill_ms(lease_ms, ends_ms);
     plan->lease_term_ms = plan->lease_kill_ms > grace_ms ? plan->lease_kill_ms - grace_ms : 0;
 }

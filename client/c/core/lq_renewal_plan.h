@@ -6,8 +6,8 @@
  *    |----------------|--------------------|-------------|--------|
  *    0       a third of the lease       SIGTERM       SIGKILL   conservative expiry
  *
- * A long lease is renewed at least every LQ_RENEW_MAX_MS, so that the holder soon notices a forced
- * release or a restore of the cluster.
+ * A long lease is renewed at least every LQ_RENEW_INTERVAL_MAX_MS, so that the holder soon notices
+ * a forced release or a restore of the cluster.
  *
  * Each renewal postpones all of these times. The caller may also schedule SIGTERM and SIGKILL for
  * reasons other than expiry (lq_renewal_plan_end). The earlier of the two schedules applies. */

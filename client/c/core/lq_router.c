@@ -297,7 +297,7 @@ struct lq_connection *lq_router_dial(struct lq_core *core, uint64_t now_ms)
     struct lq_connection *connection = lq_connection_new(core->selection.at);
 
     lq_router_count_dial(core, connection);
-    connection->due_ms = now_ms + LQ_DIAL_MS;
+    connection->due_ms = now_ms + LQ_DIAL_TIMEOUT_MS;
     lq_list_append(&core->open, &connection->link);
     connection->dialed_ms = now_ms;
     lq_stagger_start(core, connection, now_ms);

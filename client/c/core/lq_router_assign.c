@@ -63,7 +63,7 @@ static bool hold_back(struct lq_core *core, struct lq_connection *connection,
     uint64_t now_ms = core->now_ms;
 
     if (request->step != LQ_OP_ACQUIRE || !lq_connection_is_stale(connection, now_ms) ||
-        request->step_by_ms < now_ms + LQ_QUIET_RTTS * connection->rtt_ms) {
+        request->step_by_ms < now_ms + LQ_PROBE_ROUND_TRIPS * connection->rtt_ms) {
         return false;
     }
     if (connection->liveness != LQ_LIVENESS_QUIET) {

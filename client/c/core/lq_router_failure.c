@@ -276,7 +276,8 @@ static void end_stagger(struct lq_core *core, struct lq_connection *connection, 
 {
     connection->stagger_ms = LQ_NEVER;
     lq_router_refresh(core, connection);
-    suspect(core, connection->address, lq_later(now_ms, LQ_QUIET_MS) - LQ_QUIET_MS, now_ms);
+    suspect(core, connection->address, lq_later(now_ms, LQ_PROBE_AFTER_MS) - LQ_PROBE_AFTER_MS,
+            now_ms);
 }
 
 /* Starts a race between a connection of waiting claims or releases and new connections. The router

@@ -13,8 +13,9 @@ static uint64_t longest_ms(const struct lq_connection *connection)
     if (is_verifying(connection)) {
         return LQ_TLS_VERIFY_MS;
     }
-    return connection->is_secure && connection->phase == LQ_CONNECTION_DIALING ? LQ_TLS_STAGGER_MS
-                                                                               : LQ_STAGGER_MS;
+    return connection->is_secure && connection->phase == LQ_CONNECTION_DIALING
+               ? LQ_TLS_STAGGER_MAX_MS
+               : LQ_STAGGER_MAX_MS;
 }
 
 bool lq_stagger_shorten(const struct lq_core *core, struct lq_connection *connection,

@@ -66,7 +66,7 @@ void lq_client_base_shut(struct lq_client_base *base)
     uint64_t now_ms = lq_time_now_ms();
 
     base->closing = true;
-    base->close_by_ms = now_ms + LQ_CLOSE_MS;
+    base->close_by_ms = now_ms + LQ_CLOSE_TIMEOUT_MS;
     for (struct lq_list *at = base->locks.next; at != &base->locks; at = at->next) {
         lq_lock_state_stop_auto_renew(LQ_CONTAINER(at, struct lq_lock_state, in_client),
                                       lq_client_base_core(base));

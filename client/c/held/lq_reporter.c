@@ -1,5 +1,6 @@
 #include "lq_reporter.h"
 
+#include "lq_client_limits.h"
 #include "lq_error_class.h"
 #include "lq_error_text.h"
 #include "lq_mem.h"
@@ -9,10 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <syslog.h>
-
-/* The maximum number of queued events, which take about 1 kB each. Further events are dropped. The
- * queue fills up only if the callback blocks. */
-#define QUEUE_MAX 65536
 
 /* At most one disconnect and one reconnect are logged in this time. */
 #define QUIET_MS 10000
@@ -102,7 +99,7 @@ static struct lq_event *record(const struct lq_reporter *reporter,
 static void add(struct lq_reporter *reporter, const struct loquet_event *fields,
                 const struct loquet_why *why)
 {
-    if (reporter->n_queued < QUEUE_MAX) {
+    if (reporter->n_queued < LQ_EVENTS_MAX) {
         lq_list_append(&reporter->queue, &record(reporter, fields, why)->link);
         reporter->n_queued++;
     }

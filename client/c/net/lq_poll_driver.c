@@ -441,7 +441,8 @@ bool lq_driver_finish_cleanup(struct lq_driver *driver, uint64_t by_ms)
             return false;
         }
         /* An outcome that nobody takes keeps the core due, so always pause a little. */
-        (void)poll(pollfds, n, (int)lq_earlier(lq_later(due_ms, now_ms + 1) - now_ms, LQ_CLOSE_MS));
+        (void)poll(pollfds, n,
+                   (int)lq_earlier(lq_later(due_ms, now_ms + 1) - now_ms, LQ_CLOSE_TIMEOUT_MS));
         lq_driver_step(driver);
     }
     return true;

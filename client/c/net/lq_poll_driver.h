@@ -85,7 +85,8 @@ bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_o
 /* Blocks until the core's abandons and background releases are done (lq_core_has_cleanup), but not
  * beyond `by_ms`. Returns false if some are still pending. Call this before the process exits, and
  * after taking the outcomes of all acquires, because taking an outcome starts its abandon. A
- * suitable bound is LQ_CLOSE_MS from now. The driver remains usable, and keeps other outcomes. */
+ * suitable bound is LQ_CLOSE_TIMEOUT_MS from now. The driver remains usable, and keeps other
+ * outcomes. */
 bool lq_driver_finish_cleanup(struct lq_driver *driver, uint64_t by_ms);
 
 /* Returns when the driver must run again even without socket events, or LQ_NEVER. */

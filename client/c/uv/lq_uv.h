@@ -4,9 +4,9 @@
  * work is done once per loop iteration, in a uv_check handler after the poll phase. All user
  * callbacks run from there, and so never from inside an API call.
  *
- * After loquet_uv_close, the client keeps running until no work remains or LQ_CLOSE_MS has passed.
- * It then closes its libuv handles, and is freed when the last one has closed. A socket is closed
- * only after its handle, because libuv tracks the descriptor until then.
+ * After loquet_uv_close, the client keeps running until no work remains or LQ_CLOSE_TIMEOUT_MS has
+ * passed. It then closes its libuv handles, and is freed when the last one has closed. A socket is
+ * closed only after its handle, because libuv tracks the descriptor until then.
  *
  * Only the alarm's handle keeps the loop alive. It does so only while a request is in progress, a
  * key is observed, a lock is being renewed automatically, or the client is closing. */

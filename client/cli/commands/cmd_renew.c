@@ -55,7 +55,7 @@ static uint32_t requested_lease_ms(uint64_t actual_ms)
 static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
     struct lq_request_params params =
-        lq_blocking_params(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
+        lq_blocking_params(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_HOLDER_QUERY_TIMEOUT_MS);
     struct lq_single_request_response response;
     struct lq_holder holder;
 

@@ -45,10 +45,10 @@ static void handle_signals(struct acquisition *acquisition, struct lq_operation 
             continue;
         }
         acquisition->signal = number;
-        acquisition->end_ms = now_ms + LQ_CLOSE_MS;
+        acquisition->end_ms = now_ms + LQ_CLOSE_TIMEOUT_MS;
         if (request != NULL) {
             lq_core_cancel_by(acquisition->driver->cluster.core, request, now_ms,
-                              now_ms + LQ_RESPONSE_MARGIN_MS);
+                              now_ms + LQ_DEADLINE_MARGIN_MS);
         }
     }
 }
@@ -136,7 +136,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, uint
 static void finish_cleanup(const struct acquisition *acquisition,
                            const struct lq_operation_outcome *outcome)
 {
-    uint64_t limit_ms = outcome->is_abandoned ? LQ_CLOSE_MS : LQ_CLEANUP_RELEASE_MS;
+    uint64_t limit_ms = outcome->is_abandoned ? LQ_CLOSE_TIMEOUT_MS : LQ_CLEANUP_RELEASE_MS;
 
     (void)lq_driver_finish_cleanup(acquisition->driver,
                                    lq_earlier(lq_time_now_ms() + limit_ms, acquisition->end_ms));

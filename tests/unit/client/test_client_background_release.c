@@ -147,14 +147,14 @@ LQ_TEST(closing_skips_the_backoff_and_is_bounded)
 LQ_TEST(many_are_sent_a_few_at_a_time)
 {
     struct lq_request_params params = lq_lock_state_params(&lock, LQ_GOAL_RELEASE, 0);
-    const uint64_t n = 3 * (uint64_t)LQ_RELEASES_STARTED_MAX;
+    const uint64_t n = 3 * (uint64_t)LQ_RELEASES_MAX;
     struct lq_connection *connection;
 
     for (params.token = 1; params.token <= n; params.token++) {
         (void)lq_core_release_grant(core, &params, 0);
     }
     connection = connect_level_3(OLD, true, 0);
-    ck_assert_uint_eq(connection->n_queued, LQ_RELEASES_STARTED_MAX);
+    ck_assert_uint_eq(connection->n_queued, LQ_RELEASES_MAX);
     for (uint64_t token = 1; token <= n; token++) {
         struct lq_frame release = written(connection, 0);
         ck_assert_uint_eq(release.token, token);
@@ -162,7 +162,7 @@ LQ_TEST(many_are_sent_a_few_at_a_time)
         if (lq_core_timer_ms(core) == 0) {
             lq_core_tick(core, 0);
         }
-        ck_assert_uint_le(connection->n_queued, LQ_RELEASES_STARTED_MAX);
+        ck_assert_uint_le(connection->n_queued, LQ_RELEASES_MAX);
     }
     ck_assert(lq_core_is_idle(core));
 }

@@ -347,7 +347,7 @@ LQ_TEST(closing_abandons_a_wait_within_its_bound)
     lq_core_tick(core, cut_ms);
     expect(LOQUET_INDETERMINATE, cut_ms);
     (void)abandon_of(connect_4(cut_ms), frame, cut_ms);
-    lq_core_tick(core, 1100 + LQ_CLOSE_MS);
+    lq_core_tick(core, 1100 + LQ_CLOSE_TIMEOUT_MS);
     ck_assert(lq_core_is_idle(core));
 }
 

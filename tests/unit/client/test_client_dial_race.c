@@ -343,8 +343,8 @@ LQ_TEST(rotating_name_does_not_abort_a_handshake)
     (void)acquire(60000, 30, 1000);
     slow = connect_frozen(1000, &probe);
     resolve_to(&cluster, "127.0.0.2");
-    lq_core_tick(core, 1000 + LQ_STAGGER_MS);
-    silent = dial(1000 + LQ_STAGGER_MS);
+    lq_core_tick(core, 1000 + LQ_STAGGER_MAX_MS);
+    silent = dial(1000 + LQ_STAGGER_MAX_MS);
     resolve_to(&cluster, "127.0.0.3");
     ck_assert(lq_core_is_closed(silent) && !lq_core_is_closed(slow));
 
@@ -370,7 +370,7 @@ LQ_LOOP_TEST(silent_addresses_are_resolved_again, 0, 2)
         lq_core_tick(core, now_ms);
         if (lq_core_wants_lookup(core)) {
             ck_assert_uint_eq(now_ms,
-                              1000 + LQ_STAGGER_MS + LQ_LOOKUP_GAP_MS * (uint64_t)n_lookups++);
+                              1000 + LQ_STAGGER_MAX_MS + LQ_LOOKUP_GAP_MS * (uint64_t)n_lookups++);
         }
     }
     replaced = (core->selection.at + 2) % n; /* the address whose turn is last */

@@ -43,7 +43,7 @@ static void start_waiting(void)
     if (core->selection.n == 1) {
         send_claim(1000);
     } else {
-        send_claim(1000 - LQ_EARLY_PING_MS);
+        send_claim(1000 - LQ_EARLY_PING_AFTER_MS);
         answer(waiting, ping_at(1000), 'P', 1000);
     }
 }

@@ -146,9 +146,9 @@ LQ_TEST(silent_instance_is_dropped)
 
     connect_both(&old, &new);
     answer_ping(new, 110);
-    lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_MS - 1);
+    lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_TIMEOUT_MS - 1);
     ck_assert(lq_core_is_open(old));
-    lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_MS);
+    lq_core_tick(core, 100 + LQ_INSTANCE_CHECK_TIMEOUT_MS);
     ck_assert(lq_core_is_closed(old));
     expect_no_dial(2100);
     answer_ping(new, 2100); /* the connection was quiet */

@@ -63,9 +63,9 @@ LQ_TEST(names_each_endpoint_and_its_cause_once)
     lq_core_lost(core, dial(0), 0, LQ_WHY_DIAL, 0);
     lq_core_lost(core, dial(0), 0, LQ_WHY_NEEDS_TLS, 0);
     (void)connect_at_level(2, 0, false, 0);
-    ck_assert_int_eq(warnings_at(LQ_NEVER_CONNECTED_MS - 1), 0);
-    ck_assert_uint_eq(lq_core_timer_ms(core), LQ_NEVER_CONNECTED_MS);
-    ck_assert_int_eq(warnings_at(LQ_NEVER_CONNECTED_MS), 1);
+    ck_assert_int_eq(warnings_at(LQ_FIRST_CONTACT_TIMEOUT_MS - 1), 0);
+    ck_assert_uint_eq(lq_core_timer_ms(core), LQ_FIRST_CONTACT_TIMEOUT_MS);
+    ck_assert_int_eq(warnings_at(LQ_FIRST_CONTACT_TIMEOUT_MS), 1);
     ck_assert_str_eq(
         message,
         "never connected to a ready server: could not connect to 127.0.0.1:1: Connection refused; "

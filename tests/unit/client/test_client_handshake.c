@@ -36,7 +36,7 @@ LQ_LOOP_TEST(requests_wait_for_the_handshake_response, 0, 2)
     connection = connect_probing(1000);
     ping = expect_ping(connection, 1000);
     ck_assert(lq_core_is_open(connection) && lq_core_is_waiting(core));
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_STAGGER_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_STAGGER_MAX_MS);
     expect_no_dial(1249);
     answer(connection, ping, 'P', 1500);
     frame = written(connection, 1500);

@@ -145,7 +145,7 @@ LQ_TEST(unconfirmed_grant_keeps_its_original_expiry)
 {
     struct lq_connection *common;
     (void)confirming(30, 16000, &common);
-    lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
+    lq_core_tick(core, 17000 + LQ_DEADLINE_MARGIN_MS);
     expect(LOQUET_ACQUIRED, 18250);
     ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400);
 }
@@ -154,7 +154,7 @@ LQ_TEST(unconfirmed_expired_grant_is_released)
 {
     struct lq_connection *common;
     (void)confirming(1, 16000, &common);
-    lq_core_tick(core, 17000 + LQ_RESPONSE_MARGIN_MS);
+    lq_core_tick(core, 17000 + LQ_DEADLINE_MARGIN_MS);
     expect_late(18250);
 }
 

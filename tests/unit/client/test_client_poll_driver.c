@@ -273,7 +273,7 @@ LQ_TEST(cleanup_is_awaited_within_its_bound)
     release = receive_request();
     len = lq_response_encode(&release, bytes, sizeof bytes);
     ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
-    ck_assert(lq_driver_finish_cleanup(&driver, lq_time_now_ms() + LQ_CLOSE_MS));
+    ck_assert(lq_driver_finish_cleanup(&driver, lq_time_now_ms() + LQ_CLOSE_TIMEOUT_MS));
 }
 
 /* A request does not wait for a host name whose lookup has failed. */
@@ -289,7 +289,7 @@ LQ_TEST(failed_dns_lookup_is_not_awaited)
     lq_driver_resolved(&driver, &missing);
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
     ck_assert_int_eq(await_outcome().result, LOQUET_CLOSED);
-    ck_assert_uint_lt(lq_time_now_ms() - began_ms, LQ_DIAL_MS / 2);
+    ck_assert_uint_lt(lq_time_now_ms() - began_ms, LQ_DIAL_TIMEOUT_MS / 2);
 }
 
 /* Host names are resolved again while no server is reachable. If the lookup returns the same

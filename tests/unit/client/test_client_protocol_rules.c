@@ -135,7 +135,7 @@ LQ_LOOP_TEST(cancel_is_sent_at_the_deadline_and_response_is_awaited, 0, 2)
     cancel = written(connection, 3000);
     ck_assert_int_eq(cancel.op, 'C');
     ck_assert_uint_eq(cancel.owner, frame.owner);
-    answer(connection, frame, answers[_i], 3000 + LQ_RESPONSE_MARGIN_MS);
+    answer(connection, frame, answers[_i], 3000 + LQ_DEADLINE_MARGIN_MS);
     expect(results[_i], 4300);
     ck_assert(lq_core_is_open(connection));
 }
@@ -155,9 +155,9 @@ LQ_TEST(unanswered_cancel_closes_the_connection)
     struct lq_frame frame;
     struct lq_connection *connection = acquire_sent(2000, 30, 1000, &frame);
     lq_core_tick(core, 3000);
-    lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS - 1);
+    lq_core_tick(core, 3000 + LQ_DEADLINE_MARGIN_MS - 1);
     expect_nothing(4249);
-    lq_core_tick(core, 3000 + LQ_RESPONSE_MARGIN_MS);
+    lq_core_tick(core, 3000 + LQ_DEADLINE_MARGIN_MS);
     expect(LOQUET_INDETERMINATE, 4250);
     ck_assert_int_eq(outcome.why, LQ_WHY_RESPONSE_TIMEOUT);
     ck_assert(!lq_core_is_open(connection));

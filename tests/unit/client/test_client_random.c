@@ -161,9 +161,9 @@ static void submit(struct call *call)
 {
     call->by_ms = call->deadline_ms + LATE_MS;
     if (call->params.goal == LQ_GOAL_ACQUIRE && call->params.wait_ms > 0) {
-        call->by_ms += LQ_RESPONSE_MARGIN_MS;
+        call->by_ms += LQ_DEADLINE_MARGIN_MS;
     }
-    call->by_ms += call->params.holder != NULL ? LQ_WHO_MS : 0;
+    call->by_ms += call->params.holder != NULL ? LQ_HOLDER_QUERY_TIMEOUT_MS : 0;
     call->request = lq_core_submit(core, &call->params, model.now_ms);
     call->owner = call->request->outcome.owner;
 }

@@ -77,8 +77,8 @@ LQ_TEST(dial_times_out)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     (void)dial(1000);
     ck_assert(lq_core_is_waiting(core));
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_DIAL_MS);
-    lq_core_tick(core, 1000 + LQ_DIAL_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_DIAL_TIMEOUT_MS);
+    lq_core_tick(core, 1000 + LQ_DIAL_TIMEOUT_MS);
     ck_assert_uint_eq(closed(), 1);
     ck_assert_uint_gt(core->selection.not_before_ms, 3000);
 }

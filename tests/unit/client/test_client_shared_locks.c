@@ -196,7 +196,7 @@ static struct lq_connection *long_until_granted(uint32_t wait_ms,
     *ret_waiting = wait_ms == 0 ? connection : connect_extended(1010);
     frame = written(*ret_waiting, 1010);
     ck_assert_int_eq(frame.op, 'S');
-    ck_assert_uint_eq(frame.lease_ms, LQ_LEASE_FIRST_MS);
+    ck_assert_uint_eq(frame.lease_ms, LQ_FIRST_LEASE_MS);
     answer(*ret_waiting, frame, 'A', 1020);
     expect_nothing(1020);
     return connection;
@@ -250,7 +250,7 @@ LQ_LOOP_TEST(long_lease_not_confirmed, 0, 2)
     ck_assert_uint_eq(outcome.ends_ms, 0);
     /* The server may have executed the unanswered extension, so the lock may have a long lease. The
      * client therefore retries its release for longer than usual. */
-    expect_cleanup_release(NULL, 6019 + LQ_LEASE_FIRST_MS);
+    expect_cleanup_release(NULL, 6019 + LQ_FIRST_LEASE_MS);
 }
 
 /* Before it acquires a long lease, the client asks the server whether that duration is allowed. If
@@ -315,7 +315,7 @@ LQ_LOOP_TEST(long_lease_is_renewed_every_minute, 0, 2)
     lock.lease_ms = 2 * HOUR_MS;
     lq_core_start_auto_renewal(core, &lease, &lock,
                                &(struct lq_lease_info){1000, 1000 + HOUR_MS, UINT32_MAX});
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_MAX_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_INTERVAL_MAX_MS);
     lq_core_tick(core, 61000);
     connection = connect_extended(61000);
     frame = written(connection, 61000);
@@ -446,7 +446,7 @@ LQ_LOOP_TEST(refused_acquire_with_failed_holder_query, 0, 6)
         }
     }
     if (_i == 0 || _i == 5) {
-        now_ms = 1010 + LQ_WHO_MS;
+        now_ms = 1010 + LQ_HOLDER_QUERY_TIMEOUT_MS;
         lq_core_tick(core, now_ms);
         ck_assert(lq_core_is_open(connection));
     }

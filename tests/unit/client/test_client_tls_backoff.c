@@ -75,9 +75,9 @@ LQ_TEST(handshake_outlives_its_request)
     expect(LOQUET_CLOSED, 6000);
     (void)acquire(0, 30, 7000);
     expect_no_dial(7000);
-    lq_core_tick(core, 999 + LQ_HANDSHAKE_MS);
+    lq_core_tick(core, 999 + LQ_HANDSHAKE_TIMEOUT_MS);
     ck_assert(!lq_core_is_closed(connection));
-    lq_core_tick(core, 1000 + LQ_HANDSHAKE_MS);
+    lq_core_tick(core, 1000 + LQ_HANDSHAKE_TIMEOUT_MS);
     expect(LOQUET_CLOSED, 11000);
     ck_assert_int_eq(outcome.why, LQ_WHY_PING_TIMEOUT);
 }
@@ -259,5 +259,5 @@ LQ_LOOP_TEST(only_long_waits_get_jitter, 0, 3)
     if (_i == 0) {
         expect_no_dial(1000);
     }
-    (void)dial(_i == 0 ? 1000 + LQ_JITTER_MS : 1000);
+    (void)dial(_i == 0 ? 1000 + LQ_RECONNECT_JITTER_MS : 1000);
 }

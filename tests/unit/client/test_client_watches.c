@@ -134,8 +134,8 @@ LQ_TEST(second_instance_is_withheld_until_the_first_is_gone)
     expect_no_dial(1000);
     answer(other, expect_frame(other, 'P', 1000), 'P', 1000);
     (void)expect_frame(live, 'P', 1000);
-    lq_core_tick(core, 1000 + LQ_INSTANCE_CHECK_MS);
-    expect_no_dial(1000 + LQ_INSTANCE_CHECK_MS);
+    lq_core_tick(core, 1000 + LQ_INSTANCE_CHECK_TIMEOUT_MS);
+    expect_no_dial(1000 + LQ_INSTANCE_CHECK_TIMEOUT_MS);
     expect_state(observer, 2, true);
 }
 

@@ -55,7 +55,7 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     } else {
         bool is_long = call->params.lease_ms > LQ_LEASE_DIRECT_MAX_MS;
         MUST(frame->wait_ms == left_ms, "a wrong wait");
-        MUST(frame->lease_ms == (is_long ? LQ_LEASE_FIRST_MS : call->params.lease_ms),
+        MUST(frame->lease_ms == (is_long ? LQ_FIRST_LEASE_MS : call->params.lease_ms),
              "a wrong lease");
         MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
     }
@@ -159,7 +159,7 @@ static void check_refusal(const struct call *call, enum lq_why why)
 void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
 {
     /* After a timeout, the client may ask who holds the key, which delays the outcome. */
-    uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
+    uint64_t late_ms = LATE_MS + (call->params.holder != NULL ? LQ_HOLDER_QUERY_TIMEOUT_MS : 0);
     uint64_t from_ms =
         lq_later(call->submitted_ms, call->params.is_unlimited ? call->attempted_ms : 0);
 

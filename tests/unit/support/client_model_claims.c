@@ -186,7 +186,7 @@ void check_claim_outcome(struct call *call, const struct lq_operation_outcome *o
 /* Checks that a wait on a server that is not ready moves to one that is. */
 static void check_moved(const struct call *call, const struct conn *conn)
 {
-    uint64_t doubted_ms = lq_later(conn->unready_ms, call->attempted_ms) + LQ_DOUBT_MS;
+    uint64_t doubted_ms = lq_later(conn->unready_ms, call->attempted_ms) + LQ_DOUBT_AFTER_MS;
 
     MUST(conn->connection->is_doubted || model.now_ms < doubted_ms + LATE_MS,
          "a server that is not ready is not in doubt");
@@ -202,10 +202,10 @@ static void check_moved(const struct call *call, const struct conn *conn)
 static void check_early_doubt(const struct call *call, const struct lq_connection *connection)
 {
     uint64_t trip_ms = lq_later(connection->probe_ms, connection->latest_ms);
-    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_MS, LQ_DOUBT_RTTS * trip_ms);
+    uint64_t patience_ms = lq_later(LQ_EARLY_DOUBT_AFTER_MS, LQ_DOUBT_ROUND_TRIPS * trip_ms);
 
     MUST(connection->is_doubted ||
-             model.now_ms < call->attempted_ms + LQ_EARLY_PING_MS + patience_ms + 2 * LATE_MS,
+             model.now_ms < call->attempted_ms + LQ_EARLY_PING_AFTER_MS + patience_ms + 2 * LATE_MS,
          "a server that ignores the early ping is not in doubt");
 }
 
@@ -219,7 +219,7 @@ void check_waiting_claims(void)
             continue;
         }
         MUST(model.now_ms <=
-                 lq_later(conn->wrote_ms + LQ_CLAIM_PING_MS, conn->full_until_ms) + LATE_MS,
+                 lq_later(conn->wrote_ms + LQ_WAIT_PING_AFTER_MS, conn->full_until_ms) + LATE_MS,
              "a waiting claim was silent");
         if (model.n_addresses > 1 && conn->connection->heard_ms < call->attempted_ms) {
             check_early_doubt(call, conn->connection);
