@@ -206,7 +206,8 @@ static uint64_t tokens_of(const struct lq_local *local)
     return counts.last_token + counts.waiters;
 }
 
-void lq_local_execute(struct lq_local *local, struct lq_request *request)
+/* Applies a request to the lock table, regardless of the quarantine. */
+static void execute(struct lq_local *local, struct lq_request *request)
 {
     struct lq_command command = lq_request_command(request);
     if (request->op == LQ_OP_ACQUIRE && tokens_of(local) >= local->last_token) {
@@ -263,6 +264,22 @@ static void admit(struct lq_local *local)
     }
 }
 
+/* Ends the quarantine once its time has elapsed. The acquires that were held back are applied
+ * first, in arrival order and one batch per event loop iteration. The quarantine stays active until
+ * all of them are applied, so that new acquires cannot overtake them. */
+static void end_quarantine(struct lq_local *local)
+{
+    if (!lq_local_in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
+        return;
+    }
+    for (int i = 0; i < LQ_ITERATION_EXPIRES && !lq_list_is_empty(&local->held); i++) {
+        execute(local, lq_local_take_held(local, local->held.next));
+    }
+    if (lq_list_is_empty(&local->held)) {
+        local->quarantine_end_ms = 0;
+    }
+}
+
 /* Returns the time of the next sweep, which removes expired leases. Sweeps are periodic, but shared
  * holders that have already ended are removed without delay, so that the history reports their expiry
  * close to the grant that replaced them. */
@@ -305,7 +322,7 @@ static void local_begin(struct lq_backend *backend, uint64_t now_ms)
         local->is_sweeping = expire_due(local, LQ_LEASES_ALL);
     }
     admit(local);
-    lq_local_end_quarantine(local);
+    end_quarantine(local);
     update_pace(local);
 }
 
@@ -322,7 +339,7 @@ static void local_submit(struct lq_backend *backend, struct lq_request *request)
     } else if (lq_local_in_quarantine(local) && lq_local_must_refuse(local, request)) {
         lq_local_answer(local, request, LQ_ANSWER_QUARANTINED, 0);
     } else {
-        lq_local_execute(local, request);
+        execute(local, request);
     }
 }
 

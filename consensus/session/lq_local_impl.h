@@ -51,11 +51,6 @@ static inline void lq_local_answer(struct lq_local *local, struct lq_request *re
         (struct lq_answer){.request = request, .kind = kind, .token = token};
 }
 
-/* ---- lq_local_backend.c */
-
-/* Applies a request to the lock table, regardless of the quarantine. */
-void lq_local_execute(struct lq_local *local, struct lq_request *request);
-
 /* ---- lq_local_quarantine.c */
 
 static inline bool lq_local_in_quarantine(const struct lq_local *local)
@@ -71,8 +66,5 @@ bool lq_local_must_refuse(const struct lq_local *local, const struct lq_request 
 
 /* Removes `member` from `local->held`, and returns its request. */
 struct lq_request *lq_local_take_held(struct lq_local *local, struct lq_list *member);
-
-/* Applies one batch of the acquires that were held back, once the quarantine's time has elapsed. */
-void lq_local_end_quarantine(struct lq_local *local);
 
 #endif

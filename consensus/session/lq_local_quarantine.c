@@ -86,19 +86,3 @@ struct lq_request *lq_local_take_held(struct lq_local *local, struct lq_list *me
     lq_table_uncount_waiter(local->table, acquire.name, acquire.name_len);
     return request;
 }
-
-/* Ends the quarantine once its time has elapsed. The acquires that were held back are applied
- * first, in arrival order and one batch per event loop iteration. The quarantine stays active until
- * all of them are applied, so that new acquires cannot overtake them. */
-void lq_local_end_quarantine(struct lq_local *local)
-{
-    if (!lq_local_in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
-        return;
-    }
-    for (int i = 0; i < LQ_ITERATION_EXPIRES && !lq_list_is_empty(&local->held); i++) {
-        lq_local_execute(local, lq_local_take_held(local, local->held.next));
-    }
-    if (lq_list_is_empty(&local->held)) {
-        local->quarantine_end_ms = 0;
-    }
-}

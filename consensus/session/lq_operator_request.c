@@ -91,11 +91,3 @@ void lq_operator_request_complete(const struct lq_answer *answer)
         memcpy(operation->mismatch, request->mismatch, strlen(request->mismatch) + 1);
     }
 }
-
-void lq_operator_request_drop(struct lq_operator_request *operation)
-{
-    if (operation != NULL && --operation->n_users == 0) {
-        lq_caller_drop(operation->caller);
-        lq_free(operation);
-    }
-}

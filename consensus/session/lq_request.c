@@ -1,5 +1,6 @@
-/* Creates requests from frames and converts them into commands. ACQUIRE, SHARE, VALUE, CLAIM and POOL become one kind
- * of request, as do RENEW, EXTEND and EXTEND_ONLY; `frame_op` keeps the original opcode. */
+/* Creates requests from frames, queues them, and converts them into commands. ACQUIRE, SHARE,
+ * VALUE, CLAIM and POOL become one kind of request, as do RENEW, EXTEND and EXTEND_ONLY; `frame_op`
+ * keeps the original opcode. */
 #include "lq_request.h"
 
 #include "lq_check.h"
@@ -125,6 +126,14 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
     return request;
 }
 
+void lq_operator_request_drop(struct lq_operator_request *operation)
+{
+    if (operation != NULL && --operation->n_users == 0) {
+        lq_caller_drop(operation->caller);
+        lq_free(operation);
+    }
+}
+
 void lq_request_free(struct lq_hub *hub, struct lq_request *request)
 {
     if (request->attachment != NULL) {
@@ -133,6 +142,64 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
     lq_operator_request_drop(request->operation);
     lq_caller_drop(request->caller);
     lq_freelist_put(freelist_for(hub, lq_request_slots_at(request), request->count), request);
+}
+
+/* ---- Queueing a request in the scheduler. */
+
+/* Returns the client name to put in commands, or NULL at feature level 1, whose commands have no
+ * name field. */
+static struct lq_caller *caller_of(const struct lq_session *session)
+{
+    return session->hub->backend->level > 1 ? session->caller : NULL;
+}
+
+static enum lq_scheduler_kind priority_of(struct lq_hub *hub, const struct lq_request *request)
+{
+    switch (request->op) {
+    case LQ_OP_RELEASE:
+    case LQ_OP_ABANDON:
+        return LQ_SCHEDULE_RELEASE;
+    case LQ_OP_RENEW:
+        return LQ_SCHEDULE_URGENT;
+    case LQ_OP_CANCEL: /* it must not pass the acquire that it names */
+        return lq_requests_find_waiting(hub, request) != NULL ? LQ_SCHEDULE_URGENT
+                                                              : LQ_SCHEDULE_NORMAL;
+    default:
+        return LQ_SCHEDULE_NORMAL;
+    }
+}
+
+struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
+                                   const struct lq_frame *frame)
+{
+    struct lq_request *request = lq_request_new(hub, frame, caller_of(session));
+    request->session = session;
+    session->n_unsubmitted++;
+    if (frame->op != LQ_OP_CANCEL) {
+        lq_list_append(&session->requests, &request->in_session);
+        session->n_pending++;
+        session->n_changes += lq_op_is_change(frame->op);
+    }
+    lq_scheduler_add(&hub->scheduler, &session->queue, &request->queued, priority_of(hub, request));
+    return request;
+}
+
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
+{
+    lq_list_append(&hub->orphans, &request->in_session);
+    lq_scheduler_add(&hub->scheduler, &hub->orphan_queue, &request->queued, LQ_SCHEDULE_RELEASE);
+}
+
+struct lq_request *lq_requests_release_unsent(struct lq_session *session,
+                                              const struct lq_frame *grant)
+{
+    struct lq_hub *hub = session->hub;
+    struct lq_frame release = {
+        .op = LQ_OP_RELEASE, .token = grant->token, .key = grant->key, .key_len = grant->key_len};
+    struct lq_request *request = lq_request_new(hub, &release, caller_of(session));
+    hub->counters.taken_back++;
+    lq_requests_add_orphan(hub, request);
+    return request;
 }
 
 /* ---- Converting a request into a command. */

@@ -1,5 +1,5 @@
 /* The life cycle of a request. A request is created from a frame, queued in the scheduler
- * (lq_request_queue.c), submitted to the backend, answered once, and freed.
+ * (lq_request.c), submitted to the backend (lq_request_submit.c), answered once, and freed.
  *
  * Between submission and answer, an acquire may wait for its lock. Such an acquire is called
  * "open". The wait ends with a grant, a timeout or a cancel. If these race, the backend picks one
@@ -398,6 +398,9 @@ void lq_requests_time_out(struct lq_hub *hub)
             LQ_CONTAINER(lq_deadlines_first(&hub->waits), struct lq_request, wait);
         if (!lq_margin_advance(hub, request)) {
             lq_requests_cancel(hub, request);
+        } else if (request->margin_state == LQ_MARGIN_LEAVING) {
+            hub->backend->ops->cancel(hub->backend, request);
+            lq_requests_take_answers(hub);
         }
     }
 }

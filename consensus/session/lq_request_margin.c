@@ -72,7 +72,5 @@ bool lq_margin_advance(struct lq_hub *hub, struct lq_request *request)
         return true;
     }
     enter(hub, request, LQ_MARGIN_LEAVING, 0);
-    backend->ops->cancel(backend, request);
-    lq_requests_take_answers(hub);
     return true;
 }

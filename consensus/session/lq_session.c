@@ -46,8 +46,9 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
     return session;
 }
 
-void lq_session_identify(struct lq_session *session, const char *known, size_t len,
-                         const char *address)
+/* Sets the part of the client's name that the server vouches for, and with it the client's
+ * identity. Call only before any input. */
+static void identify(struct lq_session *session, const char *known, size_t len, const char *address)
 {
     LQ_CHECK(session->n_unsubmitted == 0 && session->watches.n_all == 0);
     leave_identity(session);
@@ -58,19 +59,22 @@ void lq_session_identify(struct lq_session *session, const char *known, size_t l
 
 void lq_session_set_client(struct lq_session *session, const char *known)
 {
-    lq_session_identify(session, known, strlen(known), "");
+    identify(session, known, strlen(known), "");
+}
+
+void lq_session_set_names(struct lq_session *session, const char *names, const char *address)
+{
+    size_t len = 0;
+    while (names[len] != '\0' && names[len] != ' ') {
+        len++;
+    }
+    session->names = names;
+    identify(session, names, len, address);
 }
 
 void *lq_session_link(const struct lq_session *session)
 {
     return session->link;
-}
-
-void lq_session_touch(struct lq_session *session)
-{
-    if (lq_list_is_empty(&session->in_touched) && session->state != LQ_SESSION_GONE) {
-        lq_list_append(&session->hub->touched, &session->in_touched);
-    }
 }
 
 void lq_session_untouch(struct lq_session *session)
@@ -79,17 +83,12 @@ void lq_session_untouch(struct lq_session *session)
     lq_watches_on_untouched(session);
 }
 
-void lq_session_schedule_progress(struct lq_session *session)
+static bool must_end_wait(struct lq_session *session, struct lq_request *request)
 {
-    if (lq_list_is_empty(&session->in_progress)) {
-        lq_list_append(&session->hub->progress, &session->in_progress);
+    if (!lq_session_reauthorize_wait(session, request)) {
+        return request->is_open; /* otherwise lq_requests_execute rejects it */
     }
-}
-
-void lq_session_recheck_waits(struct lq_session *session)
-{
-    session->n_unchecked = session->n_pending;
-    lq_session_schedule_progress(session);
+    return lq_silence_check_wait(request);
 }
 
 /* Checks at most `budget` requests, and returns the remaining budget. Each is moved to the end of the
@@ -104,8 +103,8 @@ static uint64_t check_waits(struct lq_session *session, uint64_t budget)
         }
         lq_list_append(&session->requests, member);
         request = LQ_CONTAINER(member, struct lq_request, in_session);
-        if (lq_session_reauthorize_wait(session, request)) {
-            lq_silence_check_wait(request);
+        if (must_end_wait(session, request)) {
+            lq_requests_cancel(session->hub, request);
         }
     }
     if (session->n_unchecked > 0) {
@@ -115,69 +114,6 @@ static uint64_t check_waits(struct lq_session *session, uint64_t budget)
 }
 
 /* ---- Output. */
-
-/* Returns true if the session is blocked only because the client is not reading its responses. */
-static bool is_stalled(const struct lq_session *session)
-{
-    const struct lq_hub *hub = session->hub;
-    bool is_too_much = session->out.unread >= hub->options.unread_max;
-    bool is_last = session->state == LQ_SESSION_FINISHED;
-    if (session->state == LQ_SESSION_ABORTED || session->state == LQ_SESSION_GONE) {
-        return false;
-    }
-    return is_too_much || ((is_last || hub->is_over_total) && session->out.unread > 0);
-}
-
-static void stop_stall_timer(struct lq_session *session)
-{
-    lq_list_remove(&session->in_stalled);
-    if (lq_heap_is_linked(&session->by_stall)) {
-        lq_heap_remove(&session->hub->stalls, &session->by_stall);
-    }
-}
-
-/* Updates the stall timer, which aborts a client that is not reading its responses. If the client
- * is not stalled, stops the timer.
- *
- * If the client is stalled, adds the session to hub->stalled, and the next event loop iteration
- * starts the timer. This function cannot start the timer itself, because I/O events carry no
- * timestamp. */
-void lq_session_update_stall_timer(struct lq_session *session)
-{
-    if (!is_stalled(session)) {
-        stop_stall_timer(session);
-    } else if (!lq_heap_is_linked(&session->by_stall) && lq_list_is_empty(&session->in_stalled)) {
-        lq_list_append(&session->hub->stalled, &session->in_stalled);
-    }
-}
-
-/* The reasons that are only for claims say nothing about the server's capacity or health. */
-static bool is_busy(const struct lq_frame *answer)
-{
-    return answer->op == LQ_OP_BUSY ||
-           (lq_op_is_acquire(answer->failed_op) && answer->code != LQ_REASON_SUPERSEDED &&
-            answer->code != LQ_REASON_SILENT && answer->code != LQ_REASON_OTHER_POOL &&
-            answer->code != LQ_REASON_NEEDS_LIST);
-}
-
-static void count_answer(struct lq_hub *hub, const struct lq_frame *answer)
-{
-    hub->counters.granted += lq_op_is_grant(answer->op);
-    hub->counters.timeouts += answer->op == LQ_OP_TIMEOUT;
-    hub->counters.busy += is_busy(answer);
-}
-
-void lq_session_put(struct lq_session *session, const struct lq_frame *answer)
-{
-    struct lq_hub *hub = session->hub;
-    if (!lq_session_can_respond(session)) {
-        return;
-    }
-    hub->unread_total += lq_outbuf_put(&session->out, &hub->chunks, answer);
-    count_answer(hub, answer);
-    lq_session_update_stall_timer(session);
-    lq_session_touch(session);
-}
 
 size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_views, size_t n)
 {
@@ -191,7 +127,7 @@ void lq_session_wrote(struct lq_session *session, size_t len)
     hub->unread_total -= len;
     lq_watches_on_written(session, len);
     if (len > 0 && session->out.unread < hub->options.unread_max) {
-        stop_stall_timer(session); /* the client is reading, so restart the timeout */
+        lq_session_stop_stall_timer(session); /* the client is reading, so restart the timeout */
     }
     lq_session_update_stall_timer(session);
 }
@@ -207,13 +143,6 @@ enum lq_session_action lq_session_action(const struct lq_session *session)
 
 /* ---- Ending a session. */
 
-/* Moves the session into `state`, in which it sends no more responses. */
-static void stop_responding(struct lq_session *session, enum lq_session_state state)
-{
-    session->hub->n_responsive -= lq_session_can_respond(session);
-    session->state = state;
-}
-
 static void finish(struct lq_session *session)
 {
     const char *text = lq_wire_error_text(session->error);
@@ -223,28 +152,9 @@ static void finish(struct lq_session *session)
                                                    .key = (const uint8_t *)text,
                                                    .key_len = (uint16_t)strlen(text)});
     }
-    stop_responding(session, LQ_SESSION_FINISHED);
+    lq_session_stop_responding(session, LQ_SESSION_FINISHED);
     lq_session_update_stall_timer(session);
     lq_session_free_carry(session);
-    lq_session_touch(session);
-}
-
-void lq_session_end(struct lq_session *session, uint8_t error)
-{
-    if (session->state != LQ_SESSION_OPEN) {
-        return;
-    }
-    session->state = LQ_SESSION_ENDING;
-    session->error = error;
-    lq_watches_recheck(session);
-    lq_session_schedule_progress(session);
-}
-
-void lq_session_abort(struct lq_session *session)
-{
-    LQ_CHECK(session->state != LQ_SESSION_ABORTED && session->state != LQ_SESSION_GONE);
-    stop_responding(session, LQ_SESSION_ABORTED);
-    lq_session_update_stall_timer(session);
     lq_session_touch(session);
 }
 
@@ -261,7 +171,7 @@ static void drop_partial_frame(struct lq_session *session)
 void lq_session_closed(struct lq_session *session)
 {
     LQ_CHECK(session->state != LQ_SESSION_GONE);
-    stop_responding(session, LQ_SESSION_GONE);
+    lq_session_stop_responding(session, LQ_SESSION_GONE);
     session->link = NULL;
     session->hub->n_sessions--;
     lq_session_uncount_connection(session);
@@ -271,15 +181,6 @@ void lq_session_closed(struct lq_session *session)
     drop_partial_frame(session);
     lq_session_free_carry(session);
     lq_session_schedule_progress(session);
-}
-
-void lq_session_request_done(struct lq_session *session)
-{
-    LQ_CHECK(session->n_pending > 0);
-    session->n_pending--;
-    if (session->state != LQ_SESSION_OPEN || session->is_held_back || session->is_draining) {
-        lq_session_schedule_progress(session);
-    }
 }
 
 /* Releases the locks whose grants were still unsent when the connection closed. */
@@ -352,7 +253,7 @@ void lq_session_free(struct lq_session *session)
     lq_session_watches_done(session);
     lq_list_remove(&session->in_progress);
     lq_list_remove(&session->silence.in_checks);
-    stop_stall_timer(session);
+    lq_session_stop_stall_timer(session);
     lq_outbuf_done(&session->out, &session->hub->chunks);
     lq_session_free_carry(session);
     leave_identity(session);

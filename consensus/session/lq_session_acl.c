@@ -3,16 +3,6 @@
 #include "lq_request.h"
 #include "lq_session_hub_impl.h"
 
-void lq_session_set_names(struct lq_session *session, const char *names, const char *address)
-{
-    size_t len = 0;
-    while (names[len] != '\0' && names[len] != ' ') {
-        len++;
-    }
-    session->names = names;
-    lq_session_identify(session, names, len, address);
-}
-
 static struct lq_need need_of(uint8_t op, const uint8_t *key, size_t key_len)
 {
     bool is_read = op == LQ_OP_WHO || op == LQ_OP_DETAILS || op == LQ_OP_WATCH;
@@ -94,9 +84,6 @@ bool lq_session_reauthorize_wait(struct lq_session *session, struct lq_request *
     }
     report_denial(session, &need);
     request->cancel_reason = LQ_REASON_NO_RIGHT;
-    if (request->is_open) { /* otherwise lq_requests_execute rejects it */
-        lq_requests_cancel(session->hub, request);
-    }
     return false;
 }
 

@@ -255,6 +255,13 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
     return lq_earlier(deadline, lq_heap_first_ms(&hub->stalls));
 }
 
+void lq_hub_announce_shutdown(struct lq_hub *hub)
+{
+    hub->is_shutting_down = true;
+    lq_hub_notify_status(hub);
+    lq_watches_follow_backend(hub);
+}
+
 void lq_hub_stop(struct lq_hub *hub)
 {
     lq_hub_announce_shutdown(hub);

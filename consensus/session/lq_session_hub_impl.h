@@ -1,5 +1,40 @@
 /* Internals of the hub, which manages all client sessions of a server. Private to
- * consensus/session. */
+ * consensus/session.
+ *
+ * A file calls only files listed below it, which tests/static/check_layers.py enforces.
+ *
+ *   The standalone backend
+ *     lq_local_backend.c      applies requests to its own lock table
+ *     lq_local_quarantine.c   the quarantine after a restart
+ *   Entry points
+ *     lq_session_hub.c        the steps of an event loop iteration
+ *     lq_session.c            the life cycle of a session, and its deferred work
+ *     lq_session_input.c      decoding, and dispatch of frames
+ *   Requests
+ *     lq_request_submit.c     which queued requests go to the backend
+ *     lq_request_lifecycle.c  execution, cancellation and responses
+ *     lq_operator_request.c   forced releases and reservations
+ *     lq_watch_fanout.c       the events of watches, in turns
+ *     lq_watch.c              starting and ending watches
+ *   Policy
+ *     lq_request_margin.c     waiters that leave their queue early
+ *     lq_session_silence.c    waiters whose client has stopped pinging
+ *     lq_session_acl.c        access control
+ *     lq_session_readiness.c  status notifications and rejections
+ *     lq_session_quota.c      quotas per identity
+ *   Mechanism
+ *     lq_request_query.c      the results of holder queries
+ *     lq_request_pool.c       the list and slots of an acquire with a pool
+ *     lq_request.c            creating and queueing requests
+ *     lq_request_index.c      finding the acquire that a CANCEL names
+ *     lq_session_state.c      queueing output, scheduling work, and ending a session
+ *   Structures that do not know the hub
+ *     lq_acl.c                the rules of the ACL
+ *     lq_client_identity.c    what the connections of one identity share
+ *     lq_scheduler.c          fair queueing under overload
+ *     lq_outbuf.c             the output buffer of a connection
+ *     lq_caller_name.c        the shared name of a client
+ *     lq_token_pace.c         keeps tokens from outrunning the wall clock */
 #ifndef LQ_SESSION_HUB_IMPL_H
 #define LQ_SESSION_HUB_IMPL_H
 
@@ -134,7 +169,7 @@ struct lq_hub {
     uint8_t scratch[LQ_SCRATCH_BYTES];
 };
 
-/* ---- lq_request.c: creating and freeing requests. */
+/* ---- lq_request.c: creating, queueing and freeing requests. */
 
 /* Returns the feature level that a request needs. A client that sends one above level 1 understands
  * FAILED frames. */
@@ -171,6 +206,18 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
 
 void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 
+/* Creates a request from a decoded frame and queues it. The hub owns the result. */
+struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
+                                   const struct lq_frame *frame);
+
+/* Queues a request that belongs to no session. */
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
+
+/* Releases a lock whose grant never reached the client. `grant` is the frame that was not sent. The
+ * client gets no response for this release. Returns the release request, which the hub owns. */
+struct lq_request *lq_requests_release_unsent(struct lq_session *session,
+                                              const struct lq_frame *grant);
+
 /* ---- lq_request_index.c: finding the waiting acquire that a CANCEL names. */
 
 /* These functions add a waiting acquire to the index, and remove it. */
@@ -186,7 +233,7 @@ struct lq_request *lq_requests_find_waiting(struct lq_hub *hub, const struct lq_
 
 /* ---- lq_request_lifecycle.c: from a decoded frame to its response. */
 
-/* Passes an admitted request to the backend, and collects the answers. May free `request`. */
+/* Passes a dequeued request to the backend, and collects the answers. May free `request`. */
 void lq_requests_execute(struct lq_hub *hub, struct lq_request *request);
 
 /* Processes all answers that the backend has ready. */
@@ -207,8 +254,8 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 /* Call this whenever the backend reports that an open acquire is waiting. */
 void lq_margin_track(struct lq_hub *hub, struct lq_request *request);
 
-/* Handles the timer of an open acquire, and may free it. Returns false, and does nothing, if its wait
- * has ended. */
+/* Handles the timer of an open acquire. Returns false, and does nothing, if its wait has ended. If
+ * the acquire is then LQ_MARGIN_LEAVING, the caller must cancel it in the backend. */
 bool lq_margin_advance(struct lq_hub *hub, struct lq_request *request);
 
 /* ---- lq_request_pool.c and lq_request_query.c: pools and holder queries. */
@@ -222,19 +269,7 @@ void lq_request_put_slots(const struct lq_request *request, uint64_t token);
 void lq_request_put_mismatch(const struct lq_request *request);
 void lq_request_put_found(const struct lq_request *request);
 
-/* ---- lq_request_queue.c: requests that wait in the scheduler. */
-
-/* Creates a request from a decoded frame and queues it. The hub owns the result. */
-struct lq_request *lq_requests_add(struct lq_hub *hub, struct lq_session *session,
-                                   const struct lq_frame *frame);
-
-/* Queues a request that belongs to no session. */
-void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
-
-/* Releases a lock whose grant never reached the client. `grant` is the frame that was not sent. The
- * client gets no response for this release. Returns the release request, which the hub owns. */
-struct lq_request *lq_requests_release_unsent(struct lq_session *session,
-                                              const struct lq_frame *grant);
+/* ---- lq_request_submit.c */
 
 /* Submits the queued requests of the sessions whose client has disconnected or sent EOF. Does
  * nothing under overload, when these sessions take turns with the others. */
@@ -249,6 +284,18 @@ void lq_requests_submit(struct lq_hub *hub);
 void lq_operator_request_complete(const struct lq_answer *answer);
 
 /* ---- lq_session.c */
+
+/* Does up to `budget` units of the session's deferred work, such as canceling its waits when it
+ * ends. Returns the remaining budget. May free the session. */
+uint64_t lq_session_progress(struct lq_session *session, uint64_t budget);
+
+/* Removes the session from `hub->touched`, if it is there. */
+void lq_session_untouch(struct lq_session *session);
+
+/* Frees the session, in any state. */
+void lq_session_free(struct lq_session *session);
+
+/* ---- lq_session_state.c */
 
 /* Returns true if the session can still send responses. It cannot once it has queued its last
  * frame, was aborted, or lost its connection. */
@@ -278,21 +325,19 @@ static inline bool lq_session_is_drained(const struct lq_session *session)
     return lq_session_ended_by_client(session) && session->n_unsubmitted == 0;
 }
 
-/* Sets the part of the client's name that the server vouches for, and with it the client's
- * identity. Call only before any input. */
-void lq_session_identify(struct lq_session *session, const char *known, size_t len,
-                         const char *address);
-
 /* Queues a response. Does nothing if the session can no longer respond. */
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
+
+/* Responds to `frame` with FAILED. The client must understand FAILED frames. */
+void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
+                             enum lq_wire_reason reason);
 
 /* Updates the session after the backend has returned the final result of one of the session's
  * requests. */
 void lq_session_request_done(struct lq_session *session);
 
-/* Does up to `budget` units of the session's deferred work, such as canceling its waits when it
- * ends. Returns the remaining budget. May free the session. */
-uint64_t lq_session_progress(struct lq_session *session, uint64_t budget);
+/* Moves the session into `state`, in which it sends no more responses. */
+void lq_session_stop_responding(struct lq_session *session, enum lq_session_state state);
 
 /* Tells the I/O layer to close the connection without further responses. Call at most once, while
  * the connection exists. */
@@ -304,17 +349,16 @@ void lq_session_schedule_progress(struct lq_session *session);
 /* Schedules a check of the session's waiting acquires against the ACL and the client's silence. */
 void lq_session_recheck_waits(struct lq_session *session);
 
+/* Schedules a check of all of the session's watches, because some may have to end. */
+void lq_watches_recheck(struct lq_session *session);
+
 /* Flags the session for the I/O layer's attention, so that lq_hub_take_touched returns it. */
 void lq_session_touch(struct lq_session *session);
-
-/* Removes the session from `hub->touched`, if it is there. */
-void lq_session_untouch(struct lq_session *session);
 
 /* Starts or stops the timeout for a client that is not reading its responses. */
 void lq_session_update_stall_timer(struct lq_session *session);
 
-/* Frees the session, in any state. */
-void lq_session_free(struct lq_session *session);
+void lq_session_stop_stall_timer(struct lq_session *session);
 
 /* ---- lq_session_input.c */
 
@@ -355,8 +399,8 @@ void lq_session_report_denial(const struct lq_session *session, const struct lq_
  * first. */
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
 
-/* Cancels `request` if it is a waiting acquire that the ACL no longer allows, and then returns false.
- * May free `request`. */
+/* Returns false, and sets its `cancel_reason`, if `request` is a waiting acquire that the ACL no longer
+ * allows. */
 bool lq_session_reauthorize_wait(struct lq_session *session, struct lq_request *request);
 
 /* ---- lq_session_silence.c: waiters with a claim whose client has stopped pinging. */
@@ -364,9 +408,9 @@ bool lq_session_reauthorize_wait(struct lq_session *session, struct lq_request *
 /* Starts to track the client's silence for an acquire that has begun to wait, if it has a claim. */
 void lq_silence_track(const struct lq_request *request);
 
-/* Cancels `request` if it is a waiting claim whose client has been silent for too long. May free
- * `request`. */
-void lq_silence_check_wait(struct lq_request *request);
+/* Returns true if `request` is a waiting claim whose client has been silent for too long. The caller
+ * must then cancel it. */
+bool lq_silence_check_wait(struct lq_request *request);
 
 /* These functions check one batch of the sessions that are due, and return when the next is due. */
 void lq_silence_run_checks(struct lq_hub *hub);
@@ -383,10 +427,6 @@ void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_fram
  * this client understands. If there is none, ends the session instead. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason);
-
-/* Responds to `frame` with FAILED. The client must understand FAILED frames. */
-void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
-                             enum lq_wire_reason reason);
 
 /* Tells a subscribed client again that this server is ready, if it is. A client whose wait has failed
  * assumes the opposite, and would give up its other waits on the connection as unknown. */

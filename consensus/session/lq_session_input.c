@@ -11,16 +11,6 @@
  * much as one request. */
 #define NAME_BYTES 16
 
-bool lq_session_wants_input(const struct lq_session *session)
-{
-    const struct lq_hub *hub = session->hub;
-    if (session->state != LQ_SESSION_OPEN || session->is_held_back ||
-        session->out.unread >= hub->options.unread_max) {
-        return false;
-    }
-    return session->out.unread == 0 || !hub->is_over_total;
-}
-
 /* Validates a request of a type that was introduced at feature level 2 or later. A node that is not
  * ready may not have learned the cluster's level yet, and must not claim that it is too low. */
 static enum lq_wire_reason validate(const struct lq_hub *hub, const struct lq_frame *frame)

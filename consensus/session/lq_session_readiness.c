@@ -113,50 +113,11 @@ void lq_hub_notify_status(struct lq_hub *hub)
     }
 }
 
-void lq_hub_announce_shutdown(struct lq_hub *hub)
-{
-    hub->is_shutting_down = true;
-    lq_hub_notify_status(hub);
-    lq_watches_follow_backend(hub);
-}
-
 /* ---- Rejecting requests that were not executed. */
 
 bool lq_request_supports_failed(const struct lq_request *request)
 {
     return request->session != NULL && request->session->supports_failed;
-}
-
-/* Returns the number that identifies the request in a FAILED frame. */
-static uint64_t request_id(const struct lq_frame *frame)
-{
-    switch (frame->op) {
-    case LQ_OP_ACQUIRE:
-    case LQ_OP_SHARE:
-    case LQ_OP_VALUE:
-    case LQ_OP_CLAIM:
-    case LQ_OP_POOL:
-    case LQ_OP_ABANDON:
-    case LQ_OP_WATCH:
-    case LQ_OP_CHECK:
-        return frame->owner;
-    case LQ_OP_WHO:
-    case LQ_OP_DETAILS:
-        return frame->index;
-    default:
-        return frame->token;
-    }
-}
-
-void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
-                             enum lq_wire_reason reason)
-{
-    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_FAILED,
-                                               .failed_op = frame->op,
-                                               .code = (uint8_t)reason,
-                                               .owner = request_id(frame),
-                                               .key = frame->key,
-                                               .key_len = frame->key_len});
 }
 
 /* Rejects a request with a FAILED frame, if the client supports that frame. For an older client:

@@ -52,19 +52,19 @@ void lq_silence_track(const struct lq_request *request)
     silence->limit_ms = (uint32_t)lq_earlier(silence->limit_ms, silence_limit_ms(request));
 }
 
-void lq_silence_check_wait(struct lq_request *request)
+bool lq_silence_check_wait(struct lq_request *request)
 {
     struct lq_session *session = request->session;
     if (!request->is_open || !lq_claim_is_set(&request->claim) || session->silence.cannot_ping) {
-        return;
+        return false;
     }
     if (!was_silent_for(session, silence_limit_ms(request)) || LQ_PLANTED(LQ_PLANT_SILENT_STAYS)) {
         lq_silence_track(request);
-        return;
+        return false;
     }
     request->cancel_reason = LQ_REASON_SILENT;
     request->keeps_position = true;
-    lq_requests_cancel(session->hub, request);
+    return true;
 }
 
 /* Only for a session that cannot ping, which has one request at a time. */

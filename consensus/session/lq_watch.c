@@ -1,6 +1,7 @@
 #include "lq_watch.h"
 
 #include "lq_check.h"
+#include "lq_holder_name.h"
 #include "lq_mem.h"
 #include "lq_planted_faults.h"
 #include "lq_session_hub_impl.h"
@@ -66,6 +67,41 @@ void lq_session_watches_init(struct lq_session *session)
     lq_list_init(&session->watches.all);
     lq_list_init(&session->watches.blocked);
     lq_list_init(&session->watches.in_unblocked);
+}
+
+/* ---- Events. */
+
+static enum lq_change_kind kind_of(const struct lq_watch *watch)
+{
+    return watch->mode == LQ_WATCH_FORCED ? LQ_CHANGE_FORCED : LQ_CHANGE_ANY;
+}
+
+size_t lq_watch_put_event(struct lq_watch *watch)
+{
+    struct lq_session *session = watch->session;
+    struct lq_hub *hub = session->hub;
+    struct lq_applied applied = hub->backend->ops->applied(hub->backend);
+    struct lq_holder holder = lq_watched_key_state(applied.table, watch->key);
+    size_t before = session->out.unread;
+    size_t name_len = session->supports_level_3
+                          ? holder.name_len
+                          : lq_name_len_without_address(holder.name, holder.name_len);
+    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_WATCH,
+                                               .owner = watch->id,
+                                               .instance = applied.instance,
+                                               .revision = applied.revision,
+                                               .holders = holder.n_holders,
+                                               .name_len = (uint8_t)name_len,
+                                               .name = holder.name,
+                                               .value_len = holder.value_len,
+                                               .value = holder.value,
+                                               .key = watch->key->bytes,
+                                               .key_len = watch->key->len});
+    hub->counters.watch_events++;
+    watch->seen_at = hub->watches.keys.clock;
+    lq_list_remove(&watch->in_queue);
+    lq_list_append(&watch->key->watches[kind_of(watch)], &watch->in_queue);
+    return session->out.unread - before;
 }
 
 /* ---- Ending. */
@@ -162,14 +198,6 @@ bool lq_watch_end_if_due(struct lq_watch *watch)
     }
     end_watch(watch, reason);
     return true;
-}
-
-void lq_watches_recheck(struct lq_session *session)
-{
-    session->watches.n_unchecked = session->watches.n_all;
-    if (session->watches.n_unchecked > 0) {
-        lq_session_schedule_progress(session);
-    }
 }
 
 /* Each visited watch moves to the end of the list, so the next call continues at the front. A

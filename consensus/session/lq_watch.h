@@ -77,26 +77,24 @@ void lq_watch_start(struct lq_session *session, const struct lq_frame *frame);
 /* Ends the watch with the ID and key of `frame`, if there is one, without a response. */
 void lq_watch_stop(struct lq_session *session, const struct lq_frame *frame);
 
+/* Queues an event with the current state of the watch's key, and returns its size in bytes. */
+size_t lq_watch_put_event(struct lq_watch *watch);
+
 /* Sends the first event or FAILED, after the backend's final answer to a watch's request. */
 void lq_watch_on_answer(struct lq_request *request, enum lq_answer_kind kind);
 
 /* Ends `watch` and returns true if it may not continue. The watch must not be STARTING. */
 bool lq_watch_end_if_due(struct lq_watch *watch);
 
-/* Schedules a check of all of the session's watches, because some may have to end. */
-void lq_watches_recheck(struct lq_session *session);
-
-/* Continues that check with at most `budget` watches, and returns the remaining budget. */
+/* Continues the check that lq_watches_recheck scheduled, with at most `budget` watches. Returns the
+ * remaining budget. */
 uint64_t lq_watches_check(struct lq_session *session, uint64_t budget);
 
 /* Follows the backend to a new table, and ends all watches if the server can no longer serve them.
  * Call after the hub's readiness was updated. */
 void lq_watches_follow_backend(struct lq_hub *hub);
 
-/* ---- lq_watch_fanout.c: events. */
-
-/* Queues an event with the current state of the watch's key, and returns its size in bytes. */
-size_t lq_watch_put_event(struct lq_watch *watch);
+/* ---- lq_watch_fanout.c: the events after the first. */
 
 /* Sends as many of the due events as one event loop iteration allows. */
 void lq_watches_fan_out(struct lq_hub *hub);

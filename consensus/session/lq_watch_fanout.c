@@ -7,7 +7,6 @@
  * Events yield to responses in two ways. Only a few sessions at a time may await a write because of
  * events, so responses never queue behind thousands of writes. And a session's output holds only a
  * few KiB of events. Its other due watches are blocked until those have been written. */
-#include "lq_holder_name.h"
 #include "lq_limits.h"
 #include "lq_session_hub_impl.h"
 #include "lq_watch.h"
@@ -17,39 +16,6 @@
 
 /* Copying and writing this many bytes costs about one unit of work. */
 #define WORK_BYTES 256
-
-static enum lq_change_kind kind_of(const struct lq_watch *watch)
-{
-    return watch->mode == LQ_WATCH_FORCED ? LQ_CHANGE_FORCED : LQ_CHANGE_ANY;
-}
-
-size_t lq_watch_put_event(struct lq_watch *watch)
-{
-    struct lq_session *session = watch->session;
-    struct lq_hub *hub = session->hub;
-    struct lq_applied applied = hub->backend->ops->applied(hub->backend);
-    struct lq_holder holder = lq_watched_key_state(applied.table, watch->key);
-    size_t before = session->out.unread;
-    size_t name_len = session->supports_level_3
-                          ? holder.name_len
-                          : lq_name_len_without_address(holder.name, holder.name_len);
-    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_WATCH,
-                                               .owner = watch->id,
-                                               .instance = applied.instance,
-                                               .revision = applied.revision,
-                                               .holders = holder.n_holders,
-                                               .name_len = (uint8_t)name_len,
-                                               .name = holder.name,
-                                               .value_len = holder.value_len,
-                                               .value = holder.value,
-                                               .key = watch->key->bytes,
-                                               .key_len = watch->key->len});
-    hub->counters.watch_events++;
-    watch->seen_at = hub->watches.keys.clock;
-    lq_list_remove(&watch->in_queue);
-    lq_list_append(&watch->key->watches[kind_of(watch)], &watch->in_queue);
-    return session->out.unread - before;
-}
 
 /* ---- Flow control. */
 
