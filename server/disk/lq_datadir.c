@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -16,51 +15,6 @@
 #include <unistd.h>
 
 #define PID_TEXT 16 /* a pid, a newline and a NUL */
-
-bool lq_datadir_fail(struct lq_datadir *dir, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(dir->text, sizeof dir->text, format, arguments);
-    va_end(arguments);
-    return false;
-}
-
-/* Returns advice for the operator on how to fix `error`. */
-static const char *advice_for(const struct lq_datadir *dir, int error)
-{
-    switch (error) {
-    case EACCES:
-    case EPERM:
-        return "make the user that loquetd runs as the owner of the directory and its files";
-    case EROFS:
-        return "the file system is mounted read-only: find out why, and remount it writable";
-    case ENOSPC:
-    case EDQUOT:
-        return "free up space on the file system";
-    case EIO:
-        return dir->is_standalone ? "the disk has failed: check the kernel log, and give the "
-                                    "server a directory on another disk"
-                                  : "the disk has failed: check the kernel log. If the other nodes "
-                                    "still form a quorum, remove this node, and add it again under "
-                                    "a new id with an empty data directory on another disk";
-    case ENOENT:
-        return "check that the path is correct and that its parent directory exists";
-    case EFBIG:
-    case EINVAL:
-    case ELOOP:
-        return "loquetd did not create this file: if it is a copy or a link, move it out of the "
-               "data directory";
-    default:
-        return "check the path and the kernel log";
-    }
-}
-
-bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error)
-{
-    return lq_datadir_fail(dir, "%s%s%s: cannot %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
-                           name, what, strerror(error), advice_for(dir, error));
-}
 
 /* ---- Locking the data directory against other processes. */
 

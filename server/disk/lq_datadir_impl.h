@@ -1,4 +1,12 @@
-/* Internal declarations for the data directory, private to server/disk. */
+/* Internal declarations for the data directory, private to server/disk.
+ *
+ * A file calls only files listed below it, which tests/static/check_layers.py enforces.
+ *
+ *     lq_datadir.c           opening, locking and closing
+ *     lq_datadir_recover.c   loading the snapshot and the journal
+ *     lq_datadir_markers.c   the `creation`, `rejoin` and `old-copy` files
+ *     lq_datadir_identity.c  the `identity` file
+ *     lq_datadir_files.c     naming, listing, reading and writing files, and error messages */
 #ifndef LQ_DATADIR_IMPL_H
 #define LQ_DATADIR_IMPL_H
 
@@ -20,6 +28,8 @@
 /* Maximum size of a snapshot file that is read. This is far more than the table's limits allow. */
 #define LQ_DATADIR_SNAPSHOT_MAX (UINT64_C(64) << 30)
 
+/* ---- lq_datadir_files.c: listing, reading and writing files. */
+
 /* Stores an error message in dir->text and returns false. */
 __attribute__((format(printf, 2, 3))) bool lq_datadir_fail(struct lq_datadir *dir,
                                                            const char *format, ...);
@@ -31,8 +41,6 @@ bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *
 /* Reads at most `cap` - 1 bytes of a file into a zeroed buffer. Returns 0 or an errno. */
 int lq_datadir_read_text(const struct lq_datadir *dir, const char *name, char *ret_text, size_t cap,
                          size_t *ret_len);
-
-/* ---- lq_datadir_files.c: listing, reading and writing files. */
 
 enum lq_datadir_kind {
     LQ_DATADIR_IS_SEGMENT,
