@@ -41,17 +41,6 @@
 
 /* ---- Communicating with the frontend, the `loquet run` process that forked this supervisor. */
 
-void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number)
-{
-    struct lq_run_message message = {.kind = kind, .number = number, .report = supervisor->report};
-    int flags = MSG_NOSIGNAL;
-    if (kind != LQ_RUN_REPORT) {
-        flags |= MSG_DONTWAIT; /* a stopped frontend must not delay renewals */
-    }
-    (void)send(supervisor->link_fd, &message, sizeof message,
-               flags); /* an error is ignored: the frontend may have died */
-}
-
 static void on_frontend_gone(struct lq_supervisor *supervisor)
 {
     supervisor->frontend_gone = true;
@@ -246,6 +235,8 @@ static void run_iteration(struct lq_supervisor *supervisor)
     read_frontend_messages(supervisor);
     lq_supervisor_pass_signals(supervisor);
     lq_supervisor_step(supervisor);
+    lq_supervisor_take_releases(supervisor);
+    lq_supervisor_take_losses(supervisor);
     if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return;
     }

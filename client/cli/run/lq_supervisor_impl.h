@@ -1,9 +1,11 @@
-/* Internal header of the supervisor, shared by:
+/* Internal header of the supervisor.
  *
- *   lq_supervisor.c           the event loop: the frontend, the command, and when to terminate it
- *   lq_supervisor_lock.c      renewing and losing the locks
- *   lq_supervisor_release.c   releasing them
- *   lq_supervisor_signals.c   forwarding signals */
+ * A file calls only files listed below it, which tests/static/check_layers.py enforces.
+ *
+ *     lq_supervisor.c          the event loop: the frontend, the command, and when to terminate it
+ *     lq_supervisor_release.c  releasing the locks
+ *     lq_supervisor_lock.c     renewing and losing them
+ *     lq_supervisor_signals.c  forwarding signals, and messages to the frontend */
 #ifndef LQ_SUPERVISOR_IMPL_H
 #define LQ_SUPERVISOR_IMPL_H
 
@@ -50,10 +52,10 @@ struct lq_supervisor {
     bool ending_leftover;
 };
 
+/* ---- lq_supervisor_signals.c */
+
 /* Sends a message to the frontend. */
 void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number);
-
-/* ---- lq_supervisor_signals.c */
 
 /* Handles a signal of the frontend, which normally goes to the command. A terminating signal has two
  * exceptions:
@@ -76,8 +78,11 @@ void lq_supervisor_hold(struct lq_supervisor *supervisor);
 /* Stops renewing and watching the locks. */
 void lq_supervisor_stop_renewing(struct lq_supervisor *supervisor);
 
-/* Advances the client driver, and processes completed releases and lost locks. */
+/* Advances the client driver and the renewals. */
 void lq_supervisor_step(struct lq_supervisor *supervisor);
+
+/* Handles the locks that a server has reported as lost. */
+void lq_supervisor_take_losses(struct lq_supervisor *supervisor);
 
 /* Returns a message that explains why no renewal of the weakest lock has succeeded. */
 const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor);
@@ -93,8 +98,7 @@ void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor);
 /* Releases the locks after the command has exited, or keeps them for the rest of --keep-at-least. */
 void lq_supervisor_release(struct lq_supervisor *supervisor);
 
-/* Handles the outcome of a request that lq_supervisor_release submitted. */
-void lq_supervisor_released(struct lq_supervisor *supervisor,
-                            const struct lq_operation_outcome *outcome);
+/* Handles the outcomes of the requests that lq_supervisor_release submitted. */
+void lq_supervisor_take_releases(struct lq_supervisor *supervisor);
 
 #endif

@@ -110,6 +110,13 @@ static void update_renewals(struct lq_supervisor *supervisor)
     }
 }
 
+void lq_supervisor_step(struct lq_supervisor *supervisor)
+{
+    update_renewals(supervisor);
+    lq_driver_step(supervisor->run->driver);
+    update_renewals(supervisor);
+}
+
 static void handle_renewed(struct lq_supervisor *supervisor, struct lq_supervisor_lock *lock,
                            uint64_t sent_ms)
 {
@@ -250,19 +257,11 @@ static void handle_not_held(struct lq_supervisor *supervisor, size_t index)
     }
 }
 
-void lq_supervisor_step(struct lq_supervisor *supervisor)
+void lq_supervisor_take_losses(struct lq_supervisor *supervisor)
 {
-    struct lq_driver *driver = supervisor->run->driver;
-    struct lq_operation_outcome outcome;
     const struct lq_lease *lease;
     enum loquet_loss loss;
 
-    update_renewals(supervisor);
-    lq_driver_step(driver);
-    update_renewals(supervisor);
-    while (lq_driver_take(driver, &outcome)) {
-        lq_supervisor_released(supervisor, &outcome);
-    }
     while ((lease = lq_core_take_lost(core_of(supervisor), lq_time_now_ms(), &loss)) != NULL) {
         if (loss == LOQUET_LOSS_CERTAIN) {
             handle_not_held(supervisor, index_of(supervisor, lease));

@@ -77,8 +77,8 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
     end_if_released(supervisor);
 }
 
-void lq_supervisor_released(struct lq_supervisor *supervisor,
-                            const struct lq_operation_outcome *outcome)
+static void on_released(struct lq_supervisor *supervisor,
+                        const struct lq_operation_outcome *outcome)
 {
     struct lq_supervisor_lock *lock = outcome->user;
     size_t index = (size_t)(lock - supervisor->locks);
@@ -102,4 +102,13 @@ void lq_supervisor_released(struct lq_supervisor *supervisor,
         report->subject = index;
     }
     end_if_released(supervisor);
+}
+
+void lq_supervisor_take_releases(struct lq_supervisor *supervisor)
+{
+    struct lq_operation_outcome outcome;
+
+    while (lq_driver_take(supervisor->run->driver, &outcome)) {
+        on_released(supervisor, &outcome);
+    }
 }

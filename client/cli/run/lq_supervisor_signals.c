@@ -1,9 +1,21 @@
 /* Decides in the supervisor process where each signal goes, so that the command and the calling
- * script each get it once. */
+ * script each get it once. Also sends the messages to the frontend. */
 #include "lq_supervisor_impl.h"
 #include "lq_time.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
+
+void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number)
+{
+    struct lq_run_message message = {.kind = kind, .number = number, .report = supervisor->report};
+    int flags = MSG_NOSIGNAL;
+    if (kind != LQ_RUN_REPORT) {
+        flags |= MSG_DONTWAIT; /* a stopped frontend must not delay renewals */
+    }
+    (void)send(supervisor->link_fd, &message, sizeof message,
+               flags); /* an error is ignored: the frontend may have died */
+}
 
 static bool is_job_control(int number)
 {
