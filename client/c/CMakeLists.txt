@@ -37,7 +37,7 @@ add_library(lq_client_block OBJECT blocking/loquet.c blocking/lq_blocking_client
 target_link_libraries(lq_client_block PUBLIC lq_client_driver)
 
 if(UV_FOUND)
-    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with_tls.c uv/lq_uv_lock_handle.c uv/lq_uv_requests.c
+    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with_tls.c uv/lq_uv_lock_handle.c uv/lq_uv_requests.c uv/lq_uv_completion.c
         uv/lq_uv_lead.c uv/lq_uv_observer.c uv/lq_uv_set.c)
     target_include_directories(lq_client_uv PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/uv)
     target_link_libraries(lq_client_uv PUBLIC lq_client_driver PkgConfig::UV)

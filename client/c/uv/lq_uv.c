@@ -1,4 +1,4 @@
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 #include "lq_check.h"
 #include "lq_error_class.h"

@@ -13,7 +13,7 @@
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_time.h"
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* The functions of loquet_uv.h that operate on a ticket, the handle to an acquired lock. */
 #include "lq_mem.h"
 #include "lq_time.h"
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
  * own. */
 #include "lq_mem.h"
 #include "lq_time.h"
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 struct lq_uv_lookup {
     uv_getaddrinfo_t request;

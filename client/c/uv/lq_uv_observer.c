@@ -5,7 +5,7 @@
 #include "lq_holder_description.h"
 #include "lq_mem.h"
 #include "lq_time.h"
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 struct loquet_uv_observer {
     struct loquet_uv *client; /* NULL once the observer has ended */

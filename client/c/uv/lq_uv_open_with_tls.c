@@ -1,6 +1,6 @@
 /* This is a separate object file so that a program that does not call loquet_uv_open_with can link
  * the static library without OpenSSL. */
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 struct loquet_uv *loquet_uv_open_with(uv_loop_t *loop, const struct loquet_options *options,
                                       struct loquet_why *ret_why)

@@ -1,7 +1,7 @@
 /* Locks on several keys in the libuv client. A set has one ticket for each distinct key. */
 #include "lq_mem.h"
 #include "lq_time.h"
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 
 struct loquet_uv_set {
     size_t n_users; /* the application, and each release in progress, which needs the keys */

@@ -7,7 +7,7 @@
  * 5. Prints the number of releases, the number of locks reported lost, and the smallest remaining
  *    lease that it saw, in ms. */
 #include "lq_core_impl.h"
-#include "lq_uv.h"
+#include "lq_uv_impl.h"
 #include "open_client.h"
 
 #include <inttypes.h>

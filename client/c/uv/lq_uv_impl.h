@@ -9,9 +9,22 @@
  * closed only after its handle, because libuv tracks the descriptor until then.
  *
  * Only the alarm's handle keeps the loop alive. It does so only while a request is in progress, a
- * key is observed, a lock is being renewed automatically, or the client is closing. */
-#ifndef LQ_UV_H
-#define LQ_UV_H
+ * key is observed, a lock is being renewed automatically, or the client is closing.
+ *
+ * A file calls only files listed below it, which tests/static/check_layers.py enforces. Any file may
+ * call lq_uv_wake, because it only schedules the next iteration.
+ *
+ *     lq_uv_open_with_tls.c  opening with options
+ *     lq_uv.c                opening, closing, sockets, and the event loop iteration
+ *     lq_uv_lead.c           the election loop
+ *     lq_uv_completion.c     the callbacks of finished requests
+ *     lq_uv_set.c            locks on several keys
+ *     lq_uv_requests.c       submitting requests
+ *     lq_uv_lock_handle.c    tickets
+ *     lq_uv_observer.c       observers
+ *     lq_uv_lookup.c         DNS lookups */
+#ifndef LQ_UV_IMPL_H
+#define LQ_UV_IMPL_H
 
 #include "loquet_uv.h"
 
@@ -102,7 +115,10 @@ static inline bool lq_uv_is_inherited(const struct loquet_uv *client)
 /* Schedules the client's work for the loop's next check phase. */
 void lq_uv_wake(struct loquet_uv *client);
 
-/* Runs the callback of a finished request, and frees the request (lq_uv_requests.c). */
+/* Submits one of the two PING frames of a ping request. */
+void lq_uv_submit_ping(struct loquet_uv_wait *wait);
+
+/* Runs the callback of a finished request, and frees the request. */
 void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome);
 
 /* Marks an auto-renewed ticket as lost, stops renewing the rest of its set, and runs its callback. */
