@@ -9,7 +9,8 @@ usage: python3 -m tests.static.check_layers BUILD_FOLDER     (of preset release,
 4. The build itself keeps the layers apart: with a layer's own compile command, no header of a layer that it must
    not see is found, and an include of one does not compile.
 5. Only one file touches the private fields of libraft's `struct raft`.
-6. The folders of the C client include, and the files of its core call, only those below them.
+6. The folders of the C client include only those below them.
+7. If a header lists the files of its module from the top down, each file calls only those below it.
 """
 
 import collections
@@ -88,7 +89,9 @@ LIBRAFT_FIELD = re.compile(r"(?:\braft|(?<!\w)\([&*][\w>.-]*raft\))(?:\.(?!h\b)|
 CLIENT_RANKS = {"include": 0, "core": 1, "api": 2, "os": 2, "net": 3, "tls": 3, "held": 4, "blocking": 5, "uv": 5, "testing": 5}
 # The driver calls TLS through the table in this header, and TLS uses the sockets.
 CLIENT_EXCEPTIONS = {("net", "lq_client_tls.h"), ("tls", "lq_socket.h")}
-CORE_ORDER_FILE = "client/c/core/lq_core_impl.h"  # its first comment lists the files from the top down
+
+ORDER_ENTRY = re.compile(r"^ \*     (lq_\w+\.c) ", re.M)
+ORDER_EXCEPTIONS = {"lq_uv_wake"}  # names the loop's callback, but only schedules it
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
@@ -197,16 +200,33 @@ def check_client_folders(tally):
         tally.add(path, faults if own in CLIENT_RANKS else ["is in no folder of CLIENT_RANKS"])
 
 
-def check_core_calls(tally, build):
-    order = re.findall(r"^ \*     (lq_\w+\.c) ", tree.read(CORE_ORDER_FILE), re.M)
-    actual = {path.name for path in tree.with_suffix(".c") if path.is_relative_to("client/c/core")}
-    tally.add(CORE_ORDER_FILE, [f"must list {name} if and only if it exists" for name in sorted(actual ^ set(order))])
+def module_files(header):
+    """The sources of lq_NAME_*.h: all of its folder if that is called NAME, and otherwise lq_NAME*.c."""
+    name = header.name.split("_")[1]
+    pattern = "*.c" if header.parent.name == name else f"lq_{name}*.c"
+    return {path.name for path in (tree.ROOT / header.parent).glob(pattern)}
+
+
+def check_order(tally, header, order, objects):
+    tally.add(header, [f"must list {name} if and only if it exists" for name in sorted(module_files(header) ^ set(order))])
     above = {}
     for name in order:
-        defined, taken = archive_symbols(build / "client/libloquet.a", re.escape(name + ".o"))
-        faults = [f"calls {symbol} of {above[symbol]}, which {CORE_ORDER_FILE} lists above it" for _, symbol in taken if symbol in above]
+        built = objects.get(tree.ROOT / header.parent / name)
+        defined, taken = archive_symbols(built, ".*") if built and built.exists() else (set(), [])
+        faults = [f"calls {symbol} of {above[symbol]}, which {header} lists above it" for _, symbol in taken if symbol in above]
         tally.add(name, faults if defined else ["was not built"])
-        above |= dict.fromkeys(defined, name)
+        above |= dict.fromkeys(defined - ORDER_EXCEPTIONS, name)
+
+
+def check_calls(tally, build):
+    objects = {}
+    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
+        words, folder = shlex.split(entry["command"]), pathlib.Path(entry["directory"])
+        objects.setdefault((folder / entry["file"]).resolve(), folder / words[words.index("-o") + 1])
+    for header in tree.with_suffix(".h"):
+        text = tree.read(header)
+        if "calls only files listed below it" in text:
+            check_order(tally, header, ORDER_ENTRY.findall(text), objects)
 
 
 def folder_commands(build):
@@ -263,7 +283,7 @@ def main():
     check_libraft_fields(tally)
     check_symbols(tally, build)
     check_client_folders(tally)
-    check_core_calls(tally, build)
+    check_calls(tally, build)
     check_build(tally, build, headers)
     return tally.close()
 
