@@ -3,6 +3,22 @@ loquet_require(CHECK check 0.15 check)
 # Runs the module of the package `tests` that follows it.
 set(LOQUET_PYTHON env PYTHONPATH=${PROJECT_SOURCE_DIR} /usr/bin/python3 -B -m)
 
+# A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/support/launch.sh.
+set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
+
+# Registers the program test_NAME as the test unit.NAME, and adds it to the target check-AREA, which builds and runs only the
+# tests of that area. Further arguments are a command that runs the program.
+function(loquet_add_test area name)
+    if(NOT TARGET check-${area})
+        # Most of the time of a slow test is spent waiting, so more of them run at once than a small machine has cores.
+        add_custom_target(check-${area} USES_TERMINAL VERBATIM COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${PROJECT_BINARY_DIR}
+            --label-regex ^${area}$ --parallel 3 --output-on-failure --no-tests=error)
+    endif()
+    add_dependencies(check-${area} test_${name})
+    add_test(NAME unit.${name} COMMAND ${ARGN} ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
+    set_tests_properties(unit.${name} PROPERTIES LABELS "unit;${area}")
+endfunction()
+
 add_subdirectory(support/c)
 add_subdirectory(unit)
 if(LOQUET_CLIENT)

@@ -23,20 +23,18 @@ target_link_libraries(lq_sim_checks_alone PUBLIC lq_replica lq_test)
 foreach(name sim_checks sim_availability_checks sim_watch_checks)
     add_executable(test_${name} test_${name}.c)
     target_link_libraries(test_${name} PRIVATE lq_sim_checks_alone)
-    add_test(NAME unit.${name} COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
-    set_tests_properties(unit.${name} PROPERTIES LABELS unit)
+    loquet_add_test(sim ${name})
 endforeach()
 
 # Tests that the real lock table and the checker's reference model agree on every command.
 add_executable(test_table_model test_table_model.c table_gen.c ${model_files})
 target_include_directories(test_table_model PRIVATE ../unit/support)
 target_link_libraries(test_table_model PRIVATE lq_table lq_test)
-add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_table_model>)
+loquet_add_test(table table_model)
 
 # Tests that the simulated world behaves realistically.
 add_executable(test_sim_world test_sim_world.c)
 target_link_libraries(test_sim_world PRIVATE lq_sim)
-add_test(NAME unit.sim_world COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_world>)
-set_tests_properties(unit.table_model unit.sim_world PROPERTIES LABELS unit)
+loquet_add_test(sim sim_world)
 
 # loquet_sim is not registered with CTest. tests/run.sh runs it in the sim-* parts.

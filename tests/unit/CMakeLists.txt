@@ -10,9 +10,6 @@ set(cli_library lq_cli_core)
 
 loquet_build_quickly()
 
-# A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/support/launch.sh.
-set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
-
 function(loquet_unit_test file)
     cmake_path(GET file PARENT_PATH folder)
     string(REGEX REPLACE "^.*/test_(.*)\\.c$" "\\1" name ${file})
@@ -33,8 +30,7 @@ function(loquet_unit_test file)
     if(name MATCHES "^(members|engine_memory)$") # these check libraft's encoding and its memory use
         target_link_libraries(test_${name} PRIVATE lq_libraft)
     endif()
-    add_test(NAME unit.${name} COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
-    set_tests_properties(unit.${name} PROPERTIES LABELS unit)
+    loquet_add_test(${folder} ${name})
 endfunction()
 
 # lq_rig: fixtures shared by the session and table tests.
@@ -86,3 +82,10 @@ endforeach()
 target_sources(test_client_random PRIVATE support/client_fake_servers.c support/client_model_renewals.c
     support/client_model_watches.c support/client_model_claims.c support/client_model_pools.c
     support/client_invariants.c support/client_network.c)
+
+# Most tests of the command line run the program.
+if(TARGET check-cli)
+    add_dependencies(check-cli loquet loquetd)
+    add_custom_command(TARGET check-cli POST_BUILD VERBATIM
+        COMMAND env LOQUETD=$<TARGET_FILE:loquetd> ${PROJECT_SOURCE_DIR}/tests/parts.sh suite clients/cli 6)
+endif()

@@ -8,9 +8,8 @@ target_link_libraries(lq_client_rig PUBLIC lq_test)
 function(loquet_client_test name library)
     add_executable(test_client_${name} test_${name}.c)
     target_link_libraries(test_client_${name} PRIVATE lq_client_rig ${library})
-    add_test(NAME unit.client_${name}
-        COMMAND ${LOQUET_PYTHON} tests.clients.c.with_tls ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_client_${name}>)
-    set_tests_properties(unit.client_${name} PROPERTIES LABELS unit ENVIRONMENT "LOQUETD=$<TARGET_FILE:loquetd>;${ARGN}")
+    loquet_add_test(client client_${name} ${LOQUET_PYTHON} tests.clients.c.with_tls)
+    set_tests_properties(unit.client_${name} PROPERTIES ENVIRONMENT "LOQUETD=$<TARGET_FILE:loquetd>;${ARGN}")
 endfunction()
 
 loquet_client_test(blocking loquet_client)
@@ -34,6 +33,7 @@ loquet_client_test(tls loquet_client_uv LQ_TLS=1)
 loquet_client_test(tls_wire "loquet_client;OpenSSL::SSL" LQ_TLS=1)
 string(COMPARE NOTEQUAL "${LOQUET_SANITIZE}" "" is_sanitized)
 target_compile_definitions(test_client_tls PRIVATE IS_SANITIZED=${is_sanitized})
+add_dependencies(check-client loquetd)
 
 # Only the library without sanitizers is shipped.
 if(NOT LOQUET_SANITIZE)
