@@ -67,9 +67,10 @@ packages() {
     deploy/install-deps.sh "$@"
 }
 
-# Installs the tools from conda-forge ahead of the tests that use them. Without micromamba, those tests report a skip.
-conda_tools() {
-    tests/support/conda_tool.sh "$@" || [ $? -eq 77 ]
+# Installs tools ahead of the tests that use them. Without micromamba, the tests that need conda-forge report a skip.
+tools() {
+    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh schemathesis
+    tests/support/conda_tool.sh actionlint jdk-21 containers traefik || [ $? -eq 77 ]
 }
 
 # with_tool NAME COMMAND...: runs the command with $tool set to that tool's directory, or skips the part.
@@ -84,8 +85,8 @@ compiling() {
     GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=$((64 << 20)):glibc.malloc.trim_threshold=$((256 << 20)) "$@"
 }
 
-# build PRESET [quick | bench]: builds the targets that the preset's tests need. "quick" builds only what the quick run
-# needs, and "bench" adds the load generators.
+# build PRESET [quick | bench | mutants]: builds the targets that the preset's tests need. "quick" builds only what the
+# quick run needs, "bench" adds the load generators, and "mutants" the programs that search for mutants in one process.
 build() {
     local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF -DCMAKE_TARGET_MESSAGES=OFF) targets=() file
     case $* in
@@ -105,11 +106,8 @@ build() {
         done
         ;;
     fuzz) targets=(--target lq_fuzz) ;;
-    planted)
-        for file in loquet_sim test_table_model test_client_random loquetd lq_users lqfaults; do
-            targets+=(--target "$file")
-        done
-        ;;
+    planted) targets=(--target loquetd lq_users lqfaults) ;;
+    *mutants) targets=(--target loquet_sim test_table_model test_client_random) ;;
     esac
     cmake --log-level=WARNING --preset "$1" -S "$root" -B "$out/$1" "${options[@]}"
     compiling cmake --build "$out/$1" -j "$jobs" "${targets[@]}"
@@ -123,11 +121,12 @@ run_ctest() {
         --output-junit "$(new_report ctest)" --test-output-truncation head --timeout "$ctest_limit" || return 1
 }
 
-# unit PRESET [valgrind | emulated | engine]: runs the unit tests. Valgrind and emulation are much slower, so the tests then use
-# fewer iterations.
+# unit PRESET [valgrind | emulated | engine | small | large]: runs the unit tests and checks the golden vectors. Valgrind and
+# emulation are much slower, so the tests then use fewer iterations. The large tests are those that sanitizers slow down most.
 unit() {
-    local selection=^unit leave_out=()
+    local selection='^(unit|golden)' leave_out=() large='^unit\.(replica_(extremes|expiry_backlog|overload)|sim_world)$'
     ctest_limit=170
+    [ "$1" != dev ] || export CK_TIMEOUT_MULTIPLIER=5
     case $* in
     *valgrind)
         ctest_limit=580
@@ -147,9 +146,8 @@ unit() {
         default_to LQ_OPS 20000
         default_to LQ_THREADS 100
         ;;
-    dev)
-        export CK_TIMEOUT_MULTIPLIER=5
-        ;;
+    *small) leave_out=(-E "$large") ;;
+    *large) selection=$large ;;
     *engine) selection='^unit\.engine' ;; # the tests of the code that calls libraft
     esac
     run_ctest "$1" -R "$selection" "${leave_out[@]}"
@@ -241,8 +239,12 @@ sim_compilers() {
     return $status
 }
 
-sim_failover() {
-    each "sim release 200 --failover closed" "sim release 200 --failover silent"
+sim_sample() {
+    each "sim release 400" "sim release 30 --repeat-check" sim_compilers "sim dev 40"
+}
+
+sim_long() {
+    each "sim release 1600" "with_assertions sim release 150" "sim release 200 --failover closed" "sim release 200 --failover silent"
 }
 
 # each_mutant HEADER PREFIX CHECK: runs CHECK NUMBER as one test for each mutant that the header defines.
@@ -323,11 +325,6 @@ quick_unit() {
     run_ctest dev -R "^unit\.(${quick_units[*]})\$"
 }
 
-golden() {
-    ctest_limit=50
-    run_ctest release -R ^golden
-}
-
 fuzz() {
     default_to FUZZ_SECONDS 3
     tests/fuzz/run.sh "$out/fuzz"
@@ -335,8 +332,9 @@ fuzz() {
 
 # ---- Static checks.
 
+# static NAME...: runs tests/static/check_NAME.py for each name.
 static() {
-    python "static.check_$1"
+    each "${@/#/python static.check_}"
 }
 
 layers() {
@@ -351,11 +349,12 @@ workflows() {
     test_case actionlint "$tool/bin/actionlint" .github/workflows/*.yml
 }
 
-# tidy [new]: runs clang-tidy on all C code, or on what is new since the last release.
+# tidy [new]: runs clang-tidy on all C code, or without its static analyzer on what is new since the last release.
 tidy() {
     local last_release
     last_release=$(sed -n 's/^ *[0-9.]*=\([0-9a-f]\{40\}\)$/\1/p' tests/cluster/upgrade/build_past_releases.sh | tail -n 1)
-    compiling python static.check_tidy ${1:+--since "$last_release"} "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
+    compiling python static.check_tidy ${1:+--since "$last_release" --no-analyzer} \
+        "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
 }
 
 # ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
@@ -452,13 +451,16 @@ jepsen_run() {
     rm -rf "$(tail -1 "$log")"
 }
 
-# jepsen_runs SECONDS: runs three mixed-fault tests: the release build, clock drift, and sanitizers with TLS. The first two
-# run in parallel, each in its own namespaces. Beside them, the third would starve its clients on two slow cores.
+# jepsen_runs SECONDS: runs the release build and the one with clock drift in parallel, each in its own namespaces.
 jepsen_runs() {
-    local status=0
     environment
-    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1" || status=1
-    each "with_tls test_case dev jepsen_run dev $1" && return $status
+    at_once "test_case release jepsen_run release $1" "test_case planted jepsen_run planted $1"
+}
+
+# Runs with sanitizers and TLS. Beside other runs, this one would starve its clients on two slow cores.
+jepsen_dev() {
+    environment
+    with_tls test_case dev jepsen_run dev "${LQ_JEPSEN_SECONDS:-60}"
 }
 
 # Runs the mutants that real clusters can expose.
@@ -547,8 +549,28 @@ conformance() {
     LQ_BUILD=$out LOQUETD=$out/release/server/loquetd python "clients.conformance.$1" "${@:2}"
 }
 
+# Runs the cases on the drivers of the clients that --only names, or on all if it names anything else.
+conformance_cases() {
+    local -A drivers=([c]=c [go]=go-race [java]=java [node]=node [python]="python python-asyncio")
+    local name names=''
+    for name in ${LQ_ONLY:-all}; do
+        names+=" ${drivers[$name]:-${drivers[*]}}"
+    done
+    # shellcheck disable=SC2046 # split into names
+    conformance run $(xargs -n 1 <<<"$names" | sort -u)
+}
+
+clients_hurt() {
+    each "conformance run_under_faults" "conformance speed --rounds 1 --seconds 0.2 --no-goals"
+}
+
+# Also runs the conformance cases without the race detector.
+go_exhaustive() {
+    each "with_long client_check go" "conformance run go"
+}
+
 app_frameworks() {
-    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh python node schemathesis
+    LQ_BUILD=$out tests/clients/apps/install_frameworks.sh python node
 }
 
 # apps [NAME]...: runs applications on real frameworks, with freshly built client packages. The tests mostly wait.
@@ -563,16 +585,6 @@ spring_applications() {
 
 debian_packages() {
     LQ_BUILD=$out python deploy.packages.prepare
-}
-
-# Like debian_packages, but in a fraction of the time: without optimization, and without the packages of earlier releases.
-quick_debian_packages() {
-    DEB_CFLAGS_APPEND=-g0 DEB_BUILD_OPTIONS="noopt nostrip parallel=$jobs" deploy/packages.sh "$out/packages-quick"
-    LQ_PACKAGES=$out/packages-quick debian_packages
-}
-
-five_commands() {
-    LQ_PACKAGES=$out/packages-quick suite deploy/packages 0 test_the_five_commands
 }
 
 # containers containers | helm [NAME]...
@@ -591,8 +603,9 @@ quickstart() {
     test_case quickstart deploy/quickstart.sh
 }
 
-runner() {
-    run_pytest tests/support/runner
+# Tests the runner, tests/conftest.py and the conformance suite's retries.
+test_tools() {
+    each "run_pytest tests/support/runner" "suite support/test_conftest.py 0" "suite clients/conformance 0"
 }
 
 # ---- Other distributions and architectures.
@@ -634,7 +647,7 @@ soak_fuzz() {
 
 # The shortest round comes first, because the first always runs.
 soak_failover() {
-    soak library "jepsen_runs 60" "cluster test_failover test_power" "jepsen_runs 90" "conformance run_under_faults"
+    soak library "jepsen_runs 60" "cluster test_failover test_power" jepsen_dev "jepsen_runs 90" "conformance run_under_faults"
 }
 
 "$@"

@@ -6,7 +6,7 @@
 #
 # The server is $LOQUETD, or the release build in $LQ_BUILD. LQ_LONG=1 also fuzzes, and vets other platforms.
 # Requires the packages from `deploy/install-deps.sh build clients`. The first run installs staticcheck into
-# $LQ_BUILD, through the Go module proxy.
+# $LQ_BUILD, from conda-forge or through the Go module proxy.
 set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -44,7 +44,9 @@ run_staticcheck() {
     esac
     local directory
     directory=$tools/staticcheck-$version-$(go env GOVERSION)
-    if [ ! -x "$directory/staticcheck" ]; then
+    if [ $version = v0.7.0 ] && command -v micromamba >/dev/null; then # saves minutes of compiling
+        directory=$("$root/tests/support/conda_tool.sh" staticcheck-$version)/bin || return
+    elif [ ! -x "$directory/staticcheck" ]; then
         GOFLAGS='' GOPROXY=$proxy GOBIN=$directory go install "honnef.co/go/tools/cmd/staticcheck@$version" || return
     fi
     STATICCHECK_CACHE=$tools/cache "$directory/staticcheck" ./... &&

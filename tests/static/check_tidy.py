@@ -1,6 +1,6 @@
 """clang-tidy over every C file that some build compiles; a C file that no build compiles is a fault.
 
-usage: python3 -m tests.static.check_tidy [--since COMMIT] STAMP_FOLDER BUILD_FOLDER...
+usage: python3 -m tests.static.check_tidy [--since COMMIT] [--no-analyzer] STAMP_FOLDER BUILD_FOLDER...
 
 The compile commands come from the build folders (presets dev, fuzz and planted). A file that was clean is not looked at again
 as long as it, the headers it includes, its command and .clang-tidy stay the same: its stamp lies in STAMP_FOLDER.
@@ -61,21 +61,21 @@ def digest_of(file):
 
 def stamp_of(arguments, folder, sources):
     """A name for all that the result depends on."""
-    digest = hashlib.sha256(json.dumps(arguments + BUDGET).encode())
+    digest = hashlib.sha256(json.dumps(arguments).encode())
     for name in [tree.ROOT / ".clang-tidy", tree.ROOT / "tests/.clang-tidy", *sources]:
         digest.update(digest_of(pathlib.Path(folder, name)))
     return digest.hexdigest()
 
 
-def check(path, known, includes, stamps):
+def check(path, known, includes, stamps, flags):
     if path not in known:
         return ["no build compiles it, so nothing checks it"]
     folder, arguments, where = known[path]
-    stamp = stamps / stamp_of(arguments, where, includes[path]) if path in includes else None
+    stamp = stamps / stamp_of(arguments + flags, where, includes[path]) if path in includes else None
     if stamp and stamp.exists():
         return []
     result = subprocess.run(
-        ["clang-tidy", "--quiet", *BUDGET, "-p", folder, str(path)], cwd=tree.ROOT, capture_output=True, text=True
+        ["clang-tidy", "--quiet", *flags, "-p", folder, str(path)], cwd=tree.ROOT, capture_output=True, text=True
     )
     if result.returncode == 0:
         if stamp:
@@ -90,7 +90,7 @@ def changed_since(commit: str, paths: list[str], includes: dict[str, list[str]])
     def git(*words: str) -> set[str]:
         return set(subprocess.run(["git", *words], cwd=tree.ROOT, check=True, capture_output=True, text=True).stdout.splitlines())
 
-    unseen = git("diff", "--name-only", commit) | git("ls-files", "--others", "--exclude-standard")
+    unseen = git("diff", "--name-only", "--find-renames=100%", "--diff-filter=r", commit) | git("ls-files", "--others", "--exclude-standard")
     selected = []
     for path in sorted(paths, key=lambda path: path not in unseen):
         reads = {os.path.relpath(name, tree.ROOT) for name in includes.get(path, [])}
@@ -103,6 +103,7 @@ def changed_since(commit: str, paths: list[str], includes: dict[str, list[str]])
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--since")
+    parser.add_argument("--no-analyzer", dest="flags", action="store_const", const=["--checks=-clang-analyzer-*"], default=BUDGET)
     parser.add_argument("stamps", type=pathlib.Path)
     parser.add_argument("builds", nargs="+")
     options = parser.parse_args()
@@ -117,7 +118,7 @@ def main():
     if options.since:
         paths = changed_since(options.since, paths, includes)
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        for path, faults in zip(paths, pool.map(lambda path: check(path, known, includes, stamps), paths)):
+        for path, faults in zip(paths, pool.map(lambda path: check(path, known, includes, stamps, options.flags), paths)):
             tally.add(path, faults)
     return tally.close()
 

@@ -10,6 +10,7 @@ declare -A packages=(
     [containers]="docker-compose kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-helm=4.2"
     [jdk-21]="openjdk=21"
     [python-3.9]="python=3.9 pytest"
+    [staticcheck-v0.7.0]="staticcheck=2026.1"
     [traefik]="traefik=3.7.1"
 )
 

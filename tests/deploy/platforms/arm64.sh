@@ -22,7 +22,6 @@ if [ "${1:-}" != --emulated ]; then
 fi
 
 status=0
-tests/parts.sh golden || status=1
 tests/parts.sh unit release emulated || status=1
 LOQUETD=$native/server/loquetd LOQUETD_ARM64=$LQ_BUILD/release/server/loquetd \
     tests/parts.sh suite deploy/platforms/test_architectures.py 0 || status=1

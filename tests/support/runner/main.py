@@ -132,7 +132,7 @@ def main() -> int:
     except ValueError as error:
         parser.error(str(error))
     build = ROOT / (os.environ.get("LQ_BUILD") or "build")
-    os.environ.update(LQ_BUILD=str(build), PYTHONDONTWRITEBYTECODE="1")
+    os.environ.update(LQ_BUILD=str(build), LQ_ONLY=" ".join(options.only), PYTHONDONTWRITEBYTECODE="1")
     os.environ.setdefault("LQ_WERROR", "OFF" if is_quick else "ON")
     started = time.monotonic()
     settings = Settings(
